@@ -21,13 +21,7 @@ import {
   type Usage,
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
-import type {
-  EffectTape,
-  HeldExecution,
-  RunEntry,
-  TapedEffect,
-  Withheld,
-} from '../sandbox/index.ts';
+import type { EffectTape, HeldExecution, RunEntry, Withheld } from '../sandbox/index.ts';
 import type { OfAttempt } from './run-protocol.ts';
 
 export interface ExecutionRequest {
@@ -63,6 +57,8 @@ export interface ExecutionRequest {
   readonly purse?: { readonly run: ActorRef; readonly call: string };
   /** For an at-most-once skill, the run to notify before the first side effect. */
   readonly reach?: { readonly run: ActorRef } & OfAttempt;
+  /** The run that records the attempt's effects as they happen. */
+  readonly checkpointTo?: { readonly run: ActorRef } & OfAttempt;
   /** Makes this a replay, in which host calls are answered from the effect log. */
   readonly tape?: EffectTape;
   /** See `RunRequest.resumes`. */
@@ -155,10 +151,3 @@ export const ATTEMPT_MS = 600_000;
 
 /** Returns the SHA-256 hash, in hex, of a value's canonical JSON. */
 export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));
-
-/**
- * Returns whether a host call gave the skill a secret, which may then appear anywhere later in its
- * effect log.
- */
-export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
-  name === 'secret.get' && answer?.ok === true;

@@ -41,7 +41,6 @@ export {
   hashOf,
   type Invocation,
   type PeerAnswered,
-  revealsSecret,
 } from './execution.ts';
 export { type ActorMessage, readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';

@@ -2,6 +2,7 @@
 
 import type { Json, Result, SkeinError } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
+import type { Checkpoint } from '../sandbox/index.ts';
 
 /** An amount to spend, or an amount that was spent. */
 export type Cost = {
@@ -58,4 +59,6 @@ export type RunRef = ActorRef<{
   };
   /** Records that an attempt is about to cause a side effect. Replies with an error if that was not recorded. */
   reach: { payload: OfAttempt; reply: SkeinError | undefined };
+  /** Records the new effects of an attempt, and replies as `reach` does. */
+  checkpoint: { payload: OfAttempt & Checkpoint; reply: SkeinError | undefined };
 }>;

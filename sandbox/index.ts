@@ -148,7 +148,8 @@ export type {
 } from './protocol/frames.ts';
 export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
-export { type EffectTape, isDelivered, type TapedEffect } from './run/effect-log.ts';
+export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
+export { type EffectTape, isDelivered, revealsSecret, type TapedEffect } from './run/effect-log.ts';
 export { BATCH_CALLS, isBatchable } from './run/hosted-batch.ts';
 export { HostedRun } from './run/hosted-run.ts';
 export { seedWords } from './run/run-frame.ts';

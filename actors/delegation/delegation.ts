@@ -194,6 +194,7 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     place: __,
     kv: ___,
     reach: ____,
+    checkpointTo: _checkpointTo,
     purse: _____,
     replica: _replica,
     confidence: _confidence,

@@ -1,9 +1,11 @@
 /**
  * An at-most-once call notifies its run before its first side effect. After an interruption, the
- * run therefore knows whether the call can safely be retried or its effect is unknown.
+ * run therefore knows whether the call can safely be retried or its effect is unknown. Any call with side
+ * effects also sends it checkpoints.
  */
-import { type Result, success } from '../../contracts/index.ts';
-import type { Detached } from '../../kernel/index.ts';
+import { type Result, type SkeinError, success } from '../../contracts/index.ts';
+import type { AskResult, Detached } from '../../kernel/index.ts';
+import type { CheckpointSink } from '../../sandbox/index.ts';
 import type { ExecutionRequest } from '../execution.ts';
 import type { RunRef } from '../run-protocol.ts';
 
@@ -21,7 +23,27 @@ export async function announce(
   if (!reach) return success(null);
   const { run, ...attempt } = reach;
   const options = { timeoutMs: ASK_MS };
-  const answer = await sender.ask(run as RunRef, 'reach', attempt, options);
+  return resultOf(await sender.ask(run as RunRef, 'reach', attempt, options));
+}
+
+/** Returns where a call saves its checkpoints, if its run wants them. */
+export function checkpointSink(
+  { checkpointTo, reach }: ExecutionRequest,
+  sender: Pick<Detached, 'ask'>,
+): CheckpointSink | undefined {
+  if (!checkpointTo) return undefined;
+  const { run, ...attempt } = checkpointTo;
+  const options = { timeoutMs: ASK_MS };
+  return {
+    isAtMostOnce: reach !== undefined,
+    save: (checkpoint) =>
+      sender
+        .ask(run as RunRef, 'checkpoint', { ...attempt, ...checkpoint }, options)
+        .then(resultOf),
+  };
+}
+
+function resultOf(answer: AskResult<SkeinError | undefined>): Result<null> {
   if (answer.kind !== 'answered') return { ok: false, error: answer.error };
   return answer.value ? { ok: false, error: answer.value } : success(null);
 }

@@ -58,7 +58,7 @@ import {
   type WorkspaceOwner,
 } from '../../sandbox/index.ts';
 import { HOST_CALL } from '../../telemetry/index.ts';
-import { announce } from '../effects/announce.ts';
+import { announce, checkpointSink } from '../effects/announce.ts';
 import {
   type CallOfRun,
   type linesActor,
@@ -267,6 +267,7 @@ async function executeCall(
       ? state.effects && remoteStorage(state.effects, request.storage, send)
       : undefined,
     beforeCalls: () => announce(request.reach, send),
+    checkpoints: checkpointSink(request, send),
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),
     ...(policy ? { policy } : {}),

@@ -5,7 +5,7 @@
 
 import Type from 'typebox';
 import type { Question } from '../../actors/index.ts';
-import { hashOf, QuestionSchema, resourcesOf, revealsSecret } from '../../actors/index.ts';
+import { hashOf, QuestionSchema, resourcesOf } from '../../actors/index.ts';
 import {
   type Clock,
   type CorrelationId,
@@ -19,7 +19,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { checkManifest, invalidJson } from '../../contracts/schemas.ts';
-import { grantsPolicy, type Sandbox } from '../../sandbox/index.ts';
+import { grantsPolicy, revealsSecret, type Sandbox } from '../../sandbox/index.ts';
 import { packageOf } from '../../skills/index.ts';
 import { Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { nodeIdOf } from '../../transport/index.ts';

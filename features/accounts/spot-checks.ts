@@ -14,7 +14,6 @@ import {
   failedExecution,
   hasLabels,
   outcomeOf,
-  revealsSecret,
 } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
@@ -27,6 +26,7 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import { revealsSecret } from '../../sandbox/index.ts';
 import { CONTESTED } from '../../transport/index.ts';
 import type { Job, Jobs, SignedAnswer } from './jobs.ts';
 import { TRACKED_MAX } from './rate-limits.ts';

@@ -9,7 +9,6 @@ import {
   hashOf,
   type Invocation,
   isOnce,
-  revealsSecret,
 } from '../../actors/index.ts';
 import {
   type Clock,
@@ -24,7 +23,7 @@ import {
   type TraceContext,
 } from '../../contracts/index.ts';
 import { type ActorRef, type ActorSystem, type RefOf, recordPause } from '../../kernel/index.ts';
-import { type HeldExecution, isOwnOrder } from '../../sandbox/index.ts';
+import { type HeldExecution, isOwnOrder, revealsSecret } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
@@ -53,7 +52,7 @@ export interface Attempt {
    * report if the call exceeds it.
    */
   readonly short?: { readonly cpuMs: number; readonly error: SkeinError };
-  /** What the attempt had done before it was held for approval. */
+  /** What the attempt had done before it was held for approval or cut off. */
   readonly resumes?: HeldExecution | undefined;
   /** The package to execute, if `skill` only describes the call: its name and its side effects. */
   readonly executes?: SkillPackage;
@@ -161,7 +160,7 @@ export function nextAttempt<A extends Attempt>(
   return { ...before, ...short, attempt: before.attempt + 1, startWallMs: Math.floor(nowMs) };
 }
 
-const placeOf = ({ step, call, attempt }: Attempt) => ({ step: step.id, call, attempt });
+export const placeOf = ({ step, call, attempt }: Attempt) => ({ step: step.id, call, attempt });
 
 /** Returns the event that is recorded before an attempt is made. */
 export const attemptStarted = (made: Attempt, { short: _, ...budget }: Granted = {}): RunEvent => ({

@@ -1,7 +1,12 @@
 /** Keeps what a skill had done when it was held for approval, so that it resumes from there. */
-import { type Execution, isOnce, revealsSecret } from '../../actors/index.ts';
+import { type Execution, isOnce } from '../../actors/index.ts';
 import { type Json, type Result, success } from '../../contracts/index.ts';
-import { type HeldExecution, isDelivered, type TapedEffect } from '../../sandbox/index.ts';
+import {
+  type HeldExecution,
+  isDelivered,
+  revealsSecret,
+  type TapedEffect,
+} from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord } from '../history/run-record.ts';

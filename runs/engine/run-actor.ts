@@ -3,13 +3,26 @@
 import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
 import { type Result, type RunId, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
+import type { Checkpoint } from '../../sandbox/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { refusalOfAnswer } from '../workflow/callbacks.ts';
+import { checkpointEvent } from './checkpoints.ts';
 import type { LiveCall } from './live-step.ts';
 import { Run } from './run.ts';
 import type { RunArgs } from './run-args.ts';
 import { continuingError } from './run-request.ts';
 import type { Signal } from './signals.ts';
+
+/** Records an event of an attempt, unless that was abandoned although it is still executing somewhere. */
+function recordFor(
+  run: Run,
+  { step, call, attempt }: OfAttempt,
+  eventOf: () => RunEvent,
+): Promise<SkeinError | undefined> {
+  const { attempt: now, state } = run.recordOf(step, call) ?? {};
+  if (now === attempt && state === 'running') return run.commit(() => run.emit(eventOf()));
+  return Promise.resolve(skeinError('RUN_CANCELLED', { reason: 'the call was abandoned' }));
+}
 
 /** Executes one incarnation of a run. */
 export const runActor = defineActor({
@@ -36,13 +49,11 @@ export const runActor = defineActor({
      * An at-most-once call is about to cause its side effect. Replies with an error if that could
      * not be recorded.
      */
-    reach: (run, attempt: OfAttempt, ctx) => {
-      const { attempt: now, state } = run.recordOf(attempt.step, attempt.call) ?? {};
-      // The attempt was abandoned, although it is still executing somewhere.
-      if (now !== attempt.attempt || state !== 'running')
-        return skeinError('RUN_CANCELLED', { reason: 'the call was abandoned' });
-      return ctx.replyLater(run.commit(() => run.emit({ type: 'attempt.reached', ...attempt })));
-    },
+    reach: (run, attempt: OfAttempt, ctx) =>
+      ctx.replyLater(recordFor(run, attempt, () => ({ type: 'attempt.reached', ...attempt }))),
+    /** A call has completed further effects. Replies as `reach` does. */
+    checkpoint: (run, checkpoint: OfAttempt & Checkpoint, ctx) =>
+      ctx.replyLater(recordFor(run, checkpoint, () => checkpointEvent(checkpoint, run.log))),
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
       run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),

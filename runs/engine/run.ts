@@ -42,11 +42,13 @@ import {
   nameOf,
   nextAttempt,
   packageOf,
+  placeOf,
   reachOf,
   attemptStarted as startOfAttempt,
   storeReplayData,
   suppliedOutput,
 } from './attempt.ts';
+import { loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
 import {
   finalFailure,
@@ -272,7 +274,7 @@ export class Run implements RunContext {
           if (!this.#endIfCancelled(call)) this.#attempt(call);
         });
       case 'running':
-        return this.#failed(call, interruptedExecution(call), before.hasReached !== false);
+        return this.#cutOff(call, interruptedExecution(call));
       default:
         if ((before.error && isLost(before.error)) || !this.#endIfCancelled(call))
           this.#attempt(call);
@@ -345,13 +347,35 @@ export class Run implements RunContext {
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && mayWait(call, answer);
       if (isHeld && this.args.approvals) return this.#awaitApproval(call, answer, result.error);
-      // A lost attempt cannot report its side effects, so the event history decides.
-      const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
-      return this.#failed(call, answer, hasReached || answer.usage.hostCalls > 0);
+      if (result.error.code === 'THREAD_LOST') return this.#cutOff(call, answer);
+      // The code or the input has changed, so the recorded effects are of no use.
+      const isStale =
+        result.error.code === 'TAPE_DIVERGED' && this.recordOf(call.step.id, call.call)?.recoveries;
+      return this.#failedAsRecorded(call, isStale ? interruptedExecution(call) : answer);
     }
     // The attempt's start was not recorded, so it never ran.
     this.record.attempts--;
     this.completeCall(call.live, call.call, { ok: false, error: answer });
+  }
+
+  /** Resumes an attempt that was lost with its thread or its node, if it has recorded its effects. */
+  #cutOff(call: LiveCall, execution: Execution): void {
+    const record = this.recordOf(call.step.id, call.call);
+    if (!mayRecover(call, record) || this.whyStopped())
+      return this.#failedAsRecorded(call, execution);
+    if (this.isResting) return;
+    this.after(loadCheckpoints(this, record), (resumes) => {
+      if (!resumes.ok) return this.interrupt(resumes.error);
+      if (!resumes.value || this.whyStopped()) return this.#failedAsRecorded(call, execution);
+      this.emit({ type: 'attempt.recovered', ...placeOf(call) });
+      this.#scheduled.push({ ...call, resumes: resumes.value });
+    });
+  }
+
+  /** A lost attempt cannot report its side effects, so the event history decides. */
+  #failedAsRecorded(call: LiveCall, execution: Execution): void {
+    const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
+    this.#failed(call, execution, hasReached || execution.usage.hostCalls > 0);
   }
 
   #succeeded(call: LiveCall, execution: Execution, value: Json): void {
@@ -595,6 +619,7 @@ export class Run implements RunContext {
         ...invocationOf(call),
         ...spends,
         ...reach,
+        ...(takesCheckpoints(call) && { checkpointTo: { run: this.#ctx.self, ...placeOf(call) } }),
         ...(resumes && { resumes }),
         ...(callerTrace && { callerTrace }),
       };

@@ -155,6 +155,17 @@ export type RunEvent =
     } & OfAttempt)
   /** The attempt may cause side effects from here on. Their outcome is unknown until it ends. */
   | ({ readonly type: 'attempt.reached' } & OfAttempt)
+  /** The attempt has completed further host calls. `tape` lists them, after the first `from`. */
+  | ({
+      readonly type: 'attempt.checkpoint';
+      readonly from: number;
+      readonly tape: StoredValue;
+      readonly logBytes: number;
+      /** An at-most-once attempt may from here on have caused an effect that is not recorded. */
+      readonly isInDoubt: boolean;
+    } & OfAttempt)
+  /** An attempt that was cut off resumes after its recorded host calls. */
+  | ({ readonly type: 'attempt.recovered' } & OfAttempt)
   | ({
       readonly type: 'attempt.failed';
       readonly skill: string;

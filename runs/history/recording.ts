@@ -5,7 +5,7 @@
 
 import Type from 'typebox';
 import type { ContractTerms } from '../../actors/index.ts';
-import { hashOf, revealsSecret } from '../../actors/index.ts';
+import { hashOf } from '../../actors/index.ts';
 import {
   type CorrelationId,
   checker,
@@ -29,7 +29,7 @@ import {
   StepSchema,
 } from '../../contracts/schemas.ts';
 import { readTextFile } from '../../host/index.ts';
-import type { TapedEffect } from '../../sandbox/index.ts';
+import { revealsSecret, type TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { VerificationFacts } from '../engine/attempt.ts';
 import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';

@@ -54,6 +54,12 @@ export interface CallRecord {
   readonly waitsFor?: Wait;
   /** What the latest attempt had done when it was last held for approval. */
   readonly held?: { readonly tape: StoredValue; readonly logBytes: number } | undefined;
+  /** What the latest attempt has recorded since it started or was held. */
+  readonly checkpoints?: Extract<RunEvent, { readonly type: 'attempt.checkpoint' }>[] | undefined;
+  /** False while `held` and `checkpoints` have every effect of an at-most-once attempt. */
+  readonly isInDoubt?: boolean | undefined;
+  /** How often the attempt has resumed from its latest checkpoint. */
+  readonly recoveries?: number | undefined;
   /** The error of the latest failed attempt. */
   readonly error?: SkeinError;
   readonly forwarded?: Forwarded;
@@ -215,9 +221,17 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return change(record, event, { attempt, startWallMs, hasReached, state: 'running' });
     }
     case 'attempt.reached':
-      return change(record, event, { hasReached: true });
+      return change(record, event, { hasReached: true, isInDoubt: true });
+    case 'attempt.checkpoint': {
+      const { checkpoints = [] } = callIn(record, event) ?? {};
+      checkpoints.push(event);
+      return change(record, event, { checkpoints, isInDoubt: event.isInDoubt, recoveries: 0 });
+    }
+    case 'attempt.recovered':
+      return change(record, event, { recoveries: (callIn(record, event)?.recoveries ?? 0) + 1 });
     case 'attempt.failed': {
       spend(record, event.step, event);
+      dropProgress(record, event);
       const { error, retryInMs } = event;
       const lost = (callIn(record, event)?.lost ?? 0) + (isLost(error) ? 1 : 0);
       const state = retryInMs === null ? 'failed' : 'retrying';
@@ -226,6 +240,7 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     case 'attempt.succeeded': {
       const { usage, output, outputHash, facts, rule, hasFailed } = event;
       spend(record, event.step, { usage });
+      dropProgress(record, event);
       const { waitsFor } = callIn(record, event) ?? {};
       if (waitsFor?.kind === 'signal') record.signals.get(waitsFor.name)?.shift();
       const value = facts ? { output, outputHash, facts } : { output };
@@ -237,7 +252,8 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       spend(record, event.step, { usage });
       const waitsFor = { kind: 'approval', approval, untilMs: expiresAtMs } as const;
       const held = tape && { tape, logBytes: usage.logBytes };
-      return change(record, event, { state: 'waiting', waitsFor, held });
+      dropProgress(record, event);
+      return change(record, event, { state: 'waiting', waitsFor, held, isInDoubt: false });
     }
     case 'step.paused': {
       const attempt = callIn(record, event)?.attempt || 1;
@@ -356,6 +372,13 @@ function change(
 ): void {
   const before = callIn(record, place) ?? NOT_STARTED;
   record.steps.get(place.step)?.called.set(place.call, { ...before, ...changes });
+}
+
+/** Drops what an earlier execution of a call has recorded of its host calls. */
+function dropProgress(record: RunRecord, place: Parameters<typeof callIn>[1]): void {
+  const { held, checkpoints } = callIn(record, place) ?? {};
+  if (held || checkpoints)
+    change(record, place, { held: undefined, checkpoints: undefined, recoveries: undefined });
 }
 
 /** Lifts a pause, whatever caused it. */

@@ -7,7 +7,7 @@ import type { Json, Result, SkeinError } from '../../contracts/index.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import type { HostCall, TapedEffect } from './effect-log.ts';
 
-/** What an execution had done when it was held for approval. */
+/** What an execution had done when it was held for approval, or at its last checkpoint. */
 export interface HeldExecution {
   /** Its answered host calls, in delivery order. */
   readonly effects: readonly TapedEffect[];

@@ -48,12 +48,19 @@ const holdOf = ({ answer, atMs }: TapedEffect): SkeinError | undefined =>
 export const isDelivered = (effect: TapedEffect): boolean =>
   effect.answer !== undefined && !holdOf(effect);
 
+/**
+ * Returns whether a host call gave the skill a secret, which may then appear anywhere later in its
+ * effect log.
+ */
+export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
+  name === 'secret.get' && answer?.ok === true;
+
 export class EffectRecorder {
   readonly #answered: TapedEffect[];
   readonly #inherited: ReadonlyMap<number, TapedEffect>;
   readonly #open = new Map<number, HostCall>();
 
-  /** `inherited` are the answers that the run received before it was held for approval. */
+  /** `inherited` are the answers that the run received before it was held for approval, or cut off. */
   constructor(inherited: readonly TapedEffect[] = []) {
     this.#answered = [...inherited];
     this.#inherited = new Map(inherited.map((effect) => [effect.seq, effect]));
@@ -62,6 +69,11 @@ export class EffectRecorder {
   /** The number of calls without an answer. */
   get openCalls(): number {
     return this.#open.size;
+  }
+
+  /** The calls without an answer. */
+  get open(): readonly HostCall[] {
+    return [...this.#open.values()];
   }
 
   /** Returns whether the call at this position was answered before the run was held. */

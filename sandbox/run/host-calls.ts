@@ -65,7 +65,11 @@ export class HostCalls {
     this.#abort.abort();
   }
 
-  async serve({ seq, name, args }: CallFrame): Promise<{
+  /** With `recorded`, the call is performed only once that has succeeded. */
+  async serve(
+    { seq, name, args }: CallFrame,
+    recorded?: Promise<Result<null>>,
+  ): Promise<{
     readonly result: Result<Json>;
     readonly endWallMs: number;
   }> {
@@ -91,7 +95,7 @@ export class HostCalls {
       ? this.#sleep(args)
       : name === STORAGE_READ && readStorage
         ? readStorage(args[0] ?? null)
-        : this.#allowed().then((allowed) =>
+        : this.#allowed(recorded).then((allowed) =>
             allowed.ok
               ? guardedCall({ ...call, traceHeaders }, grants, effects, this.gate)
               : allowed,
@@ -112,9 +116,10 @@ export class HostCalls {
     return { result, endWallMs };
   }
 
-  #allowed(): Promise<Result<null>> {
+  #allowed(recorded: Promise<Result<null>> | undefined): Promise<Result<null>> {
     this.#mayCall ??= this.#request.beforeCalls?.() ?? Promise.resolve(success(null));
-    return this.#mayCall;
+    if (!recorded) return this.#mayCall;
+    return this.#mayCall.then((allowed) => (allowed.ok ? recorded : allowed));
   }
 
   /** Resolves after the given delay. The run's wall-clock limit ends a wait that is too long. */

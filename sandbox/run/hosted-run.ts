@@ -34,6 +34,7 @@ import {
 } from '../protocol/frames.ts';
 import { ApprovalHold } from './approval-hold.ts';
 import { callsWithin } from './call-rate.ts';
+import { Checkpoints } from './checkpoints.ts';
 import {
   type EffectAnswer,
   EffectRecorder,
@@ -127,6 +128,7 @@ export class HostedRun implements HostJob {
   #hostsLost = 0;
   /** The number of answers that the run had when it last lost a host. */
   #answersAtLastLoss = 0;
+  readonly #checkpoints: Checkpoints | undefined;
   #virtualMs: number;
   #calls = 0;
   /** How many of the calls were answered before the run was held for approval. */
@@ -143,6 +145,9 @@ export class HostedRun implements HostJob {
     this.#replayer = request.tape ? new EffectReplayer(request.tape) : undefined;
     const { resumes, entry = { kind: 'skill' } } = request;
     this.#recorder = new EffectRecorder(resumes?.effects);
+    this.#checkpoints =
+      request.checkpoints &&
+      new Checkpoints(request.checkpoints, this.#recorder, () => this.#logBytes);
     this.#hold = entry.kind === 'skill' && !this.#isPlain ? new ApprovalHold() : undefined;
     this.#logBytes = resumes?.logBytes ?? 0;
     this.#virtualMs =
@@ -443,7 +448,10 @@ export class HostedRun implements HostJob {
   async #serve(call: CallFrame): Promise<void> {
     // A timer advances the virtual clock by its full delay, whatever the node's clock says.
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
-    const { result, endWallMs } = await this.#hostCalls.serve(call);
+    const { result, endWallMs } = await this.#hostCalls.serve(
+      call,
+      this.#checkpoints?.beforeCall(call.name),
+    );
     if (this.#hold?.passes(call.seq, result) !== false)
       this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
     if (this.#hold?.ending) this.#abandon(this.#hold.ending);
@@ -467,6 +475,7 @@ export class HostedRun implements HostJob {
     if (this.#settled) return;
     this.#virtualMs = Math.max(this.#virtualMs, atMs);
     this.#recorder.answered(seq, answer, this.#virtualMs);
+    this.#checkpoints?.update();
     this.#stopWaiting();
     if (this.#phase.kind === 'computing') this.#deliverAnswers();
   }
@@ -536,6 +545,7 @@ export class HostedRun implements HostJob {
     if (this.#phase.kind === 'suspended') this.#phase.deadline.cancel();
     this.#phase = { kind: 'settled', slot: this.#slot };
     this.#watchdog?.stop();
+    this.#checkpoints?.stop();
     this.#callerDeadline?.cancel();
     // Aborting creates an error with a stack trace, which is costly, so it is skipped if there were
     // no calls.

@@ -15,6 +15,7 @@ import {
 import type { HostEffects } from '../capabilities/dispatch.ts';
 import type { RunPolicy } from '../policy/policy-check.ts';
 import type { HeldExecution } from './approval-hold.ts';
+import type { CheckpointSink } from './checkpoints.ts';
 import type { EffectTape } from './effect-log.ts';
 import type { RunEntry } from './schema-rules.ts';
 
@@ -79,7 +80,7 @@ export interface RunRequest {
    * writes no log lines.
    */
   readonly tape?: EffectTape;
-  /** Resumes a run that was held for approval: these host calls are answered, and not performed again. */
+  /** Resumes a run that was held for approval or cut off: these host calls are answered, and not performed again. */
   readonly resumes?: HeldExecution;
   /**
    * Marks a spot check of a call that succeeded under another node's policy. The effect log must
@@ -96,6 +97,8 @@ export interface RunRequest {
   readonly readStorage?: ((requests: Json) => Promise<Result<Json>>) | undefined;
   /** Awaited before the first host call is served. If it fails, every call fails the same way. */
   readonly beforeCalls?: () => Promise<Result<null>>;
+  /** Receives the effect log while the skill executes. */
+  readonly checkpoints?: CheckpointSink | undefined;
   readonly onHostCallBegun?: (call: HostCallBegun) => void;
   /** Returns the headers for the outbound requests of a host call that has begun. */
   readonly traceHeaders?: (seq: number) => TraceHeaders | undefined;

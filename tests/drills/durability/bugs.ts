@@ -11,7 +11,7 @@ export const DURABILITY_BUGS: readonly Mutant[] = [
   {
     name: 'a new owner repeats the calls that were in flight',
     file: 'runs/engine/run.ts',
-    from: 'return this.#failed(call, interruptedExecution(call), before.hasReached !== false);',
+    from: 'return this.#cutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },
   {

@@ -141,7 +141,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: "a call's side effect is not recorded",
     file: 'runs/history/run-record.ts',
-    from: 'return change(record, event, { hasReached: true });',
+    from: 'return change(record, event, { hasReached: true, isInDoubt: true });',
     to: 'return;',
   },
   {
@@ -153,7 +153,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'a call interrupted by a crash is re-executed regardless of its effects',
     file: 'runs/engine/run.ts',
-    from: 'return this.#failed(call, interruptedExecution(call), before.hasReached !== false);',
+    from: 'return this.#cutOff(call, interruptedExecution(call));',
     to: 'return this.#attempt(call);',
   },
   {

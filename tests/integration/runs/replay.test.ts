@@ -8,7 +8,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { revealsSecret } from '../../../actors/execution.ts';
 import { runDifferences } from '../../../cli/runs/diff.ts';
 import type { Json, RunId, StructuredOutcome } from '../../../contracts/index.ts';
 import { realPorts, realProcesses } from '../../../host/index.ts';
@@ -16,6 +15,7 @@ import { type RunRecording, readRecording } from '../../../runs/history/recordin
 import { firstDifference, Replay } from '../../../runs/history/replay.ts';
 import { askStoppedNode, type SkeinNode } from '../../../runtime/index.ts';
 import { type Sandbox, startSandbox, type TapedEffect } from '../../../sandbox/index.ts';
+import { revealsSecret } from '../../../sandbox/run/effect-log.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
