@@ -104,6 +104,8 @@ export interface CallbackAnswer<Body = Untyped> {
   readonly body: Body;
   /** The parameters that were added to the URL. One that occurs more than once has a list. */
   readonly query: Readonly<Record<string, string | readonly string[] | undefined>>;
+  /** With the option `raw`: the request's headers by their lowercase names, without cookies and `authorization`. */
+  readonly headers?: Readonly<Record<string, string | undefined>>;
 }
 
 /** A single-use URL that completes one wait of a run. */
@@ -173,15 +175,17 @@ export interface WorkflowContext<Calls = UntypedCalls>
   };
   /**
    * Creates a callback URL for a webhook or for a link in a mail. It expires after `timeout`, by default
-   * 7 days, or when the run ends. `title` heads the page that a browser shows.
+   * 7 days, or when the run ends. `title` heads the page that a browser shows. With `raw`, the
+   * answer has the exact bytes and the headers of the request, as a webhook's signature needs.
    * @example
-   * const review = await ctx.callback({ timeout: '3d', title: 'Approve the refund?' });
+   * const review = await ctx.callback({ timeout: '3d', title: 'Refund of order 17' });
    * await ctx.call('mail', { approve: `${review.url}?verdict=yes` });
    * const isApproved = (await review.wait())?.query.verdict === 'yes';
    */
   readonly callback: <Body = Untyped>(options?: {
     readonly timeout?: Duration;
     readonly title?: string;
+    readonly raw?: boolean;
   }) => Promise<Callback<Body>>;
   /** Registers a function that reads the workflow's variables. It cannot change the run. */
   readonly query: (name: string, handler: (input: Untyped) => unknown) => void;

@@ -55,7 +55,7 @@ export const PACKAGE_ERRORS = {
     'final',
   )<{ skill: string; version: string; reason: string }>(
     (d) => `version ${d.skill}@${d.version} was rejected: ${d.reason}`,
-    'Changed content needs a new version that is higher than the existing ones; in an actor file, set `packageVersion`. --allow-older publishes a lower version, and `skein skills remove` deletes a version that was added from a folder.',
+    'Changed content needs a new version that is higher than the existing ones; in the file of an actor, set `packageVersion`, and in that of a workflow, the option `version`. --allow-older publishes a lower version, and `skein skills remove` deletes a version that was added from a folder.',
   ),
   SKILL_BUILD_FAILED: row(
     'input',

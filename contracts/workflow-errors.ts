@@ -10,9 +10,9 @@ export interface Thrown extends ThrownDetails {
 }
 
 const CLOSED_CALLBACKS = {
-  used: 'this callback has already been answered',
-  expired: 'this callback has expired',
-  ended: 'this callback no longer takes an answer, because its run has ended',
+  used: 'this URL has already been used',
+  expired: 'this URL has expired',
+  ended: 'this URL no longer takes an answer, because its workflow has ended',
 } as const;
 
 export const WORKFLOW_ERRORS = {
@@ -46,10 +46,10 @@ export const WORKFLOW_ERRORS = {
   QUERY_NOT_FOUND: missing<{ runId: string; query: string; known: readonly string[] }>(
     (d) =>
       `${d.runId} has no query named ${d.query}; it has ${d.known.length === 0 ? 'none' : d.known.join(', ')}`,
-    'A workflow registers a query with `ctx.query(name, handler)`. Register it before the first `await`.',
+    'A workflow registers a query with `ctx.query(name, handler)`. It exists once the code has reached that line.',
   ),
   CALLBACK_NOT_FOUND: missing<Record<never, never>>(
-    () => 'no callback has this URL',
+    () => 'this URL is incomplete or unknown',
     'Use the URL exactly as `ctx.callback` returned it. A callback is also unknown once retention has deleted its run.',
   ),
   CALLBACK_CLOSED: row(

@@ -23,13 +23,15 @@ export type WorkflowInput =
 /** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` asks for admission. */
 export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate' | 'callback';
 
-/** The result of a `callback` command, whose input is `expiresAtMs` and `title`. */
+/** The result of a `callback` command, whose input is `expiresAtMs`, `title` and `raw`. */
 export interface CallbackTicket {
   readonly url: string;
   /** The name of the signal that delivers the answer. */
   readonly signal: string;
   readonly expiresAtMs: number;
   readonly title?: string;
+  /** The answer has the exact bytes and the headers of the request. */
+  readonly raw?: boolean;
 }
 
 /** The place in a workflow's own files that issued a command. */

@@ -45,7 +45,7 @@ if (import.meta.main) {
     const outcome = await node.execute({ target, input: card });
     const line = `${outcome.ok ? 'booked' : outcome.error.code}: ${log.splice(0).join(', ')}`;
     console.log(line);
-    if (line !== expected) throw new Error(`expected ${expected}`);
+    if (line !== expected) throw new Error(`expected ${expected}`, { cause: outcome });
   };
   const bookings = 'book flight, book hotel, book car';
   await travel('valid', `booked: ${bookings}, charge`);

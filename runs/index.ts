@@ -40,7 +40,7 @@ export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
 export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
 export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
-export type { FoundCallback, RetryRun, RunControl } from './engine/run-control.ts';
+export type { FoundCallback, RetryRun, RunControl, Upgraded } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
 export type { RunCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';

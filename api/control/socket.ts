@@ -145,27 +145,25 @@ export interface BodyLimit {
 }
 const DEFAULT_LIMIT: BodyLimit = { mostBytes: LIMITS.httpBodyBytes, take: () => undefined };
 
-const tooLarge = (mostBytes: number): Failure =>
-  failure('ARGUMENT_INVALID', {
-    argument: 'body',
-    found: `more than ${mostBytes} bytes in one request`,
-    expected: 'a smaller body; read large files in chunks with `forEach` and `chunkBytes`',
-  });
-
-/** Fails with ARGUMENT_INVALID if the body is too large, or as `take` does. */
+/** Fails as `take` does, or with ARGUMENT_INVALID and `expected` if the body is too large. */
 export async function readBytes(
   request: IncomingMessage,
   { mostBytes, take }: BodyLimit,
+  expected = 'a smaller body; read large files in chunks with `forEach` and `chunkBytes`',
 ): Promise<Result<Buffer>> {
+  const tooLarge = (): Failure => {
+    const found = `more than ${mostBytes} bytes in one request`;
+    return failure('ARGUMENT_INVALID', { argument: 'body', found, expected });
+  };
   const chunks: Buffer[] = [];
   // A declared length over the limit is rejected at once. Only bytes that have arrived are counted
   // by `take`.
-  if (Number(request.headers['content-length'] ?? 0) > mostBytes) return tooLarge(mostBytes);
+  if (Number(request.headers['content-length'] ?? 0) > mostBytes) return tooLarge();
   let receivedBytes = 0;
   for await (const chunk of request) {
     const { length } = chunk as Buffer;
     receivedBytes += length;
-    const refused = receivedBytes > mostBytes ? tooLarge(mostBytes) : take(length);
+    const refused = receivedBytes > mostBytes ? tooLarge() : take(length);
     if (refused) return refused;
     chunks.push(chunk as Buffer);
   }

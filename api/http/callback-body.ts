@@ -19,18 +19,35 @@ const JSON_TYPE = /^application\/(?:.+\+)?json$/;
 const FORM_TYPE = 'application/x-www-form-urlencoded';
 const TEXT_TYPE = /^text\/|[/+]xml$|^$/;
 
+/** Credentials that a browser or a proxy adds must not end up in a run's history. */
+const PRIVATE_HEADERS: readonly string[] = ['authorization', 'cookie', 'proxy-authorization'];
+
+/** Returns the headers of a raw answer, in the form of `encodeValue`. */
+export const callbackHeaders = ({ headers }: IncomingMessage): Json =>
+  encodeValue(
+    Object.fromEntries(
+      Object.entries(headers).flatMap(([name, value]) =>
+        PRIVATE_HEADERS.includes(name) ? [] : [[name, String(value)]],
+      ),
+    ),
+  );
+
 /** Returns the body in the form of `encodeValue`. Fails with ARGUMENT_INVALID or OVERLOADED. */
 export async function readCallbackBody(
   request: IncomingMessage,
   limit: BodyLimit,
+  isRaw: boolean,
 ): Promise<Result<Json>> {
   const { 'content-encoding': encoding = 'identity', 'content-type': type = '' } = request.headers;
-  if (encoding.toLowerCase() !== 'identity') {
+  if (!isRaw && encoding.toLowerCase() !== 'identity') {
     const problem = { found: encoding.slice(0, 100), expected: 'an uncompressed body' };
     return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
   }
-  const bytes = await readBytes(request, limit);
-  const body = bytes.ok ? bodyOf(bytes.value, type.toLowerCase()) : bytes;
+  const bytes = await readBytes(request, limit, 'a smaller body');
+  if (!bytes.ok) return bytes;
+  const body = isRaw
+    ? success(new Uint8Array(bytes.value))
+    : bodyOf(bytes.value, type.toLowerCase());
   if (!body.ok) return body;
   try {
     return success(encodeValue(body.value));

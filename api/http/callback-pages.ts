@@ -10,6 +10,7 @@ const STYLE = `
 main { max-width: 30rem; margin: 15vh auto; padding: 0 1.5rem; overflow-wrap: anywhere }
 h1 { font-size: 1.4rem; line-height: 1.3 }
 button { font: inherit; padding: .6rem 1.6rem; border: 0; border-radius: 6px; color: #fff; background: #1f6feb; cursor: pointer }
+.answer { font-size: 1.25rem; padding: .6rem 1rem; border: 1px solid #8886; border-radius: 6px }
 small { display: block; margin-top: 1.5rem; opacity: .7 }`;
 const STYLE_HASH = createHash('sha256').update(STYLE).digest('base64');
 
@@ -37,22 +38,35 @@ function sendPage(response: ServerResponse, status: number, title: string, conte
   response.end(html);
 }
 
+type Query = Readonly<Record<string, string | readonly string[]>>;
+
+const fieldsOf = (query: Query): string =>
+  Object.entries(query)
+    .map(
+      ([name, value]) =>
+        `<p class="answer">${xmlText(name)}: <strong>${xmlText(String(value))}</strong></p>`,
+    )
+    .join('');
+
 /** Shows what the link will send. The form posts to the page's own address, with its query. */
 export function sendConfirmation(
   response: ServerResponse,
   { title = 'Confirm your answer', expiresAtMs }: FoundCallback,
-  query: Readonly<Record<string, string | readonly string[]>>,
+  query: Query,
 ): void {
-  const fields = Object.entries(query).map(
-    ([name, value]) => `<p>${xmlText(name)}: <strong>${xmlText(String(value))}</strong></p>`,
-  );
-  const form = '<form method="post"><button>Confirm</button></form>';
+  const label = Object.keys(query).length > 0 ? 'Send this answer' : 'Confirm';
+  const form = `<form method="post"><button>${label}</button></form>`;
   const note = `<small>This link works once, until ${new Date(expiresAtMs).toUTCString()}.</small>`;
-  sendPage(response, 200, title, `${fields.join('')}${form}${note}`);
+  sendPage(response, 200, title, `${fieldsOf(query)}${form}${note}`);
 }
 
-export const sendThanks = (response: ServerResponse): void =>
-  sendPage(response, 200, 'Your answer was recorded', '<p>You can close this page.</p>');
+export const sendThanks = (response: ServerResponse, query: Query): void =>
+  sendPage(
+    response,
+    200,
+    'Your answer was recorded',
+    `${fieldsOf(query)}<p>You can close this page.</p>`,
+  );
 
 export function sendProblemPage(response: ServerResponse, problem: Problem): void {
   const { status, retryable, detail } = problem;

@@ -18,7 +18,7 @@ import {
   type RunControl,
 } from '../../runs/index.ts';
 import type { ControlClient } from '../control/client.ts';
-import { readCallbackBody } from './callback-body.ts';
+import { callbackHeaders, readCallbackBody } from './callback-body.ts';
 import { sendConfirmation, sendProblemPage, sendThanks } from './callback-pages.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import type { RequestLimits } from './limits.ts';
@@ -61,7 +61,10 @@ export class CallbackRoutes {
     const { method = '', url = '' } = request;
     if (!METHODS.includes(method)) {
       response.setHeader('allow', METHODS.join(', '));
-      return failure('METHOD_REFUSED', { found: `${method} on a callback URL`, expected: 'POST' });
+      return failure('METHOD_REFUSED', {
+        found: `${method} on a callback URL`,
+        expected: METHODS.join(', '),
+      });
     }
     const found = await this.#find(url);
     if (!found.ok) return found;
@@ -74,14 +77,18 @@ export class CallbackRoutes {
         : failure('CALLBACK_CLOSED', { state: callback.state });
     // The limits release a request when its response closes, which may have happened by now.
     if (response.closed) return;
+    const { raw = false } = callback;
+    const limit = this.#limits.bodyLimit(callback, response, BODY_BYTES);
     const body =
-      this.#limits.enter(callback, response) ??
-      (await readCallbackBody(request, this.#limits.bodyLimit(callback, response, BODY_BYTES)));
+      this.#limits.enter(callback, response) ?? (await readCallbackBody(request, limit, raw));
     if (!body.ok) return body;
-    const answer = { body: body.value, query: encodeValue(query.value) };
+    const headers = raw ? { headers: callbackHeaders(request) } : {};
+    const answer = { body: body.value, query: encodeValue(query.value), ...headers };
     const recorded = await answerCallback(this.#runs, callback, answer);
     if (!recorded.ok) return recorded;
-    return isFromBrowser(request) ? sendThanks(response) : sendJson(response, 200, { ok: true });
+    return isFromBrowser(request)
+      ? sendThanks(response, query.value)
+      : sendJson(response, 200, { ok: true });
   }
 
   async #find(url: string): Promise<Result<FoundCallback>> {

@@ -15,6 +15,7 @@ import { realPorts, realProcesses } from '../../host/index.ts';
 import { type RunSummary, UpgradeChecker } from '../../runs/index.ts';
 import { type Sandbox, startSandbox } from '../../sandbox/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
+import { askJournals } from '../shared/ask-node.ts';
 import {
   type GlobalOptions,
   green,
@@ -27,6 +28,7 @@ import {
 } from '../shared/output.ts';
 import { openRuns } from './open-runs.ts';
 import { recordingOn } from './replay.ts';
+import { listed } from './replay-text.ts';
 
 /** Each lane fetches a history while another replays one. */
 const LANES = 3;
@@ -55,7 +57,8 @@ export async function checkRunsCommand(
   await sandbox.value.close();
   const refused = verdicts.flatMap(({ run, error }) => (error ? { run: run.runId, error } : []));
   if (json) printJson({ workflow: name, checked: verdicts.length, refused });
-  else showVerdicts(verdicts, name);
+  else if (verdicts.length === 0) await showNoRuns(name, data);
+  else showVerdicts(verdicts);
   return refused.length === 0 ? 0 : 1;
 }
 
@@ -107,8 +110,21 @@ async function checkRun(
   return (await checker.whyNot(recording.value)) ?? success(true);
 }
 
-function showVerdicts(verdicts: readonly Verdict[], name: string): void {
-  if (verdicts.length === 0) return printLine(`No unfinished run executes ${printable(name)}.`);
+/** Runs are matched by name, so a workflow that has been renamed seems to have none. */
+async function showNoRuns(name: string, data: string): Promise<void> {
+  printLine(`No unfinished run executes ${printable(name)}.`);
+  const open = await askJournals(data, { kind: 'runs', isOpen: true, limit: 1_000 });
+  const names = [...new Set(open.ok ? open.value.map(({ plan }) => plan) : [])];
+  if (names.length > 0)
+    printNote(
+      wrap(
+        `Runs cannot move to a renamed workflow. These have unfinished runs: ${printable(listed(names))}`,
+        2,
+      ),
+    );
+}
+
+function showVerdicts(verdicts: readonly Verdict[]): void {
   const refused = verdicts.filter(({ error }) => error);
   for (const { run, error } of refused.slice(0, SHOWN_MAX)) {
     printLine(`${run.runId} ${red(error?.code ?? '')}`);

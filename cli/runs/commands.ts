@@ -147,7 +147,9 @@ function addRuns(program: CliCommand): void {
   some('upgrade', 'Move unfinished workflows to their current code', '[ids...]')
     .example(`skein runs upgrade --plan order`)
     .option('--plan <name>', 'instead of IDs: all unfinished runs of this workflow')
-    .handle(apply('upgrade'));
+    .handle(async (options, ids: readonly string[]) =>
+      (await import('./upgrade-runs.ts')).upgradeRunsCommand(ids, options),
+    );
   some('retry', 'Retry failed runs from the failed step', '[ids...]')
     .example(`skein runs retry --since 1h --new-skills`)
     .option(

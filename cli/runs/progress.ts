@@ -196,7 +196,7 @@ function describeTransition(event: RunEvent): string | undefined {
     case 'run.moved':
       return 'moved to another node';
     case 'run.paused':
-      return `paused by ${printable(event.by)} (use skein runs resume or skein runs cancel)`;
+      return `paused by ${printable(event.by)}${event.spent ? `: ${printable(event.spent.message)}` : ''} (use skein runs resume or skein runs cancel)`;
     case 'run.undoing': {
       const why =
         event.step === undefined ? 'the run is being stopped' : `step ${event.step} failed`;

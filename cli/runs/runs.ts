@@ -1,6 +1,6 @@
 /**
- * `skein runs`: lists and shows runs, and follows, signals, queries, cancels, pauses, resumes,
- * retries or upgrades them.
+ * `skein runs`: lists and shows runs, and follows, signals, queries, cancels, pauses, resumes
+ * or retries them.
  */
 
 import {
@@ -36,7 +36,6 @@ import {
 import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
-import { openRuns } from './open-runs.ts';
 import type { DrawnStep } from './picture.ts';
 import { signalCommandLine } from './signal-hint.ts';
 import { commandLines, workflowFields } from './workflow-lines.ts';
@@ -457,21 +456,20 @@ export async function queryCommand(
 }
 
 /** An action to send to a run's owner node. */
-export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry' | 'upgrade';
+export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry';
 
 const DONE: Readonly<Record<RunAction, string>> = {
   cancel: 'cancelled',
   pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
   resume: 'resumed',
   retry: 'is retrying from the failed step',
-  upgrade: 'now uses the current code',
 };
 
 /**
  * Warns that a change made while NATS is unavailable is not replicated, so a failover could miss
  * it.
  */
-async function warnIfNotReplicated(data: string): Promise<void> {
+export async function warnIfNotReplicated(data: string): Promise<void> {
   const client = controlOf(data, () => undefined);
   const status = await client.get<{
     readonly isNatsAnswering?: boolean;
@@ -510,8 +508,7 @@ export async function runActionCommand(
   const value = await readInput(output, '--output');
   if (!value.ok) return reportError(value.error, json);
   const given = value.value === undefined ? {} : { output: value.value as Json };
-  const select = action === 'upgrade' ? runsToUpgrade : failedRuns;
-  const wanted = ids.length > 0 ? success(ids) : await select(options);
+  const wanted = ids.length > 0 ? success(ids) : await failedRuns(options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const resumes = action === 'resume' || action === 'retry';
   const isStopped =
@@ -524,7 +521,7 @@ export async function runActionCommand(
   const left = new Map<string, number>();
   for (const id of wanted.value) {
     const result = await applyAction(action, id, options, given);
-    // A bulk action skips runs in another state, such as those that were compensated or have finished.
+    // A bulk retry skips runs that were compensated or are already running.
     if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
       const { state } = result.error.details as { readonly state: string };
       left.set(state, (left.get(state) ?? 0) + 1);
@@ -551,17 +548,6 @@ async function isCleaningUp(id: string, data: string): Promise<boolean> {
   const report = await askJournals(data, { kind: 'run', run: id });
   const { isCancelling = false, continuedAs } = (report.ok && report.value.workflow) || {};
   return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
-}
-
-/** Fails with ARGUMENT_INVALID without `--plan`. */
-async function runsToUpgrade({ data, plan }: RunActionOptions): Promise<Result<readonly string[]>> {
-  if (plan === undefined) {
-    const expected = 'run IDs, or --plan NAME to upgrade all unfinished runs of a workflow';
-    return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
-  }
-  const found = await openRuns(data, { plan });
-  if (found.ok && found.value.length === 0) printNote('No runs to upgrade.');
-  return found.ok ? success(found.value.map(({ runId }) => runId)) : found;
 }
 
 const BULK_RETRY_MAX = 1_000;

@@ -5,5 +5,6 @@ import { printable } from '../../contracts/index.ts';
 export function signalCommandLine(runId: string, name: string): string {
   const isPlain = /^[\w.:/@-]+$/.test(name);
   const word = isPlain ? name : `'${printable(name).replaceAll("'", "'\\''")}'`;
-  return `skein runs signal ${runId} ${name.startsWith('-') ? '-- ' : ''}${word} JSON`;
+  const value = name.startsWith('skein/callback-') ? `'{"body":JSON}'` : 'JSON';
+  return `skein runs signal ${runId} ${name.startsWith('-') ? '-- ' : ''}${word} ${value}`;
 }

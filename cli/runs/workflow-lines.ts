@@ -25,7 +25,7 @@ const numberOf = ({ step }: Step): number => Number(step.slice(step.lastIndexOf(
 
 function calleeOf({ via, skill, child }: Step): string {
   if (child) return `child ${child}`;
-  return via === 'timer' ? 'timer' : `${via} ${printable(skill)}`;
+  return via === 'timer' || via === 'callback' ? via : `${via} ${printable(skill)}`;
 }
 
 /** Lists the steps in the order of their commands, and marks where the report has left some out. */

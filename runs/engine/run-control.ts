@@ -110,7 +110,7 @@ export interface RunControl {
    * @example
    * await node.runs.upgrade(runId, { by: 'alice' });
    */
-  readonly upgrade: (run: string, how: { readonly by: string }) => Promise<Result<void>>;
+  readonly upgrade: (run: string, how: { readonly by: string }) => Promise<Result<Upgraded>>;
   /**
    * Returns what the run's event history would survive: nothing (`memory`), a crash of the process
    * (`fsynced`), or the loss of the machine (`replicated`). Fails with RUN_NOT_FOUND.
@@ -138,11 +138,21 @@ export interface RunControl {
   readonly fork: (run: string, how: ForkRun) => Promise<Result<Forked>>;
 }
 
+/** The result of `RunControl.upgrade`. */
+export interface Upgraded {
+  /** The package with the run's code from now on, as `name@version`. */
+  readonly code: string;
+  /** False if the run already had the current version of its code and of its skills. */
+  readonly isChanged: boolean;
+}
+
 /** A callback whose token has been checked. */
 export interface FoundCallback extends Omit<CallbackTicket, 'url'> {
   readonly runId: RunId;
   readonly tenant: TenantId;
   readonly state: CallbackState;
+  /** The idempotency key of the recorded answer. */
+  readonly answerKey?: string | undefined;
 }
 
 /** The options of `RunControl.retry`. */

@@ -8,6 +8,7 @@ import { loadValue } from '../../store/index.ts';
 import type { WorkflowParts } from '../engine/run-args.ts';
 import { mergeInput } from '../plan/plan-file.ts';
 import { effectsOfHostCall } from '../workflow/call-targets.ts';
+import { openCallbackIn } from '../workflow/callbacks.ts';
 import {
   codeOf,
   ENGINE_LABELS,
@@ -58,6 +59,12 @@ export async function forkWorkflow(
   const from = firstStep(ids, how.from, record, parts.wrongSteps);
   if (!from.ok) return from;
   const events = reusedEvents(record, history, ids.indexOf(from.value));
+  const issuedAt = history.inputs.findLast(({ commands }) => commands <= ids.indexOf(from.value));
+  const callback = openCallbackIn(recordWith(record.started, events), issuedAt?.nowMs ?? 0);
+  if (callback !== undefined) {
+    const expected = `${callback} or an earlier step, because the URL of that callback belongs to the original run`;
+    return failure('ARGUMENT_INVALID', { argument: 'from', found: from.value, expected });
+  }
   const ended = new Set(
     events.flatMap((event) =>
       event.type === 'step.succeeded' || event.type === 'step.failed' ? event.step : [],
@@ -99,6 +106,12 @@ export async function forkWorkflow(
     parts,
   );
   return appended.ok ? success({ runId, kept: [...ended], steps }) : appended;
+}
+
+function recordWith(started: RunRecord['started'], events: readonly RunEvent[]): RunRecord {
+  const record = newRecord(started, 0);
+  for (const event of events) applyEvent(record, event, 0);
+  return record;
 }
 
 /** Returns the step to start from. A result that a spot check found wrong is never reused. */
@@ -235,8 +248,7 @@ async function checkReplay(
     ...(FIRST_LABEL in started.labels && { isContinuation: true as const }),
   };
   const tryAs = async (inherited: InheritedIdentity) => {
-    const record = newRecord({ ...started, inherited }, 0);
-    for (const event of events) applyEvent(record, event, 0);
+    const record = recordWith({ ...started, inherited }, events);
     const fork = { ...run, past: { ...run.past, record } };
     const skills = how.skills
       ? await code.currentSkills(fork)

@@ -35,6 +35,7 @@ const checkRequest = checker(
     {
       expiresAtMs: Type.Integer({ minimum: 0, maximum: DATE_MS_MAX }),
       title: Type.Optional(Type.String({ maxLength: 500 })),
+      raw: Type.Optional(Type.Boolean()),
     },
     closed,
   ),
@@ -44,6 +45,7 @@ const checkAnswer = checker(
     {
       body: Type.Optional(Type.Unknown()),
       query: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
+      headers: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
     },
     closed,
   ),
@@ -104,14 +106,18 @@ export function ticketWithToken(record: RunRecord, token: string): CallbackTicke
   return own.length === given.length && timingSafeEqual(own, given) ? ticket : undefined;
 }
 
-export function stateOf(
-  { signal, expiresAtMs }: CallbackTicket,
-  { workflow, outcome }: RunRecord,
-  nowMs: number,
-): CallbackState {
+/** Returns the recorded answer to a callback. */
+export function answerTo({ signal }: CallbackTicket, { workflow }: RunRecord) {
+  for (const { cause } of workflow?.inputs ?? [])
+    if (cause.type === 'run.signalled' && cause.name === signal) return cause;
+  return undefined;
+}
+
+export function stateOf(ticket: CallbackTicket, record: RunRecord, nowMs: number): CallbackState {
+  const { expiresAtMs } = ticket;
+  const { workflow, outcome } = record;
   const { inputs = [], activated = 0, continued } = workflow ?? {};
-  if (inputs.some(({ cause }) => cause.type === 'run.signalled' && cause.name === signal))
-    return 'used';
+  if (answerTo(ticket, record)) return 'used';
   // The code may have seen the deadline pass on a node whose clock is ahead.
   if (Math.max(nowMs, inputs[activated - 1]?.nowMs ?? 0) >= expiresAtMs) return 'expired';
   return outcome || continued ? 'ended' : 'open';
@@ -138,7 +144,19 @@ export function refusalOfAnswer(
 export function invalidAnswer(value: Json): Failure | undefined {
   const checked = checkAnswer(value);
   if (checked.ok) return undefined;
-  const { pointer, ...mismatch } = checked.mismatch;
-  const argument = `answer${pointer === '/' ? '' : pointer}`;
-  return failure('ARGUMENT_INVALID', { argument, ...mismatch });
+  const expected = 'an object such as {"body":"paid"}, with only body, query and headers';
+  return failure('ARGUMENT_INVALID', {
+    argument: 'answer',
+    found: checked.mismatch.found,
+    expected,
+  });
+}
+
+/** Returns the step of a callback that had no answer at `nowMs`, and had not expired. */
+export function openCallbackIn(record: RunRecord, nowMs: number): string | undefined {
+  for (const [step, { via, seq }] of record.workflow?.commands ?? []) {
+    const ticket = via === 'callback' && ticketOf(record, String(seq));
+    if (ticket && stateOf(ticket, record, nowMs) === 'open') return step;
+  }
+  return undefined;
 }

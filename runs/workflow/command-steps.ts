@@ -194,7 +194,20 @@ export class CommandSteps {
     const lacking = LACKS_OF_NODE[error.code];
     if (!lacking) this.complete(live, target);
     else if (live.cancellation) this.complete(live, this.#cancelledWithoutTool(live, error));
-    else this.#run.pause(lacking, { spent: error });
+    else this.#pause(lacking, error);
+  }
+
+  /** The caller of an embedded node may only be awaiting the outcome, so the log says why none comes. */
+  #pause(by: string, spent: SkeinError): void {
+    const { args, system } = this.#run;
+    const { runId: run, correlationId } = args;
+    system.log.error('the run is paused', {
+      run,
+      correlationId,
+      code: spent.code,
+      error: spent.message,
+    });
+    this.#run.pause(by, { spent });
   }
 
   #cancelledWithoutTool({ step }: LiveStep, missing: SkeinError): Result<never> {

@@ -7,6 +7,7 @@ import {
   type Json,
   parseForm,
   type Result,
+  success,
 } from '../../contracts/index.ts';
 import type { FoundCallback, RunControl } from '../engine/run-control.ts';
 import { parseCallbackUrl } from './callbacks.ts';
@@ -17,19 +18,18 @@ const BY = 'its callback URL';
 /** Records an answer. A repeat of the recorded answer succeeds. Fails as `completeCallback` does. */
 export async function answerCallback(
   { signal }: Pick<RunControl, 'signal'>,
-  { runId, signal: name, state }: FoundCallback,
-  value: Json,
+  { runId, signal: name, state, answerKey }: FoundCallback,
+  answer: { readonly body: Json; readonly query: Json; readonly headers?: Json },
 ): Promise<Result<void>> {
-  if (state === 'expired' || state === 'ended') return failure('CALLBACK_CLOSED', { state });
-  const storable = checkedCanonicalJson(value, 'answer');
+  const storable = checkedCanonicalJson(answer, 'answer');
   if (!storable.ok) return storable;
-  const idempotencyKey = `${name}/${hashOf(value)}`;
-  const sent = await signal(runId, name, { by: BY, value, idempotencyKey });
-  const hasEnded = !sent.ok && ['RUN_CONFLICT', 'CALLBACK_CLOSED'].includes(sent.error.code);
-  if (hasEnded && state === 'used') return failure('CALLBACK_CLOSED', { state });
-  return !sent.ok && sent.error.code === 'RUN_CONFLICT'
-    ? failure('CALLBACK_CLOSED', { state: 'ended' })
-    : sent;
+  // A sender's retry has other headers, such as a new signature.
+  const idempotencyKey = `${name}/${hashOf([answer.body, answer.query])}`;
+  if (idempotencyKey === answerKey) return success(undefined);
+  if (state !== 'open') return failure('CALLBACK_CLOSED', { state });
+  const sent = await signal(runId, name, { by: BY, value: answer, idempotencyKey });
+  if (sent.ok || sent.error.code === 'IDEMPOTENCY_KEY_REUSED') return success(undefined);
+  return sent.error.code === 'RUN_CONFLICT' ? failure('CALLBACK_CLOSED', { state: 'ended' }) : sent;
 }
 
 /** Finds a callback by its URL. An unknown run is not told apart from a wrong secret. */

@@ -15,8 +15,10 @@ function preview(value: Json | undefined): string {
 }
 
 function described({ target, input }: Compared, pointer: string, part: Json | undefined): string {
-  const deadline = target === 'sleep' && typeof input === 'number' && new Date(input).toJSON();
-  if (deadline) return `a timer until ${deadline}`;
+  const untilMs: unknown =
+    target === 'sleep' ? input : pointer === '/expiresAtMs' && target === 'callback' && part;
+  const deadline = typeof untilMs === 'number' && new Date(untilMs).toJSON();
+  if (deadline) return `a ${target === 'sleep' ? 'timer' : target} until ${deadline}`;
   return `${printable(target)} with ${preview(part)}${pointer && ` at ${printable(pointer.slice(0, 200).toWellFormed())}`}`;
 }
 

@@ -15,12 +15,12 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import { findSkills, type PrepareParts } from '../engine/prepare-run.ts';
-import type { WorkflowParts } from '../engine/run-args.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
+import type { RunControl, Upgraded } from '../engine/run-control.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
-import { stateOf, ticketWithToken } from './callbacks.ts';
+import { answerTo, stateOf, ticketWithToken } from './callbacks.ts';
 import { codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { notLoadable, whyNotUpgradable } from './upgrade-check.ts';
@@ -32,6 +32,16 @@ export interface WorkflowControlParts extends PrepareParts {
   readonly contents: Contents;
   readonly runs: NodeRuns;
   readonly workflows: Pick<WorkflowParts, 'sandbox'>;
+}
+
+type StoredSkills = Readonly<Record<string, StoredValue>>;
+
+function changeOf(before: RunDefinition, after: RunDefinition): Upgraded {
+  const { name, version } = codeOf(after).manifest;
+  const isChanged = [...after.skills].some(
+    ([wanted, { contentHash }]) => contentHash !== before.skills.get(wanted)?.contentHash,
+  );
+  return { code: `${name}@${version}`, isChanged };
 }
 
 export class WorkflowControl {
@@ -58,7 +68,8 @@ export class WorkflowControl {
     if (!ticket) return failure('CALLBACK_NOT_FOUND', {});
     const { url: _, ...facts } = ticket;
     const state = stateOf(ticket, record, system.clock.wallMs());
-    return success({ ...facts, runId, tenant: record.started.tenant, state });
+    const answerKey = answerTo(ticket, record)?.idempotency?.key;
+    return success({ ...facts, runId, tenant: record.started.tenant, state, answerKey });
   };
 
   /** The query runs in an instance of its own, so it neither wakes nor changes the run. */
@@ -94,25 +105,32 @@ export class WorkflowControl {
     return runs.related.atLatest(id, async ({ runId, state }) => {
       if (state === 'succeeded' || state === 'failed')
         return failure('RUN_CONFLICT', { runId, state, wish: 'upgrade' });
-      const upgraded = await runs.events.appendAtRest(runId, async () => {
+      let upgraded: Upgraded = { code: '', isChanged: false };
+      const appended = await runs.events.appendAtRest(runId, async () => {
         const run = await this.#load(runId, 'upgrade');
-        const skills = run.ok ? await this.currentSkills(run.value, this.#upgradeProblem) : run;
+        if (!run.ok) return run;
+        const moved = await this.#withCurrentCode(run.value);
+        if (!moved.ok) return moved;
+        upgraded = changeOf(run.value.definition, moved.value.definition);
+        const skills =
+          (await this.#upgradeProblem(moved.value, run.value)) ?? (await this.#store(moved.value));
         return skills.ok ? success({ type: 'run.upgraded', by, skills: skills.value }) : skills;
       });
       runs.resume([runId]);
-      return upgraded;
+      return appended.ok ? success(upgraded) : appended;
     });
   };
 
   /**
    * Resolves and stores the current versions of a run's code and of the skills that it has called.
-   * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference, or as
-   * `problemOf` does.
+   * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference.
    */
-  async currentSkills(
-    run: LoadedRun,
-    problemOf = (moved: LoadedRun, _before: LoadedRun) => this.replayProblem(moved),
-  ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+  async currentSkills(run: LoadedRun): Promise<Result<StoredSkills>> {
+    const moved = await this.#withCurrentCode(run);
+    return moved.ok ? ((await this.replayProblem(moved.value)) ?? this.#store(moved.value)) : moved;
+  }
+
+  async #withCurrentCode(run: LoadedRun): Promise<Result<LoadedRun>> {
     const { definition } = run;
     const found = await findSkills(definition.plan, definition.folder, this.#parts);
     if (!found.ok) return found;
@@ -121,10 +139,12 @@ export class WorkflowControl {
       const newest = skills.has(wanted) ? undefined : this.#parts.registry.find(wanted);
       if (newest?.ok) skills.set(wanted, newest.value);
     }
-    const problem = await problemOf({ ...run, definition: { ...definition, skills } }, run);
-    if (problem) return problem;
+    return success({ ...run, definition: { ...definition, skills } });
+  }
+
+  async #store({ definition }: LoadedRun): Promise<Result<StoredSkills>> {
     const stored: Record<string, StoredValue> = {};
-    for (const [wanted, skill] of skills) {
+    for (const [wanted, skill] of definition.skills) {
       const kept = this.#parts.contents.store(skill as unknown as Json);
       const written = await kept.written;
       if (written?.ok === false) return written;

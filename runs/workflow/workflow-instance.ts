@@ -140,7 +140,9 @@ export class WorkflowInstance {
       const { ending } = status.value;
       if (ending?.kind === 'diverged') return this.#diverged(ending.seq, 'nothing in time');
       if (!isLast) continue;
-      if (this.#issued >= recorded) return success({ commands, logs, status: status.value });
+      // The caller reports code that lacks the workflow better than a divergence would.
+      if (this.#issued >= recorded || ending?.kind === 'unknown')
+        return success({ commands, logs, status: status.value });
       const threw = ending?.kind === 'threw' && `nothing, because it throws ${ending.message}`;
       return this.#diverged(this.#issued + 1, threw || 'nothing');
     }

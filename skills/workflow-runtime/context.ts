@@ -105,10 +105,10 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
       refuseOthers(others, 'ctx.signal', 'timeout');
       return nextSignal(name, timeout);
     },
-    callback: (options?: { readonly timeout?: Duration; readonly title?: string }) => {
-      const { timeout = CALLBACK_TIMEOUT, title, ...others } = optionsObject(options);
-      refuseOthers(others, 'ctx.callback', 'timeout and title');
-      const request = { expiresAtMs: Date.now() + millisecondsOf(timeout), title };
+    callback: (options: Parameters<WorkflowContext['callback']>[0]) => {
+      const { timeout = CALLBACK_TIMEOUT, title, raw, ...others } = optionsObject(options);
+      refuseOthers(others, 'ctx.callback', 'timeout, title and raw');
+      const request = { expiresAtMs: Date.now() + millisecondsOf(timeout), title, raw };
       return run
         .issue('callback', 'callback', request)
         .then((ticket) => callbackOf(ticket as CallbackTicket, nextSignal));

@@ -136,6 +136,10 @@ function Steps({
   );
 }
 
+/** Returns the step of the callback whose answer a signal delivers. */
+const callbackOf = (signal: string | null): string | undefined =>
+  /^skein\/(callback-\d+)@/.exec(signal ?? '')?.[1];
+
 /** The form that sends a signal to a waiting step. */
 function Send({ name, send }: { name: string; send: (value: unknown) => Promise<unknown> }) {
   const [isOpen, open] = useState(false);
@@ -186,7 +190,12 @@ function Actions({ client, run }: { client: SkeinClient; run: RunView }) {
       {signals.map(({ name, question }) => (
         <div key={name} class="wide">
           {question && <pre>{question}</pre>}
-          <Send name={name ?? ''} send={(value) => client.signal(run.id, name ?? '', value)} />
+          <Send
+            name={callbackOf(name) ? `the answer to ${callbackOf(name)}` : (name ?? '')}
+            send={(value) =>
+              client.signal(run.id, name ?? '', callbackOf(name) ? { body: value } : value)
+            }
+          />
         </div>
       ))}
       {run.state === 'paused' && (
@@ -288,8 +297,8 @@ export function RunPage({
         )}
         {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, until }) => (
           <p class="waits">
-            Waiting for {kind === 'time' ? 'a timer' : `${kind} `}
-            {kind === 'child' && name ? <RunLink id={name} /> : name}
+            Waiting for {kind === 'time' ? 'a timer' : callbackOf(name) ? '' : `${kind} `}
+            {kind === 'child' && name ? <RunLink id={name} /> : (callbackOf(name) ?? name)}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (
               <>

@@ -77,6 +77,19 @@ describe('a request without an API key', () => {
     expect((await answer()).body).toBe('done');
   });
 
+  it('keeps its exact bytes and its headers for a raw callback', async () => {
+    const { url, answer } = await start(node, { raw: true });
+    const sent = '{ "id": 12345678901234567890 }';
+    const sign = (signature) => post(url, sent, 'application/json', { signature, cookie: 'a=b' });
+    expect([(await sign('first')).status, (await sign('retry')).status]).toEqual([200, 200]);
+    const { body, headers } = await answer();
+    expect([Buffer.from(body).toString(), headers.signature, headers.cookie]).toEqual([
+      sent,
+      'first',
+      undefined,
+    ]);
+  });
+
   it('wins against simultaneous answers exactly once', async () => {
     const { url, answer } = await start();
     const responses = await Promise.all(Array.from({ length: 40 }, (_, n) => post(url, `${n}`)));
@@ -94,7 +107,7 @@ describe('a request without an API key', () => {
     for (const each of [...wrong, url.replace(run.slice(4), '0'.repeat(16))])
       expect(await (await post(each, '{}')).json()).toMatchObject({
         status: 404,
-        detail: 'no callback has this URL',
+        detail: 'this URL is incomplete or unknown',
       });
     const headers = { authorization: `Bearer ${token}` };
     expect((await fetch(`${node.httpUrl}/v1/runs/${run}`, { headers })).status).toBe(401);
@@ -125,6 +138,25 @@ it('an operator answers a callback with its signal, which uses it up', async () 
   valueIn(await send({ body: 'by hand' }));
   expect(await answer()).toEqual({ body: 'by hand', query: {} });
   expect((await post(url, '{}')).status).toBe(410);
+});
+
+it('a fork gets a URL of its own, or reuses the answer', async () => {
+  const skill = files.make(`const callback = await ctx.callback();
+    ctx.query('url', () => callback.url);
+    const answer = await callback.wait();
+    await ctx.sleep(1);
+    return answer.body;`);
+  const run = await startSuspended(node, { target: { kind: 'skill', skill } });
+  const complete = async (id, body) => {
+    const url = await until('it has a URL', async () => (await node.runs.query(id, 'url')).value);
+    valueIn(await node.runs.completeCallback(url, body));
+    return valueIn(await node.runs.follow(id)).value;
+  };
+  expect(await complete(run, 'first')).toBe('first');
+  const fork = (from) => node.runs.fork(run, { by: 'test', from });
+  expect((await fork('sleep-2')).error.message).toContain('callback-1 or an earlier step');
+  expect(await complete(valueIn(await fork('callback-1')).runId, 'second')).toBe('second');
+  expect(valueIn(await node.runs.follow(valueIn(await fork('sleep-3')).runId)).value).toBe('first');
 });
 
 it('a node without an address pauses the run, and a URL survives restarts', async () => {
@@ -168,11 +200,11 @@ withChromium('a link in a mail', () => {
     const page = await browser.newPage();
     await page.goto(`${url}?verdict=yes`);
     expect(await page.getByRole('heading').textContent()).toBe(title);
-    await page.getByRole('button', { name: 'Confirm' }).click();
+    await page.getByRole('button', { name: 'Send this answer' }).click();
     await page.getByRole('heading', { name: 'Your answer was recorded' }).waitFor();
     expect(await answer()).toEqual({ body: null, query: { verdict: 'yes' } });
     await page.goto(`${url}?verdict=no`);
-    await page.getByText('This callback has already been answered.').waitFor();
+    await page.getByText('This URL has already been used.').waitFor();
   }, 120_000);
 });
 

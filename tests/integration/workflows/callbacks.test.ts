@@ -71,6 +71,7 @@ it('a URL answers neither another callback nor that of a continuation', async ()
     for (const url of [...altered, first.replace('-1-', '-2-'), first.replace('-1-', '-01-'), ''])
       await expect(run.completeCallback(url)).rejects.toMatchObject({ name: 'CALLBACK_NOT_FOUND' });
     await run.completeCallback(first, 1);
+    await run.completeCallback(first, 1);
     await expect(run.completeCallback(first, 3)).rejects.toMatchObject(closed('used'));
     await run.completeCallback(lastUrl(run), 2);
   });

@@ -119,6 +119,17 @@ it('one command checks all unfinished runs and their children, and another moves
   const upgraded = await cli('runs', 'upgrade', '--plan', 'fleet');
   expect(upgraded.code).toBe(1);
   expect(upgraded.stdout.match(/now uses the current code/g)).toHaveLength(28);
+  expect(upgraded.stderr).toContain(`${runs[28]}: the code of workflow fleet differs`);
+  expect(upgraded.stderr).toContain('28 runs upgraded, 0 unchanged, 1 refused.');
+  expect((await cli('runs', 'upgrade', runs[2])).stdout).toContain(
+    'already has the current code (fleet@1.0.0)',
+  );
+  files.write(
+    'fleet.ts',
+    "import { workflow } from 'skein/workflow'; export default workflow('armada', async () => 1);",
+  );
+  expect((await cli('runs', 'check', file)).stderr).toMatch(/unfinished runs:.*fleet/s);
+  expect((await node.runs.upgrade(runs[2], { by })).error.message).toContain('no longer defines');
   for (const run of runs.slice(27, 29)) valueIn(await node.runs.signal(run, 'end', { by }));
   expect([await resultOf(runs[27]), await resultOf(runs[28])]).toEqual([
     [null, 'new'],
@@ -134,6 +145,11 @@ it('the commands refuse what is no workflow, and say if there is no run', async 
   expect((await cli('runs', 'check', 'examples/skills/word_count')).stderr).toContain(
     'ARGUMENT_INVALID',
   );
+  const elsewhere = await skeinInProcess(
+    ['runs', 'check', files.make('return 1;')],
+    `${data.path}-typo`,
+  );
+  expect(elsewhere.stderr).toContain('the data directory does not exist');
   expect((await cli('runs', 'upgrade')).stderr).toContain('--plan NAME');
 });
 

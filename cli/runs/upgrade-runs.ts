@@ -1,0 +1,75 @@
+/** `skein runs upgrade` moves unfinished workflows to their current code. */
+import { counted, failure, printable, type Result, success } from '../../contracts/index.ts';
+import type { Upgraded } from '../../runs/index.ts';
+import { askNode } from '../shared/ask-node.ts';
+import {
+  type GlobalOptions,
+  printJson,
+  printLine,
+  printNote,
+  reportError,
+} from '../shared/output.ts';
+import { userName } from '../shared/user-name.ts';
+import { openRuns } from './open-runs.ts';
+import { warnIfNotReplicated } from './runs.ts';
+
+interface UpgradeOptions extends GlobalOptions {
+  readonly plan?: string;
+}
+
+/** A run that is refused does not affect the others. */
+export async function upgradeRunsCommand(
+  ids: readonly string[],
+  options: UpgradeOptions,
+): Promise<number> {
+  const { data, json } = options;
+  const runs = await selectedRuns(ids, options);
+  if (!runs.ok) return reportError(runs.error, json);
+  const counts = { upgraded: 0, unchanged: 0, refused: 0 };
+  let exitCode = 0;
+  for (const run of runs.value) {
+    const path = `/v1/runs/${encodeURIComponent(run)}/upgrade`;
+    const result = await askNode<Upgraded>(data, { path, body: { by: userName() } });
+    if (result.ok) {
+      const { code, isChanged } = result.value;
+      counts[isChanged ? 'upgraded' : 'unchanged']++;
+      const how = isChanged ? 'now uses the current code' : 'already has the current code';
+      if (json) printJson({ run, done: 'upgrade', code, isChanged });
+      else printLine(`${run} ${how} (${printable(code)})`);
+      continue;
+    }
+    const { error } = result;
+    // A run may finish after it was listed.
+    if (ids.length === 0 && error.code === 'RUN_CONFLICT') continue;
+    counts.refused++;
+    const isOfMany = ids.length !== 1;
+    exitCode = reportError(
+      isOfMany ? { ...error, message: `${run}: ${error.message}` } : error,
+      json,
+    );
+  }
+  const { upgraded, unchanged, refused } = counts;
+  if (ids.length !== 1)
+    printNote(`${counted(upgraded, 'run')} upgraded, ${unchanged} unchanged, ${refused} refused.`);
+  if (unchanged > 0)
+    printNote(
+      'A run that was started by name takes its code from `skein skills add`, not from a file.',
+    );
+  if (upgraded > 0) await warnIfNotReplicated(data);
+  return exitCode;
+}
+
+/** Fails with ARGUMENT_INVALID unless there are either IDs or `--plan`. */
+async function selectedRuns(
+  ids: readonly string[],
+  { data, plan }: UpgradeOptions,
+): Promise<Result<readonly string[]>> {
+  if (ids.length > 0 === (plan !== undefined)) {
+    const found = plan === undefined ? 'none' : 'both IDs and --plan';
+    const expected = 'run IDs, or --plan NAME to upgrade all unfinished runs of a workflow';
+    return failure('ARGUMENT_INVALID', { argument: 'ids', found, expected });
+  }
+  if (plan === undefined) return success(ids);
+  const found = await openRuns(data, { plan });
+  return found.ok ? success(found.value.map(({ runId }) => runId)) : found;
+}
