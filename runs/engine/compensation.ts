@@ -46,12 +46,12 @@ const stepsWith = (
 
 /**
  * Returns whether a compensating run must first finish its open calls to learn what to compensate.
- * In that phase its plan still has the original steps.
+ * In that phase its plan still has the original steps. Afterwards it has only compensations, and may be empty.
  */
 export const isResolvingOpenCalls = (
   { steps }: Pick<Plan, 'steps'>,
   { undoing }: Pick<Done, 'undoing'>,
-): boolean => undoing !== undefined && !steps.some(({ id }) => isUndo(id));
+): boolean => undoing !== undefined && steps.some(({ id }) => !isUndo(id));
 
 /**
  * Returns the run's failure if the run cannot finish yet because there is something to compensate.
