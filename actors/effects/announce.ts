@@ -26,16 +26,24 @@ export async function announce(
   return resultOf(await sender.ask(run as RunRef, 'reach', attempt, options));
 }
 
+/** Returns the attempt to announce. One that resumes has been announced, and its checkpoints report any further doubt. */
+export const toAnnounce = ({
+  reach,
+  resumes,
+  checkpointTo,
+}: ExecutionRequest): ExecutionRequest['reach'] => (resumes && checkpointTo ? undefined : reach);
+
 /** Returns where a call saves its checkpoints, if its run wants them. */
 export function checkpointSink(
-  { checkpointTo, reach }: ExecutionRequest,
+  request: ExecutionRequest,
   sender: Pick<Detached, 'ask'>,
 ): CheckpointSink | undefined {
-  if (!checkpointTo) return undefined;
-  const { run, ...attempt } = checkpointTo;
+  if (!request.checkpointTo) return undefined;
+  const { run, ...attempt } = request.checkpointTo;
   const options = { timeoutMs: ASK_MS };
   return {
-    isAtMostOnce: reach !== undefined,
+    isAtMostOnce: request.reach !== undefined,
+    isAnnounced: toAnnounce(request) !== undefined,
     save: (checkpoint) =>
       sender
         .ask(run as RunRef, 'checkpoint', { ...attempt, ...checkpoint }, options)

@@ -58,7 +58,7 @@ import {
   type WorkspaceOwner,
 } from '../../sandbox/index.ts';
 import { HOST_CALL } from '../../telemetry/index.ts';
-import { announce, checkpointSink } from '../effects/announce.ts';
+import { announce, checkpointSink, toAnnounce } from '../effects/announce.ts';
 import {
   type CallOfRun,
   type linesActor,
@@ -266,7 +266,7 @@ async function executeCall(
     readStorage: request.storage
       ? state.effects && remoteStorage(state.effects, request.storage, send)
       : undefined,
-    beforeCalls: () => announce(request.reach, send),
+    beforeCalls: () => announce(toAnnounce(request), send),
     checkpoints: checkpointSink(request, send),
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),

@@ -7,18 +7,20 @@ import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord } from '../history/run-record.ts';
 import type { Attempt } from './attempt.ts';
 import { loadHeld } from './held-calls.ts';
+import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
+import { readsFiles } from './step-items.ts';
 
 /** A call that is cut off this often without a new effect may be the cause, and counts as lost. */
 const RECOVERIES_MAX = 3;
 
 /**
  * Returns whether the attempts of a call record their effects as they happen. A skill resumes by replaying
- * them, which reproduces neither its files, nor the module variables of a reused context.
+ * them, which reproduces neither files, nor the module variables of a reused context.
  */
-export function takesCheckpoints({ skill, isSingleEffect }: Attempt): boolean {
+export function takesCheckpoints({ skill, step, isSingleEffect }: Attempt): boolean {
   const { sandbox, capabilities, reuseContext } = skill.manifest;
-  const isReplayable = sandbox !== false && !capabilities?.fs && !reuseContext;
+  const isReplayable = sandbox !== false && !capabilities?.fs && !reuseContext && !readsFiles(step);
   return isReplayable && !isSingleEffect && !skill.peer && hasSideEffects(skill);
 }
 
@@ -38,6 +40,16 @@ export function mayRecover(call: Attempt, record: Partial<CallRecord> = {}): boo
   const isSafe = !isOnce(call.skill) || isInDoubt === false;
   return hasLog && isSafe && recoveries < RECOVERIES_MAX && takesCheckpoints(call);
 }
+
+/**
+ * Returns whether a call must not go on. After a cancellation, one that may be repeated still finishes, so
+ * that it can be compensated, but an at-most-once call causes no further effect.
+ */
+export const isUnwanted = (
+  { skill, live }: LiveCall,
+  run: Pick<RunContext, 'whyStopped'>,
+): boolean =>
+  (isOnce(skill) ? (live.cancellation ?? run.whyStopped(true)) : run.whyStopped()) !== undefined;
 
 /** Loads what an attempt has recorded. Returns undefined if a part is missing. Fails as the journal does. */
 export async function loadCheckpoints(

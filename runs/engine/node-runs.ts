@@ -33,10 +33,9 @@ import { type Past, storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
-import { findCode } from '../workflow/find-code.ts';
 import { isOwnHalt } from './attempt.ts';
 import { ExternalEvents } from './external-events.ts';
-import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
+import { type ExecuteRequest, findSkills, type Prepared, prepare } from './prepare-run.ts';
 import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { type ResumeParts, ResumeQueue } from './resume-queue.ts';
@@ -387,7 +386,7 @@ export class NodeRuns {
       lookup: {
         registry,
         findElsewhere,
-        findCode: (next: RelatedDefinition) => findCode(next, this.#parts),
+        findCode: ({ plan, folder }: RelatedDefinition) => findSkills(plan, folder, this.#parts),
       },
       publish: (event: RunEvent) => this.handles.publish(runId, event),
     };

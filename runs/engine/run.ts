@@ -48,7 +48,7 @@ import {
   storeReplayData,
   suppliedOutput,
 } from './attempt.ts';
-import { loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
+import { isUnwanted, loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
 import {
   finalFailure,
@@ -348,10 +348,7 @@ export class Run implements RunContext {
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && mayWait(call, answer);
       if (isHeld && this.args.approvals) return this.#awaitApproval(call, answer, result.error);
       if (result.error.code === 'THREAD_LOST') return this.#cutOff(call, answer);
-      // The code or the input has changed, so the recorded effects are of no use.
-      const isStale =
-        result.error.code === 'TAPE_DIVERGED' && this.recordOf(call.step.id, call.call)?.recoveries;
-      return this.#failedAsRecorded(call, isStale ? interruptedExecution(call) : answer);
+      return this.#failedAsRecorded(call, answer);
     }
     // The attempt's start was not recorded, so it never ran.
     this.record.attempts--;
@@ -361,12 +358,12 @@ export class Run implements RunContext {
   /** Resumes an attempt that was lost with its thread or its node, if it has recorded its effects. */
   #cutOff(call: LiveCall, execution: Execution): void {
     const record = this.recordOf(call.step.id, call.call);
-    if (!mayRecover(call, record) || this.whyStopped())
-      return this.#failedAsRecorded(call, execution);
+    const isStopped = (): boolean => isUnwanted(call, this);
+    if (!mayRecover(call, record) || isStopped()) return this.#failedAsRecorded(call, execution);
     if (this.isResting) return;
     this.after(loadCheckpoints(this, record), (resumes) => {
       if (!resumes.ok) return this.interrupt(resumes.error);
-      if (!resumes.value || this.whyStopped()) return this.#failedAsRecorded(call, execution);
+      if (!resumes.value || isStopped()) return this.#failedAsRecorded(call, execution);
       this.emit({ type: 'attempt.recovered', ...placeOf(call) });
       this.#scheduled.push({ ...call, resumes: resumes.value });
     });

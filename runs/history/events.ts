@@ -161,7 +161,7 @@ export type RunEvent =
       readonly from: number;
       readonly tape: StoredValue;
       readonly logBytes: number;
-      /** An at-most-once attempt may from here on have caused an effect that is not recorded. */
+      /** The attempt may from here on have caused an effect that is not recorded. */
       readonly isInDoubt: boolean;
     } & OfAttempt)
   /** An attempt that was cut off resumes after its recorded host calls. */

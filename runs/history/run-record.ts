@@ -311,13 +311,16 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       return startCompensation(record, event);
     case 'run.retried':
       record.skills = { ...record.skills, ...event.skills };
+      dropCutOffProgress(record);
       record.paused = undefined;
       record.budget = event.budget ?? record.budget;
       return retry(record, event.output);
     case 'workflow.pinned':
-    case 'run.upgraded':
       record.skills = { ...record.skills, ...event.skills };
       return;
+    case 'run.upgraded':
+      record.skills = { ...record.skills, ...event.skills };
+      return dropCutOffProgress(record);
     case 'run.completed':
       record.outcome = event.outcome;
       return;
@@ -379,6 +382,13 @@ function dropProgress(record: RunRecord, place: Parameters<typeof callIn>[1]): v
   const { held, checkpoints } = callIn(record, place) ?? {};
   if (held || checkpoints)
     change(record, place, { held: undefined, checkpoints: undefined, recoveries: undefined });
+}
+
+/** Other code must not resume from the host calls of an attempt that was cut off, because it could repeat one. */
+function dropCutOffProgress(record: RunRecord): void {
+  for (const [step, { called }] of record.steps)
+    for (const [call, { state }] of called)
+      if (state === 'running') dropProgress(record, { step, call });
 }
 
 /** Lifts a pause, whatever caused it. */

@@ -36,7 +36,7 @@ export async function whyNotUpgradable(upgrade: Upgrade): Promise<Failure | unde
   if (missing) return missing;
   const current = await replayBefore();
   // Code that cannot replay its own run is no reason to keep it.
-  if (!current.ok) return undefined;
+  if (!current.ok) return current.error.code === 'WORKFLOW_DIVERGED' ? undefined : current;
   const { status } = current.value;
   const refuse = (reason: string) => failure('UPGRADE_REFUSED', { workflow, reason });
   const result = hasFailed && !status.ending && resultOfEnding(ending, workflow, { code, history });

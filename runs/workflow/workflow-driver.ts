@@ -18,7 +18,7 @@ import { printable, withSourcePositions } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { isOwnHalt } from '../engine/attempt.ts';
 import type { LiveStep } from '../engine/live-step.ts';
-import { type RelatedDefinition, termsNow } from '../engine/run-args.ts';
+import { termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { isTemporary } from '../engine/run-request.ts';
 import { CLOCK_CHECK_MS } from '../engine/waits.ts';
@@ -26,9 +26,10 @@ import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
-import { codeOf, continuationOf, withCode } from './definition.ts';
+import { codeOf, continuationOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Command, readCommand, readLogLine } from './guest-output.ts';
+import { upgraded } from './upgraded-continuation.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
 
 /** A run is not suspended for a timer that is due sooner than this. */
@@ -302,22 +303,9 @@ export class WorkflowDriver implements RunDriver {
     });
     const same = continuationOf(args, as, input.value);
     const created = await args.related.create(
-      upgrade ? await this.#upgraded(same) : same,
+      upgrade ? await upgraded(same, this.#run) : same,
       passedOn,
     );
     return created.ok ? success(as) : created;
-  }
-
-  /** A deployment that is broken or missing must not end a workflow, so it then keeps its code. */
-  async #upgraded(next: RelatedDefinition): Promise<RelatedDefinition> {
-    const { args, system } = this.#run;
-    const found = await args.lookup.findCode(next);
-    if (found.ok) return withCode(next, found.value);
-    system.log.warn('the workflow continues with its previous code', {
-      run: args.runId,
-      correlationId: args.correlationId,
-      reason: found.error.message,
-    });
-    return next;
   }
 }

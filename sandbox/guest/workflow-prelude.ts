@@ -46,6 +46,8 @@ let commands = 0;
 let traces = 0;
 const withCallers = (text) => {
   if (typeof text !== 'string' || !(commands >= caps.recorded) || ++traces > TRACES_MAX) return text;
+  /* A hook of the guest would notice that a replay takes no trace. */
+  if ('prepareStackTrace' in StackError) return text;
   let callers = '';
   try {
     const stack = cut(new StackError().stack, 4000) + '\\n';

@@ -13,13 +13,15 @@ export interface Checkpoint {
   readonly effects: readonly TapedEffect[];
   /** The size of the log lines that the skill has written. */
   readonly logBytes: number;
-  /** An at-most-once skill may from now on have caused an effect that the log lacks. */
+  /** The skill may from now on have caused an effect that the log lacks. */
   readonly isInDoubt: boolean;
 }
 
 /** Where the checkpoints of an execution go. */
 export interface CheckpointSink {
   readonly isAtMostOnce: boolean;
+  /** The first host call is announced, which puts an at-most-once skill in doubt. */
+  readonly isAnnounced: boolean;
   /** Settles when the checkpoint is durable. Never rejects. */
   readonly save: (checkpoint: Checkpoint) => Promise<Result<null>>;
 }
@@ -47,14 +49,14 @@ export class Checkpoints {
   #examined: number;
   #hasUnsavedEffect = false;
   #hasUnstorableEffect = false;
-  /** The announcement before the first host call puts an at-most-once skill in doubt. */
-  #isInDoubt = true;
+  #isInDoubt: boolean;
   #latest: Promise<Result<null>> = Promise.resolve(success(null));
   #isSaving = false;
   #isStopped = false;
 
   constructor(sink: CheckpointSink, recorder: EffectRecorder, logBytes: () => number) {
     this.#sink = sink;
+    this.#isInDoubt = sink.isAnnounced;
     this.#recorder = recorder;
     this.#logBytes = logBytes;
     this.#saved = this.#storable = this.#examined = recorder.answers.length;
@@ -72,7 +74,7 @@ export class Checkpoints {
     if (open.length === 0 || this.#isStopped) return;
     this.#examine();
     if (!this.#sink.isAtMostOnce) {
-      if (this.#hasUnsavedEffect && !this.#isSaving) this.#save(false);
+      if (this.#hasUnsavedEffect && !this.#isSaving) this.#save(true);
       return;
     }
     const isInDoubt = this.#hasUnstorableEffect || open.some(isExternal);

@@ -137,3 +137,38 @@ it.each([
   },
   120_000,
 );
+
+/** Cancels an at-most-once step while it waits after its first effect. */
+async function cancelled(step) {
+  const body = "const paused = pause(); await post('/a'); await paused; return post('/b');";
+  const write = (text) => ({ 'index.js': handlerOf(PRELUDE() + text) });
+  const skill = skills.make({ effects: 'once', capabilities }, write(body));
+  const undo = skills.make({ name: 'undo', capabilities }, write("return post('/undo');"));
+  const node = await workflowNode();
+  onTestFinished(() => node.close());
+  const grants = { ...capabilities, http: { ...http, privateAddresses: true } };
+  const steps = [{ id: 'pay', skill, input: {}, ...step(undo) }];
+  const events = [];
+  const request = { target: { kind: 'plan', plan: { plan: 'pay', steps, grants } }, runId: RUN };
+  const ended = node.execute(request, (event) => events.push(event));
+  await until('the effect is recorded', () => hasRecorded('/a')(events));
+  valueIn(await node.runs.cancel(RUN, 'test'));
+  await ended;
+  const rewrite = (text) => writeFileSync(join(skill, 'index.js'), write(text)['index.js']);
+  return { node, events, rewrite };
+}
+
+it('an at-most-once skill does not resume for its compensation, and its run ends', async () => {
+  const { events } = await cancelled((skill) => ({ undo: { skill, input: {} } }));
+  expect(events.map(({ type }) => type)).not.toContain('attempt.recovered');
+  expect(events.find(({ type }) => type === 'attempt.failed').error.code).toBe('EFFECT_UNKNOWN');
+  expect(requests).not.toContain('/b');
+});
+
+it('new code does not resume from the effects of the old code', async () => {
+  const { node, rewrite } = await cancelled(() => ({}));
+  rewrite("await post('/a'); return post('/b');");
+  valueIn(await node.runs.retry(RUN, { by: 'test', skills: true }));
+  expect(valueIn(await node.runs.follow(RUN)).error.code).toBe('EFFECT_UNKNOWN');
+  expect(requests).toEqual(['/a']);
+});

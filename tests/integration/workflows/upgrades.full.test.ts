@@ -175,6 +175,22 @@ it('a continuation takes the deployed code if it asks to, unless that is broken'
   await next(true, [1, 1, 2, 2]);
 }, 120_000);
 
+it('a child that the deployed file no longer defines continues with its own code', async () => {
+  const write = (name) =>
+    files.make(`return ctx.child(loop, 0);`, {
+      name: 'parent',
+      before: `const loop = workflow('${name}', async (ctx, round) => {
+        if (round > 0) return '${name}';
+        await ctx.signal('next');
+        return ctx.continueAsNew(1, { upgrade: true });
+      });`,
+    });
+  const run = await start(write('loop'));
+  write('renamed');
+  valueIn(await node.runs.signal((await reportOf(run)).steps[0].child, 'next', { by }));
+  expect(await resultOf(run)).toBe('loop');
+});
+
 it('each step names the line that issued it, in the code that the run had then', async () => {
   files.write(
     'lines/helper.ts',
@@ -228,6 +244,16 @@ it('code that disables or replaces stack traces only loses its source lines', as
     undefined,
     undefined,
   ]);
+});
+
+it('a hook for stack traces sees the same calls in a replay', async () => {
+  const file = files.make(`let traces = 0;
+    Error.prepareStackTrace = () => String(++traces);
+    ctx.query('traces', () => traces);
+    await ctx.call('bill', 1);
+    return ctx.call('bill', traces);`);
+  const { runId, value } = await runWorkflow(node, file);
+  expect(await node.runs.query(runId, 'traces')).toEqual({ ok: true, value });
 });
 
 it('a compensated run is offered a fork from its first step, and no retry', async () => {

@@ -6,7 +6,7 @@ import { Checkpoints } from '../../../sandbox/run/checkpoints.ts';
 import { EffectRecorder } from '../../../sandbox/run/effect-log.ts';
 
 /** Drives the calls of one execution. A checkpoint is durable only once `commit` has been called. */
-function execution(isAtMostOnce: boolean) {
+function execution(isAtMostOnce: boolean, isAnnounced = isAtMostOnce) {
   const recorder = new EffectRecorder();
   const [sent, durable, pending, performed] = [[], [], [], []];
   const save = (checkpoint) =>
@@ -14,7 +14,7 @@ function execution(isAtMostOnce: boolean) {
       sent.push(checkpoint);
       pending.push(() => resolve(success(durable.push(checkpoint))));
     });
-  const checkpoints = new Checkpoints({ isAtMostOnce, save }, recorder, () => 0);
+  const checkpoints = new Checkpoints({ isAtMostOnce, isAnnounced, save }, recorder, () => 0);
   const served = [];
   let calls = 0;
   return {
@@ -65,6 +65,18 @@ it('a skill that may be repeated never waits, and has one checkpoint in flight',
     [0, 1],
     [1, 3],
   ]);
+});
+
+it('a resumed at-most-once skill is in doubt only from its next effect, which waits for that', async () => {
+  const run = execution(true, false);
+  run.call('kv.get');
+  expect(run.sent).toEqual([]);
+  run.call('http.request');
+  await tick();
+  expect([run.sent.map(({ isInDoubt }) => isInDoubt), run.performed]).toEqual([[true], []]);
+  run.commit();
+  await tick();
+  expect(run.performed).toEqual([2]);
 });
 
 it('whenever the durable log of an at-most-once skill is not in doubt, it has every effect', async () => {
