@@ -229,7 +229,7 @@ const ALTERNATIVES: Readonly<Record<string, string>> = {
   crypto: 'the global crypto (hashes, HMAC, random values) and ctx.random',
 };
 const TOOLS_HINT =
-  '. A workflow leaves such code to a tool, and imports the file of its tools only with `import type`. A file that also starts a node uses `await import()` inside `if (import.meta.main)`';
+  '. A workflow leaves such code to a tool, and imports the file of its tools only with `import type`. A file that also starts a node imports modules dynamically, inside `if (import.meta.main)`';
 const TYPES_ONLY = 'skein-types';
 const GENERATED_ENTRY = 'skein-entry';
 /**

@@ -194,6 +194,7 @@ const STAGES: readonly Rule[] = [
       'cli/authoring/testing/sandbox-runner.ts': 'an author’s examples on the author’s machine',
       'features/accounts/commands/disputes.ts':
         'replays a disputed call from its effect log; no host call is served',
+      'cli/runs/check-runs.ts': 'replays event histories under new workflow code; no call is made',
       'cli/runs/replay.ts': 'replays recorded calls from their effect logs; no host call is served',
     },
   },
@@ -222,6 +223,8 @@ const STAGES: readonly Rule[] = [
     what: 'the source text of a skill is read',
     pattern: /(?<!\.\.|\bd|\bHALT_ID)\.source\b/,
     allowed: {
+      'api/http/run-views.ts': 'reads the source line of a step, not a skill',
+      'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',
       'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
       'contracts/exact-number.ts': 'reads the JSON text of a number, not a skill',
