@@ -84,7 +84,6 @@ const ALIASES: Readonly<Record<string, string>> = {
 const SMALLER: Readonly<Record<string, string>> = {
   '@exodus/bytes/encoding.js': '@exodus/bytes/encoding-lite.js',
   '@exodus/bytes/whatwg.js': 'percent-encoding.ts',
-  tr46: 'domain-name.ts',
 };
 
 const FOLDER = fileURLToPath(new URL('./platform/', import.meta.url));
@@ -129,6 +128,9 @@ export const platformBuild = (): BuildOptions => ({
   inject: [join(FOLDER, 'shared-memory.ts')],
   // An unused class refers to TransformStream and would pull in the whole streams polyfill.
   define: { TransformStream: 'undefined', IN_SANDBOX: 'true' },
+  // This replacement is also imported directly. A plugin's result ignores tsconfig.json, so the output
+  // would depend on which import esbuild resolved first.
+  alias: { tr46: './domain-name.ts' },
   plugins: [portableUtf16, smaller],
 });
 
@@ -161,7 +163,7 @@ export const portableUtf16: Plugin = {
 const smaller: Plugin = {
   name: 'smaller',
   setup: ({ onResolve, resolve }) => {
-    onResolve({ filter: /^(@exodus\/bytes\/|tr46)/ }, ({ path, resolveDir, kind, pluginData }) => {
+    onResolve({ filter: /^@exodus\/bytes\// }, ({ path, resolveDir, kind, pluginData }) => {
       const wanted = SMALLER[path];
       if (wanted === undefined || pluginData === NAMESPACE) return undefined;
       if (wanted.endsWith('.ts')) return { path: join(FOLDER, wanted) };
