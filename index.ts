@@ -4,6 +4,7 @@ export { aiSdkTool } from './api/ai-sdk-tool.ts';
 export {
   type ActorNames,
   defineVirtualActor,
+  type Exposure,
   type FiredReminder,
   type HandleOf,
   type ReminderTime,

@@ -45,7 +45,7 @@ export {
 export { type ActorMessage, readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';
 export { inspectionOfModule } from './module/module-inspection.ts';
-export { type ModuleKind, moduleKey, moduleKind } from './module/module-kind.ts';
+export { type ModuleKind, moduleKey, moduleKind, splitModuleKey } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
 export { trustedTurns } from './module/trusted-turn.ts';

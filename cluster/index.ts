@@ -98,10 +98,28 @@ export type { ActorListOptions, ActorQueries } from './virtual/actor-queries.ts'
 export { snapshotActorState } from './virtual/actor-record.ts';
 export type { TurnObserver, VirtualActorStatistics } from './virtual/actor-statistics.ts';
 export type { LocalMailbox } from './virtual/live-actor.ts';
+export {
+  addReceipt,
+  type KeyedMessage,
+  keyedMessage,
+  type MessageReceipt,
+  moveReceipts,
+  replyToRepeat,
+} from './virtual/message-receipts.ts';
 export { moveActors } from './virtual/move-actors.ts';
 export { ACTORS_FILE } from './virtual/placement/open-placement.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
 export { NO_HOST } from './virtual/router.ts';
+export {
+  type ApiUse,
+  type Exposure,
+  formOf,
+  INTERNAL_ACCESS,
+  PACKAGE_ACCESS,
+  readAccess,
+  refuseUnexposed,
+  type TypeAccess,
+} from './virtual/type-access.ts';
 export {
   defineVirtualActor,
   type FiredReminder,

@@ -4,6 +4,7 @@
  */
 import {
   badInput,
+  denied,
   journal,
   missing,
   row,
@@ -105,7 +106,11 @@ export const STATE_ERRORS = {
   ),
   ACTOR_TYPE_NOT_FOUND: missing<{ kind: string }>(
     (d) => `no actor type ${d.kind} was found`,
-    'Check the name, and that a node hosts the type. A type without tenants is visible only to operators.',
+    'Check the name, and that a node hosts the type. A trusted type that is not exposed is visible only to operators.',
+  ),
+  ACTOR_NOT_EXPOSED: denied<{ kind: string; hidden: string }>(
+    (d) => `the program that hosts the actor type ${d.kind} does not expose ${d.hidden}`,
+    'Change the option `expose` with which the program registers the type, on every node that hosts it. For example: `register(definition, { expose: true })`.',
   ),
   VIRTUAL_KIND_UNKNOWN: missing<{ kind: string }>(
     (d) => `the virtual actor type ${d.kind} is not registered on this node`,

@@ -8,7 +8,12 @@ import { hash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
 import { Cron } from 'croner';
 import Type from 'typebox';
-import { defineVirtualActor, type VirtualActors, type VirtualContext } from '../cluster/index.ts';
+import {
+  defineVirtualActor,
+  INTERNAL_ACCESS,
+  type VirtualActors,
+  type VirtualContext,
+} from '../cluster/index.ts';
 import type { StructuredOutcome } from '../contracts/index.ts';
 import {
   type Clock,
@@ -262,7 +267,7 @@ export class ScheduledRuns {
     this.#schedules.clear();
     for (const [name, schedule] of schedules) this.#schedules.set(name, schedule);
     if (!this.#opening && schedules.size === 0) return success(undefined);
-    this.#opening ??= this.#virtual.register(this.#actor);
+    this.#opening ??= this.#virtual.registerAs(this.#actor, INTERNAL_ACCESS);
     const registered = await this.#opening;
     if (!registered.ok) {
       this.#opening = undefined;

@@ -193,7 +193,6 @@ export class NodeLifecycle {
       system: main.system,
       members: parts.members,
       virtual: virtual.actors,
-      hasTenants: (kind) => actors.hasTenants(kind),
     });
     opened.skills.onTaken(() => actors.host());
     return this.#deferDuringLoss(() => actors.host());

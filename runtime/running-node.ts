@@ -112,7 +112,7 @@ export class RunningNode implements SkeinNode {
       isInCluster: opened.cluster !== undefined,
     });
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
-    this.gateway = new GatewaySupport(tokenKey, () => this.virtual, this.system);
+    this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system);
     this.members = new ClusterNodes({
       system: main.system,
       cluster: opened.cluster,
@@ -175,6 +175,9 @@ export class RunningNode implements SkeinNode {
     invariant(this.#parts.actors, 'the node has started');
     return this.#parts.actors;
   }
+
+  readonly askExposed: SkeinNode['askExposed'] = (message) =>
+    this.actors.askAs({ isApi: true }, message);
 
   readonly execute: SkeinNode['execute'] = (
     request,

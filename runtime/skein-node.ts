@@ -98,6 +98,8 @@ export interface SkeinNode {
   readonly names: ActorNames;
   /** Registers trusted durable actors, and calls both them and the sandboxed ones of skill packages. */
   readonly actors: Pick<NodeActors, 'ask' | 'active' | 'live' | 'actor' | 'register'>;
+  /** @internal Calls an actor for the HTTP API or the CLI, if its type exposes the method. */
+  readonly askExposed: NodeActors['ask'];
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */

@@ -5,8 +5,13 @@
  */
 
 import {
+  addReceipt,
   defineVirtualActor,
   type FiredReminder,
+  type KeyedMessage,
+  keyedMessage,
+  moveReceipts,
+  replyToRepeat,
   type VirtualActorDefinition,
   type VirtualContext,
 } from '../../cluster/index.ts';
@@ -20,13 +25,6 @@ import {
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import {
-  addReceipt,
-  type KeyedMessage,
-  keyedMessage,
-  moveReceipts,
-  replyToRepeat,
-} from './message-receipts.ts';
 import type { ModuleState } from './module-turn.ts';
 import { failureOfStopped } from './turn-output.ts';
 import type { ModuleTurn, QueuedTurn } from './turn-request.ts';
@@ -57,7 +55,10 @@ export type ModuleKind = VirtualActorDefinition<ModuleState, ModuleHandlers>;
  */
 export const moduleKey = (tenant: TenantId, key: string): string => `${tenant}/${key}`;
 
-const partsOf = (moduleKey: string): { readonly tenant: TenantId; readonly key: string } => {
+/** The inverse of `moduleKey`. */
+export const splitModuleKey = (
+  moduleKey: string,
+): { readonly tenant: TenantId; readonly key: string } => {
   const at = moduleKey.indexOf('/');
   return { tenant: moduleKey.slice(0, at) as TenantId, key: moduleKey.slice(at + 1) };
 };
@@ -103,7 +104,7 @@ export function moduleKind(
     const ended = await run(
       {
         skill,
-        ...partsOf(ctx.key),
+        ...splitModuleKey(ctx.key),
         address,
         cause,
         task,
@@ -124,7 +125,7 @@ export function moduleKind(
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    apply(ended.value, partsOf(ctx.key).tenant, ctx, isPlainKind);
+    apply(ended.value, splitModuleKey(ctx.key).tenant, ctx, isPlainKind);
     state.data = ended.value.state as Json;
     state.version = version;
     if (stateVersion === undefined) delete state.stateVersion;

@@ -1,5 +1,6 @@
 /** Executes one turn of a package's actor in a sandbox on this node. */
 import { gt } from 'semver';
+import type { MessageReceipt } from '../../cluster/index.ts';
 import {
   checker,
   failure,
@@ -12,7 +13,6 @@ import {
 } from '../../contracts/index.ts';
 import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import { contractOf } from '../resources.ts';
-import type { Receipt } from './message-receipts.ts';
 import {
   ASK_MS,
   callPool,
@@ -34,7 +34,7 @@ export interface ModuleState {
   /** The `version` that the actor declared for its state, if any. */
   stateVersion?: number;
   /** Written only by earlier releases. The next turn moves them to rows of their own. */
-  receipts?: readonly Receipt[];
+  receipts?: readonly MessageReceipt[];
   /** An earlier release has erased the actor, and its record remains only until its receipts expire. */
   isErased?: true;
 }

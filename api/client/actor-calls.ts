@@ -11,7 +11,7 @@ const TIMEOUT_MAX_MS = 600_000;
 const FIRST_ATTEMPT_MS = 4_000;
 const GATEWAY_TIMEOUT = 504;
 
-/** An actor remembers a key with this prefix for only 15 minutes (actors/module/message-receipts.ts). */
+/** An actor remembers a key with this prefix for only 15 minutes (cluster/virtual/message-receipts.ts). */
 const GENERATED = 'skein-auto-';
 
 /** `crypto.randomUUID` is missing on pages that are not served over HTTPS. */

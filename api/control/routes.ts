@@ -447,7 +447,7 @@ export const ROUTES: readonly Route[] = [
 
   get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),
   post('/v1/actors', Type.Unknown(), {
-    node: ({ actors }, { body }) => actors.ask(body as ActorMessage),
+    node: (node, { body }) => node.askExposed(body as ActorMessage),
     group: oneNode,
   }),
   post('/v1/actor-events', EventPoll, {

@@ -24,6 +24,7 @@ import { isRequest } from './partition-requests.ts';
 import { PendingMessages } from './pending-messages.ts';
 import type { Placement, TypePlacement } from './placement/placement.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
+import type { TypeAccess } from './type-access.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
@@ -32,6 +33,7 @@ export interface HostDependencies {
   readonly ports: Ports;
   readonly log: Log;
   readonly placement: Placement;
+  readonly access: TypeAccess;
   readonly budget: ActivationBudget;
   readonly sendDurable: SendDurable;
   /** Returns the nodes believed to be alive. */
@@ -84,6 +86,7 @@ export class ActorTypeHost {
       for (const { due } of this.#partitions.values()) due.checkClock();
     });
     this.#placed = placement.host(kind, {
+      access: dependencies.access,
       weight: () => this.#weight(),
       acquired: (partition) => this.#acquired(partition),
       isBusy: (partition) => this.#partitions.get(partition)?.isBusy === true,

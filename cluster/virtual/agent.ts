@@ -17,6 +17,7 @@ export interface Delivery {
   readonly payload?: unknown;
   readonly partition: number;
   readonly once?: MessageNumber | undefined;
+  readonly idempotencyKey?: string | undefined;
   /** How long the message may wait for its partition, within the sender's remaining time. */
   readonly waitMs: number;
   /** The sender's remaining time. Earlier releases do not send it. */
@@ -61,12 +62,16 @@ async function deliver(
   ctx: ActorContext,
   { isJson = false } = {},
 ): Promise<DeliveryAnswer> {
-  const { kind, key, type, payload, partition, once, waitMs, leftMs } = Object(
+  const { kind, key, type, payload, partition, once, idempotencyKey, waitMs, leftMs } = Object(
     delivery,
   ) as Delivery;
   const { system, askedFrom: sender } = ctx;
   const { ask } = ctx.detached();
-  const isValid = typeof key === 'string' && typeof type === 'string' && Number.isFinite(waitMs);
+  const isValid =
+    typeof key === 'string' &&
+    typeof type === 'string' &&
+    typeof (idempotencyKey ?? '') === 'string' &&
+    Number.isFinite(waitMs);
   const host = typeof kind === 'string' ? hostOf(kind) : undefined;
   if (!host) return notHere(NOT_HOSTED);
   // A request without a key is about a whole partition.
@@ -81,6 +86,7 @@ async function deliver(
   const answer = await host.deliver(partition, key, boundMs, {
     type,
     once,
+    idempotencyKey,
     payload: body.value,
     deadlineMs,
     send: (ref, as, ticket) => ask(ref, as, ticket, { timeoutMs: WAIT_MS_MAX }),

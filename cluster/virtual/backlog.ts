@@ -13,6 +13,8 @@ export interface Ticket {
   readonly deadlineMs: number;
   /** Set for a durable message. */
   readonly once?: MessageNumber | undefined;
+  /** Set for an ask that is processed once, however often it arrives. */
+  readonly idempotencyKey?: string | undefined;
   /** Answers the sender that the message will not be processed. */
   readonly refuse: (error: SkeinError) => void;
 }

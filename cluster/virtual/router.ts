@@ -4,11 +4,14 @@
  * message that may have run is never resent.
  */
 import {
+  failure,
   type Log,
   MAIN_THREAD,
   type NodeId,
+  type Result,
   skeinError,
   sleep,
+  success,
   type TraceContext,
   within,
 } from '../../contracts/index.ts';
@@ -28,6 +31,7 @@ import type { MessageNumber } from './outbox.ts';
 import type { Requests } from './partition-requests.ts';
 import type { Placement } from './placement/placement.ts';
 import { RemoteAsks } from './remote-asks.ts';
+import type { TypeAccess } from './type-access.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
 
@@ -43,6 +47,7 @@ export interface RoutedMessage extends Route {
   readonly trace?: TraceContext | undefined;
   /** Set for a durable message. */
   readonly once?: MessageNumber;
+  readonly idempotencyKey?: string | undefined;
 }
 
 export interface RouterParts {
@@ -64,6 +69,7 @@ const WAIT_MS_MAX = 2_000;
  * yet.
  */
 const NO_HOST_MS = 2_000;
+const HOST_POLL_MS = 100;
 /**
  * The part of the remaining time reserved for the reply. A late reply would leave the outcome
  * unknown.
@@ -90,6 +96,28 @@ export class Router {
 
   ownerOf({ kind, key }: VirtualAddress): string | undefined {
     return this.placement.ownerOf(kind, this.partitionOf(key));
+  }
+
+  /** Returns what each host of a type announces, as soon as there is one. Fails with VIRTUAL_UNREACHABLE. */
+  async awaitHosts(route: Route, hostWaitMs = NO_HOST_MS): Promise<Result<readonly TypeAccess[]>> {
+    const { clock, timers } = this.#system;
+    const { placement, isClosed } = this.#parts;
+    const startMs = clock.monotonicMs();
+    for (let tries = 1; ; tries++) {
+      const hosts = placement.accessOf(route.kind);
+      if (hosts.length > 0) return success(hosts);
+      const limitMs = Math.min(route.timeoutMs, placement.isKnown() ? hostWaitMs : Infinity);
+      if (isClosed() || clock.monotonicMs() - startMs + HOST_POLL_MS > limitMs) {
+        const noHost = placement.isKnown() ? NO_HOST : 'the leases of other nodes cannot be read';
+        const reason = isClosed() ? CLOSED : noHost;
+        return failure('VIRTUAL_UNREACHABLE', {
+          actor: formatVirtualAddress(route),
+          tries,
+          reason,
+        });
+      }
+      await sleep(timers, HOST_POLL_MS);
+    }
   }
 
   /** Sends one of Skein's own requests to the owner of a partition. */
@@ -128,7 +156,7 @@ export class Router {
       const isHopeless = (triedMs >= NO_HOST_MS && hasNoHost) || isClosed();
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless) {
         const noOwner = hasNoHost ? NO_HOST : 'no reachable node owns its partition';
-        const reason = isClosed() ? 'this node is closed' : (declined ?? noOwner);
+        const reason = isClosed() ? CLOSED : (declined ?? noOwner);
         const facts = { actor: formatVirtualAddress(message), tries, reason };
         return notDelivered(skeinError('VIRTUAL_UNREACHABLE', facts));
       }
@@ -139,7 +167,7 @@ export class Router {
   async #send(
     node: string,
     partition: number,
-    { kind, key, type, payload, trace, once }: RoutedMessage,
+    { kind, key, type, payload, trace, once, idempotencyKey }: RoutedMessage,
     endMs: number,
   ): Promise<VirtualAnswer> {
     const options = () => ({
@@ -155,6 +183,7 @@ export class Router {
           type,
           payload,
           once,
+          idempotencyKey,
           deadlineMs: endMs,
           send: (ref, as, ticket) => this.#system.ask(ref, as, ticket, options()),
         }) ?? notHere(NOT_HOSTED)
@@ -168,6 +197,7 @@ export class Router {
       payload: large?.carried ?? payload,
       partition,
       once,
+      idempotencyKey,
       waitMs,
       leftMs,
     };
@@ -201,6 +231,7 @@ export class Router {
 
 /** The reason of VIRTUAL_UNREACHABLE when no node hosts the actor type. */
 export const NO_HOST = 'no node hosts this actor type';
+const CLOSED = 'this node is closed';
 
 const KINDS: ReadonlySet<unknown> = new Set(['answered', 'not-here', 'refused', 'unknown']);
 

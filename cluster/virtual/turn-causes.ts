@@ -1,6 +1,7 @@
 /** What a turn must record about the reminder or the durable message that it handles. */
-import type { Json, Log, SkeinError } from '../../contracts/index.ts';
+import { type Json, type Log, type SkeinError, valueIn } from '../../contracts/index.ts';
 import type { Ticket } from './backlog.ts';
+import { addReceipt, type KeyedMessage, keyedMessage, replyToRepeat } from './message-receipts.ts';
 import type { MessageNumber } from './outbox.ts';
 import { firingOf, type Reminder, withoutFired } from './reminders.ts';
 import { FIELD } from './storage/fields.ts';
@@ -51,10 +52,15 @@ const retryDelayMs = (failures: number, maxMs: number): number =>
 
 /** Returns the cause for a message, or undefined if it repeats a durable one. */
 export function messageCause(
-  { type, payload, once }: Pick<Ticket, 'type' | 'payload' | 'once'>,
+  { type, payload, once, idempotencyKey }: Ticket,
   parts: CauseParts,
 ): Cause | undefined {
   const handle = handlerOf(parts.definition, type, payload);
+  if (typeof idempotencyKey === 'string')
+    return {
+      type,
+      handle: handleOnce(handle, keyedMessage(idempotencyKey, type, payload as Json)),
+    };
   if (!once) return { type, handle };
   const field = FIELD.received + once.channel;
   const [last = 0] = readField<Received>(parts.view, field) ?? [];
@@ -124,6 +130,17 @@ const handlerOf =
     // A failed turn may have changed the payload, which is stored for the retry.
     const given = context.messageId === undefined ? payload : structuredClone(payload);
     return receive[type](state, given, context);
+  };
+
+/** Answers a repeat with the first reply, which is committed with the first turn. */
+const handleOnce =
+  (handle: Cause['handle'], keyed: KeyedMessage): Cause['handle'] =>
+  async (state, context) => {
+    const first = replyToRepeat(keyed, {}, context);
+    if (first) return valueIn(first);
+    const reply = ((await handle(state, context)) ?? null) as Json;
+    addReceipt(keyed, reply, context);
+    return reply;
   };
 
 function postponeMessage(

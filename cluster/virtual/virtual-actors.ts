@@ -8,9 +8,7 @@ import {
   knownOptions,
   LIMITS,
   type Log,
-  type PlainCopy,
   type Ports,
-  plainCopy,
   type Result,
   type SharedState,
   type SkeinError,
@@ -39,22 +37,18 @@ import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';
 import type { SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
-import { Router } from './router.ts';
+import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
+import { type Exposure, readAccess, type TypeAccess } from './type-access.ts';
 import type {
   AnyVirtualDefinition,
   VirtualActorDefinition,
-  VirtualAskOptions,
   VirtualHandle,
   VirtualHandlers,
   VirtualProtocol,
 } from './virtual-actor.ts';
-import {
-  checkAddress,
-  formatVirtualAddress,
-  isKind,
-  parseVirtualAddress,
-} from './virtual-address.ts';
+import { checkAddress, isKind, parseVirtualAddress } from './virtual-address.ts';
+import { refuseReserved, virtualHandle } from './virtual-handle.ts';
 
 /** The options and dependencies of `VirtualActors`. */
 export interface VirtualActorsOptions extends ActorStorageOptions {
@@ -92,6 +86,11 @@ export interface RegisterOptions {
    * to them.
    */
   readonly host?: boolean;
+  /**
+   * Lets the HTTP API and the CLI use the actors that this node hosts: with `true`, every message
+   * type and the events, for the tenant `default`. Defaults to false.
+   */
+  readonly expose?: boolean | Exposure;
 }
 
 /**
@@ -136,8 +135,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   clusterId: true,
 });
 
-const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true });
-const ASK_OPTIONS = knownOptions<VirtualAskOptions>({ timeoutMs: true, trace: true });
+const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true, expose: true });
 
 /**
  * Registers virtual actor types and returns handles to their actors anywhere in the cluster. A node
@@ -215,19 +213,29 @@ export class VirtualActors {
     definition: VirtualActorDefinition<S, H>,
     options: RegisterOptions = {},
   ): Promise<Result<void>> {
-    const { host: isHost = true } = options;
+    const unknown = unknownOption('register', REGISTER_OPTIONS, options);
+    if (unknown) return unknown;
+    const { host: isHost = true, expose } = options;
+    const access = readAccess('virtual', expose, Object.keys(definition.receive));
+    if (!access.ok) return access;
+    if (!isHost && expose) return invalid('expose', 'it with host: false', 'it on the hosts');
+    return this.registerAs(definition, isHost ? access.value : undefined);
+  }
+
+  /**
+   * Like `register`, with the access that this node announces as a host. Without one, it only sends.
+   * @internal
+   */
+  async registerAs(definition: AnyVirtualDefinition, access?: TypeAccess): Promise<Result<void>> {
     const { kind } = definition;
-    const refused =
-      unknownOption('register', REGISTER_OPTIONS, options) ??
-      checkMigrations(definition) ??
-      this.#checkRegistration(definition);
+    const refused = checkMigrations(definition) ?? this.#checkRegistration(definition);
     if (refused) return refused;
     const router = await this.#opened();
     if (!router.ok) return router;
     while (this.#leaving.has(kind)) await this.#leaving.get(kind);
     const refusedMeanwhile = this.#checkRegistration(definition);
     if (refusedMeanwhile) return refusedMeanwhile;
-    this.#kinds.set(kind, isHost ? this.#hostFor(definition, router.value) : undefined);
+    this.#kinds.set(kind, access && this.#hostFor(definition, access, router.value));
     return success(undefined);
   }
 
@@ -278,6 +286,34 @@ export class VirtualActors {
     const { kind, key } = parsed.value;
     if (!this.#kinds.has(kind)) return failure('VIRTUAL_KIND_UNKNOWN', { kind });
     return success(this.#handle(kind, key));
+  }
+
+  /**
+   * Returns what each known host of a type announces.
+   * @internal
+   */
+  accessOf(kind: string): readonly TypeAccess[] {
+    return this.#router?.placement.accessOf(kind) ?? [];
+  }
+
+  /**
+   * Like `accessOf`, but waits for a host. Fails with VIRTUAL_UNREACHABLE, SYSTEM_STOPPING or an
+   * error from opening the store.
+   * @internal
+   */
+  async awaitHosts(route: Route, hostWaitMs?: number): Promise<Result<readonly TypeAccess[]>> {
+    const router = await this.#opened();
+    return router.ok ? router.value.awaitHosts(route, hostWaitMs) : router;
+  }
+
+  /**
+   * Sends plain data to an actor whose type need not be registered on this node.
+   * @internal
+   */
+  async send(message: RoutedMessage): Promise<AskResult<unknown>> {
+    const router = checkAddress(message.kind, message.key) ?? (await this.#opened());
+    if (!router.ok) return notDelivered(router.error);
+    return refuseReserved(message) ?? this.#route(router.value, message);
   }
 
   /** Returns the keys that are active on this node, by actor type. */
@@ -343,19 +379,22 @@ export class VirtualActors {
     return [...this.#kinds.values()].filter((host) => host !== undefined);
   }
 
-  #hostFor(definition: AnyVirtualDefinition, router: Router): ActorTypeHost {
-    const { halted } = this.#options;
-    const sendDurable: SendDurable = async (message, once) => {
-      const error = halted?.();
-      return error ? notDelivered(error) : router.ask({ ...message, once, timeoutMs: DURABLE_MS });
-    };
+  #hostFor(definition: AnyVirtualDefinition, access: TypeAccess, router: Router): ActorTypeHost {
+    const sendDurable: SendDurable = (message, once) =>
+      this.#route(router, { ...message, once, timeoutMs: DURABLE_MS });
     const { placement } = router;
     return new ActorTypeHost(definition, {
       ...this.#options,
       placement,
+      access,
       sendDurable,
       budget: this.#budget,
     });
+  }
+
+  #route(router: Router, message: RoutedMessage): Promise<AskResult<unknown>> {
+    const halted = this.#options.halted?.();
+    return halted ? Promise.resolve(notDelivered(halted)) : router.ask(message);
   }
 
   async #opened(): Promise<Result<Router>> {
@@ -420,43 +459,10 @@ export class VirtualActors {
     if (!router) throw new SkeinException(skeinError('VIRTUAL_KIND_UNKNOWN', { kind }));
     const refused = checkAddress(kind, key);
     if (refused) throw new SkeinException(refused.error);
-    const address = formatVirtualAddress({ kind, key });
-    const ask = (
-      type: string,
-      given?: unknown,
-      options: VirtualAskOptions = {},
-    ): Promise<AskResult<unknown>> => {
-      const unknown = unknownOption('ask', ASK_OPTIONS, options);
-      if (unknown) return Promise.resolve(notDelivered(unknown.error));
-      const { timeoutMs = LIMITS.askTimeoutMs, trace } = options;
-      const halted = this.#options.halted?.();
-      if (halted) return Promise.resolve(notDelivered(halted));
-      const payload = plainCopy(given);
-      const isReserved = type.startsWith('$');
-      if (payload.ok && !isReserved)
-        return router.ask({ kind, key, type, payload: payload.value, timeoutMs, trace });
-      const reason = payload.ok
-        ? 'message types that start with $ are reserved'
-        : describeMismatch(payload);
-      const error = skeinError('MESSAGE_INVALID', { actor: address, type, reason });
-      return Promise.resolve(notDelivered(error));
-    };
-    const tell = (type: string, payload?: unknown, options?: VirtualAskOptions): void =>
-      void ask(type, payload, options).then((result) => {
-        if (result.kind === 'answered') return;
-        const { code } = result.error;
-        this.#options.log.warn('message to a virtual actor failed', {
-          actor: address,
-          type,
-          code,
-        });
-      });
-    return { kind, key, address, ask, tell } as VirtualHandle<VirtualProtocol>;
+    const send = (message: RoutedMessage) => this.#route(router, message);
+    return virtualHandle({ kind, key }, send, this.#options.log);
   }
 }
-
-const describeMismatch = ({ mismatch }: Extract<PlainCopy, { ok: false }>): string =>
-  `${mismatch.pointer ?? '/'} is ${mismatch.found}`;
 
 const invalid = (argument: string, found: string, expected: string) =>
   failure('ARGUMENT_INVALID', { argument, found: String(found).slice(0, 100), expected });

@@ -1,7 +1,7 @@
 /** Passes the runs of a node through their flow control gates. */
 import Type from 'typebox';
 import { hashOf } from '../../actors/index.ts';
-import type { VirtualActors } from '../../cluster/index.ts';
+import { INTERNAL_ACCESS, type VirtualActors } from '../../cluster/index.ts';
 import {
   checker,
   closed,
@@ -128,7 +128,7 @@ export class FlowControl implements FlowGates {
   async #register(): Promise<Result<VirtualActors>> {
     const virtual = this.#parts.virtual();
     if (!virtual) return failure('OVERLOADED', { reason: 'the node is starting' });
-    this.#registered ??= virtual.register(this.#actor).then((registered) => {
+    this.#registered ??= virtual.registerAs(this.#actor, INTERNAL_ACCESS).then((registered) => {
       if (!registered.ok) this.#registered = undefined;
       return registered.ok ? success(virtual) : registered;
     });

@@ -1,13 +1,14 @@
 /**
  * Shows the cluster's actors as one tenant may see them, for the CLI, the HTTP API and the console.
- * A type counts as having tenants only if a node vouches for that, because the key `acme/7` of an
- * embedding program's type does not belong to the tenant `acme`.
+ * An operator sees every type. Other viewers see the types that are exposed to their tenant.
  */
 import { inspectionOfModule, moduleKey } from '../../actors/index.ts';
 import {
   type ActorListOptions,
+  formOf,
   type MemberReport,
   parseVirtualAddress,
+  refuseUnexposed,
   type VirtualActors,
 } from '../../cluster/index.ts';
 import {
@@ -25,7 +26,7 @@ import { type ClusterReports, shareTypeReports, type TypeReport } from './actor-
 /** Who looks at actors. */
 export interface ActorViewer {
   readonly tenant: string;
-  /** An operator also sees the types without tenants, and the load of all tenants together. */
+  /** An operator also sees the types that are not exposed, and the load of all tenants together. */
   readonly isOperator: boolean;
 }
 
@@ -40,7 +41,7 @@ export interface ActorTypeSummary {
   /** The key of one of the viewer's actors that refused a message within the last minute. */
   readonly overloaded: string | null;
   /** The totals of all tenants since each node started. Null unless the viewer is an operator. */
-  readonly load: Omit<TypeReport, 'kind' | 'hasTenants' | 'activeOfTenant' | 'overloaded'> | null;
+  readonly load: Omit<TypeReport, 'kind' | 'activeOfTenant' | 'overloaded'> | null;
 }
 
 /** The actor types that a viewer sees. */
@@ -61,8 +62,6 @@ export interface ActorBrowserParts {
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
   readonly virtual: VirtualActors;
-  /** Returns whether the keys of a type start with a tenant, or null if this node cannot tell. */
-  readonly hasTenants: (kind: string) => boolean | null;
 }
 
 const PAGE_DEFAULT = 100;
@@ -85,9 +84,10 @@ export class ActorBrowser {
     ]);
     if (!kinds.ok) return kinds;
     const types = kinds.value
+      .filter(({ kind }) => this.#isVisible(viewer, kind))
       .map(({ kind, hosts }): ActorTypeSummary => {
         const own = reports.filter((report) => report.kind === kind);
-        const hasTenants = agreeOnTenants(own);
+        const hasTenants = this.#hasTenants(kind);
         const prefix = hasTenants ? prefixOf(viewer) : '';
         const load = loadOf(own);
         const overloaded = own.find((each) => each.overloaded?.startsWith(prefix))?.overloaded;
@@ -100,7 +100,6 @@ export class ActorBrowser {
           load: viewer.isOperator ? load : null,
         };
       })
-      .filter(({ hasTenants }) => hasTenants || viewer.isOperator)
       .sort((a, b) => (a.kind < b.kind ? -1 : 1));
     return success({ types, unavailable });
   }
@@ -153,15 +152,23 @@ export class ActorBrowser {
   async #keyPrefix(viewer: ActorViewer, kind: string): Promise<Result<string>> {
     const kinds = await this.#parts.virtual.queries.kinds();
     if (!kinds.ok) return kinds;
-    const notFound = failure('ACTOR_TYPE_NOT_FOUND', { kind: kind.slice(0, 100) });
-    if (!kinds.value.some((each) => each.kind === kind)) return notFound;
-    const reports = (await this.#collect(null)).reports.filter((each) => each.kind === kind);
-    if (agreeOnTenants(reports)) return success(prefixOf(viewer));
-    return viewer.isOperator ? success('') : notFound;
+    if (!kinds.value.some((each) => each.kind === kind) || !this.#isVisible(viewer, kind))
+      return failure('ACTOR_TYPE_NOT_FOUND', { kind: kind.slice(0, 100) });
+    return success(this.#hasTenants(kind) ? prefixOf(viewer) : '');
+  }
+
+  #isVisible({ tenant, isOperator }: ActorViewer, kind: string): boolean {
+    const hosts = this.#parts.virtual.accessOf(kind);
+    return isOperator || (formOf(hosts) !== undefined && !refuseUnexposed(hosts, { kind, tenant }));
+  }
+
+  /** The key `acme/7` of a type of `node.virtual` does not belong to the tenant `acme`. */
+  #hasTenants(kind: string): boolean {
+    return formOf(this.#parts.virtual.accessOf(kind)) === 'durable';
   }
 
   #report(tenant: string | null): readonly TypeReport[] {
-    const { virtual, hasTenants } = this.#parts;
+    const { virtual } = this.#parts;
     const live = tenant === null ? undefined : virtual.live();
     const prefix = `${tenant}/`;
     return virtual.statistics().map((counts) => {
@@ -169,7 +176,6 @@ export class ActorBrowser {
       const overloaded = parseVirtualAddress(counts.overloaded ?? '');
       return {
         kind,
-        hasTenants: hasTenants(kind),
         active,
         activeOfTenant: live?.get(kind)?.filter((key) => key.startsWith(prefix)).length ?? 0,
         turns,
@@ -183,13 +189,9 @@ export class ActorBrowser {
   }
 }
 
-const agreeOnTenants = (reports: readonly TypeReport[]): boolean =>
-  reports.some(({ hasTenants }) => hasTenants === true) &&
-  !reports.some(({ hasTenants }) => hasTenants === false);
-
 const prefixOf = ({ tenant }: ActorViewer): string => moduleKey(tenant as TenantId, '');
 
-type Counter = Exclude<keyof TypeReport, 'kind' | 'hasTenants' | 'overloaded'>;
+type Counter = Exclude<keyof TypeReport, 'kind' | 'overloaded'>;
 const sumOf = (reports: readonly TypeReport[], counter: Counter): number =>
   reports.reduce((sum, report) => sum + report[counter], 0);
 

@@ -12,8 +12,6 @@ const count = Type.Integer({ minimum: 0 });
 const ReportSchema = Type.Object(
   {
     kind: Type.String({ maxLength: 64 }),
-    /** Whether keys start with a tenant. Null on a node that only calls the type and cannot tell. */
-    hasTenants: Type.Union([Type.Boolean(), Type.Null()]),
     active: count,
     /** The active actors of the tenant that was asked for. */
     activeOfTenant: count,

@@ -22,15 +22,7 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
     const packages = actors();
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
     const { kind: skill, key, message: type, body: payload, tenant, timeoutMs } = call;
-    const asked = await packages.askFrom(from, { skill, key, type, payload, tenant, timeoutMs });
-    // The name belongs to an actor type of the embedding program, not to a package.
-    if (asked.ok || asked.error.code !== 'NAME_TAKEN') return asked;
-    const handle = packages.virtual.at(formatVirtualAddress({ kind: skill, key }));
-    if (!handle.ok) return handle;
-    const answer = await handle.value.ask(type, payload, { timeoutMs });
-    return answer.kind === 'answered'
-      ? success((answer.value ?? null) as Json)
-      : { ok: false, error: answer.error };
+    return packages.askAs({ from }, { skill, key, type, payload, tenant, timeoutMs });
   };
   const tell = async (call: ActorCall): Promise<Result<Json>> => {
     if (inFlight >= LIMITS.actorTells) {

@@ -5,16 +5,15 @@ import type {
   ActorEventOptions,
   AnyDurableActor,
 } from '../../actor.ts';
-import { type ActorMessage, moduleKey, readActorMessage } from '../../actors/index.ts';
-import type { ActorQueries } from '../../cluster/index.ts';
+import { type ActorMessage, readActorMessage } from '../../actors/index.ts';
 import {
   assertKnownOptions,
   type Json,
   knownOptions,
-  type Result,
-  success,
+  resultOf,
   valueIn,
 } from '../../contracts/index.ts';
+import type { NodeActors } from './package-actors.ts';
 
 const CALL_OPTIONS = knownOptions<ActorCallOptions>({ idempotencyKey: true, timeoutMs: true });
 const EVENT_OPTIONS = knownOptions<ActorEventOptions>({ after: true, signal: true });
@@ -22,15 +21,19 @@ const EVENT_OPTIONS = knownOptions<ActorEventOptions>({ after: true, signal: tru
 /** @throws SkeinException with ARGUMENT_INVALID for an invalid kind, key or tenant. */
 export function actorClient<Actor extends AnyDurableActor>(
   target: Pick<ActorMessage, 'skill' | 'key' | 'tenant'>,
-  ask: (message: ActorMessage) => Promise<Result<Json>>,
-  queries: ActorQueries,
+  actors: Pick<NodeActors, 'ask' | 'locate' | 'virtual'>,
 ): ActorClient<Actor> {
-  const { skill: kind, key, tenant } = valueIn(readActorMessage({ ...target, type: 'any' }));
+  const {
+    skill: kind,
+    key,
+    tenant,
+    timeoutMs,
+  } = valueIn(readActorMessage({ ...target, type: 'any' }));
   const method =
     (type: string) =>
     async (payload?: Json, options: ActorCallOptions = {}): Promise<Json> => {
       assertKnownOptions(type, CALL_OPTIONS, options);
-      return valueIn(await ask({ ...target, type, payload, ...options }));
+      return valueIn(await actors.ask({ ...target, type, payload, ...options }));
     };
   // Without `then`, the methods can be returned from an async function.
   const call = new Proxy(
@@ -40,14 +43,14 @@ export function actorClient<Actor extends AnyDurableActor>(
   const events = (options: ActorEventOptions = {}) => {
     assertKnownOptions('events', EVENT_OPTIONS, options);
     const { after, signal } = options;
-    const stored = moduleKey(tenant, key);
+    const { queries } = actors.virtual;
     // The position is read now, because a generator does not start before its first `next`.
-    const position =
-      after === undefined
-        ? queries.events(kind, stored)
-        : Promise.resolve(success({ last: after }));
+    const position = resultOf(async () => {
+      const stored = valueIn(await actors.locate({ kind, tenant, key }, { timeoutMs })).key;
+      return { stored, last: after ?? valueIn(await queries.events(kind, stored)).last };
+    });
     return (async function* () {
-      const { last } = valueIn<{ readonly last: number }>(await position);
+      const { stored, last } = valueIn(await position);
       yield* queries.subscribe(kind, stored, { after: last, signal });
     })();
   };

@@ -1,6 +1,6 @@
 /** What an HTTP gateway needs from a node to serve actor tokens and subscriptions. */
 import { hkdfSync } from 'node:crypto';
-import { NO_HOST, type VirtualActors } from '../../cluster/index.ts';
+import { splitModuleKey } from '../../actors/index.ts';
 import {
   type ActorEvent,
   type ActorEventPage,
@@ -10,6 +10,8 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { hasNoHost } from './actor-locator.ts';
+import type { NodeActors } from './package-actors.ts';
 
 /** A long poll for the events of one actor. */
 export interface EventPoll {
@@ -36,6 +38,10 @@ export interface SubscriptionReport {
 const REPORT_VALID_MS = 30_000;
 /** A gateway holds one page for each subscriber that lags. A page has at least one event. */
 const PAGE_CHARACTERS = 256 * 1024;
+const LOCATE_MS = 10_000;
+/** How long the poll of an open subscription waits for a host, before the gateway polls again. */
+const HOST_WAIT_MS = 2_000;
+const NO_HOST_CODES: ReadonlySet<string> = new Set(['SKILL_NOT_FOUND', 'VIRTUAL_UNREACHABLE']);
 /** Shared, because `abort()` without a reason captures a stack trace each time. */
 const POLL_ENDED = new Error('the poll ended');
 
@@ -45,7 +51,7 @@ export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
 
 export class GatewaySupport {
   readonly #tokenKey: Uint8Array;
-  readonly #virtual: () => Pick<VirtualActors, 'queries'>;
+  readonly #actors: () => Pick<NodeActors, 'locate' | 'virtual'>;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
   readonly #gateways = new Map<string, { readonly open: number; readonly atMs: number }>();
   #slow = 0;
@@ -53,11 +59,11 @@ export class GatewaySupport {
 
   constructor(
     tokenKey: Uint8Array,
-    virtual: () => Pick<VirtualActors, 'queries'>,
+    actors: () => Pick<NodeActors, 'locate' | 'virtual'>,
     ports: Pick<Ports, 'clock' | 'timers'>,
   ) {
     this.#tokenKey = tokenKey;
-    this.#virtual = virtual;
+    this.#actors = actors;
     this.#ports = ports;
   }
 
@@ -66,15 +72,30 @@ export class GatewaySupport {
     return Buffer.from(this.#tokenKey).toString('base64url');
   }
 
-  /** Returns the next events, or none after `waitMs`. Fails with SKILL_NOT_FOUND, or as `ActorQueries` do. */
+  /** Returns the next events, or none after `waitMs`. Fails as `NodeActors.locate` and `ActorQueries` do. */
   async poll(poll: EventPoll): Promise<Result<ActorEventPage>> {
-    const { kind, key, after, waitMs } = poll;
-    const { queries } = this.#virtual();
-    if (after === undefined || waitMs === 0) {
+    const { kind, after, waitMs } = poll;
+    const isOpen = after !== undefined && waitMs > 0;
+    const actors = this.#actors();
+    const located = await actors.locate(
+      { kind, ...splitModuleKey(poll.key) },
+      {
+        timeoutMs: LOCATE_MS,
+        hostWaitMs: isOpen ? HOST_WAIT_MS : undefined,
+        api: { events: true },
+      },
+    );
+    // An open subscription outlasts a restart of all the type's hosts.
+    if (!located.ok)
+      return isOpen && NO_HOST_CODES.has(located.error.code)
+        ? success({ events: [], last: after })
+        : located;
+    const { key } = located.value;
+    const { queries } = actors.virtual;
+    if (!isOpen) {
       const page = await queries.events(kind, key, after);
       if (page.ok) return success({ ...page.value, events: bounded(page.value.events) });
-      const { reason } = page.error.details as { readonly reason?: string };
-      return reason === NO_HOST ? failure('SKILL_NOT_FOUND', { skill: kind }) : page;
+      return hasNoHost(page.error) ? failure('SKILL_NOT_FOUND', { skill: kind }) : page;
     }
     const waiting = new AbortController();
     const timer = this.#ports.timers.after(waitMs, () => waiting.abort(POLL_ENDED));

@@ -7,15 +7,22 @@ import {
   type ActorMessage,
   type KindDependencies,
   type ModuleKind,
-  moduleKey,
   moduleKind,
   readActorMessage,
   sandboxedTurns,
+  splitModuleKey,
   type TurnDependencies,
   type TurnServices,
   trustedTurns,
 } from '../../actors/index.ts';
-import { formatVirtualAddress, NO_HOST, type VirtualActors } from '../../cluster/index.ts';
+import {
+  type Exposure,
+  formatVirtualAddress,
+  PACKAGE_ACCESS,
+  readAccess,
+  type TypeAccess,
+  type VirtualActors,
+} from '../../cluster/index.ts';
 import {
   assertKnownOptions,
   failure,
@@ -24,8 +31,9 @@ import {
   type Log,
   type Result,
   reasonOf,
-  SkeinException,
+  type SkeinError,
   type SkillPackage,
+  success,
   type TraceContext,
   unknownOption,
 } from '../../contracts/index.ts';
@@ -35,9 +43,21 @@ import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/ind
 import type { TenantLimits } from '../config/tenants-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
+import {
+  type ActorName,
+  hasNoHost,
+  type LocatedActor,
+  type LocateOptions,
+  locateActor,
+} from './actor-locator.ts';
 
 /** The options of `node.actors.register`. */
-export interface TrustedActorOptions {
+export interface TrustedActorOptions<Method extends string = string> {
+  /**
+   * Lets the HTTP API and the CLI use the actors: with `true`, every method and the events. Default
+   * false, which leaves them to this program and to code with the `actor` capability.
+   */
+  readonly expose?: boolean | Exposure<Method>;
   /** Restricts the actors to nodes that have all of these labels. */
   readonly requiredLabels?: Readonly<Record<string, string>>;
   /**
@@ -50,6 +70,7 @@ export interface TrustedActorOptions {
 }
 
 const TRUSTED_OPTIONS = knownOptions<TrustedActorOptions>({
+  expose: true,
   requiredLabels: true,
   pipelined: true,
   mailboxCapacity: true,
@@ -65,6 +86,14 @@ export interface ActiveActor {
 
 /** An active actor of any type. Its tenant is null if the type has no tenants. */
 export type LiveActor = Omit<ActiveActor, 'tenant'> & { readonly tenant: string | null };
+
+interface Asker {
+  /** The address of the actor that waits for the reply, if one does. */
+  readonly from?: string | undefined;
+  readonly trace?: TraceContext | undefined;
+  /** Whether the message came through the HTTP API or the CLI, which reach only exposed methods. */
+  readonly isApi?: boolean;
+}
 
 export interface NodeActorsParts {
   readonly system: ActorSystem;
@@ -102,11 +131,9 @@ const PER_PACKAGE_ERRORS: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOAD
 export class NodeActors {
   readonly #parts: NodeActorsParts;
   readonly #world: KindDependencies;
-  /** The registered actor types, and whether this node may host each. */
-  readonly #kinds = new Map<string, { readonly kind: ModuleKind; readonly isHost: boolean }>();
+  /** The durable actor types that this node hosts. */
+  readonly #kinds = new Set<string>();
   readonly #trusted = new Set<string>();
-  /** The kind that `virtual` may already have, and `#kinds` does not have yet. */
-  #registering: string | undefined;
   readonly #found = new Map<string, Result<SkillPackage>>();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -141,7 +168,7 @@ export class NodeActors {
       for (const name of names) {
         const isShadowed = this.#trusted.has(name);
         if (isShadowed && name === wanted) return failure('NAME_TAKEN', { actor: name });
-        const opened = await this.#open(name, true);
+        const opened = await this.#hostPackage(name);
         if (opened.ok) continue;
         if (name === wanted || !PER_PACKAGE_ERRORS.has(opened.error.code)) return opened;
         const { message: reason } = opened.error;
@@ -156,28 +183,31 @@ export class NodeActors {
    * same name on this node, and keeps its state. Never rejects. Fails with ARGUMENT_INVALID,
    * MANIFEST_INVALID, NAME_TAKEN or another error of `VirtualActors.register`.
    * @example
-   * await node.actors.register(room, { requiredLabels: { zone: 'eu' } });
+   * await node.actors.register(room, { expose: { methods: ['say'] } });
    */
-  async register(
-    definition: AnyDurableActor,
-    options: TrustedActorOptions = {},
+  async register<Actor extends AnyDurableActor>(
+    definition: Actor,
+    options: TrustedActorOptions<keyof Actor['methods'] & string> = {},
   ): Promise<Result<void>> {
     const refused =
       unknownOption('register', TRUSTED_OPTIONS, options) ?? checkDefinition(definition);
     if (refused) return refused;
     const manifest = manifestOfActor(definition);
     if (!manifest.ok) return manifest;
-    const { kind: name, passivateAfterIdleMs } = definition;
+    const { expose, ...placement } = options;
+    const { kind: name, methods, passivateAfterIdleMs } = definition;
+    const access = readAccess('durable', expose, Object.keys(methods));
+    if (!access.ok) return access;
     const run = trustedTurns(definition, packageOf(manifest.value, ''), this.#world);
-    const kind = moduleKind(name, run, { ...options, passivateAfterIdleMs }, this.#isPlainKind);
+    const kind = moduleKind(name, run, { ...placement, passivateAfterIdleMs }, this.#isPlainKind);
     const { virtual } = this.#parts;
     return this.#serialised(async () => {
       if (this.#trusted.has(name)) return failure('NAME_TAKEN', { actor: name });
-      const replaced = this.#kinds.get(name);
-      if (this.#kinds.delete(name)) await virtual.unregister(name);
-      const registered = await this.#register(kind, true);
+      const replaces = this.#kinds.delete(name);
+      if (replaces) await virtual.unregister(name);
+      const registered = await this.#register(kind, access.value);
       if (registered.ok) this.#trusted.add(name);
-      else if (replaced?.isHost) await this.#open(name, true);
+      else if (replaces) await this.#hostPackage(name);
       return registered;
     });
   }
@@ -196,7 +226,7 @@ export class NodeActors {
   ): ActorClient<Actor> {
     assertKnownOptions('actor', CLIENT_OPTIONS, options);
     const target = { skill: kind, key, ...options };
-    return actorClient(target, (message) => this.ask(message), this.#parts.virtual.queries);
+    return actorClient(target, this);
   }
 
   /**
@@ -207,56 +237,62 @@ export class NodeActors {
    * `idempotencyKey`, a retry is safe in every case.
    */
   ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
-    return this.askFrom(undefined, message, trace);
+    return this.askAs({ trace }, message);
   }
 
   /**
-   * Like `ask`. `from` is the address of the actor that waits for the reply, if one does.
+   * Like `ask`, on behalf of a caller.
    * @internal
    */
-  async askFrom(
-    from: string | undefined,
-    message: ActorMessage,
-    trace?: TraceContext,
-  ): Promise<Result<Json>> {
+  async askAs({ from, trace, isApi }: Asker, message: ActorMessage): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
-    const { skill, key, type, payload, tenant, timeoutMs, idempotencyKey, callerTrace } =
-      read.value;
-    const opened = await this.#serialised(() => this.#open(skill, false));
-    if (!opened.ok) return opened;
-    const isUnhosted = this.#parts.isAlone && this.#kinds.get(skill)?.isHost === false;
-    const held = isUnhosted ? this.#parts.registry.find(skill) : undefined;
-    if (held?.ok === false) {
-      await this.#unregisterUnhosted(skill);
-      return held;
+    const { skill: kind, key, type, payload, tenant, idempotencyKey, callerTrace } = read.value;
+    const { system, virtual } = this.#parts;
+    const startMs = system.clock.monotonicMs();
+    const api = isApi ? { method: type } : undefined;
+    const actor = await this.locate(
+      { kind, tenant, key },
+      { timeoutMs: read.value.timeoutMs, api },
+    );
+    if (!actor.ok) return actor;
+    const { isDurable } = actor.value;
+    const timeoutMs = Math.max(
+      1,
+      Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
+    );
+    const route = { kind, key: actor.value.key, timeoutMs, trace };
+    const content = { type, payload, ...(idempotencyKey !== undefined && { idempotencyKey }) };
+    const envelope = { ...content, ...(callerTrace && { callerTrace }), ...(from && { from }) };
+    const answer = await virtual.send(
+      isDurable ? { ...route, type: 'message', payload: envelope } : { ...route, ...content },
+    );
+    if (answer.kind === 'answered')
+      return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
+    // The lost lease is final for the former owner, but the caller can repeat the call on the next.
+    if (answer.kind === 'unknown' && answer.error.code === 'LEASE_LOST') {
+      const peer = `the node of actor ${kind}/${key}`;
+      return failure('PEER_LOST', { peer, reason: answer.error.message });
     }
-    try {
-      const actor = this.#parts.virtual.get(opened.value, moduleKey(tenant, key));
-      const traced = trace ? { trace } : {};
-      const keyed = idempotencyKey === undefined ? {} : { idempotencyKey };
-      const answer = await actor.ask(
-        'message',
-        { type, payload, ...keyed, ...(callerTrace && { callerTrace }), ...(from && { from }) },
-        { timeoutMs, ...traced },
-      );
-      if (answer.kind === 'answered') return answer.value;
-      if (answer.error.code === 'VIRTUAL_UNREACHABLE') {
-        await this.#unregisterUnhosted(skill);
-        const { reason } = answer.error.details as { readonly reason: string };
-        const held = this.#parts.registry.find(skill);
-        if (reason === NO_HOST && !held.ok && !this.#trusted.has(skill)) return held;
-      }
-      // The lost lease is final for the former owner, but the caller can repeat the call on the next.
-      if (answer.kind === 'unknown' && answer.error.code === 'LEASE_LOST') {
-        const peer = `the node of actor ${skill}/${key}`;
-        return failure('PEER_LOST', { peer, reason: answer.error.message });
-      }
-      return { ok: false, error: answer.error };
-    } catch (thrown) {
-      if (thrown instanceof SkeinException) return { ok: false, error: thrown.error };
-      throw thrown;
-    }
+    return this.#explain(kind, answer.error);
+  }
+
+  /**
+   * Finds out how an actor is addressed. Fails with SKILL_NOT_FOUND, SKILL_REFUSED, or as
+   * `locateActor` does.
+   * @internal
+   */
+  async locate(actor: ActorName, options: LocateOptions): Promise<Result<LocatedActor>> {
+    const { virtual, isAlone } = this.#parts;
+    const { kind } = actor;
+    // Another process may have added the package to the registry.
+    const hosted = await this.#serialised(async () =>
+      virtual.accessOf(kind).length > 0 ? undefined : this.#hostPackage(kind),
+    );
+    if (hosted?.ok === false) return hosted;
+    const hostWaitMs = options.hostWaitMs ?? (isAlone ? 0 : undefined);
+    const located = await locateActor(virtual, actor, { ...options, hostWaitMs });
+    return located.ok ? located : this.#explain(kind, located.error);
   }
 
   /** All virtual actors, including the types that the embedding program has registered. */
@@ -267,12 +303,7 @@ export class NodeActors {
   /** Lists the actors that are active on this node. */
   active(): readonly ActiveActor[] {
     return [...this.#parts.virtual.live()].flatMap(([skill, keys]) =>
-      this.#kinds.has(skill)
-        ? keys.map((key) => {
-            const at = key.indexOf('/');
-            return { skill, tenant: key.slice(0, at), key: key.slice(at + 1) };
-          })
-        : [],
+      this.#kinds.has(skill) ? keys.map((key) => ({ skill, ...splitModuleKey(key) })) : [],
     );
   }
 
@@ -284,13 +315,10 @@ export class NodeActors {
     return [...this.active(), ...others];
   }
 
-  /**
-   * Returns whether the keys of a registered type start with a tenant. Null for a type that this
-   * node has only called, because any caller can make up its name.
-   */
-  hasTenants(kind: string): boolean | null {
-    const known = this.#kinds.get(kind);
-    return known ? known.isHost || null : false;
+  /** Reports a type that no node hosts as a missing package, with the nearest name. */
+  #explain(kind: string, error: SkeinError): Result<never> {
+    const held = hasNoHost(error) && this.#parts.registry.find(kind);
+    return held && !held.ok ? held : { ok: false, error };
   }
 
   /** Turns that start in one iteration of the event loop share a lookup, which reads the disk. */
@@ -301,58 +329,32 @@ export class NodeActors {
     return found;
   }
 
-  async #open(skill: string, asHost: boolean): Promise<Result<ModuleKind>> {
-    const known = this.#kinds.get(skill);
-    if (known && (known.isHost || !asHost)) return { ok: true, value: known.kind };
-    const { virtual, registry } = this.#parts;
-    if (known) await virtual.unregister(skill);
-    const held = findLocal(registry, skill);
-    if (held.ok && !held.value.manifest.actor) {
-      const reason = `${skill}@${held.value.manifest.version} has no actor`;
-      return failure('SKILL_REFUSED', { skill, reason });
-    }
-    const idleMs = held.ok ? held.value.manifest.actor?.passivateAfterIdleMs : undefined;
-    const kind = moduleKind(
-      skill,
-      sandboxedTurns(this.#world),
-      {
-        pipelined: true,
-        passivateAfterIdleMs: idleMs,
-      },
-      this.#isPlainKind,
-    );
-    const registered = await this.#register(kind, held.ok);
-    return registered.ok ? { ok: true, value: kind } : registered;
+  /** Hosts the actor of a package, if this node has the package. */
+  async #hostPackage(skill: string): Promise<Result<void>> {
+    const held = this.#kinds.has(skill) ? undefined : findLocal(this.#parts.registry, skill);
+    if (!held?.ok) return success(undefined);
+    const { actor, version } = held.value.manifest;
+    if (!actor)
+      return failure('SKILL_REFUSED', { skill, reason: `${skill}@${version} has no actor` });
+    const options = { pipelined: true, passivateAfterIdleMs: actor.passivateAfterIdleMs };
+    const kind = moduleKind(skill, sandboxedTurns(this.#world), options, this.#isPlainKind);
+    return this.#register(kind, PACKAGE_ACCESS);
   }
 
-  async #register(kind: ModuleKind, isHost: boolean): Promise<Result<void>> {
-    if (!this.#isPlainKind(kind.kind)) this.#registering = kind.kind;
-    try {
-      const registered = await this.#parts.virtual.register(kind, { host: isHost });
-      if (registered.ok) this.#kinds.set(kind.kind, { kind, isHost });
-      return registered;
-    } finally {
-      this.#registering = undefined;
-    }
+  async #register(kind: ModuleKind, access: TypeAccess): Promise<Result<void>> {
+    const registered = await this.#parts.virtual.registerAs(kind, access);
+    if (registered.ok) this.#kinds.add(kind.kind);
+    return registered;
   }
 
-  /** Whether the embedding program has registered the kind with `node.virtual`. */
-  readonly #isPlainKind = (kind: string): boolean =>
-    !this.#kinds.has(kind) &&
-    kind !== this.#registering &&
-    this.#parts.virtual.at(formatVirtualAddress({ kind, key: 'any' })).ok;
-
-  /**
-   * Unregisters a type that no node hosts. Its name may be a typo, and must not hold a slot
-   * forever.
-   */
-  #unregisterUnhosted(skill: string): Promise<void> {
-    return this.#serialised(async () => {
-      if (this.#kinds.get(skill)?.isHost !== false) return;
-      this.#kinds.delete(skill);
-      await this.#parts.virtual.unregister(skill);
-    });
-  }
+  /** Whether the kind is a type of `node.virtual`. While it has no host, only a registration here shows that. */
+  readonly #isPlainKind = (kind: string): boolean => {
+    const { virtual } = this.#parts;
+    const [host] = virtual.accessOf(kind);
+    return host
+      ? host.form === 'virtual'
+      : virtual.at(formatVirtualAddress({ kind, key: 'any' })).ok;
+  };
 
   /** Serialises registrations, which would otherwise conflict. */
   #serialised<T>(act: () => Promise<T>): Promise<T> {

@@ -1,8 +1,8 @@
 /**
  * The `actor` capability sends messages to virtual actors: `ctx.actor.tell(kind, key, message,
  * body)` and `ask(kind, key, message, body, { timeoutMs })`. The actor type comes from a skill
- * package of the same tenant or is registered by the embedding program. The node's system actors
- * have no such type, so no grant can reach them.
+ * package of the same tenant or is registered by the embedding program. No grant reaches the node's
+ * system actors or Skein's own actor types.
  */
 import Type from 'typebox';
 import { fits, LIMITS } from '../../contracts/index.ts';

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import { z } from 'zod';
 import { type ActorClient, type AnyDurableActor, defineDurableActor, typed } from '../../actor.ts';
+import type { SkeinNode } from '../../index.ts';
 import type notebook from '../fixtures/notebook-actor.ts';
 import type shelf from '../fixtures/shelf-actor.ts';
 
@@ -137,6 +138,11 @@ const stateless = defineDurableActor({
   methods: { echo: (_state, text: string) => text },
 });
 typeOf(await actor<typeof stateless>('echo').call.echo('a')).is<string>(true);
+
+declare const node: SkeinNode;
+await node.actors.register(bank, { expose: { methods: ['deposit'] } });
+// @ts-expect-error The method does not exist.
+await node.actors.register(bank, { expose: { methods: ['withdraw'] } });
 
 typeOf(await actor<typeof notebook>('notebook').call.add()).is<number>(true);
 typeOf(await actor<typeof shelf>('shelf').call.peek(['a'])).is<number>(true);

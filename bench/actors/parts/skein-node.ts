@@ -34,7 +34,9 @@ const apiKey = valueIn(
 );
 valueIn(await node.register(valueIn(await node.describe(join(import.meta.dirname, 'counter.ts')))));
 // The methods have no effect outside their state, so they are pipelined as the sandboxed ones are.
-valueIn(await node.actors.register({ ...counter, kind: 'trusted' }, { pipelined: true }));
+valueIn(
+  await node.actors.register({ ...counter, kind: 'trusted' }, { pipelined: true, expose: true }),
+);
 
 function reply(invited?: string): void {
   const answer: NodeReply = {

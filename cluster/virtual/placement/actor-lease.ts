@@ -4,6 +4,7 @@ import { checker, type Json } from '../../../contracts/index.ts';
 import { holdMs, type LeaseTerms, renewEveryMs, takeOverMs } from '../../ownership/lease-terms.ts';
 import type { LeaseTiming } from '../../partitions/node-leases.ts';
 import type { OwnerStamp } from '../storage/log-records.ts';
+import { TypeAccessSchema } from '../type-access.ts';
 
 export const ACTOR_LEASE_PREFIX = 'node.';
 
@@ -13,6 +14,7 @@ const TypeLeaseSchema = Type.Object({
   partitions: Type.Array(Type.Integer({ minimum: 0 })),
   /** The node cannot take over quickly yet, so rebalancing waits. */
   isPreloading: Type.Boolean(),
+  access: Type.Optional(TypeAccessSchema),
 });
 const ActorLeaseSchema = Type.Object({
   /** The node's incarnation, and how often it has begun to acquire partitions. */

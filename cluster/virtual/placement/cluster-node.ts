@@ -12,6 +12,7 @@ import type { ClaimDelays } from '../../ownership/claim.ts';
 import type { LeaseTerms } from '../../ownership/lease-terms.ts';
 import type { Candidate } from '../../ownership/placement.ts';
 import type { NodeLeases } from '../../partitions/node-leases.ts';
+import type { TypeAccess } from '../type-access.ts';
 import type { ActorLease } from './actor-lease.ts';
 
 export interface ClusterPlacementParts extends ClaimDelays {
@@ -38,6 +39,8 @@ export interface TypeView {
   /** For each partition, the nodes that may own it, in order of preference. */
   readonly ranking: readonly (readonly string[])[];
   readonly basis: string;
+  /** What the other hosts announce about the access to the type. */
+  readonly access: readonly TypeAccess[];
 }
 
 type Limit = ReturnType<typeof limitConcurrency>;

@@ -7,6 +7,7 @@ import { limitConcurrency, type NodeId, type TimerHandle } from '../../../contra
 import { takeOverMs } from '../../ownership/lease-terms.ts';
 import { place } from '../../ownership/placement.ts';
 import { NodeLeases } from '../../partitions/node-leases.ts';
+import type { TypeAccess } from '../type-access.ts';
 import {
   ACTOR_LEASE_PREFIX,
   type ActorLease,
@@ -102,6 +103,12 @@ export class ClusterPlacement implements Placement, ClusterNode {
     return hosts;
   }
 
+  accessOf(kind: string): readonly TypeAccess[] {
+    const own = this.#types.get(kind);
+    const { access } = this.viewOf(kind);
+    return own ? [own.access, ...access] : access;
+  }
+
   isComplete(kind: string): boolean {
     const moving = [this.parts.moving(), ...this.leases.others().map(([, lease]) => lease.moving)];
     return !moving.some((kinds) => kinds.includes(kind));
@@ -166,7 +173,8 @@ export class ClusterPlacement implements Placement, ClusterNode {
     const rank = (_: unknown, at: number) => place(`${kind}/${at}`, nodes).map(({ node }) => node);
     const ranking =
       known?.basis === basis ? known.ranking : Array.from({ length: this.count }, rank);
-    const view = { holders, ranking, basis };
+    const access = others.flatMap(([, type]) => type.access ?? []);
+    const view = { holders, ranking, basis, access };
     // A caller may name any type, so only those that exist are remembered.
     if (others.length > 0 || this.#types.has(kind)) this.#views.set(kind, view);
     else this.#views.delete(kind);

@@ -8,6 +8,7 @@ import {
 import type { ActorTable } from '../../../store/index.ts';
 import { ActorPartition } from '../storage/actor-partition.ts';
 import { Positions } from '../storage/positions.ts';
+import type { TypeAccess } from '../type-access.ts';
 import type { PartitionHost, Placement, TypePlacement } from './placement.ts';
 
 export interface LocalPlacementParts {
@@ -52,6 +53,10 @@ export function localPlacement(parts: LocalPlacementParts): Placement {
     },
     ownerOf: (kind) => (types.has(kind) ? node : undefined),
     hosts: () => new Map([...types.keys()].map((kind) => [kind, [node]])),
+    accessOf: (kind) => {
+      const type = types.get(kind);
+      return type ? [type.access] : [];
+    },
     hasLease: () => false,
     isKnown: () => true,
     onChange: () => () => undefined,
@@ -62,6 +67,7 @@ export function localPlacement(parts: LocalPlacementParts): Placement {
 }
 
 class LocalType implements TypePlacement {
+  readonly access: TypeAccess;
   readonly #kind: string;
   readonly #host: PartitionHost;
   readonly #parts: LocalPlacementParts;
@@ -72,6 +78,7 @@ class LocalType implements TypePlacement {
   #isClosed = false;
 
   constructor(kind: string, host: PartitionHost, parts: LocalPlacementParts, onClosed: () => void) {
+    this.access = host.access;
     this.#kind = kind;
     this.#host = host;
     this.#parts = parts;

@@ -1,9 +1,11 @@
 /** The interface between the hosts of virtual actors and the owners of their partitions. */
 import type { SkeinError } from '../../../contracts/index.ts';
 import type { ActorPartition } from '../storage/actor-partition.ts';
+import type { TypeAccess } from '../type-access.ts';
 
 /** Runs the actors in the partitions that this node gets. */
 export interface PartitionHost {
+  readonly access: TypeAccess;
   /** Returns this node's share of the type's partitions. A node with 0 takes none. */
   readonly weight: () => number;
   /** Starts to serve a partition, until it closes. */
@@ -34,6 +36,8 @@ export interface Placement {
   readonly ownerOf: (kind: string, partition: number) => string | undefined;
   /** Returns the nodes that host each type. */
   readonly hosts: () => ReadonlyMap<string, readonly string[]>;
+  /** Returns what each host of a type announces about the access to it. */
+  readonly accessOf: (kind: string) => readonly TypeAccess[];
   /** Returns whether another node has a lease. */
   readonly hasLease: (node: string) => boolean;
   /** Returns whether the other nodes' leases have been read. */

@@ -14,6 +14,7 @@ import {
 import { ActorPartition } from '../storage/actor-partition.ts';
 import { EarlierRecords } from '../storage/earlier-records.ts';
 import type { ReplicatedStorage } from '../storage/replicated-storage.ts';
+import type { TypeAccess } from '../type-access.ts';
 import { type TypeLease, typeIn } from './actor-lease.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import { loadPartition } from './load-partition.ts';
@@ -50,6 +51,7 @@ const FLUSH_MS = 2_000;
 export class TypePartitions implements TypePlacement {
   /** This node's weight, as its lease announces it. */
   weight = 0;
+  readonly access: TypeAccess;
   readonly #kind: string;
   readonly #host: PartitionHost;
   readonly #placement: ClusterNode;
@@ -64,6 +66,7 @@ export class TypePartitions implements TypePlacement {
   #isClosed = false;
 
   constructor(kind: string, host: PartitionHost, placement: ClusterNode, onClosed: () => void) {
+    this.access = host.access;
     this.#kind = kind;
     this.#host = host;
     this.#placement = placement;
@@ -78,7 +81,12 @@ export class TypePartitions implements TypePlacement {
 
   announced(): TypeLease {
     const partitions = [...this.#slots.keys()];
-    return { weight: this.weight, partitions, isPreloading: this.#isPreloading };
+    return {
+      weight: this.weight,
+      partitions,
+      isPreloading: this.#isPreloading,
+      access: this.access,
+    };
   }
 
   problemOf(partition: number): SkeinError | undefined {

@@ -5,46 +5,33 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { WebSocket as NodeWebSocket } from 'ws';
 import { defineDurableActor, typed } from '../../../actor.ts';
 import { type ConnectionOptions, SkeinClient } from '../../../client.ts';
-import { defineVirtualActor } from '../../../cluster/index.ts';
 import { LIMITS } from '../../../contracts/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startActorGateway } from '../../support/actor-gateway.ts';
 import { until } from '../../support/until.ts';
 
-const publisher = defineVirtualActor({
-  kind: 'feed',
-  initial: () => ({}),
-  receive: {
-    publish: (_, { count, text }: { count: number; text: string }, ctx) => {
-      for (let at = 0; at < count; at++) ctx.publish('item', text);
-      return null;
-    },
-    sleep: (_, __: null, ctx) => {
-      ctx.passivate();
-      return null;
-    },
-  },
-});
-/** The type under which clients see `publisher`. */
 const feed = defineDurableActor({
   kind: 'feed',
   events: { item: typed<string>() },
-  methods: { none: () => null },
+  methods: {
+    publish: (_, { count, text }: { count: number; text: string }, ctx) => {
+      for (let at = 0; at < count; at++) ctx.publish('item', text);
+    },
+    sleep: (_, __, ctx) => ctx.passivate(),
+  },
 });
 
 const gateway = await startActorGateway({ metrics: { port: 0 } });
 afterAll(gateway.close);
-valueIn(await gateway.node.virtual.register(publisher));
+valueIn(await gateway.node.actors.register(feed, { expose: { methods: [] } }));
 const { url } = await gateway.serve();
 const key = gateway.keyOf('ada');
 const ada = new SkeinClient({ url, key });
 
 const publisherAt = (name: string, tenant = 'ada') =>
-  gateway.node.virtual.get(publisher, `${tenant}/${name}`);
-async function publish(name: string, count = 1, text = 'x', tenant = 'ada'): Promise<void> {
-  const answer = await publisherAt(name, tenant).ask('publish', { count, text });
-  expect(answer).toMatchObject({ kind: 'answered' });
-}
+  gateway.node.actors.actor<typeof feed>('feed', name, { tenant }).call;
+const publish = (name: string, count = 1, text = 'x', tenant = 'ada') =>
+  publisherAt(name, tenant).publish({ count, text });
 const feedAt = (name: string, options: Partial<ConnectionOptions>) =>
   new SkeinClient({ url, ...options }).actor<typeof feed>('feed', name);
 const range = (from: number, to: number) =>
@@ -110,7 +97,7 @@ describe.each(['sse', 'websocket'] as const)('a client that subscribes by %s', (
       payload: 'x',
       atMs: expect.any(Number),
     });
-    await publisherAt(name).ask('sleep', null);
+    await publisherAt(name).sleep();
     await publish(name, 2);
     expect(await take(events, 3)).toEqual([3, 4, 5]);
     await Promise.all([publish(name, 600), first.close(), publish(name, 600)]);
@@ -261,7 +248,7 @@ it('resumes after a restart of the node', async () => {
   expect(await take(events, 1)).toEqual([1]);
   const later = take(events, 2);
   await gateway.restartNode();
-  valueIn(await gateway.node.virtual.register(publisher));
+  valueIn(await gateway.node.actors.register(feed, { expose: { methods: [] } }));
   await publish('j', 2);
   expect(await later).toEqual([2, 3]);
   await events.return();

@@ -137,7 +137,7 @@ async function start(): Promise<void> {
   const shelf = valueIn(await loadSkillPackage(files.write('shelf.ts', SHELF)));
   for (const each of [node, second]) {
     valueIn(await each.register(shelf));
-    await each.actors.register(relay);
+    await each.actors.register(relay, { expose: true });
   }
 
   dataDir = nodes.dataDir('first');

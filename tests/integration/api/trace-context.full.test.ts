@@ -52,7 +52,7 @@ const reader = defineDurableActor({
   state: () => ({}),
   methods: { read: async (_state, url: string, ctx) => (await ctx.http.request({ url })).status },
 });
-await node.actors.register(reader);
+await node.actors.register(reader, { expose: true });
 const key = (await skeinInProcess(['keys', 'create', 'test'], dataDir)).stdout.trim();
 afterAll(async () => {
   await node.close();

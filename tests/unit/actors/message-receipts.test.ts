@@ -1,9 +1,9 @@
 /** How long a durable actor remembers idempotency keys, and what its durable messages show. */
 
 import { expect, it, vi } from 'vitest';
-import { keyedMessage } from '../../../actors/module/message-receipts.ts';
 import { moduleKind, type TurnRunner } from '../../../actors/module/module-kind.ts';
 import { defineVirtualActor } from '../../../cluster/index.ts';
+import { keyedMessage } from '../../../cluster/virtual/message-receipts.ts';
 import { failure, type Json, LIMITS, success, valueIn } from '../../../contracts/index.ts';
 import { answer, PATIENT, times, world } from '../../support/virtual-world.ts';
 

@@ -3,8 +3,9 @@
  * committed with the changes of its turn.
  */
 
-import type { VirtualContext } from '../../cluster/index.ts';
+import { hash } from 'node:crypto';
 import {
+  canonicalJson,
   failure,
   type Json,
   keyReused,
@@ -12,15 +13,15 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { hashOf } from '../execution.ts';
+import type { VirtualContext } from './virtual-actor.ts';
 
 /** The hashes of a message's key and of its content, and its reply if that is stored. */
-export type Receipt = readonly [key: string, content: string, reply?: Json];
+export type MessageReceipt = readonly [key: string, content: string, reply?: Json];
 type Outcome = readonly [content: string, reply?: Json];
 
 /** The receipts that earlier releases stored in the state, newest first. */
 interface ReceiptsInState {
-  receipts?: readonly Receipt[];
+  receipts?: readonly MessageReceipt[];
 }
 
 /** A message that has an idempotency key, and its receipt without a reply. */
@@ -32,7 +33,8 @@ export interface KeyedMessage {
 /** The keys that `skein/client` generates for the retries of one call (api/client/actor-calls.ts). */
 const GENERATED_KEY = /^skein-auto-[0-9a-f]{32}$/;
 const HASH_LENGTH = 16;
-const shortHash = (value: Json): string => hashOf(value).slice(0, HASH_LENGTH);
+const shortHash = (value: Json): string =>
+  hash('sha256', canonicalJson(value)).slice(0, HASH_LENGTH);
 
 export const keyedMessage = (key: string, type: string, payload: Json): KeyedMessage => ({
   key,

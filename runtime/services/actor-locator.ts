@@ -1,0 +1,60 @@
+/** Finds out how an actor is addressed, from what the hosts of its type announce. */
+import { moduleKey } from '../../actors/index.ts';
+import {
+  type ApiUse,
+  formOf,
+  NO_HOST,
+  refuseUnexposed,
+  type VirtualActors,
+} from '../../cluster/index.ts';
+import {
+  failure,
+  type Result,
+  type SkeinError,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
+
+/** An actor as its callers name it. */
+export interface ActorName {
+  readonly kind: string;
+  readonly tenant: TenantId;
+  readonly key: string;
+}
+
+export interface LocateOptions {
+  readonly timeoutMs: number;
+  /** How long to wait for a type that no node hosts. The default suits a call. */
+  readonly hostWaitMs?: number | undefined;
+  /** Set for a request through the HTTP API or the CLI, which the type must expose. */
+  readonly api?: Pick<ApiUse, 'method' | 'events'> | undefined;
+}
+
+export interface LocatedActor {
+  /** The key under which the actor is stored. */
+  readonly key: string;
+  /** False for a type of `node.virtual`, whose messages have no envelope. */
+  readonly isDurable: boolean;
+}
+
+export const hasNoHost = ({ code, details }: SkeinError): boolean =>
+  code === 'VIRTUAL_UNREACHABLE' && (details as { readonly reason: string }).reason === NO_HOST;
+
+/** Fails with ACTOR_NOT_EXPOSED, SKILL_NOT_FOUND, NAME_TAKEN or an error of `VirtualActors.awaitHosts`. */
+export async function locateActor(
+  virtual: VirtualActors,
+  { kind, tenant, key }: ActorName,
+  { timeoutMs, hostWaitMs, api }: LocateOptions,
+): Promise<Result<LocatedActor>> {
+  const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
+  if (!hosts.ok) return hosts;
+  const form = formOf(hosts.value);
+  // A message in one form must not reach a host that expects another.
+  if (!form) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
+  if (form === 'internal') return failure('SKILL_NOT_FOUND', { skill: kind });
+  const isDurable = form === 'durable';
+  return (
+    (api && refuseUnexposed(hosts.value, { kind, tenant, ...api })) ??
+    success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable })
+  );
+}
