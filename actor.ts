@@ -48,6 +48,11 @@ export interface DurableContext<Events = NoSchemas>
     ...payload: Argument<TypeIn<Events[Type], 'input'>>
   ) => void;
   /**
+   * Returns the sequence of the latest event, including those of this turn so far, or 0. A client that
+   * gets it with a snapshot of the state misses nothing if it subscribes `after` it.
+   */
+  readonly lastEvent: () => Promise<number>;
+  /**
    * Sends a durable message to an actor of the same tenant, given its definition or its kind. In the
    * sandbox, a kind other than the actor's own needs the `actor` capability.
    * @example
@@ -174,7 +179,14 @@ export interface ActorEventOptions {
   readonly after?: number;
   /** Ends the subscription. */
   readonly signal?: AbortSignal;
+  /** Called when the subscription has connected, and after each failure from which it will recover. */
+  readonly onStatus?: (status: SubscriptionStatus) => void;
 }
+
+/** The state of a subscription's connection, for example to show that a page is offline. */
+export type SubscriptionStatus =
+  | { readonly isConnected: true }
+  | { readonly isConnected: false; readonly error: Error };
 
 /**
  * The typed client of one actor. It is the same in process, over HTTP and in a browser.
@@ -182,17 +194,40 @@ export interface ActorEventOptions {
  * const lobby = node.actors.actor<typeof room>('room', 'lobby');
  * await lobby.call.say({ text: 'hi' });
  */
-export interface ActorClient<Actor extends AnyDurableActor> {
+export interface ActorClient<Actor extends AnyDurableActor, Options = ActorCallOptions> {
   readonly kind: Actor['kind'];
   readonly key: string;
   /** The actor's methods. A failed call rejects with an error that has a `code`. */
   readonly call: {
     readonly [Name in keyof Actor['methods']]: (
-      ...rest: [...Argument<InputOf<Actor, Name>>, options?: ActorCallOptions]
+      ...rest: [...Argument<InputOf<Actor, Name>>, options?: Options]
     ) => Promise<ReplyOf<Actor, Name>>;
   };
   /** Yields each event once and in order, through passivation and failover. */
   readonly events: (options?: ActorEventOptions) => AsyncGenerator<EventOf<Actor>, void, undefined>;
+}
+
+/**
+ * Returns the typed client of an actor inside a skill or another actor. Its calls need the `actor`
+ * capability, and wait for the reply, unlike `ctx.send`.
+ * @example
+ * const count = await getActor<typeof room>(ctx, 'room', 'lobby').call.say({ text: 'hi' });
+ */
+export function getActor<Actor extends AnyDurableActor>(
+  ctx: { readonly actor: object },
+  kind: Actor['kind'],
+  key: string,
+): Pick<ActorClient<Actor, Pick<ActorCallOptions, 'timeoutMs'>>, 'kind' | 'key' | 'call'> {
+  const { ask } = ctx.actor as SkillContext['actor'];
+  const get = (_: object, method: string | symbol) =>
+    typeof method === 'symbol' || method === 'then' || method === 'toJSON'
+      ? undefined
+      : (input?: unknown, options?: object) =>
+          ask(kind, key, method, input, {
+            ...options,
+            isBodyOmitted: input === undefined,
+          } as object);
+  return { kind, key, call: new Proxy({}, { get }) as never };
 }
 
 /**
@@ -277,8 +312,8 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   packageVersion: ofType('string'),
 };
 
-/** A client with a method `then` would be mistaken for a promise. */
-const METHOD_NAME = /^(?!then$)[a-z][A-Za-z0-9_-]{0,63}$/;
+/** `await` and `JSON.stringify` would call a client's methods `then` and `toJSON`. */
+const METHOD_NAME = /^(?!then$|toJSON$)[a-z][A-Za-z0-9_-]{0,63}$/;
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
 const MEMBERS: Readonly<Record<string, readonly [name: RegExp, value: Rule]>> = {
   methods: [METHOD_NAME, FUNCTION],

@@ -701,7 +701,7 @@ export class SkeinClient {
     skill: string,
     key: string,
     type: string,
-    payload: unknown = null,
+    payload?: unknown,
     options: { readonly idempotencyKey?: string } = {},
   ): Promise<unknown> {
     refuseUnknown('ask', options, ['idempotencyKey']);

@@ -487,7 +487,10 @@ export interface TurnContext {
   readonly cancelReminder: (name: string) => void;
   /** Unloads the actor from memory after this turn. The next message or reminder reactivates it. */
   readonly passivate: () => void;
-  /** Deletes the actor's state, storage and reminders when this turn ends. */
+  /**
+   * Deletes the actor's state, storage and reminders when this turn ends. Its events stay until they
+   * expire, so that no subscriber misses one, and their sequence continues.
+   */
   readonly erase: () => void;
   /** The actor's ordered key-value storage, for data that does not fit into its state. */
   readonly storage: ActorStorage;

@@ -45,12 +45,18 @@ export {
 export { type ActorMessage, readActorMessage } from './module/actor-message.ts';
 export { ActorWaits } from './module/deadlock-detection.ts';
 export { inspectionOfModule } from './module/module-inspection.ts';
-export { type ModuleKind, moduleKey, moduleKind, splitModuleKey } from './module/module-kind.ts';
+export {
+  causeOf,
+  type ModuleKind,
+  moduleKey,
+  moduleKind,
+  splitModuleKey,
+} from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
 export { trustedTurns } from './module/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './module/turn-calls.ts';
-export { checkOwnMessages, failureOfStopped } from './module/turn-output.ts';
+export { checkMethod, checkOwnMessages, failureOfStopped } from './module/turn-output.ts';
 export {
   type CallContract,
   type ContractTerms,

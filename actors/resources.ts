@@ -66,7 +66,7 @@ export function contractOf(
   const withheld = Object.keys(asked ?? {}).flatMap((name) => {
     const capability = name as keyof CapabilityGrants;
     if (granted[capability]) return [];
-    const ungranted = manifest.workflow ? UNGRANTED_TO_WORKFLOW : UNGRANTED;
+    const ungranted = ungrantedTo(manifest);
     const isGiven = grants === 'to-policy' || grants[capability];
     const ceiling = ceilings.find((each) => each.grants && !grantsFrom(each.grants)[capability]);
     const byCeiling = ceiling ? `the limits of ${ceiling.name} do not grant it` : '';
@@ -79,10 +79,13 @@ export function contractOf(
   });
 }
 
-const UNGRANTED =
-  'skill.json requests it, but neither the plan nor a policy grants it (use `grants` in the plan, policy.cedar for a plan without `grants`, or --yes when running a skill by itself)';
-const UNGRANTED_TO_WORKFLOW =
-  'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar)';
+function ungrantedTo({ name, workflow, input }: SkillManifest): string {
+  if (workflow)
+    return 'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar)';
+  if (input === false)
+    return `the actor ${name} requests it, but the node does not grant it (permit it in policy.cedar, or use \`actorGrants\` in startNode)`;
+  return 'skill.json requests it, but neither the plan nor a policy grants it (use `grants` in the plan, policy.cedar for a plan without `grants`, or --yes when running a skill by itself)';
+}
 
 /**
  * Returns every resource limit of a call: the manifest's values over the defaults, capped by

@@ -54,7 +54,13 @@ export type ActorDeclaration = Static<typeof ActorModuleSchema>;
 
 /** What triggered a turn. */
 export type TurnCause =
-  | { readonly kind: 'message'; readonly type: string; readonly payload: Json }
+  | {
+      readonly kind: 'message';
+      readonly type: string;
+      readonly payload: Json;
+      /** The caller passed no input. `payload` is then null. */
+      readonly isOmitted?: true;
+    }
   | {
       readonly kind: 'reminder';
       readonly name: string;
@@ -85,10 +91,12 @@ const bound = Type.Optional(Type.String({ maxLength: LIMITS.actorStorageKeyBytes
 
 /**
  * A request to read an actor's storage. A key is answered with `[value]` or `[]`, and a range with
- * `{ entries, isLast }`. `after` is the last key of the previous answer.
+ * `{ entries, isLast }`. `after` is the last key of the previous answer. `lastEvent` is answered with
+ * the sequence of the latest event of earlier turns.
  */
 export const StorageReadSchema = Type.Union([
   Type.Object({ key: Type.String() }, closed),
+  Type.Object({ lastEvent: Type.Literal(true) }, closed),
   Type.Object(
     {
       prefix: bound,
@@ -166,7 +174,7 @@ export const TurnOutputSchema = Type.Object(
             kind: Type.String({ pattern: '^[a-z][a-z0-9_-]{0,63}$' }),
             key: Type.String({ minLength: 1, maxLength: LIMITS.stateKeyLength }),
             type: messageType,
-            payload: json,
+            payload: Type.Optional(json),
           },
           closed,
         ),

@@ -56,5 +56,7 @@ export function adviceFor({ code, message, details }: SkeinError): string {
 }
 
 /** Names the place in which a package requests its capabilities. */
-export const requesterOf = ({ workflow }: SkillManifest): string =>
-  workflow ? 'the workflow' : 'skill.json';
+export function requesterOf({ name, workflow, input }: SkillManifest): string {
+  if (workflow) return 'the workflow';
+  return input === false ? `the actor ${name}` : 'skill.json';
+}

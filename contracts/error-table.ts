@@ -215,9 +215,15 @@ export const ERROR_TABLE = {
       `the ref to ${d.actor} is stale: the message was sent to incarnation ${d.sent}, and the current incarnation is ${d.current}`,
     'A new actor has replaced the one at this address. Get its ref from the actor that spawned it.',
   ),
-  MESSAGE_UNHANDLED: noRecipient<{ actor: string; type: string; behaviour: string }>(
-    (d) => `actor ${d.actor} has no handler for message ${d.type} in behaviour ${d.behaviour}`,
-    'Check the message types that the actor accepts, in its definition or in the skill.json of its package.',
+  MESSAGE_UNHANDLED: noRecipient<{
+    actor: string;
+    type: string;
+    behaviour: string;
+    nearest?: string;
+  }>(
+    (d) =>
+      `actor ${d.actor} has no handler for message ${d.type} in behaviour ${d.behaviour}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
+    'Check the methods or message types in the actor’s definition. `skein skills describe KIND` lists those of a sandboxed actor.',
   ),
   DEADLINE_EXPIRED: row(
     'delivery',

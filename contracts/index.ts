@@ -209,7 +209,7 @@ export {
 } from './supervision.ts';
 export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from './system-actors.ts';
 export type { Price, Terms } from './terms-file.ts';
-export { characterAt, positionAt } from './text-position.ts';
+export { characterAt, pointerTo, positionAt } from './text-position.ts';
 export { thrownText } from './thrown-text.ts';
 export { sleep, within } from './timeout.ts';
 export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';

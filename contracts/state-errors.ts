@@ -146,7 +146,9 @@ export const STATE_ERRORS = {
     'final',
   )<{ actor: string; after: number; last: number }>(
     (d) =>
-      `${d.actor} has no stored event that follows number ${d.after}; its latest is number ${d.last}`,
+      d.after > d.last
+        ? `${d.actor} has not published event number ${d.after}; its latest is number ${d.last}`
+        : `${d.actor} has no stored event that follows number ${d.after}; its latest is number ${d.last}`,
     'An actor keeps its last 10,000 events for 24 hours. Read its current state, and subscribe again from its latest event.',
   ),
   VIRTUAL_MIGRATION_FAILED: row(

@@ -11,9 +11,10 @@ export type StringifiedJson =
 
 /**
  * Like `JSON.stringify`, it calls `toJSON`, writes the own fields of a class instance and omits
- * undefined fields. It rejects every value that would lose its content.
+ * undefined fields. It rejects every value that would lose its content. With `isExact`, it also
+ * rejects those that would lose their class.
  */
-export function stringifyJson(value: object): StringifiedJson {
+export function stringifyJson(value: object, { isExact = false } = {}): StringifiedJson {
   /** The objects that enclose the current value, and the key of each in its parent. */
   const parents: object[] = [];
   const keys: string[] = [];
@@ -26,7 +27,9 @@ export function stringifyJson(value: object): StringifiedJson {
       keys.pop();
     }
     const isObject = typeof member === 'object' && member !== null;
-    const found = isObject && parents.includes(member) ? 'a cycle' : lostIn(member, this, key);
+    const found =
+      (isExact ? classOf(Reflect.get(this, key)) : undefined) ??
+      (isObject && parents.includes(member) ? 'a cycle' : lostIn(member, this, key));
     if (found !== undefined) {
       refused = { ok: false, pointer: pointerTo([...keys, key].slice(1)), found };
       return undefined;
@@ -40,6 +43,14 @@ export function stringifyJson(value: object): StringifiedJson {
 
   const text = JSON.stringify(value, check);
   return refused ?? { ok: true, text };
+}
+
+/** Describes a value that is an object, but neither an array nor a plain one of any realm. */
+function classOf(value: unknown): string | undefined {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
+  const prototype = Object.getPrototypeOf(value);
+  const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
+  return isPlain ? undefined : `an instance of ${prototype.constructor?.name}`;
 }
 
 /** Objects whose content is not in their own enumerable fields. */

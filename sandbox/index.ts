@@ -150,6 +150,7 @@ export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
 export { type EffectTape, isDelivered, revealsSecret, type TapedEffect } from './run/effect-log.ts';
+export { explainDenial } from './run/explain-denial.ts';
 export { BATCH_CALLS, isBatchable } from './run/hosted-batch.ts';
 export { HostedRun } from './run/hosted-run.ts';
 export { seedWords } from './run/run-frame.ts';

@@ -1,5 +1,6 @@
 /** Answers the storage reads of a turn. The requests come from the sandbox, so they are validated here. */
 import Type from 'typebox';
+import type { VirtualContext } from '../../cluster/index.ts';
 import {
   checker,
   errorOf,
@@ -14,8 +15,14 @@ import {
 import { StorageReadSchema } from '../../contracts/schemas.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 
-/** The part of an actor's storage that answers reads. */
-export type ReadableStorage = Pick<VirtualStorage, 'get' | 'range'>;
+/** The part of an actor's stored data that answers reads. */
+export interface ReadableStorage extends Pick<VirtualStorage, 'get' | 'range'> {
+  readonly lastEvent: () => number;
+}
+
+/** Returns what a turn may read. A node sets both members of the context. */
+export const readableIn = ({ storage, lastEvent }: VirtualContext): ReadableStorage =>
+  ({ ...storage, lastEvent }) as ReadableStorage;
 
 /** An answer ends with the entry that reaches this length, and a batch with the answer that does. */
 export const ANSWER_LENGTH = 256 * 1024;
@@ -61,6 +68,7 @@ function parsed(request: string): unknown {
 }
 
 function answerOf(storage: ReadableStorage, read: StorageRead): string {
+  if ('lastEvent' in read) return String(storage.lastEvent());
   if ('key' in read) {
     const value = storage.get(read.key);
     return JSON.stringify(value === undefined ? [] : [value]);

@@ -22,7 +22,7 @@ export interface ActorMessage {
   readonly skill: string;
   readonly key: string;
   readonly type: string;
-  /** JSON data. Default: null. */
+  /** JSON data. Without it, a method of a one-file actor gets undefined, and any other handler null. */
   readonly payload?: Json;
   /** Default: `default`. */
   readonly tenant?: string;
@@ -59,7 +59,10 @@ const check = checker(
 
 const ASK_MS = 10_000;
 
-export type ReadActorMessage = Required<Omit<ActorMessage, 'idempotencyKey' | 'callerTrace'>> & {
+export type ReadActorMessage = Required<
+  Omit<ActorMessage, 'payload' | 'idempotencyKey' | 'callerTrace'>
+> & {
+  readonly payload: Json | undefined;
   readonly tenant: TenantId;
   readonly idempotencyKey: string | undefined;
   readonly callerTrace?: TraceHeaders;
@@ -76,19 +79,19 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
     const [, argument = ''] = checked.mismatch.pointer.split('/');
     return failure('ARGUMENT_INVALID', { argument: argument || 'message', ...checked.mismatch });
   }
-  const { skill, key, type, payload = null, tenant, timeoutMs = ASK_MS } = checked.value;
+  const { skill, key, type, payload, tenant, timeoutMs = ASK_MS } = checked.value;
   const { idempotencyKey, callerTrace } = checked.value;
   const invalidKey = checkIdempotencyKey(idempotencyKey);
   if (invalidKey) return invalidKey;
   // A lone surrogate would be replaced silently on its way to the sandbox.
-  const encodable = checkedCanonicalJson(payload, 'payload');
+  const encodable = checkedCanonicalJson(payload ?? null, 'payload');
   if (!encodable.ok) return encodable;
   const tenantId = (tenant ?? DEFAULT_TENANT) as TenantId;
   return success({
     skill,
     key,
     type,
-    payload: payload as Json,
+    payload: payload as Json | undefined,
     tenant: tenantId,
     timeoutMs,
     idempotencyKey,

@@ -16,6 +16,7 @@ import {
   type VirtualContext,
 } from '../../cluster/index.ts';
 import {
+  type Failure,
   type Json,
   type Result,
   SkeinException,
@@ -32,7 +33,7 @@ import type { ModuleTurn, QueuedTurn } from './turn-request.ts';
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
   readonly type: string;
-  readonly payload: Json;
+  readonly payload?: Json | undefined;
   readonly idempotencyKey?: string;
   readonly callerTrace?: TraceHeaders;
   /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
@@ -117,9 +118,13 @@ export function moduleKind(
       state,
       ctx,
     );
-    if (!ended.ok) return ended;
-    const stopped = failureOfStopped(skill, ended.value);
-    if (stopped) return stopped;
+    const fail = (failed: Failure): Failure => {
+      ctx.countAsFailed?.();
+      return failed;
+    };
+    if (!ended.ok) return fail(ended);
+    const stopped = failureOfStopped(skill, ended.value, cause);
+    if (stopped) return fail(stopped);
     const { reply, version, stateVersion } = ended.value;
     moveReceipts(state, ctx);
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
@@ -140,7 +145,7 @@ export function moduleKind(
     receive: {
       message: async (state, message, ctx) => {
         const { type, payload = null, idempotencyKey: key } = message;
-        const cause = { kind: 'message', type, payload } as const;
+        const cause = causeOf(message);
         if (ctx.messageId !== undefined) {
           const ended = await turn(state, cause, `${ctx.address}#${ctx.messageId}`, ctx, message);
           // Throwing has the durable message retried.
@@ -183,7 +188,7 @@ function apply(
   for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);
   for (const { type, payload } of events) ctx.publish?.(type, payload);
   for (const { kind, key, type, payload } of messages) {
-    if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload);
+    if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload ?? null);
     else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload });
   }
   for (const wanted of reminders) {
@@ -195,11 +200,16 @@ function apply(
   if (passivate) ctx.passivate();
 }
 
+/** Returns the cause of a message's turn, which records whether the payload was omitted. */
+export const causeOf = ({ type, payload }: ModuleMessage): TurnCause =>
+  payload === undefined
+    ? { kind: 'message', type, payload: null, isOmitted: true }
+    : { kind: 'message', type, payload };
+
 const queuedTurns = (ctx: VirtualContext, max: number): readonly QueuedTurn[] =>
   (ctx.queued?.(max) ?? []).map((queued) => {
     const message = Object(queued.payload) as ModuleMessage;
-    const { type, payload = null } = message;
-    return { message, cause: { kind: 'message', type, payload } };
+    return { message, cause: causeOf(message) };
   });
 
 const randomName = ({ random }: VirtualContext): string =>

@@ -22,6 +22,7 @@ import {
 } from './pool-call.ts';
 import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
 import type { TurnLane } from './turn-lane.ts';
+import { checkMethod } from './turn-output.ts';
 import type { ModuleTurn } from './turn-request.ts';
 
 export type { TurnDependencies };
@@ -65,10 +66,8 @@ export async function runTurn(
     const reason = `${turn.skill}@${version} exports no actor`;
     return failure('SKILL_REFUSED', { skill: turn.skill, reason });
   }
-  if (cause.kind === 'message' && !Object.hasOwn(manifest.actor.messages, cause.type)) {
-    const behaviour = `${turn.skill}@${version}`;
-    return failure('MESSAGE_UNHANDLED', { actor, type: cause.type, behaviour });
-  }
+  const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
+  if (unhandled) return unhandled;
   if (state.version !== null && state.version !== version && gt(state.version, version)) {
     const reason = `the state was written by ${turn.skill}@${state.version}, and this node has the older version ${version}`;
     return failure('VIRTUAL_STATE_INVALID', { actor, reason });

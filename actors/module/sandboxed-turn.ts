@@ -5,7 +5,7 @@
  */
 import { type Result, success, type TurnOutput } from '../../contracts/index.ts';
 import type { HostEffects } from '../../sandbox/index.ts';
-import { ANSWER_LENGTH, answerReads, OpenStorages } from '../effects/storage-reads.ts';
+import { ANSWER_LENGTH, answerReads, OpenStorages, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
 import { hasSideEffects, runTurn } from './module-turn.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
@@ -19,7 +19,7 @@ export function sandboxedTurns(deps: KindDependencies): TurnRunner {
   const execute: TurnRunner = async (turn, state, ctx) => {
     const found = deps.find(turn.skill);
     if (!found.ok) return found;
-    const storage = ctx.storage as NonNullable<typeof ctx.storage>;
+    const storage = readableIn(ctx);
     const reads: [string, string][] = [];
     const known = () => (reads.length === 0 ? turn : { ...turn, reads: [...reads] });
     const executions = hasSideEffects(found.value.manifest) ? 0 : EXECUTIONS_MAX;
@@ -65,7 +65,7 @@ async function authorize(
   const refused = checkOwnMessages(found.value.manifest, output);
   if (refused) return refused;
   let calls: TurnCalls | undefined;
-  for (const { kind, key, type, payload } of output.messages ?? []) {
+  for (const { kind, key, type, payload = null } of output.messages ?? []) {
     if (kind === turn.skill) continue;
     calls ??= new TurnCalls({ ...turn, task: `${turn.task}/send` }, found.value, deps);
     const allowed = await calls.call('actor.tell', [kind, key, type, payload], NOTHING_SENT);

@@ -1,18 +1,19 @@
 /** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
 import { gt } from 'semver';
 import {
-  checkedCanonicalJson,
   checker,
   failure,
   type Json,
   type Log,
   type Mismatch,
   plainCopy,
+  pointerTo,
   type Result,
   SkeinException,
   type SkillPackage,
   success,
   type TurnInput,
+  type TurnOutput,
   valueIn,
 } from '../../contracts/index.ts';
 import { TurnOutputSchema } from '../../contracts/schemas.ts';
@@ -26,10 +27,10 @@ import {
   strayErrorText,
   thrownDetails,
 } from '../../sandbox/index.ts';
-import { answerReads } from '../effects/storage-reads.ts';
+import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
-import { checkOwnMessages } from './turn-output.ts';
+import { checkMethod, checkOwnMessages } from './turn-output.ts';
 
 const checkOutput = checker(TurnOutputSchema);
 
@@ -46,12 +47,8 @@ export function trustedTurns(
     const { address: actor, cause, key, tenant } = turn;
     const error = deps.halted?.({ skill: name, tenant });
     if (error) return { ok: false, error };
-    if (cause.kind === 'message' && !Object.hasOwn(manifest.actor?.messages ?? {}, cause.type))
-      return failure('MESSAGE_UNHANDLED', {
-        actor,
-        type: cause.type,
-        behaviour: `${name}@${version}`,
-      });
+    const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
+    if (unhandled) return unhandled;
     if (state.version !== null && state.version !== version && gt(state.version, version)) {
       const reason = `the state was written by ${name}@${state.version}, and this node has the older version ${version}`;
       return failure('VIRTUAL_STATE_INVALID', { actor, reason });
@@ -66,7 +63,7 @@ export function trustedTurns(
       stateVersion: state.stateVersion ?? null,
       canRead: true,
     };
-    const storage = ctx.storage as NonNullable<typeof ctx.storage>;
+    const storage = readableIn(ctx);
     let calls: TurnCalls | undefined;
     let isOver = false;
     const call: Call = async (called, args) => {
@@ -93,17 +90,36 @@ export function trustedTurns(
     const output = copied.ok ? checkOutput(copied.value) : copied;
     if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...output.mismatch });
     const refused =
-      refuseReply(name, output.value.reply) ?? checkOwnMessages(manifest, output.value);
+      refuseUnportable(name, output.value) ?? checkOwnMessages(manifest, output.value);
     return refused ?? success({ ...output.value, version });
   };
 }
 
-/** The sandbox refuses a lone surrogate too. A workflow could not record such a reply. */
-function refuseReply(skill: string, reply: Json): Result<never> | undefined {
-  const checked = checkedCanonicalJson({ reply }, 'reply');
-  if (checked.ok) return undefined;
-  const { pointer, found, expected } = checked.error.details as unknown as Mismatch;
-  return failure('SKILL_OUTPUT_INVALID', { skill, pointer, found, expected });
+/** Matches the JSON of every value that has a lone surrogate or a key `__proto__`, and little else. */
+const MAY_BE_UNPORTABLE = /\\ud[89a-f]|"__proto__"/;
+
+/** Refuses what the sandbox refuses. An actor that stored it could not move into the sandbox. */
+function refuseUnportable(skill: string, output: TurnOutput): Result<never> | undefined {
+  const mismatch = MAY_BE_UNPORTABLE.test(JSON.stringify(output)) && unportableIn(output, []);
+  return mismatch ? failure('SKILL_OUTPUT_INVALID', { skill, ...mismatch }) : undefined;
+}
+
+function unportableIn(value: unknown, path: readonly string[]): Mismatch | undefined {
+  const key = path.at(-1) ?? '';
+  const at = (found: string, expected: string) => ({
+    pointer: pointerTo(path).toWellFormed(),
+    found,
+    expected,
+  });
+  if (key === '__proto__') return at('a key named __proto__', 'another name');
+  if (!key.isWellFormed() || (typeof value === 'string' && !value.isWellFormed()))
+    return at('half of a character', 'well-formed text');
+  if (typeof value !== 'object' || value === null) return undefined;
+  for (const [name, part] of Object.entries(value)) {
+    const mismatch = unportableIn(part, [...path, name]);
+    if (mismatch) return mismatch;
+  }
+  return undefined;
 }
 
 type Call = (name: string, args: readonly Json[]) => Promise<Result<Json>>;

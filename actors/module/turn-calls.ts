@@ -7,6 +7,7 @@ import type { CorrelationId, Json, Result, SkillPackage } from '../../contracts/
 import { identityOf } from '../../contracts/schemas.ts';
 import type { Detached, RefOf } from '../../kernel/index.ts';
 import {
+  explainDenial,
   guardedCall,
   type HostEffects,
   principalOf,
@@ -56,7 +57,7 @@ export class TurnCalls {
     const idempotencyKey = `${task}/${++this.#count}`;
     const contract = contractOf(skill.manifest, terms(tenant));
     if (!contract.ok) return contract;
-    const { grants } = contract.value;
+    const { grants, withheld } = contract.value;
     const policyGeneration = services?.policyGeneration?.() ?? 0;
     const policy = await runPolicyOf(system, services?.policy, { grants, policyGeneration });
     const correlationId = (trace?.correlationId ??
@@ -72,13 +73,14 @@ export class TurnCalls {
       signal: this.#abort.signal,
       onEgress: () => undefined,
     };
-    return guardedCall(call, grants, effects ?? this.#effects(), {
+    const served = await guardedCall(call, grants, effects ?? this.#effects(), {
       policy,
       principal: principalOf(skill, tenant),
       correlationId,
       clock: system.clock,
       timers: system.timers,
     });
+    return explainDenial(served, skill.manifest, withheld);
   }
 
   /** Aborts the calls in flight, and deletes the turn's workspace. */

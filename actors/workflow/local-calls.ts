@@ -106,12 +106,16 @@ export class LocalCalls {
 
   /** Calls a method of an actor, with a key that makes a repeat harmless. Never rejects. */
   async actor(kind: string, given: Json, call: LocalCall): Promise<Result<Json>> {
-    const { key, method: type, input: payload = null } = Object(given) as ActorCallInput;
+    const { key, method: type, input: payload } = Object(given) as ActorCallInput;
     const { tenant, timeoutMs, task: idempotencyKey, trace, callerTrace, grants } = call;
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
     const traced = trace && callerTrace && { callerTrace: traceHeadersOf(trace, callerTrace) };
     const ask = () => this.#parts.askActor({ ...message, ...traced }, trace);
-    const request = requestOf('actor.ask', [kind, key ?? null, type ?? null, payload], call);
+    const request = requestOf(
+      'actor.ask',
+      [kind, key ?? null, type ?? null, payload ?? null],
+      call,
+    );
     const effects = { actor: { ask, tell: ask } };
     return guardedCall(request, grants, effects, await this.#policyContext(call));
   }

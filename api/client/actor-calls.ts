@@ -1,6 +1,12 @@
 /** Calls a method of an actor. All attempts carry one idempotency key, so the actor runs it once. */
 import type { ActorCallOptions } from '../../actor.ts';
-import { type ActorAddress, type Connection, isNodeFailure } from './connection.ts';
+import {
+  type ActorAddress,
+  type Connection,
+  connectionError,
+  isNodeFailure,
+  wasNotSent,
+} from './connection.ts';
 import { invalidArgument, refuseUnknown, requestBody, SkeinHttpError } from './http-error.ts';
 import { keyHeader } from './request-parts.ts';
 import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
@@ -9,6 +15,7 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const TIMEOUT_MAX_MS = 600_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow method. */
 const FIRST_ATTEMPT_MS = 4_000;
+const UNAVAILABLE = 503;
 const GATEWAY_TIMEOUT = 504;
 
 /** An actor remembers a key with this prefix for only 15 minutes (cluster/virtual/message-receipts.ts). */
@@ -38,7 +45,7 @@ export async function callActor(
   const deadlineMs = performance.now() + timeoutMs;
   const leftMs = (): number => Math.ceil(deadlineMs - performance.now());
   let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;
-  let lastError: unknown = new Error('the token function did not return a token');
+  let lastError = new Error('no time was left for a request');
   let mayBeProcessed = false;
 
   for (let failures = 0, refusals = 0; leftMs() > 0; failures++) {
@@ -46,8 +53,11 @@ export async function callActor(
     const attempt = new AbortController();
     const pending = connection.credentialFor(actor);
     const credential = await awaitCredential(leftMs(), attempt, pending);
-    if (credential === undefined) connection.discard(actor, pending);
-    else
+    const sentMs = performance.now();
+    if (credential instanceof Error) {
+      connection.discard(actor, pending);
+      lastError = credential;
+    } else
       try {
         const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
         const body = JSON.stringify({ ...fields, timeoutMs: limitMs });
@@ -60,10 +70,12 @@ export async function callActor(
         else if (error && !error.retryable) throw error;
         else refusals = 0;
         if (isNodeFailure(thrown)) connection.failOver(url);
+        if (attempt.signal.aborted) connection.leaveIfSilent(url, sentMs);
         if (attempt.signal.aborted || error?.code === 'ASK_TIMEOUT') attemptMs *= 2;
-        mayBeProcessed ||=
-          !error || error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS';
-        lastError = attempt.signal.aborted ? new Error(`${url} did not answer`) : thrown;
+        mayBeProcessed ||= error
+          ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
+          : !wasNotSent(thrown);
+        lastError = error ?? connectionError(url, thrown, attempt.signal);
       }
     const delayMs = backoffMs(failures);
     if (delayMs >= leftMs()) break;
@@ -71,13 +83,24 @@ export async function callActor(
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;
-  const detail =
-    `${actor.kind}/${actor.key} did not reply to ${message.type} within ${timeoutMs} ms ` +
-    `(${(lastError as Error).message}); it may have processed the call, so retry only with ` +
-    `the idempotency key ${idempotencyKey}` +
-    (idempotencyKey.startsWith(GENERATED) ? ', within 15 minutes of the call' : '');
-  const problem = { code: 'ASK_TIMEOUT', status: GATEWAY_TIMEOUT, detail, retryable: true };
-  throw Object.assign(new SkeinHttpError(problem), { cause: lastError });
+  const failed = `${actor.kind}/${actor.key} did not reply to ${message.type} within ${timeoutMs} ms (${lastError.message})`;
+  const problem = mayBeProcessed
+    ? {
+        code: 'ASK_TIMEOUT',
+        status: GATEWAY_TIMEOUT,
+        detail: `${failed}; ${retryAdvice(idempotencyKey)}`,
+      }
+    : {
+        code: 'VIRTUAL_UNREACHABLE',
+        status: UNAVAILABLE,
+        detail: `${failed}; the call was not processed`,
+      };
+  throw Object.assign(new SkeinHttpError({ ...problem, retryable: true }), { cause: lastError });
 }
 
-const copyOf = (fields: object): object => JSON.parse(requestBody(fields));
+const retryAdvice = (idempotencyKey: string): string =>
+  `it may have processed the call, so retry only with the idempotency key ${idempotencyKey}` +
+  (idempotencyKey.startsWith(GENERATED) ? ', within 15 minutes of the call' : '');
+
+/** A Date would arrive as a string, although the method's parameter has the type Date. */
+const copyOf = (fields: object): object => JSON.parse(requestBody(fields, { isExact: true }));

@@ -21,7 +21,7 @@ export function actorClient<Actor extends AnyDurableActor>(
     get: (_, type) =>
       typeof type === 'symbol' || NOT_METHODS.has(type)
         ? undefined
-        : (payload: unknown = null, options?: ActorCallOptions) =>
+        : (payload?: unknown, options?: ActorCallOptions) =>
             callActor(connection, address, { type, payload }, options),
   });
   return {

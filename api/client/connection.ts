@@ -46,6 +46,12 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | null;
 }
 
+export interface OpenStream {
+  readonly url: string;
+  heardMs: number;
+  readonly close: () => void;
+}
+
 const TOKENS_CACHED = 1_000;
 /** A token function that returns this many unusable tokens in a row is not asked again. */
 const TOKEN_ATTEMPTS = 3;
@@ -55,6 +61,8 @@ export class Connection {
   readonly transport: ConnectionOptions['transport'];
   readonly #options: ConnectionOptions;
   readonly #tokens = new Map<string, Promise<string>>();
+  /** The open subscriptions, each with its node and the time of its last message. */
+  readonly streams = new Set<OpenStream>();
   #current = 0;
 
   constructor(options: ConnectionOptions) {
@@ -82,6 +90,15 @@ export class Connection {
   /** Moves to the next node, unless a concurrent request has done so already. */
   failOver(from: string): void {
     if (from === this.url) this.#current = (this.#current + 1) % this.urls.length;
+  }
+
+  /**
+   * Makes the subscriptions of a node reconnect, if none has heard from it since a request that it
+   * did not answer. They would otherwise wait for two missed heartbeats.
+   */
+  leaveIfSilent(url: string, sinceMs: number): void {
+    const streams = [...this.streams].filter((stream) => stream.url === url);
+    if (streams.every(({ heardMs }) => heardMs < sinceMs)) for (const { close } of streams) close();
   }
 
   /** Returns the API key, or the token for an actor. Concurrent callers share one fetch. */
@@ -143,10 +160,27 @@ const nameOf = ({ kind, key }: ActorAddress): string => `${kind}/${key}`;
 
 function checkedToken(token: unknown): string {
   if (typeof token === 'string' && /^[\w.-]+$/.test(token.trim())) return token.trim();
-  const found = typeof token === 'string' ? 'a string that is no token' : `a ${typeof token}`;
-  throw invalidArgument('token', `a function that returned ${found}`, 'the text of a token');
+  const found =
+    typeof token === 'string' ? 'a string that is no token' : `a value of the type ${typeof token}`;
+  throw invalidArgument(
+    'token',
+    `a function that returned ${found}`,
+    'the text of a token, which is the field `token` of what createToken returns',
+  );
 }
 
 /** Returns whether another node may succeed where this error occurred. */
 export const isNodeFailure = (thrown: unknown): boolean =>
   !(thrown instanceof SkeinHttpError) || (thrown.retryable && thrown.status >= 500);
+
+/** Node.js gives these causes for a request that has not left the client. A browser gives none. */
+const NOT_CONNECTED: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN']);
+const codeIn = (thrown: unknown): unknown => Object(Object(thrown).cause).code;
+export const wasNotSent = (thrown: unknown): boolean => NOT_CONNECTED.has(codeIn(thrown));
+
+/** Describes why a node gave no response. `fetch` names neither the URL nor the cause in its message. */
+export function connectionError(url: string, thrown: unknown, { aborted }: AbortSignal): Error {
+  if (aborted) return new Error(`${url} did not answer`);
+  const reason = codeIn(thrown) ?? Object(thrown).message;
+  return new Error(`the connection to ${url} failed: ${reason}`, { cause: thrown });
+}

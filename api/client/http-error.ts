@@ -59,8 +59,8 @@ export function refuseUnknown(of: string, options: object, known: readonly strin
 }
 
 /** Returns the JSON of a request. Throws ARGUMENT_INVALID for a value that JSON would change. */
-export function requestBody(fields: object): string {
-  const json = stringifyJson(fields);
+export function requestBody(fields: object, options?: { isExact: boolean }): string {
+  const json = stringifyJson(fields, options);
   if (json.ok) return json.text;
   const expected = 'JSON data; convert it to a string, an array or a plain object';
   throw invalidArgument(json.pointer.slice(1), json.found, expected);

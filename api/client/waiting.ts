@@ -43,14 +43,15 @@ export function abortAfter<T>(
   });
 }
 
-/** Waits for a credential. Returns undefined if it is late or its source is unreachable. */
+/** Waits for a credential. Returns an error if it is late or its source is unreachable. */
 export function awaitCredential(
   limitMs: number,
   controller: AbortController,
   credential: Promise<string>,
-): Promise<string | undefined> {
+): Promise<string | Error> {
   return abortAfter(limitMs, controller, credential).catch((thrown: unknown) => {
-    if (controller.signal.aborted || thrown instanceof TypeError) return undefined;
-    throw thrown;
+    if (controller.signal.aborted) return new Error('the token function did not return in time');
+    if (!(thrown instanceof TypeError)) throw thrown;
+    return new Error(`the token function threw ${thrown}`, { cause: thrown });
   });
 }

@@ -402,7 +402,13 @@ export const ROUTES: readonly Route[] = [
       const skill = await (isActorFile(body.folder)
         ? node.describe(resolve(body.folder))
         : loadForRegistry(body.folder, node.skills()));
-      return skill.ok ? node.register(skill.value) : skill;
+      const added = skill.ok ? await node.register(skill.value) : skill;
+      if (!added.ok) return added;
+      const current = await node.describe(added.value.manifest.name);
+      return success({
+        ...added.value,
+        defaultVersion: current.ok ? current.value.manifest.version : undefined,
+      });
     },
     group: everyNode,
   }),

@@ -1,7 +1,7 @@
 /** Operations of the HTTP API for approvals, the policy, the audit log and skill actors. */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, type Json, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
@@ -165,12 +165,15 @@ const Audit = Type.Object(
   closed,
 );
 
+/** Room for the largest value that an actor can store, and for its escapes. */
+const MESSAGE_BYTES = 4 * 1024 * 1024;
+
 const Message = Type.Object(
   {
     key: Type.String({
       minLength: 1,
       maxLength: 512,
-      description: 'The key that identifies the actor.',
+      description: `The key that identifies the actor. A node accepts up to ${LIMITS.stateKeyLength} characters.`,
     }),
     type: Type.String({
       minLength: 1,
@@ -318,6 +321,7 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     role: 'runner',
     status: 200,
     body: Message,
+    maxBodyBytes: MESSAGE_BYTES,
     takesIdempotencyKey: true,
     takesToken: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',

@@ -14,7 +14,7 @@ const compareKeys = (one: string, other: string): number =>
   Buffer.compare(Buffer.from(one), Buffer.from(other));
 
 /** It is immutable, so a failed turn leaves nothing to roll back. */
-export class MemoryStorage implements ReadableStorage {
+export class MemoryStorage {
   /** In the order of their keys. */
   readonly entries: readonly [string, Json][];
   readonly #values: ReadonlyMap<string, Json>;
@@ -24,11 +24,16 @@ export class MemoryStorage implements ReadableStorage {
     this.#values = new Map(this.entries);
   }
 
-  get(key: string): Json | undefined {
-    return this.#values.get(key);
+  /** Returns what a turn reads, given the sequence of the actor's latest event. */
+  readable(lastEvent = 0): ReadableStorage {
+    return {
+      get: (key) => this.#values.get(key),
+      range: (range) => this.#range(range),
+      lastEvent: () => lastEvent,
+    };
   }
 
-  range({ prefix = '', start = '', end, limit, reverse }: StorageRange = {}): [string, Json][] {
+  #range({ prefix = '', start = '', end, limit, reverse }: StorageRange = {}): [string, Json][] {
     const found = this.entries.filter(
       ([key]) =>
         key.startsWith(prefix) &&

@@ -3,8 +3,15 @@
  * node's schemas, limits and rules apply. What it stores is kept in memory, and time moves
  * only when the test advances it.
  */
-import { type AnyDurableActor, defineDurableActor } from '../../actor.ts';
-import { answerReads, checkOwnMessages, failureOfStopped } from '../../actors/index.ts';
+import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../../actor.ts';
+import {
+  answerReads,
+  causeOf,
+  checkMethod,
+  checkOwnMessages,
+  failureOfStopped,
+  readActorMessage,
+} from '../../actors/index.ts';
 import {
   earliest,
   type Reminder,
@@ -41,9 +48,10 @@ import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
 
 /** Options of `testActor`. */
-export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
+export interface ActorTestOptions<Actor extends object | string = object | string>
+  extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
   /** A result of `defineDurableActor`, or a package's `actor` export or its TypeScript or JavaScript source text. */
-  readonly actor: object | string;
+  readonly actor: Actor;
   /** The contents of `skill.json`, with an `actor` section. A result of `defineDurableActor` needs none. */
   readonly manifest?: object;
   /** Entries that are in the actor's storage at the start. */
@@ -56,7 +64,8 @@ export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | '
    */
   readonly kept?: {
     readonly state: Json;
-    readonly version: string;
+    /** Default: the version of the actor under test. */
+    readonly version?: string;
     readonly stateVersion?: number;
   };
   /** The start time in Unix epoch milliseconds. Default: 2026-01-01. */
@@ -104,12 +113,14 @@ const RETRY_MS = 1_000;
  * limits apply.
  * @throws SkeinException with MANIFEST_INVALID or ARGUMENT_INVALID.
  * @example
- * const counter = await testActor({ actor });
- * const { result } = await counter.ask('add', 2);
- * const fired = await counter.advance(60_000); // Fires the reminders that are due.
- * console.log(result, fired.length, counter.state);
+ * const lobby = await testActor({ actor: room });
+ * const count = await lobby.call.say({ text: 'hi' });
+ * const fired = await lobby.advance(60_000); // Fires the reminders that are due.
+ * console.log(count, fired.length, lobby.state);
  */
-export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
+export async function testActor<Actor extends object | string = object | string>(
+  options: ActorTestOptions<Actor>,
+): Promise<ActorTest<Actor>> {
   assertKnownOptions('testActor', ACTOR_OPTIONS, options);
   const manifest = options.manifest ? manifestOf(options.manifest) : derivedManifest(options.actor);
   const isActor = manifest.actor !== undefined;
@@ -119,7 +130,7 @@ export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   });
   const { fakes: { kv } = {}, startWallMs = START_WALL_MS } = options;
   const wallMs = (): number => test?.nowMs ?? startWallMs;
-  let test: ActorTest | undefined;
+  let test: ActorTest<Actor> | undefined;
   const space = keyValueSpace(DEFAULT_TENANT, manifest.name);
   const store = await keyValueOf(kv, space, { wallMs });
   test = new ActorTest(options, manifest, store);
@@ -134,8 +145,15 @@ function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
   return valueIn(manifestOfActor(defineDurableActor(actor as never) as AnyDurableActor));
 }
 
+type StateOf<Actor> = Actor extends AnyDurableActor
+  ? ReturnType<NonNullable<Actor['state']>> | null
+  : Json;
+type CallsOf<Actor> = Actor extends AnyDurableActor ? ActorClient<Actor, never>['call'] : unknown;
+
 /** An actor under test. Create one with `testActor`. */
-export class ActorTest {
+export class ActorTest<Actor = unknown> {
+  /** The typed methods of a one-file actor, as a client has them. A failed turn rejects with its error. */
+  readonly call: CallsOf<Actor>;
   readonly #options: ActorTestOptions;
   readonly #manifest: SkillManifest;
   readonly #store: KeyValue;
@@ -154,23 +172,28 @@ export class ActorTest {
 
   /** @internal */
   constructor(options: ActorTestOptions, manifest: SkillManifest, store: KeyValue) {
-    const { kept = { state: null, version: null }, key = 'key' } = options;
+    const { kept, key = 'key' } = options;
     this.#options = options;
     this.#manifest = manifest;
     this.#store = store;
     this.#key = key;
-    this.#state = kept.state;
+    this.#state = kept?.state ?? null;
     this.#storage = new MemoryStorage(Object.entries(structuredClone(options.storage ?? {})));
-    this.#version = kept.version;
-    this.#stateVersion = options.kept?.stateVersion ?? null;
+    this.#version = kept ? (kept.version ?? manifest.version) : null;
+    this.#stateVersion = kept?.stateVersion ?? null;
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
+    const methods = Object.keys(manifest.actor?.messages ?? {}).map((type) => [
+      type,
+      async (input?: Json) => valueIn((await this.ask(type, input)).result),
+    ]);
+    this.call = Object.fromEntries(methods);
   }
 
   /**
    * A copy of the actor's state. It is null before the first successful turn and after `ctx.erase`.
    */
-  get state(): Json {
-    return structuredClone(this.#state);
+  get state(): StateOf<Actor> {
+    return structuredClone(this.#state) as StateOf<Actor>;
   }
 
   /** A copy of the actor's storage. */
@@ -209,15 +232,13 @@ export class ActorTest {
 
   /**
    * Sends a message and runs its turn. `result` carries any failure: a skill error,
-   * MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
+   * ARGUMENT_INVALID for a payload that is not JSON, MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
    */
-  async ask(type: string, payload: Json = null): Promise<ActorTurn> {
-    const { actor, name, version } = this.#manifest;
-    if (actor && Object.hasOwn(actor.messages, type)) {
-      return this.#turn({ kind: 'message', type, payload }, this.#reminders);
-    }
-    const facts = { actor: this.#address, type, behaviour: `${name}@${version}` };
-    const result = failure('MESSAGE_UNHANDLED', facts);
+  async ask(type: string, payload?: Json): Promise<ActorTurn> {
+    const result =
+      checkMethod(this.#manifest, this.#address, type) ??
+      readActorMessage({ skill: this.#manifest.name, key: this.#key, type, payload });
+    if (result.ok) return this.#turn(causeOf(result.value), this.#reminders);
     return { result, calls: [], lines: [], thrown: undefined };
   }
 
@@ -261,7 +282,7 @@ export class ActorTest {
       key: this.#key,
       cause,
       version: manifest.version,
-      state: this.state,
+      state: structuredClone(this.#state),
       writtenBy: this.#version,
       stateVersion: this.#stateVersion,
       canRead: true,
@@ -281,7 +302,7 @@ export class ActorTest {
     });
     this.#kv = kv;
     const kept = result.ok
-      ? this.#commit(result.value as unknown as TurnOutput, reminders)
+      ? this.#commit(result.value as unknown as TurnOutput, cause, reminders)
       : result;
     return { result: kept, calls, lines, thrown };
   }
@@ -296,7 +317,8 @@ export class ActorTest {
     if (!module.ok) throw new Error(module.error.message);
     const turn = turnOf(module.value.actor);
     if (!turn) throw new Error('the module has no export `actor` with `receive`');
-    return turn(input, ctx, async (requests) => valueIn(answerReads(this.#storage, requests)));
+    const readable = this.#storage.readable(this.#events.length);
+    return turn(input, ctx, async (requests) => valueIn(answerReads(readable, requests)));
   };
 
   /** A message to another kind needs the `actor` capability. */
@@ -305,14 +327,18 @@ export class ActorTest {
     const { actor } = effectiveGrants(capabilities, grantsFrom(this.#options.grants));
     const denied = messages.find(({ kind }) => kind !== name && !actor?.kinds.includes(kind));
     if (!denied) return undefined;
-    const reason = `actor type ${denied.kind} must be in \`capabilities\` and in testActor({ grants })`;
+    const isAsked = Object(capabilities?.actor).kinds?.includes(denied.kind);
+    const wanted = `{ actor: { kinds: ['${denied.kind}'] } }`;
+    const reason = isAsked
+      ? `the test must grant it: testActor({ grants: ${wanted} })`
+      : `the actor must request it with capabilities: ${wanted}`;
     return failure('CAPABILITY_DENIED', { capability: 'actor', reason });
   }
 
   /** Commits everything that the turn has changed, or nothing. */
-  #commit(output: TurnOutput, before: readonly Reminder[]): Result<Json> {
+  #commit(output: TurnOutput, cause: TurnCause, before: readonly Reminder[]): Result<Json> {
     const refused =
-      failureOfStopped(this.#manifest.name, output) ??
+      failureOfStopped(this.#manifest.name, output, cause) ??
       checkOwnMessages(this.#manifest, output) ??
       this.#checkGrants(output);
     if (refused) return refused;
@@ -338,7 +364,8 @@ export class ActorTest {
     this.#storage = output.erase ? new MemoryStorage() : storage.value;
     for (const event of output.events ?? [])
       this.#events.push({ sequence: this.#events.length + 1, ...event, atMs: this.#nowMs });
-    this.#sent.push(...(output.messages ?? []));
+    for (const { payload = null, ...to } of output.messages ?? [])
+      this.#sent.push({ ...to, payload });
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;
     this.#state = output.erase ? null : (output.state as Json);

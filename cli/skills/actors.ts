@@ -34,5 +34,5 @@ export async function askCommand(
   return 0;
 }
 
-const payloadIn = (text: string | undefined): Result<Json> =>
-  text === undefined ? success(null) : jsonIn(text, 'payload');
+const payloadIn = (text: string | undefined): Result<Json | undefined> =>
+  text === undefined ? success(undefined) : jsonIn(text, 'payload');

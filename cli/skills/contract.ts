@@ -5,7 +5,7 @@
 
 import { resolve } from 'node:path';
 import type { CallContract } from '../../actors/index.ts';
-import type { ResourceLimits, Result, SkillPackage } from '../../contracts/index.ts';
+import type { ResourceLimits, Result } from '../../contracts/index.ts';
 import { readCeiling } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import {
@@ -19,6 +19,7 @@ import {
 } from '../shared/output.ts';
 import { shareChange } from '../shared/reach.ts';
 import { printTable } from '../shared/table.ts';
+import { type AddedSkill, warnIfShadowed } from './shadowed-version.ts';
 
 /**
  * Adds the folders in order.
@@ -39,7 +40,7 @@ export async function addSkillsCommand(
 async function addSkill(path: string, options: GlobalOptions): Promise<number> {
   const folder = resolve(path);
   const request = { path: '/v1/skills', body: { folder } };
-  const added: Result<SkillPackage> = await askNode(options.data, request);
+  const added = await askNode<AddedSkill>(options.data, request);
   if (!added.ok) return reportError(added.error, options.json);
   const { manifest, contentHash } = added.value;
   if (options.json) printJson({ name: manifest.name, version: manifest.version, contentHash });
@@ -48,6 +49,7 @@ async function addSkill(path: string, options: GlobalOptions): Promise<number> {
       `${green('added')} ${manifest.name}@${manifest.version}, content ${contentHash.slice(0, 12)}`,
     );
   await shareChange(options.data, `skills/${manifest.name}@${manifest.version}`);
+  warnIfShadowed(added.value);
   if (manifest.sandbox === false)
     printNote(
       'This skill needs to run without the sandbox, which requires a trusted signer. Check with: skein skills ls',

@@ -19,6 +19,7 @@ import { makeFolder, readTextFile, realPorts } from '../../host/index.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { isLoopbackHost } from './consent.ts';
+import { type AddedSkill, warnIfShadowed } from './shadowed-version.ts';
 
 const SECRETS_TEXT =
   '# Secrets for nodes started by `skein dev`. Changes are reloaded automatically.\n{}\n';
@@ -96,9 +97,11 @@ export class DevNode {
     { name, version, actor }: SkillManifest,
   ): Promise<Result<unknown>> {
     await this.client.post('/v1/removals', { name, version });
-    const added = await this.client.post('/v1/skills', { folder });
+    const added = await this.client.post<AddedSkill>('/v1/skills', { folder });
     const [message = ''] = Object.keys(actor?.messages ?? {});
-    if (added.ok) printNote(`To call the actor: skein actors ask ${name} KEY ${message}`);
+    if (!added.ok) return added;
+    warnIfShadowed(added.value);
+    printNote(`To call the actor: skein actors ask ${name} KEY ${message}`);
     return added;
   }
 

@@ -211,7 +211,8 @@ export class LiveActor implements LocalMailbox {
     }
     this.turn = undefined;
     const answer = committed.then((result): VirtualAnswer => {
-      counters.turnEnded(result.ok && !error, clock.monotonicMs() - startMs);
+      const hasSucceeded = result.ok && !error && !turn.countsAsFailed;
+      counters.turnEnded(hasSucceeded, clock.monotonicMs() - startMs);
       if (result.ok && !error) for (const tell of turn.tells) tell();
       // Nobody reads the reply to a durable message.
       return answerTo(result, cause.consume ? undefined : value);

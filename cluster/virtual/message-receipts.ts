@@ -36,6 +36,7 @@ const HASH_LENGTH = 16;
 const shortHash = (value: Json): string =>
   hash('sha256', canonicalJson(value)).slice(0, HASH_LENGTH);
 
+/** Hashes a message's idempotency key and its content. */
 export const keyedMessage = (key: string, type: string, payload: Json): KeyedMessage => ({
   key,
   receipt: [shortHash(key), shortHash([type, payload])],

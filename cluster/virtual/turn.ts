@@ -53,6 +53,7 @@ export class Turn {
   readonly receipts: NewReceipt[] = [];
   wantsPassivation = false;
   wantsErasure = false;
+  countsAsFailed = false;
   readonly #options: TurnOptions;
   #isOver = false;
 
@@ -79,6 +80,10 @@ export class Turn {
       trace,
       messageId,
       queued: options.queued,
+      lastEvent: options.lastEvent,
+      countAsFailed: () => {
+        this.countsAsFailed = true;
+      },
       committed: () => options.durable.then(valueIn),
       storage: {
         get: (name) => this.#data().get(name),

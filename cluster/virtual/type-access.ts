@@ -44,10 +44,12 @@ export const TypeAccessSchema = Type.Object({
   /** Absent if the type is not exposed. */
   exposure: Type.Optional(Type.Object(EXPOSURE_FIELDS)),
 });
+/** What one host announces about an actor type. */
 export type TypeAccess = Static<typeof TypeAccessSchema>;
 
 /** The access to a type of a skill package, which the policy alone restricts. */
 export const PACKAGE_ACCESS: TypeAccess = { form: 'durable', exposure: {} };
+/** The access to one of Skein's own types, such as that of schedules. */
 export const INTERNAL_ACCESS: TypeAccess = { form: 'internal' };
 
 /** Reads the option `expose` of a type with these methods. Fails with ARGUMENT_INVALID. */

@@ -128,6 +128,16 @@ export interface VirtualContext {
     readonly get: (id: string) => Json | undefined;
     readonly add: (receipt: NewReceipt) => void;
   };
+  /**
+   * Returns the sequence of the latest event of earlier turns.
+   * @internal
+   */
+  readonly lastEvent?: () => number;
+  /**
+   * Counts this turn as failed, for a handler that reports a failure in its reply.
+   * @internal
+   */
+  readonly countAsFailed?: () => void;
   /** Deactivates the actor once its mailbox is empty. Its state is kept. */
   readonly passivate: () => void;
   /**

@@ -10,18 +10,23 @@ import {
   assertKnownOptions,
   type Json,
   knownOptions,
+  type Result,
   resultOf,
   valueIn,
 } from '../../contracts/index.ts';
-import type { NodeActors } from './package-actors.ts';
+import type { ActorLocator } from './actor-locator.ts';
 
 const CALL_OPTIONS = knownOptions<ActorCallOptions>({ idempotencyKey: true, timeoutMs: true });
-const EVENT_OPTIONS = knownOptions<ActorEventOptions>({ after: true, signal: true });
+const EVENT_OPTIONS = knownOptions<ActorEventOptions>({
+  after: true,
+  signal: true,
+  onStatus: true,
+});
 
 /** @throws SkeinException with ARGUMENT_INVALID for an invalid kind, key or tenant. */
 export function actorClient<Actor extends AnyDurableActor>(
   target: Pick<ActorMessage, 'skill' | 'key' | 'tenant'>,
-  actors: Pick<NodeActors, 'ask' | 'locate' | 'virtual'>,
+  actors: ActorLocator & { readonly ask: (message: ActorMessage) => Promise<Result<Json>> },
 ): ActorClient<Actor> {
   const {
     skill: kind,
@@ -35,14 +40,17 @@ export function actorClient<Actor extends AnyDurableActor>(
       assertKnownOptions(type, CALL_OPTIONS, options);
       return valueIn(await actors.ask({ ...target, type, payload, ...options }));
     };
-  // Without `then`, the methods can be returned from an async function.
+  // `await` and `JSON.stringify` look up `then` and `toJSON`, which must not call the actor.
   const call = new Proxy(
     {},
-    { get: (_, name) => (typeof name === 'string' && name !== 'then' ? method(name) : undefined) },
+    {
+      get: (_, name) =>
+        typeof name === 'string' && name !== 'then' && name !== 'toJSON' ? method(name) : undefined,
+    },
   );
   const events = (options: ActorEventOptions = {}) => {
     assertKnownOptions('events', EVENT_OPTIONS, options);
-    const { after, signal } = options;
+    const { after, signal, onStatus } = options;
     const { queries } = actors.virtual;
     // The position is read now, because a generator does not start before its first `next`.
     const position = resultOf(async () => {
@@ -51,6 +59,7 @@ export function actorClient<Actor extends AnyDurableActor>(
     });
     return (async function* () {
       const { stored, last } = valueIn(await position);
+      onStatus?.({ isConnected: true });
       yield* queries.subscribe(kind, stored, { after: last, signal });
     })();
   };

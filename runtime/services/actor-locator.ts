@@ -37,6 +37,12 @@ export interface LocatedActor {
   readonly isDurable: boolean;
 }
 
+/** The part of `NodeActors` that a subscription needs. */
+export interface ActorLocator {
+  readonly virtual: Pick<VirtualActors, 'queries'>;
+  readonly locate: (actor: ActorName, options: LocateOptions) => Promise<Result<LocatedActor>>;
+}
+
 export const hasNoHost = ({ code, details }: SkeinError): boolean =>
   code === 'VIRTUAL_UNREACHABLE' && (details as { readonly reason: string }).reason === NO_HOST;
 

@@ -10,8 +10,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { hasNoHost } from './actor-locator.ts';
-import type { NodeActors } from './package-actors.ts';
+import { type ActorLocator, hasNoHost } from './actor-locator.ts';
 
 /** A long poll for the events of one actor. */
 export interface EventPoll {
@@ -51,7 +50,7 @@ export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
 
 export class GatewaySupport {
   readonly #tokenKey: Uint8Array;
-  readonly #actors: () => Pick<NodeActors, 'locate' | 'virtual'>;
+  readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
   readonly #gateways = new Map<string, { readonly open: number; readonly atMs: number }>();
   #slow = 0;
@@ -59,7 +58,7 @@ export class GatewaySupport {
 
   constructor(
     tokenKey: Uint8Array,
-    actors: () => Pick<NodeActors, 'locate' | 'virtual'>,
+    actors: () => ActorLocator,
     ports: Pick<Ports, 'clock' | 'timers'>,
   ) {
     this.#tokenKey = tokenKey;

@@ -262,10 +262,11 @@ export class NodeActors {
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
     const route = { kind, key: actor.value.key, timeoutMs, trace };
-    const content = { type, payload, ...(idempotencyKey !== undefined && { idempotencyKey }) };
-    const envelope = { ...content, ...(callerTrace && { callerTrace }), ...(from && { from }) };
+    const envelope = omitUndefined({ type, payload, idempotencyKey, callerTrace, from });
     const answer = await virtual.send(
-      isDurable ? { ...route, type: 'message', payload: envelope } : { ...route, ...content },
+      isDurable
+        ? { ...route, type: 'message', payload: envelope }
+        : { ...route, type, payload: payload ?? null, idempotencyKey },
     );
     if (answer.kind === 'answered')
       return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
@@ -363,6 +364,9 @@ export class NodeActors {
     return done;
   }
 }
+
+const omitUndefined = (fields: object): object =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 
 /** Returns the newest version of a skill that this node can run. */
 function findLocal(registry: SkillRegistry, skill: string): Result<SkillPackage> {

@@ -6,11 +6,16 @@
  */
 import Type from 'typebox';
 import { fits, LIMITS } from '../../contracts/index.ts';
+import type { ActorCall } from './backends.ts';
 import { type Capability, denied, malformed, resourceId } from './capability.ts';
 
 const isOptions = fits(
   Type.Object(
-    { timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.skillWallMsMax })) },
+    {
+      timeoutMs: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
+      /** Set by `getActor`, because an undefined argument before the options arrives as null. */
+      isBodyOmitted: Type.Optional(Type.Boolean()),
+    },
     { additionalProperties: false },
   ),
 );
@@ -35,8 +40,9 @@ export const actor: Capability<'actor'> = {
   },
   serve: ({ name, args, tenant }, _grant, actors) => {
     const [kind, key, message] = args as readonly string[] as [string, string, string];
-    const { timeoutMs = TIMEOUT_MS } = (args[4] ?? {}) as { readonly timeoutMs?: number };
-    const call = { kind, key, message, body: args[3] ?? null, tenant, timeoutMs };
+    const options = (args[4] ?? {}) as Partial<ActorCall>;
+    const { timeoutMs = TIMEOUT_MS, isBodyOmitted = args.length < 4 } = options;
+    const call = { kind, key, message, body: args[3] ?? null, isBodyOmitted, tenant, timeoutMs };
     return name === 'actor.tell' ? actors.tell(call) : actors.ask(call);
   },
   actionOf: ({ args: [kind, key, message] }) => ({

@@ -21,6 +21,8 @@ export interface ActorCall {
   readonly key: string;
   readonly message: string;
   readonly body: Json;
+  /** @internal The caller passed no body, which is then null. */
+  readonly isBodyOmitted?: boolean;
   readonly tenant: TenantId;
   readonly timeoutMs: number;
   /** The sending actor, if the call is made during an actor turn. */

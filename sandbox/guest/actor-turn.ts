@@ -47,17 +47,25 @@ const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, 
   for (let to = stored + 1; to <= wanted; to++) {
     const migration = own(actor.migrations, to);
     if (typeof migration !== 'function') throw new Error('the actor has no migration to version ' + to + ' of its state');
-    next = unshared(await migration(next));
+    try {
+      next = unshared(await migration(next));
+    } catch (thrown) {
+      if (Error.isError(thrown)) Reflect.set(thrown, 'message', 'the migration of the state to version ' + to + ' failed: ' + thrown.message);
+      throw thrown;
+    }
     if (!isObject(next)) throw new TypeError('the migration to version ' + to + ' returned ' + String(next) + ', but must return the new state');
   }
   return next;
 };
 
-/* An omitted value arrives as null, so a schema that rejects null is also offered undefined. */
+/* JSON has no undefined, so a schema that rejects null or undefined is also offered the other. */
 const validated = async (schema, value, pointer) => {
-  let result = await schema['~standard'].validate(value);
-  if (result.issues && value === null) result = await schema['~standard'].validate(undefined);
+  const result = await schema['~standard'].validate(value);
   if (!result.issues) return result.value;
+  if (value === null || value === undefined) {
+    const other = await schema['~standard'].validate(value === null ? undefined : null);
+    if (!other.issues) return other.value;
+  }
   const [{ message = '', path = [] } = {}] = result.issues;
   const names = Array.from(path, (step) => String(isObject(step) ? step.key : step));
   const found = names.reduce((whole, name) => own(whole, name), value);
@@ -74,11 +82,20 @@ const turnOf = (actor) => {
   return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
 };
 
+const reminderName = (name) => {
+  if (typeof name === 'string' && /^[A-Za-z0-9._-]{1,64}$/.test(name)) return name;
+  throw new InvalidValue('/reminders/name', String(name), 'up to 64 letters, digits, ., _ and -; put other data into the payload');
+};
+
 /* Another field, such as a payload, would be lost or would replace a field of the reminder. */
 const reminderTime = (time) => {
   const names = isObject(time) ? Object.keys(time).filter((name) => time[name] !== undefined) : [];
   const [name] = names;
-  if (names.length === 1 && (name === 'afterMs' || name === 'everyMs')) return { [name]: time[name] };
+  if (names.length === 1 && (name === 'afterMs' || name === 'everyMs')) {
+    const ms = time[name];
+    if (Number.isFinite(ms) && ms >= 0) return { [name]: ms };
+    throw new InvalidValue('/reminders/' + name, typeof ms === 'number' ? String(ms) : 'a value of the type ' + typeof ms, 'a number of milliseconds >= 0');
+  }
   const found = isObject(time) ? 'a time with the fields [' + names.join(', ') + ']' : 'the time ' + String(time);
   throw new InvalidValue('/reminders', found, '{ afterMs } or { everyMs }, and the payload as the third argument');
 };
@@ -100,9 +117,17 @@ const withoutRepeats = (log, { isRepeating }) => Object.fromEntries(
   Object.keys(log).map((level) => [level, (message, fields) => (isRepeating() ? undefined : log[level](message, fields))]),
 );
 
+const warnIfGranted = ({ log }, message, fields) => {
+  try {
+    log?.warn(message, fields);
+  } catch (thrown) {
+    if (thrown?.code !== 'CAPABILITY_DENIED') throw thrown;
+  }
+};
+
 const execute = async (actor, schemas, input, ctx, reader) => {
   const { key, cause } = input;
-  let argument = cause.payload;
+  let argument = schemas && cause.isOmitted ? undefined : cause.payload;
   const schema = cause.kind === 'message' ? own(schemas?.input, cause.type) : undefined;
   try {
     if (schema) argument = await validated(schema, argument, '');
@@ -132,9 +157,9 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     key,
     remind: (name, time, payload = null) => {
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
-      wanted.reminders.push({ name, ...reminderTime(time), payload: unshared(payload) });
+      wanted.reminders.push({ name: reminderName(name), ...reminderTime(time), payload: unshared(payload) });
     },
-    cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
+    cancelReminder: (name) => { wanted.reminders.push({ name: reminderName(name), cancel: true }); },
     passivate: () => { wanted.passivate = true; },
     erase: () => { wanted.erase = true; },
     storage: storageOf(reader.read, writes, checkOpen, track),
@@ -143,9 +168,13 @@ const execute = async (actor, schemas, input, ctx, reader) => {
       if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
       (wanted.events ??= []).push({ type, payload: copyOf(payload, '/events/' + type) });
     },
+    lastEvent: () => {
+      const published = wanted.events?.length ?? 0;
+      return track(reader.read({ lastEvent: true }).then((last) => last + published));
+    },
     send: (to, key, type, payload) => {
       checkOpen();
-      (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: copyOf(payload, '/messages/' + type) });
+      (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: payload === undefined ? undefined : copyOf(payload, '/messages/' + type) });
     },
   });
   let reply = null;
@@ -153,14 +182,12 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     if (cause.kind === 'message') {
       const receive = own(actor.receive, cause.type);
       if (typeof receive !== 'function') throw new Error('the actor has no handler for ' + cause.type);
-      /* A parameter with a default value is not counted in the length of its function. */
-      const isOmitted = schemas && !schema && argument === null && receive.length < 2;
-      reply = await receive(state, isOmitted ? undefined : argument, context);
+      reply = await receive.call(actor.receive, state, argument, context);
     } else {
       const { name, sequence, dueAtMs, payload } = cause;
       const fire = reminderOf(name);
-      if (typeof fire === 'function') await fire(state, { name, sequence, dueAtMs, payload }, context);
-      else if (typeof context.log === 'object') context.log.warn('a reminder has no handler', { name });
+      if (typeof fire === 'function') await fire.call(actor.reminders, state, { name, sequence, dueAtMs, payload }, context);
+      else warnIfGranted(context, 'a reminder has no handler', { name });
     }
   } finally {
     isOpen = false;

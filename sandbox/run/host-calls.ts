@@ -11,19 +11,17 @@ import {
   type Json,
   type Mismatch,
   type Result,
-  requesterOf,
   success,
   type Timers,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
-import { NOT_GRANTED } from '../capabilities/dispatch.ts';
 import { modelSpanAttributes } from '../capabilities/llm.ts';
-import { explainEgressRefusal } from '../egress/egress.ts';
 import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts';
 import { principalOf } from '../policy/policy-request.ts';
 import { printable, printableFailure } from '../printable.ts';
 import { ANSWER_BYTES_TOTAL, type CallFrame } from '../protocol/frames.ts';
+import { explainDenial } from './explain-denial.ts';
 import type { RunRequest } from './run-request.ts';
 
 /** Longer than any run can last. */
@@ -101,7 +99,8 @@ export class HostCalls {
               : allowed,
           ));
     this.#open.delete(seq);
-    const result = this.#admit(name, printableFailure(this.#explainDenial(served)));
+    const explained = explainDenial(served, this.#request.skill.manifest, this.#request.withheld);
+    const result = this.#admit(name, printableFailure(explained));
     const endWallMs = this.#ports.clock.wallMs();
     const detail = `${begun.detail} ${result.ok ? '' : result.error.code}`.trim();
     notifyListener(this.#request, ({ onHostCall }) =>
@@ -137,27 +136,6 @@ export class HostCalls {
       const timer = timers.after(Math.min(ms, WAIT_MS_MAX), () => resolve(success(null)));
       signal.addEventListener('abort', () => timer.cancel(), { once: true });
     });
-  }
-
-  /**
-   * Extends a denial to name what withholds the grant: the manifest, the plan, the resource limits
-   * or a test.
-   */
-  #explainDenial(served: Result<Json>): Result<Json> {
-    if (served.ok) return served;
-    const { manifest } = this.#request.skill;
-    if (served.error.code === 'EGRESS_REFUSED') return explainEgressRefusal(served, manifest);
-    if (served.error.code !== 'CAPABILITY_DENIED') return served;
-    const { capability, reason: deniedBecause } = served.error.details as {
-      readonly capability: string;
-      readonly reason: string;
-    };
-    if (deniedBecause !== NOT_GRANTED) return served;
-    const { withheld = {}, skill } = this.#request;
-    const isAsked = Object.hasOwn(skill.manifest.capabilities ?? {}, capability);
-    const unasked = `${requesterOf(skill.manifest)} does not request it in \`capabilities\``;
-    const reason = isAsked ? withheld[capability] : unasked;
-    return reason === undefined ? served : failure('CAPABILITY_DENIED', { capability, reason });
   }
 
   /**

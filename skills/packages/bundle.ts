@@ -234,10 +234,15 @@ const TYPES_ONLY = 'skein-types';
 const GENERATED_ENTRY = 'skein-entry';
 /**
  * A definition is validated when its package is built, so the package needs no more of `skein/actor`
- * than this. Any change to this text changes the content hashes of users' packages.
+ * than this. A change to an export changes the content hashes of the packages that import it.
  */
 const ACTOR_MODULE = `export const defineDurableActor = (definition) => definition;
-export const typed = () => ({ '~standard': { version: 1, validate: (value) => ({ value }) } });`;
+export const typed = () => ({ '~standard': { version: 1, validate: (value) => ({ value }) } });
+export const getActor = ({ actor }, kind, key) => ({ kind, key, call: new Proxy({}, {
+  get: (_, method) => typeof method === 'symbol' || method === 'then' || method === 'toJSON'
+    ? undefined
+    : (input, options) => actor.ask(kind, key, method, input, { ...options, isBodyOmitted: input === undefined }),
+}) });`;
 
 /** `skein/skill` has only types, and only `skein/actor` and `skein/workflow` have code for the sandbox. */
 const skeinModules = (

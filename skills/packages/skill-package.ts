@@ -176,6 +176,10 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
     const loaded = await loadSkillPackage(folder);
     return loaded.ok ? success(loaded.value.manifest) : loaded;
   }
+  if ((await stat(folder).catch(() => undefined))?.isFile()) {
+    const reason = 'the path is neither a skill folder nor a .ts, .mts, .js or .mjs file';
+    return failure('FILE_UNREADABLE', { file: folder, reason });
+  }
   const file = join(folder, 'skill.json');
   const refused = await whyLinkIsRefused(file);
   if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });

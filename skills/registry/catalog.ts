@@ -6,6 +6,7 @@ import { compare, maxSatisfying, valid, validRange } from 'semver';
 import {
   type Failure,
   failure,
+  isBuiltInHash,
   nearest,
   type Result,
   type SkillPackage,
@@ -49,7 +50,9 @@ export class SkillCatalog {
     const known = this.#versions.get(name)?.get(version);
     if (!known || known.contentHash === contentHash) return undefined;
     const [existing, found] = [known.contentHash.slice(0, 12), contentHash.slice(0, 12)];
-    const reason = `this version is already registered with content hash ${existing}, but the package has ${found}; use a new version number`;
+    const reason = isBuiltInHash(known.contentHash)
+      ? 'a built-in skill has this name and version; choose another name'
+      : `this version is already registered with content hash ${existing}, but the package has ${found}; use a new version number`;
     return failure('VERSION_REFUSED', { skill: name, version, reason });
   }
 

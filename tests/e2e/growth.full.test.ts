@@ -28,7 +28,7 @@ const take = () => ok(['actors', 'ask', 'limiter', 'k', 'take', '{"perMinute":1}
 withNats.describe('the data directory of a single node', { timeout: 240_000 }, () => {
   it('grows into a group, keeping its runs, skill data and actor state', async () => {
     const one = await startSkeinUp(data.path, []);
-    for (const skill of ['keep_count', 'limiter'])
+    for (const skill of ['keep_count', 'limiter.ts'])
       await ok(['skills', 'add', `examples/recipes/${skill}`]);
     expect(await count()).toBe('1');
     expect(await take()).toBe('true');

@@ -24,7 +24,7 @@ it('runs a built-in skill, the generated workflow and the generated actor', asyn
     value: { greeting: 'Hello, Ada!' },
   });
   expect(JSON.parse(await skein('run', 'workflows/welcome.ts'))).toEqual(['Hello, world!']);
-  await skein('skills', 'add', 'skills/visits');
+  await skein('skills', 'add', 'actors/visits.ts');
   expect((await skein('actors', 'ask', 'visits', 'ada', 'add')).trim()).toBe('1');
 });
 
@@ -110,7 +110,7 @@ describe('when a sandbox host cannot start', () => {
     ['npx skein doctor'],
     ['npm test'],
     ['npx skein skills test skills/greeter'],
-    ['npx skein skills test skills/visits'],
+    ['npx skein skills test actors/visits.ts'],
   ])('%s fails with the error of the host', async (command) => {
     const { code, stdout, stderr } = await attempt(command.split(' '));
     expect((stdout + stderr).replaceAll(/\s+/g, ' ')).toContain(reason);

@@ -1,8 +1,16 @@
 /** Type tests of `skein/actor`. Each `@ts-expect-error` fails the type check if its line compiles. */
 import * as v from 'valibot';
 import { z } from 'zod';
-import { type ActorClient, type AnyDurableActor, defineDurableActor, typed } from '../../actor.ts';
+import {
+  type ActorClient,
+  type AnyDurableActor,
+  defineDurableActor,
+  getActor,
+  typed,
+} from '../../actor.ts';
 import type { SkeinNode } from '../../index.ts';
+import type { SkillContext } from '../../skill.ts';
+import { testActor } from '../../testing.ts';
 import type notebook from '../fixtures/notebook-actor.ts';
 import type shelf from '../fixtures/shelf-actor.ts';
 
@@ -143,6 +151,20 @@ declare const node: SkeinNode;
 await node.actors.register(bank, { expose: { methods: ['deposit'] } });
 // @ts-expect-error The method does not exist.
 await node.actors.register(bank, { expose: { methods: ['withdraw'] } });
+
+declare const ctx: SkillContext;
+const teller = getActor<typeof bank>(ctx, 'bank', 'ada').call;
+typeOf(await teller.deposit(1, { timeoutMs: 1 })).is<number>(true);
+// @ts-expect-error The input has the wrong type.
+await teller.deposit('1');
+// @ts-expect-error A call from the sandbox has no idempotency key.
+await teller.deposit(1, { idempotencyKey: 'a' });
+
+const tested = await testActor({ actor: bank });
+typeOf(await tested.call.deposit(1)).is<number>(true);
+typeOf(tested.state).is<{ balance: number } | null>(true);
+// @ts-expect-error The method does not exist.
+await tested.call.withdraw(1);
 
 typeOf(await actor<typeof notebook>('notebook').call.add()).is<number>(true);
 typeOf(await actor<typeof shelf>('shelf').call.peek(['a'])).is<number>(true);

@@ -66,7 +66,7 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
       <section class="card" aria-label="actor">
         <h2 class="breaks">
           <a href={actorsLink()}>Actor types</a> / <a href={actorsLink(kind)}>{kind}</a> /{' '}
-          {actorKey}
+          <span class="verbatim">{actorKey}</span>
         </h2>
         <dl class="facts">
           <dt>Status</dt>

@@ -130,7 +130,9 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
               {actors.map(({ key, isActive, node }) => (
                 <tr key={key}>
                   <td>
-                    <a href={actorsLink(kind, 'key', key)}>{key}</a>
+                    <a class="verbatim" href={actorsLink(kind, 'key', key)}>
+                      {key}
+                    </a>
                   </td>
                   <td class={isActive ? '' : 'dim'}>{isActive ? 'active' : 'inactive'}</td>
                   <td class="dim">{node}</td>

@@ -10,6 +10,7 @@ import { HostStarter } from '../../../sandbox/hosts/host-starter.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-actor-file-'));
@@ -56,6 +57,40 @@ it.each([
   },
   30_000,
 );
+
+it('names the file types that it accepts', async () => {
+  const file = join(folder, 'room.tsx');
+  writeFileSync(file, '');
+  const message = expect.stringContaining('neither a skill folder nor a .ts');
+  expect(await loadSkillPackage(file)).toMatchObject({
+    error: { code: 'FILE_UNREADABLE', message },
+  });
+});
+
+it('bundles a typed client for calls from the sandbox', async () => {
+  const grants = { actor: { kinds: ['a'] } };
+  const node = await start({ actorGrants: grants });
+  const file = fileOf(`import { getActor } from 'skein/actor';
+    export default defineDurableActor({ kind: 'a', capabilities: ${JSON.stringify(grants)}, methods: {
+      get: (_state, input = 'omitted') => input,
+      async relay(_state, _input, ctx) {
+        const call = await getActor(ctx, 'a', 'other').call;
+        return [await call.get(undefined, { timeoutMs: 20_000 }), await call.get(null)];
+      } } });`);
+  valueIn(await node.register(valueIn(await loadSkillPackage(file))));
+  const relayed = await node.actors.ask({ skill: 'a', key: 'k', type: 'relay', timeoutMs: 30_000 });
+  expect(relayed).toEqual({ ok: true, value: ['omitted', null] });
+}, 60_000);
+
+it('warns when a higher version keeps an added file from running, and refuses a built-in name', async () => {
+  const dataDir = mkdtempSync(join(folder, 'data-'));
+  await start({ dataDir });
+  const add = (options: string) =>
+    skeinInProcess(['skills', 'add', fileOf(defining(options))], dataDir);
+  expect((await add(`packageVersion: '5.0.0'`)).stderr).toBe('');
+  expect((await add('')).stderr).toContain('a@1.0.0 is not in use, because actors run a@5.0.0');
+  expect((await add(`...{ kind: 'hello' }`)).stderr).toContain('a built-in skill has this name');
+}, 60_000);
 
 async function start(options: Partial<NodeOptions>): Promise<SkeinNode> {
   const node = valueIn(

@@ -9,9 +9,11 @@ import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
+import mirror from '../../fixtures/mirror-actor.ts';
 import notebook from '../../fixtures/notebook-actor.ts';
 import shelf from '../../fixtures/shelf-actor.ts';
 import { counterModule } from '../../support/counter-module.ts';
+import { MIRROR_CASES } from '../../support/mirror-cases.ts';
 import { until } from '../../support/until.ts';
 
 type Mode = 'sandboxed' | 'trusted';
@@ -19,11 +21,11 @@ const load = async (kind: string) =>
   valueIn(await loadSkillPackage(join(import.meta.dirname, `../../fixtures/${kind}-actor.ts`)));
 
 async function start(mode: Mode, options: Partial<NodeOptions> = {}): Promise<SkeinNode> {
-  const actorGrants = { log: true, kv: true, actor: { kinds: ['shelf', 'safe'] } };
+  const actorGrants = { log: true, kv: true, actor: { kinds: ['shelf', 'safe', 'mirror'] } };
   const node = valueIn(
     await startNode({ dataDir: 'memory', threads: 1, warmHosts: 1, actorGrants, ...options }),
   );
-  for (const actor of [notebook, shelf]) {
+  for (const actor of [notebook, shelf, mirror]) {
     if (mode === 'trusted') valueIn(await node.actors.register(actor, { pipelined: true }));
     else valueIn(await node.register(await load(actor.kind)));
   }
@@ -45,6 +47,20 @@ describe.each<Mode>(['sandboxed', 'trusted'])('a %s definition', (mode) => {
     const { call } = book('a');
     expect([await call.add(), await call.add(2), await call.double()]).toEqual([1, 3, 42]);
     expect(await book('a', 'acme').call.read()).toEqual({ key: 'a', count: 0 });
+  });
+
+  const mirrorAt = (key: string) => node.actors.actor<typeof mirror>('mirror', key).call;
+
+  it.each(MIRROR_CASES)('%s', (name, check) => check(mirrorAt(name)));
+
+  it('tells an omitted input from null in calls and messages to another actor', async () => {
+    expect(await mirrorAt('a').ask('b')).toEqual(['omitted', 'null', 'omitted']);
+    await mirrorAt('a').send('c');
+    await until(
+      'both messages have arrived',
+      async () => (await mirrorAt('c').seen()).length === 2,
+    );
+    expect(await mirrorAt('c').seen()).toEqual(['omitted', 'null']);
   });
 
   it('obeys a halt of its kind or its tenant', async () => {

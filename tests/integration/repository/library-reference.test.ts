@@ -100,7 +100,7 @@ const CONTEXT: Readonly<Record<string, string>> = {
       methods: { deposit: (_own, _deposit: { amount: number }) => {} },
     });`,
   'skein/skill': 'declare const ctx: SkillContext & TurnContext;',
-  'skein/testing': `
+  'skein/testing': `${ROOM}
     import assert from 'node:assert/strict';
     import { defineActor, type RefOf } from 'skein';
     import type { Handler, SkillActor } from 'skein/skill';

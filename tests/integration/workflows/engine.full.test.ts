@@ -103,13 +103,13 @@ describe('calls', () => {
 
   it('reach an actor only with the capability', async () => {
     const { defineDurableActor } = await import('../../../actor.ts');
-    const add = (state, by) => {
+    const add = (state, by = 3) => {
       state.n += by;
       return state.n;
     };
     const counter = { kind: 'counter', state: () => ({ n: 0 }), methods: { add } };
     valueIn(await node.actors.register(defineDurableActor(counter)));
-    const body = `const c = ctx.actor('counter', 'a'); await c.add(2); return c.add(3);`;
+    const body = `const c = ctx.actor('counter', 'a'); await c.add(2); return c.add();`;
     const grants = { actor: { kinds: ['counter'] } };
     const options = JSON.stringify({ capabilities: grants });
     expect(await run(body, { grants }, { options })).toMatchObject({ ok: true, value: 5 });

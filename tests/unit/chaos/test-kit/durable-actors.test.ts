@@ -7,8 +7,40 @@ import { type Json, valueIn } from '../../../../contracts/index.ts';
 import { compileActorTurn } from '../../../../sandbox/index.ts';
 import { testActor } from '../../../../testing.ts';
 import cart from '../../../fixtures/cart-actor.ts';
+import mirror from '../../../fixtures/mirror-actor.ts';
 import notebook from '../../../fixtures/notebook-actor.ts';
 import shelf from '../../../fixtures/shelf-actor.ts';
+import { MIRROR_CASES } from '../../../support/mirror-cases.ts';
+
+it.each(MIRROR_CASES)('%s', async (_, check) => check((await testActor({ actor: mirror })).call));
+
+it('names the migration that throws', async () => {
+  const migrations = {
+    2: () => {
+      throw new RangeError('no sum');
+    },
+  };
+  const kept = { state: {}, stateVersion: 1 };
+  const { call } = await testActor({ actor: { ...shelf, migrations }, kept });
+  await expect(call.total()).rejects.toThrow(
+    'the migration of the state to version 2 failed: no sum',
+  );
+});
+
+it('drops a reminder without a handler even if the actor may not log', async () => {
+  const actor = { receive: { set: (_state, _input, ctx) => ctx.remind('old', { afterMs: 1 }) } };
+  const manifest = {
+    name: 'a',
+    version: '1.0.0',
+    description: 'Sets a reminder.',
+    input: false,
+    output: false,
+    actor: { messages: { set: { input: true } } },
+  };
+  const tested = await testActor({ actor, manifest, grants: { log: false } });
+  await tested.ask('set');
+  expect(await tested.advance(10)).toMatchObject([{ result: { ok: true }, lines: [] }]);
+});
 
 it('records the storage, events and messages of successful turns only', async () => {
   const grants = { actor: { kinds: ['shelf'] } };
@@ -85,9 +117,11 @@ it('gives a turn the range that its changes will produce', async () => {
     const output = await turn(
       inputOf('edit', { changes, range }, { canRead: true }),
       {},
-      async (reads) => valueIn(answerReads(before, reads)),
+      async (reads) => valueIn(answerReads(before.readable(), reads)),
     );
-    const expected = valueIn(before.after(output as never)).range(range);
+    const expected = valueIn(before.after(output as never))
+      .readable()
+      .range(range);
     expect(output).toMatchObject({ reply: expected.map(([each]) => each) });
   });
   await fc.assert(property, { seed: 52, numRuns: 200 });
@@ -112,7 +146,7 @@ it('stops once for concurrent reads, and logs no line twice', async () => {
 it.each([[[]], [['{']], [['{"key":1}']], [['{"limit":0,"reverse":false}']], ['a']])(
   'refuses the malformed reads %j',
   (reads) => {
-    expect(answerReads(new MemoryStorage(), reads)).toMatchObject({
+    expect(answerReads(new MemoryStorage().readable(), reads)).toMatchObject({
       error: { code: 'ARGUMENT_INVALID' },
     });
   },

@@ -1,9 +1,10 @@
-import type { Actor } from './skill-types.d.ts';
+import { defineDurableActor } from 'skein/actor';
 
-export const actor: Actor = {
-  initial: () => ({ taken: 0 }),
-  receive: {
-    take(state, { perMinute }, ctx) {
+export default defineDurableActor({
+  kind: 'limiter',
+  state: () => ({ taken: 0 }),
+  methods: {
+    take(state, { perMinute }: { perMinute: number }, ctx) {
       if (state.taken >= perMinute) return false;
       // The first call starts a one-minute window. The reminder fires even if the actor is
       // passivated or its node fails.
@@ -13,4 +14,4 @@ export const actor: Actor = {
     },
   },
   reminders: { refill: (_state, _fired, ctx) => ctx.erase() },
-};
+});

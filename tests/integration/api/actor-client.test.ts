@@ -1,0 +1,113 @@
+/** The typed client over HTTP: what reaches a method, and what a caller learns about a failure. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import type { SubscriptionStatus } from '../../../actor.ts';
+import { type ConnectionOptions, SkeinClient } from '../../../client.ts';
+import { valueIn } from '../../../contracts/index.ts';
+import mirror from '../../fixtures/mirror-actor.ts';
+import { startActorGateway } from '../../support/actor-gateway.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
+import { MIRROR_CASES } from '../../support/mirror-cases.ts';
+import { FULL } from '../../support/tiers.ts';
+import { until } from '../../support/until.ts';
+
+const gateway = await startActorGateway({ warmHosts: 0 });
+afterAll(gateway.close);
+valueIn(await gateway.node.actors.register(mirror, { expose: true }));
+const { url } = await gateway.serve();
+const key = gateway.keyOf('default');
+const mirrorAt = (name: string, options: Partial<ConnectionOptions> = { key }) =>
+  new SkeinClient({ url, ...options }).actor<typeof mirror>('mirror', name);
+
+/** Forwards connections to the gateway until it is frozen or closed. */
+async function startProxy() {
+  const sockets: Socket[] = [];
+  let isFrozen = false;
+  const server = createServer((client) => {
+    const upstream = connect(Number(new URL(url).port), '127.0.0.1');
+    sockets.push(client, upstream);
+    for (const socket of [client, upstream]) socket.on('error', () => undefined);
+    client.on('data', (data) => isFrozen || upstream.write(data));
+    upstream.on('data', (data) => isFrozen || client.write(data));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const close = () => {
+    for (const socket of sockets) socket.destroy();
+    return new Promise((closed) => server.close(closed));
+  };
+  onTestFinished(async () => void (await close()));
+  const freeze = () => {
+    isFrozen = true;
+  };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, freeze, close };
+}
+
+it.each(MIRROR_CASES)('%s', (name, check) => check(mirrorAt(name).call));
+
+it('passes an omitted payload from `ask` and from the command line', async () => {
+  expect(await new SkeinClient({ url, key }).ask('mirror', 'a', 'see')).toBe('omitted');
+  const ask = ['actors', 'ask', 'mirror', 'a', 'see'];
+  expect((await skeinInProcess(ask, gateway.dataDir)).stdout).toBe('"omitted"\n');
+  expect((await skeinInProcess([...ask, 'null'], gateway.dataDir)).stdout).toBe('"null"\n');
+});
+
+it('suggests the nearest method, and counts the turn as failed', async () => {
+  const failedTurns = () => gateway.node.virtual.statistics()[0]?.failedTurns ?? 0;
+  const before = failedTurns();
+  await expect(new SkeinClient({ url, key }).ask('mirror', 'b', 'tik')).rejects.toThrow(
+    'did you mean tick?',
+  );
+  await mirrorAt('b').call.see();
+  await expect(mirrorAt('b').call.keep('half')).rejects.toThrow('SKILL_OUTPUT_INVALID');
+  expect(failedTurns()).toBe(before + 2);
+});
+
+it('reports a call that never reached a node as not processed, with the cause', async () => {
+  const proxy = await startProxy();
+  await proxy.close();
+  const options = { timeoutMs: 200 };
+  await expect(mirrorAt('c', { url: proxy.url, key }).call.see(1, options)).rejects.toThrow(
+    /^VIRTUAL_UNREACHABLE: .*127\.0\.0\.1:\d+ failed: ECONNREFUSED.*was not processed$/,
+  );
+  const token = () => Promise.reject(new TypeError('offline'));
+  await expect(mirrorAt('c', { token }).call.see(1, options)).rejects.toThrow(
+    /^VIRTUAL_UNREACHABLE: .*token function threw TypeError: offline/,
+  );
+});
+
+it('reports each loss and recovery of a subscription', async () => {
+  const proxy = await startProxy();
+  const statuses: SubscriptionStatus[] = [];
+  const actor = mirrorAt('d', { url: [proxy.url, url], key });
+  const events = actor.events({ after: 0, onStatus: (status) => statuses.push(status) });
+  const first = events.next();
+  await until('it is connected', () => statuses.length === 1);
+  await proxy.close();
+  await mirrorAt('d').call.tick();
+  expect((await first).value).toMatchObject({ sequence: 1 });
+  expect(statuses).toMatchObject([
+    { isConnected: true },
+    { isConnected: false, error: { message: expect.stringContaining(proxy.url) } },
+    { isConnected: true },
+  ]);
+  await events.return();
+});
+
+it('moves a subscription from a frozen node together with a call', FULL, async () => {
+  const proxy = await startProxy();
+  const actor = mirrorAt('e', { url: [proxy.url, url], key });
+  const statuses: boolean[] = [];
+  const events = actor.events({
+    after: 0,
+    onStatus: ({ isConnected }) => statuses.push(isConnected),
+  });
+  const first = events.next();
+  await until('it is connected', () => statuses.length === 1);
+  proxy.freeze();
+  await actor.call.tick(undefined, { timeoutMs: 20_000 });
+  // Without the call, the subscription would still be waiting for its heartbeats.
+  expect(statuses.slice(0, 2)).toEqual([true, false]);
+  expect((await first).value).toMatchObject({ sequence: 1 });
+  await events.return();
+});
