@@ -333,6 +333,8 @@ function problemOf(definition: unknown): string | undefined {
     const isOmitted = value === undefined && name !== 'kind' && name !== 'methods';
     if (!isOmitted && !isValid(value)) return `${name} must be ${expected}`;
   }
+  if (definition.kind === 'schedule' || definition.kind === 'workflow-gate')
+    return `the kind ${definition.kind} is reserved for Skein's own actors; choose another`;
   for (const [option, [pattern, [expected, isValid]]] of Object.entries(MEMBERS))
     for (const [name, value] of Object.entries(definition[option] ?? {})) {
       if (!pattern.test(name)) return `the name of ${option}.${name} must match ${pattern}`;

@@ -76,7 +76,7 @@ export {
   policyToSkipApproval,
 } from './policy/explain.ts';
 export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
-export type { ActorPage, ActorViewer } from './queries/actor-browser.ts';
+export type { ActorPage, ActorTypes, ActorViewer } from './queries/actor-browser.ts';
 export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';

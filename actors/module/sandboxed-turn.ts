@@ -9,7 +9,7 @@ import { ANSWER_LENGTH, answerReads, OpenStorages, readableIn } from '../effects
 import type { TurnRunner } from './module-kind.ts';
 import { hasSideEffects, runTurn } from './module-turn.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
-import { checkOwnMessages } from './turn-output.ts';
+import { checkMessages } from './turn-output.ts';
 import type { ModuleTurn } from './turn-request.ts';
 
 const EXECUTIONS_MAX = 16;
@@ -62,7 +62,7 @@ async function authorize(
 ): Promise<Result<unknown>> {
   const found = deps.find(turn.skill);
   if (!found.ok) return found;
-  const refused = checkOwnMessages(found.value.manifest, output);
+  const refused = checkMessages(found.value.manifest, output);
   if (refused) return refused;
   let calls: TurnCalls | undefined;
   for (const { kind, key, type, payload = null } of output.messages ?? []) {

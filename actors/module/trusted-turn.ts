@@ -30,7 +30,7 @@ import {
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
-import { checkMethod, checkOwnMessages } from './turn-output.ts';
+import { checkMessages, checkMethod } from './turn-output.ts';
 
 const checkOutput = checker(TurnOutputSchema);
 
@@ -89,8 +89,7 @@ export function trustedTurns(
     const copied = plainCopy(returned);
     const output = copied.ok ? checkOutput(copied.value) : copied;
     if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...output.mismatch });
-    const refused =
-      refuseUnportable(name, output.value) ?? checkOwnMessages(manifest, output.value);
+    const refused = refuseUnportable(name, output.value) ?? checkMessages(manifest, output.value);
     return refused ?? success({ ...output.value, version });
   };
 }

@@ -42,11 +42,16 @@ export function checkMethod(
   return failure('MESSAGE_UNHANDLED', { actor, type, behaviour, ...(near && { nearest: near }) });
 }
 
-/** Refuses a durable message to the actor's own kind that has no handler, and would be retried forever. */
-export function checkOwnMessages(
+/** Skein's own actor types. `defineDurableActor` reserves the same names. */
+const INTERNAL_KINDS: ReadonlySet<string> = new Set(['schedule', 'workflow-gate']);
+
+/** Refuses a durable message that would be retried forever: one to an internal type, or to the actor's own kind without a handler. */
+export function checkMessages(
   manifest: SkillManifest,
   { messages = [] }: TurnOutput,
 ): Failure | undefined {
+  const internal = messages.find(({ kind }) => INTERNAL_KINDS.has(kind));
+  if (internal) return failure('SKILL_NOT_FOUND', { skill: internal.kind });
   return messages
     .filter(({ kind }) => kind === manifest.name)
     .map(({ kind, key, type }) => checkMethod(manifest, `${kind} ${printable(key, 200)}`, type))

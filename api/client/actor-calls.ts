@@ -15,6 +15,8 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const TIMEOUT_MAX_MS = 600_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow method. */
 const FIRST_ATTEMPT_MS = 4_000;
+/** A healthy node reports the timeout of an attempt within this time. */
+const REPORT_MS = 500;
 const UNAVAILABLE = 503;
 const GATEWAY_TIMEOUT = 504;
 
@@ -54,23 +56,25 @@ export async function callActor(
     const pending = connection.credentialFor(actor);
     const credential = await awaitCredential(leftMs(), attempt, pending);
     const sentMs = performance.now();
+    const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
+    const mayReport = limitMs + REPORT_MS <= leftMs();
     if (credential instanceof Error) {
       connection.discard(actor, pending);
       lastError = credential;
     } else
       try {
-        const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
         const body = JSON.stringify({ ...fields, timeoutMs: limitMs });
         const request = { path, body, headers, signal: attempt.signal };
         const answer = connection.sendTo(url, credential, request).then((sent) => sent.json());
-        return ((await abortAfter(limitMs, attempt, answer)) as { reply: unknown }).reply;
+        const waitMs = mayReport ? limitMs + REPORT_MS : limitMs;
+        return ((await abortAfter(waitMs, attempt, answer)) as { reply: unknown }).reply;
       } catch (thrown) {
         const error = thrown instanceof SkeinHttpError ? thrown : undefined;
         if (error && connection.mayRenew(error, ++refusals)) connection.discard(actor, pending);
         else if (error && !error.retryable) throw error;
         else refusals = 0;
         if (isNodeFailure(thrown)) connection.failOver(url);
-        if (attempt.signal.aborted) connection.leaveIfSilent(url, sentMs);
+        if (attempt.signal.aborted && mayReport) connection.leaveIfSilent(url, sentMs);
         if (attempt.signal.aborted || error?.code === 'ASK_TIMEOUT') attemptMs *= 2;
         mayBeProcessed ||= error
           ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'

@@ -97,7 +97,7 @@ const ActorDetailSchema = Type.Object(
 /** What is stored for one actor. */
 export type ActorDetailView = Static<typeof ActorDetailSchema>;
 
-const viewerOf = ({ tenant, role }: Caller): ActorViewer => ({
+export const viewerOf = ({ tenant, role }: Caller): ActorViewer => ({
   tenant,
   isOperator: hasRole(role, 'operator'),
 });

@@ -2,9 +2,11 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
+import type { ActorTypes } from '../../runtime/index.ts';
 import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
+import { viewerOf } from './actor-inspection.ts';
 import { checkScope } from './actor-tokens.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { refuseFile } from './tenant-runs.ts';
@@ -312,7 +314,12 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
       const found = await node.get<readonly ActiveActor[]>('/v1/actors');
       if (!found.ok) return found;
       const own = found.value.filter(({ tenant }) => tenant === caller.tenant);
-      return success({ actors: own.map(({ skill, key }) => ({ skill, key })) });
+      if (own.length === 0) return success({ actors: [] });
+      const visible = await node.post<ActorTypes>('/v1/actor-queries/types', viewerOf(caller));
+      if (!visible.ok) return visible;
+      const kinds = new Set(visible.value.types.map(({ kind }) => kind));
+      const shown = own.filter(({ skill }) => kinds.has(skill));
+      return success({ actors: shown.map(({ skill, key }) => ({ skill, key })) });
     },
   }),
   operation('askActor', {

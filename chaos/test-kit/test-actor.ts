@@ -7,8 +7,8 @@ import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../.
 import {
   answerReads,
   causeOf,
+  checkMessages,
   checkMethod,
-  checkOwnMessages,
   failureOfStopped,
   readActorMessage,
 } from '../../actors/index.ts';
@@ -339,7 +339,7 @@ export class ActorTest<Actor = unknown> {
   #commit(output: TurnOutput, cause: TurnCause, before: readonly Reminder[]): Result<Json> {
     const refused =
       failureOfStopped(this.#manifest.name, output, cause) ??
-      checkOwnMessages(this.#manifest, output) ??
+      checkMessages(this.#manifest, output) ??
       this.#checkGrants(output);
     if (refused) return refused;
     const storage = this.#storage.after(output);

@@ -108,8 +108,9 @@ export class Router {
       if (hosts.length > 0) return success(hosts);
       const limitMs = Math.min(route.timeoutMs, placement.isKnown() ? hostWaitMs : Infinity);
       if (isClosed() || clock.monotonicMs() - startMs + HOST_POLL_MS > limitMs) {
-        const noHost = placement.isKnown() ? NO_HOST : 'the leases of other nodes cannot be read';
-        const reason = isClosed() ? CLOSED : noHost;
+        const hasNoHost = placement.isKnown() && !placement.hosts().has(route.kind);
+        const whyNot = hasNoHost ? NO_HOST : 'no host has announced the access to this actor type';
+        const reason = isClosed() ? CLOSED : whyNot;
         return failure('VIRTUAL_UNREACHABLE', {
           actor: formatVirtualAddress(route),
           tries,

@@ -219,6 +219,12 @@ export class VirtualActors {
     const access = readAccess('virtual', expose, Object.keys(definition.receive));
     if (!access.ok) return access;
     if (!isHost && expose) return invalid('expose', 'it with host: false', 'it on the hosts');
+    if (expose && /[A-Z]/.test(definition.kind))
+      return invalid(
+        'kind',
+        definition.kind,
+        'no capital letters, which the HTTP API does not accept',
+      );
     return this.registerAs(definition, isHost ? access.value : undefined);
   }
 
@@ -302,7 +308,7 @@ export class VirtualActors {
    * @internal
    */
   async awaitHosts(route: Route, hostWaitMs?: number): Promise<Result<readonly TypeAccess[]>> {
-    const router = await this.#opened();
+    const router = await this.#routing();
     return router.ok ? router.value.awaitHosts(route, hostWaitMs) : router;
   }
 
@@ -311,7 +317,7 @@ export class VirtualActors {
    * @internal
    */
   async send(message: RoutedMessage): Promise<AskResult<unknown>> {
-    const router = checkAddress(message.kind, message.key) ?? (await this.#opened());
+    const router = checkAddress(message.kind, message.key) ?? (await this.#routing());
     if (!router.ok) return notDelivered(router.error);
     return refuseReserved(message) ?? this.#route(router.value, message);
   }
@@ -395,6 +401,11 @@ export class VirtualActors {
   #route(router: Router, message: RoutedMessage): Promise<AskResult<unknown>> {
     const halted = this.#options.halted?.();
     return halted ? Promise.resolve(notDelivered(halted)) : router.ask(message);
+  }
+
+  /** The turns that a closing node drains may still send messages. */
+  async #routing(): Promise<Result<Router>> {
+    return this.#router && !this.#hasLeft ? success(this.#router) : this.#opened();
   }
 
   async #opened(): Promise<Result<Router>> {

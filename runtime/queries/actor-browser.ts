@@ -159,7 +159,7 @@ export class ActorBrowser {
 
   #isVisible({ tenant, isOperator }: ActorViewer, kind: string): boolean {
     const hosts = this.#parts.virtual.accessOf(kind);
-    return isOperator || (formOf(hosts) !== undefined && !refuseUnexposed(hosts, { kind, tenant }));
+    return formOf(hosts) !== undefined && (isOperator || !refuseUnexposed(hosts, { kind, tenant }));
   }
 
   /** The key `acme/7` of a type of `node.virtual` does not belong to the tenant `acme`. */

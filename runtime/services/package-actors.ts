@@ -257,6 +257,9 @@ export class NodeActors {
     );
     if (!actor.ok) return actor;
     const { isDurable } = actor.value;
+    // The turn of a durable actor checks this itself. Any other does not know its caller's tenant.
+    const halted = isDurable ? undefined : this.#parts.halted?.({ skill: kind, tenant });
+    if (halted) return { ok: false, error: halted };
     const timeoutMs = Math.max(
       1,
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),

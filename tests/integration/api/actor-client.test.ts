@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import type { SubscriptionStatus } from '../../../actor.ts';
+import { defineDurableActor, type SubscriptionStatus } from '../../../actor.ts';
 import { type ConnectionOptions, SkeinClient } from '../../../client.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import mirror from '../../fixtures/mirror-actor.ts';
@@ -91,6 +91,25 @@ it('reports each loss and recovery of a subscription', async () => {
     { isConnected: false, error: { message: expect.stringContaining(proxy.url) } },
     { isConnected: true },
   ]);
+  await events.return();
+});
+
+it('keeps a subscription while a slow method times out', FULL, async () => {
+  const { promise, resolve } = Promise.withResolvers<null>();
+  const slow = defineDurableActor({ kind: 'slow', methods: { wait: () => promise } });
+  valueIn(await gateway.node.actors.register(slow, { expose: true }));
+  const skein = new SkeinClient({ url: [url, `${url}/`], key });
+  const statuses: boolean[] = [];
+  const actor = skein.actor<typeof mirror>('mirror', 'f');
+  const events = actor.events({ onStatus: ({ isConnected }) => statuses.push(isConnected) });
+  const first = events.next();
+  await until('it is connected', () => statuses.length === 1);
+  const waiting = skein.actor<typeof slow>('slow', 'a').call.wait(undefined, { timeoutMs: 7_000 });
+  await expect(waiting).rejects.toThrow('ASK_TIMEOUT');
+  resolve(null);
+  await actor.call.tick();
+  await first;
+  expect(statuses).toEqual([true]);
   await events.return();
 });
 

@@ -25,6 +25,11 @@ it('allows calls, subscriptions and inspection only as far as a type is exposed'
   const { types } = await ada.actorTypes();
   const visible = ['durable-ada', 'durable-open', 'durable-reading', 'virtual-ada'];
   expect(types.map(({ kind }) => kind)).toEqual(visible);
+  valueIn(
+    await node.actors.ask({ skill: 'durable-hidden', tenant: 'ada', key: 'k', type: 'read' }),
+  );
+  const active = (await ada.actors()).map(({ skill }) => skill);
+  expect(active.sort()).toEqual(visible.filter((kind) => kind.startsWith('durable')));
 });
 
 it('names what is not exposed, also to the holder of a token', async () => {
@@ -92,7 +97,23 @@ it.each([
   expect([...node.virtual.live().keys()].filter((kind) => kind.endsWith('wallet'))).toEqual([]);
 });
 
-it('refuses to expose a type that the node does not host', async () => {
+it("stops a halted tenant's calls to a type of node.virtual", async () => {
+  const cause = { reason: 'a test', by: 'a test' };
+  const scope = { kind: 'tenant', name: 'ada' } as const;
+  valueIn(await node.halts.order({ scope, reach: 'local', ...cause }, 20_000));
+  await expect(ada.ask('virtual-ada', 'halted', 'add', 1)).rejects.toMatchObject({
+    code: 'HALTED',
+  });
+  valueIn(await node.halts.release('all', cause, 20_000));
+  expect(await ada.ask('virtual-ada', 'halted', 'read')).toBe(0);
+});
+
+it('refuses to expose a type that the node does not host, or that the API cannot name', async () => {
+  const capital = await node.virtual.register(
+    { ...virtualWallet, kind: 'Wallet' },
+    { expose: true },
+  );
+  expect(capital).toMatchObject({ error: { details: { argument: 'kind' } } });
   const registered = await node.virtual.register(virtualWallet, { host: false, expose: true });
   expect(registered).toMatchObject({ error: { code: 'ARGUMENT_INVALID' } });
 });

@@ -4,6 +4,7 @@ import { defineDurableActor, typed } from '../../../../actor.ts';
 import { answerReads, failureOfStopped } from '../../../../actors/index.ts';
 import { MemoryStorage } from '../../../../chaos/test-kit/memory-storage.ts';
 import { type Json, valueIn } from '../../../../contracts/index.ts';
+import { GATE_KIND } from '../../../../runs/flow/gate-actor.ts';
 import { compileActorTurn } from '../../../../sandbox/index.ts';
 import { testActor } from '../../../../testing.ts';
 import cart from '../../../fixtures/cart-actor.ts';
@@ -13,6 +14,15 @@ import shelf from '../../../fixtures/shelf-actor.ts';
 import { MIRROR_CASES } from '../../../support/mirror-cases.ts';
 
 it.each(MIRROR_CASES)('%s', async (_, check) => check((await testActor({ actor: mirror })).call));
+
+it.each(['schedule', GATE_KIND])(
+  'refuses a durable message to the internal type %s',
+  async (kind) => {
+    const { call } = await testActor({ actor: notebook });
+    const sent = call.forward({ kind, key: 'a', method: 'plan' });
+    await expect(sent).rejects.toMatchObject({ code: 'SKILL_NOT_FOUND' });
+  },
+);
 
 it('names the migration that throws', async () => {
   const migrations = {
@@ -70,6 +80,8 @@ it('records the storage, events and messages of successful turns only', async ()
 
 it.each([
   [{ kind: 'Room' }, 'kind must be'],
+  [{ kind: 'schedule' }, 'is reserved'],
+  [{ kind: GATE_KIND }, 'is reserved'],
   [{ methods: {} }, 'methods must be'],
   [{ receive: {} }, 'unknown option receive'],
   [{ methods: { get: 1 } }, 'methods.get must be a function'],
