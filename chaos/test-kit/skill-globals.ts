@@ -63,12 +63,16 @@ const SYNCHRONOUS_WASM = Object.assign(Object.create(assembly), {
 
 /** Installs globals and returns a function that restores the previous ones. */
 function installGlobals(globals: Readonly<Record<string | symbol, unknown>>): () => void {
-  const before = Reflect.ownKeys(globals).map((name) => {
-    const descriptor = Object.getOwnPropertyDescriptor(globalThis, name);
-    const value = globals[name];
-    Object.defineProperty(globalThis, name, { value, writable: true, configurable: true });
-    return [name, descriptor] as const;
-  });
+  // Reading a descriptor can load a module of Node.js, such as that of `fetch`, which must see the real globals.
+  const before = Reflect.ownKeys(globals).map(
+    (name) => [name, Object.getOwnPropertyDescriptor(globalThis, name)] as const,
+  );
+  for (const [name] of before)
+    Object.defineProperty(globalThis, name, {
+      value: globals[name],
+      writable: true,
+      configurable: true,
+    });
   return () => {
     for (const [name, descriptor] of before)
       if (descriptor) Object.defineProperty(globalThis, name, descriptor);

@@ -201,10 +201,10 @@ function addActors(program: CliCommand): void {
   actors
     .add('ask', 'Send a message to an actor and print its reply')
     .example('skein actors ask counter visits add 1')
-    .argument('<skill>', 'package that defines the actor')
+    .argument('<skill>', 'kind of the actor')
     .argument('<key>', 'actor key')
-    .argument('<type>', 'message type from the manifest')
-    .argument('[payload]', 'payload as JSON (default: null)')
+    .argument('<type>', 'method, or message type')
+    .argument('[payload]', 'input as JSON')
     .option('--tenant <name>', 'tenant that owns the actor (default: default)')
     .option('--timeout <time>', 'total timeout, including retries (default: 10s)', timeSpan)
     .option('--idempotency-key <key>', 'process the message once; a repeat prints the first reply')

@@ -4,6 +4,7 @@
  * message that may have run is never resent.
  */
 import {
+  type Failure,
   failure,
   type Log,
   MAIN_THREAD,
@@ -48,6 +49,8 @@ export interface RoutedMessage extends Route {
   /** Set for a durable message. */
   readonly once?: MessageNumber;
   readonly idempotencyKey?: string | undefined;
+  /** Checks the type's hosts before each attempt, because others may have replaced them meanwhile. */
+  readonly refuse?: (hosts: readonly TypeAccess[]) => Failure | undefined;
 }
 
 export interface RouterParts {
@@ -99,26 +102,36 @@ export class Router {
   }
 
   /** Returns what each host of a type announces, as soon as there is one. Fails with VIRTUAL_UNREACHABLE. */
-  async awaitHosts(route: Route, hostWaitMs = NO_HOST_MS): Promise<Result<readonly TypeAccess[]>> {
+  async awaitHosts(route: Route, hostWaitMs?: number): Promise<Result<readonly TypeAccess[]>> {
     const { clock, timers } = this.#system;
     const { placement, isClosed } = this.#parts;
     const startMs = clock.monotonicMs();
     for (let tries = 1; ; tries++) {
       const hosts = placement.accessOf(route.kind);
       if (hosts.length > 0) return success(hosts);
-      const limitMs = Math.min(route.timeoutMs, placement.isKnown() ? hostWaitMs : Infinity);
-      if (isClosed() || clock.monotonicMs() - startMs + HOST_POLL_MS > limitMs) {
-        const hasNoHost = placement.isKnown() && !placement.hosts().has(route.kind);
-        const whyNot = hasNoHost ? NO_HOST : 'no host has announced the access to this actor type';
-        const reason = isClosed() ? CLOSED : whyNot;
+      const reason = isClosed() ? CLOSED : this.#whyNoOwner(route.kind);
+      const limitMs = Math.min(
+        route.timeoutMs,
+        hostWaitMs ?? (reason === NO_HOST ? NO_HOST_MS : Infinity),
+      );
+      if (isClosed() || clock.monotonicMs() - startMs + HOST_POLL_MS > limitMs)
         return failure('VIRTUAL_UNREACHABLE', {
           actor: formatVirtualAddress(route),
           tries,
           reason,
         });
-      }
       await sleep(timers, HOST_POLL_MS);
     }
+  }
+
+  /** A type that had a host is probably being restarted. One that never had any is probably misspelt. */
+  #whyNoOwner(kind: string): string {
+    const { placement } = this.#parts;
+    if (!placement.isKnown() || placement.hosts().has(kind))
+      return 'no reachable node owns its partition';
+    return placement.wasHostedElsewhere(kind)
+      ? 'the nodes that hosted its type have stopped'
+      : NO_HOST;
   }
 
   /** Sends one of Skein's own requests to the owner of a partition. */
@@ -141,6 +154,8 @@ export class Router {
       const node = placement.ownerOf(kind, partition);
       const isInTime = tries === 1 || clock.monotonicMs() < endMs;
       if (node !== undefined && isInTime) {
+        const refused = message.refuse?.(placement.accessOf(kind));
+        if (refused) return notDelivered(refused.error);
         const answer = await this.#send(node, partition, message, endMs);
         if (answer.kind === 'answered') return answered(answer.value);
         if (answer.kind === 'unknown') return unknown(answer.error);
@@ -156,8 +171,7 @@ export class Router {
       const hasNoHost = placement.isKnown() && !placement.hosts().has(kind);
       const isHopeless = (triedMs >= NO_HOST_MS && hasNoHost) || isClosed();
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless) {
-        const noOwner = hasNoHost ? NO_HOST : 'no reachable node owns its partition';
-        const reason = isClosed() ? CLOSED : (declined ?? noOwner);
+        const reason = isClosed() ? CLOSED : (declined ?? this.#whyNoOwner(kind));
         const facts = { actor: formatVirtualAddress(message), tries, reason };
         return notDelivered(skeinError('VIRTUAL_UNREACHABLE', facts));
       }

@@ -80,7 +80,7 @@ export interface VirtualActorsOptions extends ActorStorageOptions {
 }
 
 /** The options of `VirtualActors.register`. */
-export interface RegisterOptions {
+export interface RegisterOptions<Type extends string = string> {
   /**
    * Whether this node may host actors of the type. Defaults to true. If false, the node only sends
    * to them.
@@ -90,7 +90,7 @@ export interface RegisterOptions {
    * Lets the HTTP API and the CLI use the actors that this node hosts: with `true`, every message
    * type and the events, for the tenant `default`. Defaults to false.
    */
-  readonly expose?: boolean | Exposure;
+  readonly expose?: boolean | Exposure<Type>;
 }
 
 /**
@@ -211,7 +211,7 @@ export class VirtualActors {
    */
   async register<S, H extends VirtualHandlers<S>>(
     definition: VirtualActorDefinition<S, H>,
-    options: RegisterOptions = {},
+    options: RegisterOptions<NoInfer<keyof H & string>> = {},
   ): Promise<Result<void>> {
     const unknown = unknownOption('register', REGISTER_OPTIONS, options);
     if (unknown) return unknown;

@@ -5,9 +5,11 @@ import {
   formOf,
   NO_HOST,
   refuseUnexposed,
+  type TypeAccess,
   type VirtualActors,
 } from '../../cluster/index.ts';
 import {
+  type Failure,
   failure,
   type Result,
   type SkeinError,
@@ -35,11 +37,13 @@ export interface LocatedActor {
   readonly key: string;
   /** False for a type of `node.virtual`, whose messages have no envelope. */
   readonly isDurable: boolean;
+  /** Repeats the checks for the hosts that the type has later. */
+  readonly refuse: (hosts: readonly TypeAccess[]) => Failure | undefined;
 }
 
 /** The part of `NodeActors` that a subscription needs. */
 export interface ActorLocator {
-  readonly virtual: Pick<VirtualActors, 'queries'>;
+  readonly virtual: Pick<VirtualActors, 'queries' | 'accessOf'>;
   readonly locate: (actor: ActorName, options: LocateOptions) => Promise<Result<LocatedActor>>;
 }
 
@@ -55,12 +59,15 @@ export async function locateActor(
   const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
   if (!hosts.ok) return hosts;
   const form = formOf(hosts.value);
-  // A message in one form must not reach a host that expects another.
-  if (!form) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
   if (form === 'internal') return failure('SKILL_NOT_FOUND', { skill: kind });
+  const refuse: LocatedActor['refuse'] = (current) =>
+    // A message in one form must not reach a host that expects another.
+    current.some((host) => host.form !== form)
+      ? failure('NAME_TAKEN', { actor: `skein://${kind}` })
+      : api && refuseUnexposed(current, { kind, tenant, ...api });
   const isDurable = form === 'durable';
   return (
-    (api && refuseUnexposed(hosts.value, { kind, tenant, ...api })) ??
-    success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable })
+    refuse(hosts.value) ??
+    success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable, refuse })
   );
 }

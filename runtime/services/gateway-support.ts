@@ -89,9 +89,14 @@ export class GatewaySupport {
       return isOpen && NO_HOST_CODES.has(located.error.code)
         ? success({ events: [], last: after })
         : located;
-    const { key } = located.value;
-    const { queries } = actors.virtual;
-    if (!isOpen) {
+    const page = await this.#read({ ...poll, key: located.value.key });
+    // The events may come from a host that has replaced the one which exposed them.
+    return located.value.refuse(actors.virtual.accessOf(kind)) ?? page;
+  }
+
+  async #read({ kind, key, after, waitMs }: EventPoll): Promise<Result<ActorEventPage>> {
+    const { queries } = this.#actors().virtual;
+    if (after === undefined || waitMs === 0) {
       const page = await queries.events(kind, key, after);
       if (page.ok) return success({ ...page.value, events: bounded(page.value.events) });
       return hasNoHost(page.error) ? failure('SKILL_NOT_FOUND', { skill: kind }) : page;

@@ -256,7 +256,7 @@ export class NodeActors {
       { timeoutMs: read.value.timeoutMs, api },
     );
     if (!actor.ok) return actor;
-    const { isDurable } = actor.value;
+    const { isDurable, refuse } = actor.value;
     // The turn of a durable actor checks this itself. Any other does not know its caller's tenant.
     const halted = isDurable ? undefined : this.#parts.halted?.({ skill: kind, tenant });
     if (halted) return { ok: false, error: halted };
@@ -264,7 +264,7 @@ export class NodeActors {
       1,
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
-    const route = { kind, key: actor.value.key, timeoutMs, trace };
+    const route = { kind, key: actor.value.key, timeoutMs, trace, refuse };
     const envelope = omitUndefined({ type, payload, idempotencyKey, callerTrace, from });
     const answer = await virtual.send(
       isDurable

@@ -58,14 +58,9 @@ const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, 
   return next;
 };
 
-/* JSON has no undefined, so a schema that rejects null or undefined is also offered the other. */
 const validated = async (schema, value, pointer) => {
   const result = await schema['~standard'].validate(value);
   if (!result.issues) return result.value;
-  if (value === null || value === undefined) {
-    const other = await schema['~standard'].validate(value === null ? undefined : null);
-    if (!other.issues) return other.value;
-  }
   const [{ message = '', path = [] } = {}] = result.issues;
   const names = Array.from(path, (step) => String(isObject(step) ? step.key : step));
   const found = names.reduce((whole, name) => own(whole, name), value);
@@ -166,7 +161,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     publish: (type, payload) => {
       checkOpen();
       if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
-      (wanted.events ??= []).push({ type, payload: copyOf(payload, '/events/' + type) });
+      (wanted.events ??= []).push({ type, payload: schemas && payload === undefined ? undefined : copyOf(payload, '/events/' + type) });
     },
     lastEvent: () => {
       const published = wanted.events?.length ?? 0;

@@ -34,6 +34,22 @@ it('runs the demo', async () => {
   expect(JSON.parse(stdout)).toMatchObject({ ok: true });
 });
 
+// Only the built package leaves the module behind `fetch` unloaded until the test kit runs.
+it('leaves fetch usable in a program that has tested an actor first', async () => {
+  machine.write(
+    'fetch.mjs',
+    `import { createServer } from 'node:net';
+    import { testActor } from 'skein/testing';
+    await (await testActor({ actor: { kind: 'a', methods: { get: () => 1 } } })).call.get();
+    const reply = ${JSON.stringify('HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok')};
+    const server = createServer((socket) => socket.once('data', () => socket.end(reply)));
+    await new Promise((listening) => server.listen(0, '127.0.0.1', listening));
+    console.log(await (await fetch('http://127.0.0.1:' + server.address().port)).text());
+    server.close();`,
+  );
+  expect(await machine.run(['node', 'fetch.mjs'])).toMatchObject({ stdout: 'ok\n', stderr: '' });
+});
+
 /** Runs a command on a node's data directory, and returns the last line of its JSON output. */
 async function skein(dataDir, ...args) {
   const { stdout } = await machine.run([command, ...args, '--data', dataDir, '--json']);

@@ -16,6 +16,7 @@ export const MIRROR_CASES: readonly (readonly [string, (call: Calls) => Promise<
     async (call) => {
       expect([await call.see(), await call.see(null)]).toEqual(['omitted', 'null']);
       expect([await call.defaulted(), await call.defaulted(null)]).toEqual(['default', null]);
+      await expectError(call.counted(null as never), 'INPUT_INVALID', 'found null');
     },
   ],
   [

@@ -38,6 +38,7 @@ export class ClusterPlacement implements Placement, ClusterNode {
   readonly #views = new Map<string, TypeView>();
   /** The types whose view is up to date. */
   readonly #viewed = new Set<string>();
+  readonly #hostedElsewhere = new Set<string>();
   readonly #listeners = new Set<() => void>();
   #lapse: TimerHandle | undefined;
   #watchingSinceMs: number | undefined;
@@ -107,6 +108,10 @@ export class ClusterPlacement implements Placement, ClusterNode {
     const own = this.#types.get(kind);
     const { access } = this.viewOf(kind);
     return own ? [own.access, ...access] : access;
+  }
+
+  wasHostedElsewhere(kind: string): boolean {
+    return this.#hostedElsewhere.has(kind);
   }
 
   isComplete(kind: string): boolean {
@@ -211,6 +216,8 @@ export class ClusterPlacement implements Placement, ClusterNode {
       this.#isKnown = true;
     }
     for (const type of this.#types.values()) type.weigh();
+    for (const [, { types }] of this.leases.others())
+      for (const kind of Object.keys(types)) this.#hostedElsewhere.add(kind);
     this.#viewed.clear();
     for (const type of this.#types.values()) type.reconsider();
     this.#lapse?.cancel();

@@ -57,6 +57,7 @@ export function localPlacement(parts: LocalPlacementParts): Placement {
       const type = types.get(kind);
       return type ? [type.access] : [];
     },
+    wasHostedElsewhere: () => false,
     hasLease: () => false,
     isKnown: () => true,
     onChange: () => () => undefined,

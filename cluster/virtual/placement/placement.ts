@@ -38,6 +38,8 @@ export interface Placement {
   readonly hosts: () => ReadonlyMap<string, readonly string[]>;
   /** Returns what each host of a type announces about the access to it. */
   readonly accessOf: (kind: string) => readonly TypeAccess[];
+  /** Returns whether another node has hosted a type at any time since this one started. */
+  readonly wasHostedElsewhere: (kind: string) => boolean;
   /** Returns whether another node has a lease. */
   readonly hasLease: (node: string) => boolean;
   /** Returns whether the other nodes' leases have been read. */

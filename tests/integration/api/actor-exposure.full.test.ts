@@ -43,3 +43,47 @@ withNats.it(
   },
   180_000,
 );
+
+withNats.it(
+  'waits for a host that restarts, and then applies what it exposes now',
+  async () => {
+    await using nodes = await NatsNodes.open();
+    const gateway = await nodes.start('gateway', { http: { port: 0 } });
+    const restart = async (expose: boolean) => {
+      const host = await nodes.start('host');
+      valueIn(await host.actors.register(wallet, { expose }));
+      return host.actors.actor<typeof wallet>('wallet', 'k').call;
+    };
+    const keys = new ApiKeys(nodes.dataDir('gateway'), realPorts);
+    const key = valueIn(
+      keys.create({ name: 'a', tenant: 'default', role: 'runner', expiresAtMs: null }),
+    );
+    const actor = new SkeinClient({ url: gateway.httpUrl ?? '', key }).actor<typeof wallet>(
+      'wallet',
+      'k',
+    );
+    const options = { timeoutMs: 90_000 };
+    await restart(true);
+    expect(await actor.call.add(1, options)).toBe(1);
+
+    await nodes.stop('host');
+    const unhosted = await gateway.actors.ask({
+      skill: 'wallet',
+      key: 'k',
+      type: 'read',
+      timeoutMs: 3_000,
+    });
+    expect(unhosted).toMatchObject({ error: { code: 'VIRTUAL_UNREACHABLE', retryable: true } });
+    const waiting = actor.call.add(1, options);
+    await restart(true);
+    expect(await waiting).toBe(2);
+
+    const events = actor.events({ after: 1 });
+    await events.next();
+    const next = events.next().catch((thrown) => thrown);
+    await nodes.stop('host');
+    await (await restart(false)).add(1, options);
+    expect(await next).toMatchObject({ code: 'ACTOR_NOT_EXPOSED' });
+  },
+  240_000,
+);
