@@ -22,7 +22,7 @@ export interface ReadableStorage extends Pick<VirtualStorage, 'get' | 'range'> {
 
 /** Returns what a turn may read. A node sets both members of the context. */
 export const readableIn = ({ storage, lastEvent }: VirtualContext): ReadableStorage =>
-  ({ ...storage, lastEvent }) as ReadableStorage;
+  ({ get: storage?.get, range: storage?.range, lastEvent }) as ReadableStorage;
 
 /** An answer ends with the entry that reaches this length, and a batch with the answer that does. */
 export const ANSWER_LENGTH = 256 * 1024;

@@ -308,18 +308,22 @@ export class VirtualActors {
    * @internal
    */
   async awaitHosts(route: Route, hostWaitMs?: number): Promise<Result<readonly TypeAccess[]>> {
-    const router = await this.#routing();
+    const router = await this.#opened();
     return router.ok ? router.value.awaitHosts(route, hostWaitMs) : router;
   }
 
   /**
-   * Sends plain data to an actor whose type need not be registered on this node.
+   * Sends plain data to an actor whose type has a known host, and need not be registered on this node.
+   * The turns that a closing node drains may still do so.
    * @internal
    */
-  async send(message: RoutedMessage): Promise<AskResult<unknown>> {
-    const router = checkAddress(message.kind, message.key) ?? (await this.#routing());
-    if (!router.ok) return notDelivered(router.error);
-    return refuseReserved(message) ?? this.#route(router.value, message);
+  send(message: RoutedMessage): Promise<AskResult<unknown>> {
+    const { thread } = this.#options.system;
+    if (!this.#router || this.#hasLeft)
+      return Promise.resolve(notDelivered(skeinError('SYSTEM_STOPPING', { thread })));
+    const invalidKey = checkAddress(message.kind, message.key);
+    const refused = invalidKey ? notDelivered(invalidKey.error) : refuseReserved(message);
+    return refused ? Promise.resolve(refused) : this.#route(this.#router, message);
   }
 
   /** Returns the keys that are active on this node, by actor type. */
@@ -401,11 +405,6 @@ export class VirtualActors {
   #route(router: Router, message: RoutedMessage): Promise<AskResult<unknown>> {
     const halted = this.#options.halted?.();
     return halted ? Promise.resolve(notDelivered(halted)) : router.ask(message);
-  }
-
-  /** The turns that a closing node drains may still send messages. */
-  async #routing(): Promise<Result<Router>> {
-    return this.#router && !this.#hasLeft ? success(this.#router) : this.#opened();
   }
 
   async #opened(): Promise<Result<Router>> {

@@ -50,15 +50,13 @@ export interface ActorLocator {
 export const hasNoHost = ({ code, details }: SkeinError): boolean =>
   code === 'VIRTUAL_UNREACHABLE' && (details as { readonly reason: string }).reason === NO_HOST;
 
-/** Fails with ACTOR_NOT_EXPOSED, SKILL_NOT_FOUND, NAME_TAKEN or an error of `VirtualActors.awaitHosts`. */
-export async function locateActor(
-  virtual: VirtualActors,
+/** `hosts` must not be empty. Fails with ACTOR_NOT_EXPOSED, SKILL_NOT_FOUND or NAME_TAKEN. */
+export function locateActor(
+  hosts: readonly TypeAccess[],
   { kind, tenant, key }: ActorName,
-  { timeoutMs, hostWaitMs, api }: LocateOptions,
-): Promise<Result<LocatedActor>> {
-  const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
-  if (!hosts.ok) return hosts;
-  const form = formOf(hosts.value);
+  api: LocateOptions['api'],
+): Result<LocatedActor> {
+  const form = formOf(hosts);
   if (form === 'internal') return failure('SKILL_NOT_FOUND', { skill: kind });
   const refuse: LocatedActor['refuse'] = (current) =>
     // A message in one form must not reach a host that expects another.
@@ -67,7 +65,6 @@ export async function locateActor(
       : api && refuseUnexposed(current, { kind, tenant, ...api });
   const isDurable = form === 'durable';
   return (
-    refuse(hosts.value) ??
-    success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable, refuse })
+    refuse(hosts) ?? success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable, refuse })
   );
 }

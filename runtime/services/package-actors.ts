@@ -247,7 +247,7 @@ export class NodeActors {
   async askAs({ from, trace, isApi }: Asker, message: ActorMessage): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
-    const { skill: kind, key, type, payload, tenant, idempotencyKey, callerTrace } = read.value;
+    const { skill: kind, key, type, payload, tenant, idempotencyKey } = read.value;
     const { system, virtual } = this.#parts;
     const startMs = system.clock.monotonicMs();
     const api = isApi ? { method: type } : undefined;
@@ -264,13 +264,16 @@ export class NodeActors {
       1,
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
-    const route = { kind, key: actor.value.key, timeoutMs, trace, refuse };
-    const envelope = omitUndefined({ type, payload, idempotencyKey, callerTrace, from });
-    const answer = await virtual.send(
-      isDurable
-        ? { ...route, type: 'message', payload: envelope }
-        : { ...route, type, payload: payload ?? null, idempotencyKey },
-    );
+    const answer = await virtual.send({
+      kind,
+      key: actor.value.key,
+      type: isDurable ? 'message' : type,
+      payload: isDurable ? envelopeOf(read.value, from) : (payload ?? null),
+      idempotencyKey: isDurable ? undefined : idempotencyKey,
+      timeoutMs,
+      trace,
+      refuse,
+    });
     if (answer.kind === 'answered')
       return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
     // The lost lease is final for the former owner, but the caller can repeat the call on the next.
@@ -282,21 +285,29 @@ export class NodeActors {
   }
 
   /**
-   * Finds out how an actor is addressed. Fails with SKILL_NOT_FOUND, SKILL_REFUSED, or as
-   * `locateActor` does.
+   * Finds out how an actor is addressed. Fails with SKILL_REFUSED, or as `locateActor` and
+   * `VirtualActors.awaitHosts` do.
    * @internal
    */
   async locate(actor: ActorName, options: LocateOptions): Promise<Result<LocatedActor>> {
+    // A registration that has been started comes first.
+    await this.#turn;
+    const known = this.#parts.virtual.accessOf(actor.kind);
+    const hosts = known.length > 0 ? success(known) : await this.#awaitHosts(actor, options);
+    return hosts.ok ? locateActor(hosts.value, actor, options.api) : hosts;
+  }
+
+  async #awaitHosts(
+    { kind, key }: ActorName,
+    options: LocateOptions,
+  ): Promise<Result<readonly TypeAccess[]>> {
     const { virtual, isAlone } = this.#parts;
-    const { kind } = actor;
+    const { timeoutMs, hostWaitMs = isAlone ? 0 : undefined } = options;
     // Another process may have added the package to the registry.
-    const hosted = await this.#serialised(async () =>
-      virtual.accessOf(kind).length > 0 ? undefined : this.#hostPackage(kind),
-    );
-    if (hosted?.ok === false) return hosted;
-    const hostWaitMs = options.hostWaitMs ?? (isAlone ? 0 : undefined);
-    const located = await locateActor(virtual, actor, { ...options, hostWaitMs });
-    return located.ok ? located : this.#explain(kind, located.error);
+    const hosted = await this.#serialised(() => this.#hostPackage(kind));
+    if (!hosted.ok) return hosted;
+    const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
+    return hosts.ok ? hosts : this.#explain(kind, hosts.error);
   }
 
   /** All virtual actors, including the types that the embedding program has registered. */
@@ -368,8 +379,16 @@ export class NodeActors {
   }
 }
 
-const omitUndefined = (fields: object): object =>
-  Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+const envelopeOf = (
+  { type, payload, idempotencyKey, callerTrace }: Omit<ActorMessage, 'skill' | 'key'>,
+  from: string | undefined,
+): object => ({
+  type,
+  ...(payload !== undefined && { payload }),
+  ...(idempotencyKey !== undefined && { idempotencyKey }),
+  ...(callerTrace && { callerTrace }),
+  ...(from && { from }),
+});
 
 /** Returns the newest version of a skill that this node can run. */
 function findLocal(registry: SkillRegistry, skill: string): Result<SkillPackage> {
