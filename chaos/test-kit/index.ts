@@ -23,6 +23,7 @@ export {
   type ActorTest,
   type ActorTestOptions,
   type ActorTurn,
+  type DurableActorTest,
   type FiredTurn,
   type SentMessage,
   testActor,

@@ -48,10 +48,9 @@ import { runSkill, type SkillRun } from './skill-run.ts';
 import { manifestOf, type SkillTest, START_WALL_MS } from './test-skill.ts';
 
 /** Options of `testActor`. */
-export interface ActorTestOptions<Actor extends object | string = object | string>
-  extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
+export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | 'seed'> {
   /** A result of `defineDurableActor`, or a package's `actor` export or its TypeScript or JavaScript source text. */
-  readonly actor: Actor;
+  readonly actor: object | string;
   /** The contents of `skill.json`, with an `actor` section. A result of `defineDurableActor` needs none. */
   readonly manifest?: object;
   /** Entries that are in the actor's storage at the start. */
@@ -118,9 +117,12 @@ const RETRY_MS = 1_000;
  * const fired = await lobby.advance(60_000); // Fires the reminders that are due.
  * console.log(count, fired.length, lobby.state);
  */
-export async function testActor<Actor extends object | string = object | string>(
-  options: ActorTestOptions<Actor>,
-): Promise<ActorTest<Actor>> {
+export function testActor<Actor extends AnyDurableActor>(
+  options: ActorTestOptions & { readonly actor: Actor },
+): Promise<DurableActorTest<Actor>>;
+/** Creates the actor of a package with a manifest for a test. */
+export function testActor(options: ActorTestOptions): Promise<ActorTest>;
+export async function testActor(options: ActorTestOptions): Promise<ActorTest> {
   assertKnownOptions('testActor', ACTOR_OPTIONS, options);
   const manifest = options.manifest ? manifestOf(options.manifest) : derivedManifest(options.actor);
   const isActor = manifest.actor !== undefined;
@@ -130,11 +132,11 @@ export async function testActor<Actor extends object | string = object | string>
   });
   const { fakes: { kv } = {}, startWallMs = START_WALL_MS } = options;
   const wallMs = (): number => test?.nowMs ?? startWallMs;
-  let test: ActorTest<Actor> | undefined;
+  let test: ActorTest | undefined;
   const space = keyValueSpace(DEFAULT_TENANT, manifest.name);
   const store = await keyValueOf(kv, space, { wallMs });
   test = new ActorTest(options, manifest, store);
-  return test;
+  return Object.assign(test, { call: callsOf(test, manifest) });
 }
 
 function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
@@ -145,15 +147,24 @@ function derivedManifest(actor: ActorTestOptions['actor']): SkillManifest {
   return valueIn(manifestOfActor(defineDurableActor(actor as never) as AnyDurableActor));
 }
 
-type StateOf<Actor> = Actor extends AnyDurableActor
-  ? ReturnType<NonNullable<Actor['state']>> | null
-  : Json;
-type CallsOf<Actor> = Actor extends AnyDurableActor ? ActorClient<Actor, never>['call'] : unknown;
+const callsOf = (test: ActorTest, { actor }: SkillManifest): object =>
+  Object.fromEntries(
+    Object.keys(actor?.messages ?? {}).map((type) => [
+      type,
+      async (input?: Json) => valueIn((await test.ask(type, input)).result),
+    ]),
+  );
+
+/** A one-file actor under test, with the types of its definition. */
+export type DurableActorTest<Actor extends AnyDurableActor> = ActorTest & {
+  /** The actor's methods, as a client has them. A failed turn rejects with its error. */
+  readonly call: ActorClient<Actor, never>['call'];
+  /** A copy of the state, or null if none is stored. */
+  readonly state: ReturnType<NonNullable<Actor['state']>> | null;
+};
 
 /** An actor under test. Create one with `testActor`. */
-export class ActorTest<Actor = unknown> {
-  /** The typed methods of a one-file actor, as a client has them. A failed turn rejects with its error. */
-  readonly call: CallsOf<Actor>;
+export class ActorTest {
   readonly #options: ActorTestOptions;
   readonly #manifest: SkillManifest;
   readonly #store: KeyValue;
@@ -182,18 +193,13 @@ export class ActorTest<Actor = unknown> {
     this.#version = kept ? (kept.version ?? manifest.version) : null;
     this.#stateVersion = kept?.stateVersion ?? null;
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
-    const methods = Object.keys(manifest.actor?.messages ?? {}).map((type) => [
-      type,
-      async (input?: Json) => valueIn((await this.ask(type, input)).result),
-    ]);
-    this.call = Object.fromEntries(methods);
   }
 
   /**
    * A copy of the actor's state. It is null before the first successful turn and after `ctx.erase`.
    */
-  get state(): StateOf<Actor> {
-    return structuredClone(this.#state) as StateOf<Actor>;
+  get state(): Json {
+    return structuredClone(this.#state);
   }
 
   /** A copy of the actor's storage. */
@@ -282,7 +288,7 @@ export class ActorTest<Actor = unknown> {
       key: this.#key,
       cause,
       version: manifest.version,
-      state: structuredClone(this.#state),
+      state: this.state,
       writtenBy: this.#version,
       stateVersion: this.#stateVersion,
       canRead: true,

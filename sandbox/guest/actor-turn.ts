@@ -77,20 +77,20 @@ const turnOf = (actor) => {
   return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
 };
 
-const reminderName = (name) => {
-  if (typeof name === 'string' && /^[A-Za-z0-9._-]{1,64}$/.test(name)) return name;
-  throw new InvalidValue('/reminders/name', String(name), 'up to 64 letters, digits, ., _ and -; put other data into the payload');
+/* The node checks this too, but cannot tell which of the forms of a reminder was meant. */
+const checkReminder = (name, time) => {
+  const [ms] = Object.values(time);
+  if (typeof name !== 'string' || !/^[A-Za-z0-9._-]{1,64}$/.test(name))
+    throw new InvalidValue('/reminders/name', String(name), 'up to 64 letters, digits, ., _ and -; put other data into the payload');
+  if (!(Number.isFinite(ms) && ms >= 0))
+    throw new InvalidValue('/reminders/time', typeof ms === 'number' ? String(ms) : 'a value of the type ' + typeof ms, 'a number of milliseconds >= 0');
 };
 
 /* Another field, such as a payload, would be lost or would replace a field of the reminder. */
 const reminderTime = (time) => {
   const names = isObject(time) ? Object.keys(time).filter((name) => time[name] !== undefined) : [];
   const [name] = names;
-  if (names.length === 1 && (name === 'afterMs' || name === 'everyMs')) {
-    const ms = time[name];
-    if (Number.isFinite(ms) && ms >= 0) return { [name]: ms };
-    throw new InvalidValue('/reminders/' + name, typeof ms === 'number' ? String(ms) : 'a value of the type ' + typeof ms, 'a number of milliseconds >= 0');
-  }
+  if (names.length === 1 && (name === 'afterMs' || name === 'everyMs')) return { [name]: time[name] };
   const found = isObject(time) ? 'a time with the fields [' + names.join(', ') + ']' : 'the time ' + String(time);
   throw new InvalidValue('/reminders', found, '{ afterMs } or { everyMs }, and the payload as the third argument');
 };
@@ -152,9 +152,11 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     key,
     remind: (name, time, payload = null) => {
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
-      wanted.reminders.push({ name: reminderName(name), ...reminderTime(time), payload: unshared(payload) });
+      const when = reminderTime(time);
+      if (schemas) checkReminder(name, when);
+      wanted.reminders.push({ name, ...when, payload: unshared(payload) });
     },
-    cancelReminder: (name) => { wanted.reminders.push({ name: reminderName(name), cancel: true }); },
+    cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
     passivate: () => { wanted.passivate = true; },
     erase: () => { wanted.erase = true; },
     storage: storageOf(reader.read, writes, checkOpen, track),

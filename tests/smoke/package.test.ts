@@ -44,7 +44,9 @@ it('leaves fetch usable in a program that has tested an actor first', async () =
     const reply = ${JSON.stringify('HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok')};
     const server = createServer((socket) => socket.once('data', () => socket.end(reply)));
     await new Promise((listening) => server.listen(0, '127.0.0.1', listening));
-    console.log(await (await fetch('http://127.0.0.1:' + server.address().port)).text());
+    const url = new URL('http://127.0.0.1');
+    url.port = server.address().port;
+    console.log(await (await fetch(url)).text());
     server.close();`,
   );
   expect(await machine.run(['node', 'fetch.mjs'])).toMatchObject({ stdout: 'ok\n', stderr: '' });

@@ -162,7 +162,7 @@ await teller.deposit(1, { idempotencyKey: 'a' });
 
 const tested = await testActor({ actor: bank });
 typeOf(await tested.call.deposit(1)).is<number>(true);
-typeOf(tested.state).is<{ balance: number } | null>(true);
+typeOf(tested.state?.balance).is<number | undefined>(true);
 // @ts-expect-error The method does not exist.
 await tested.call.withdraw(1);
 

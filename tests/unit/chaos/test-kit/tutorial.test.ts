@@ -70,6 +70,7 @@ const read = (file: string) =>
 it('the page shows only code that is executed', () => {
   const run =
     read('examples/05-find-a-race.ts') +
+    read('examples/recipes/limiter.test.ts') +
     read('tests/integration/workflows/testing-guide.full.test.ts') +
     read('tests/unit/chaos/test-kit/tutorial.test.ts');
   const blocks = Array.from(
