@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it, onTestFailed, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { ControlClient } from '../../api/index.ts';
 import { readInvitation } from '../../cluster/join/invitation.ts';
 import type { GroupStatus } from '../../ops/groups/group-operator.ts';
@@ -73,6 +73,8 @@ async function startGroup(...more: readonly string[]): Promise<void> {
 }
 
 beforeAll(() => startGroup(), 180_000);
+// The supervisor prints each change of a node's state, and its reason.
+beforeEach(({ onTestFailed }) => onTestFailed(() => console.error(output.slice(-8_000))));
 afterAll(async () => {
   up.kill('SIGINT');
   await ended;
