@@ -120,8 +120,8 @@ export const LIMITS = {
   workspaceIdleMs: 3_600_000,
   filePathLength: 4_096,
   folderDepth: 64,
-  /** Named secrets per node. */
-  secrets: 100,
+  /** Named secrets in one file, and in a cluster's configuration. */
+  secrets: 1_000,
   /** The default rate limit of one channel or model. */
   serviceCallsPerMinute: 60,
   noteSubjectLength: 200,

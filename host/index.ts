@@ -78,6 +78,7 @@ export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
 export { moduleBeside } from './module-beside.ts';
 export { S3Client, S3Error } from './s3-client.ts';
+export { SharedValue } from './shared-value.ts';
 export { signalProcess } from './signal-process.ts';
 export { contained, isContained, uncontained } from './stray-errors.ts';
 export { readBounded, readTextFile, textOf } from './text-file.ts';

@@ -1,6 +1,7 @@
 /** Starts the threads of a node, the main thread's actor system, and span collection. */
 import { firstEpochOf, LIMITS, type Result, type ThreadName } from '../contracts/index.ts';
 import { type ActorRef, ActorSystem } from '../kernel/index.ts';
+import { createSharedSecrets, type SharedSecrets } from '../sandbox/index.ts';
 import {
   type NodeTree,
   startThreads,
@@ -28,6 +29,8 @@ export interface MainThread {
   readonly supervisor: ActorRef;
   /** The spans of all threads that are still in memory. */
   readonly spans: LiveSpans;
+  /** The cluster's secrets, which all threads read. */
+  readonly secrets: SharedSecrets;
   /** Settles once every thread is linked. Fails with THREAD_START_FAILED. */
   readonly linked: () => Promise<Result<void>>;
   readonly close: () => Promise<void>;
@@ -57,6 +60,7 @@ export function startMainThread(
   const system = new ActorSystem({ node, epoch: firstEpoch, ports, log });
   ports.equip?.(system);
   const tree = treeOf(system, ports.restartLimit);
+  const secrets = createSharedSecrets(node);
   const group = new ThreadGroup({
     node,
     firstEpoch,
@@ -83,10 +87,12 @@ export function startMainThread(
     group,
     names,
     supervisor,
+    secrets,
     spans: { flush, of: (id) => spans.trace(id), take: (id) => spans.take(id) },
     linked: () => threadsLinked(system, names),
     close: async () => {
       await group.close();
+      secrets.release();
       tracing.stop();
     },
   };

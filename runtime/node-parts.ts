@@ -38,6 +38,7 @@ import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { NodeConfig } from './configuration/node-config.ts';
 import { RegistryItems } from './configuration/registry-items.ts';
+import { openSecretCipher } from './configuration/secret-cipher.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
@@ -261,6 +262,16 @@ export class NodeParts {
       cache: opened.configCache,
       journal: opened.stores.journal,
       registry: new RegistryItems(opened.skills.registry, async (name) => this.actors?.host(name)),
+      secrets: {
+        cipher: openSecretCipher(
+          options.dataDir,
+          opened.secret.seed,
+          opened.cluster,
+          main.system.random,
+        ),
+        own: () => this.services.effects.secrets.own(),
+        shared: main.secrets,
+      },
       membership: () => this.membership,
       rateOf: (tenant) => {
         const limits = this.services.effects.tenants.of(tenant);
@@ -432,7 +443,12 @@ export class NodeParts {
     });
   }
 
-  #openPartitioned({ openState, openLogs, operatorOf }: Cluster): PartitionedRuns | undefined {
+  #openPartitioned({
+    openState,
+    openLogs,
+    operatorOf,
+    membership,
+  }: Cluster): PartitionedRuns | undefined {
     if (!openLogs) return undefined;
     const { options, ports, opened, main } = this.base;
     const { system } = main;
@@ -458,7 +474,10 @@ export class NodeParts {
         this.members().flatMap(({ node, status }) =>
           node !== system.node && (status === 'alive' || status === 'suspect') ? node : [],
         ),
-      standingOf: (node) => this.membership?.standingOf(node) ?? 'unreachable',
+      standingOf: (node) =>
+        node === system.node && membership?.().refusal
+          ? 'evicted'
+          : (this.membership?.standingOf(node) ?? 'unreachable'),
       isOwn: (node) => operatorOf(node) === OWN_OPERATOR,
       rules: ruleSourcesOf(this.services, options.policy, () => this.#node.members),
       onIsolated: () => void this.virtual?.actors.halt(ISOLATED_ERROR),

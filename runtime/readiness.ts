@@ -95,6 +95,7 @@ export const isOutOfService = (reason: string): boolean =>
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { work, threads, isConnected, isRefused, isStateAway, haltedBy, policy } = facts;
   const { journalProblem, storeProblem, actorsDown = [], hasGivenUp } = facts;
+  const { refusal, warning } = facts.membership ?? {};
   const troubles: string[] = [];
   if (haltedBy !== undefined) troubles.push(`the node is halted by order ${haltedBy}`);
   if (hasGivenUp)
@@ -108,8 +109,7 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   else if (facts.storageOutage !== undefined)
     troubles.push(`${STATE_UNAVAILABLE}: ${facts.storageOutage}`.slice(0, 1_000));
   else if (isStateAway) troubles.push(STATE_UNAVAILABLE);
-  else if (facts.isIsolated) troubles.push(ISOLATED);
-  const { refusal, warning } = facts.membership ?? {};
+  else if (facts.isIsolated && refusal === undefined) troubles.push(ISOLATED);
   if (refusal !== undefined) troubles.push(`${NOT_A_MEMBER}${refusal}`);
   if (facts.isSuperseded) troubles.push(SUPERSEDED);
   if (journalProblem !== undefined)

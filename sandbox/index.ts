@@ -176,7 +176,13 @@ export {
 export { judgeInput, judgeOutput } from './run/validate-io.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';
 export { redactor } from './secrets/redact.ts';
+export { checkSecret, SECRET_NAME, type Secret } from './secrets/secret.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';
+export {
+  createSharedSecrets,
+  type SharedSecrets,
+  sharedSecretsOf,
+} from './secrets/shared-secrets.ts';
 export type { ServiceParts } from './services/endpoint.ts';
 export { postJson, RateLimiter } from './services/endpoint.ts';
 export { statusFailure } from './services/error-response.ts';

@@ -53,6 +53,7 @@ import {
   type Secrets,
   type SkillPolicy,
   secretsFor,
+  sharedSecretsOf,
   startSandbox,
   tierOf,
   type WorkspaceOwner,
@@ -176,9 +177,8 @@ export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): Ht
 
 /** Returns this thread's secret store, which is read when a skill first needs a secret. */
 export function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
-  const sources = { env: process.env, file };
   return system.extension('secrets', () => ({
-    value: new SecretStore(sources),
+    value: new SecretStore({ env: process.env, file, shared: sharedSecretsOf(system.node) }),
     close: async () => undefined,
   }));
 }

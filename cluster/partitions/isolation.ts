@@ -4,7 +4,10 @@
  */
 import type { Clock, Log, NodeId } from '../../contracts/index.ts';
 
-/** How this node's gossip and member list see another node. A `suspect` node may still be working. */
+/**
+ * How this node's gossip and member list see another node. A `suspect` node may still be working.
+ * A node sees itself as `evicted` if its membership check has failed.
+ */
 export type Standing = 'alive' | 'suspect' | 'unreachable' | 'evicted';
 
 /** What a node concludes from the standing of the other lease holders. */
@@ -30,6 +33,7 @@ export function reachOf(holders: readonly NodeId[], standingOf: (node: NodeId) =
 }
 
 export interface IsolationParts {
+  readonly node: NodeId;
   readonly standingOf: (node: NodeId) => Standing;
   readonly clock: Clock;
   readonly log: Log;
@@ -42,7 +46,9 @@ const MINORITY_MS = 10_000;
 export class Isolation {
   readonly #parts: IsolationParts;
   #minoritySinceMs: number | undefined;
-  /** Whether this node has been in a minority for so long that it should hold no partitions. */
+  /** Whether this node knows that it is no longer a member. */
+  isEvicted = false;
+  /** Whether this node is evicted, or has been in a minority for so long that it should hold no partitions. */
   isIsolated = false;
 
   constructor(parts: IsolationParts) {
@@ -54,14 +60,15 @@ export class Isolation {
     leases: readonly (readonly [NodeId, Lease])[],
     areCurrent: boolean,
   ): readonly (readonly [NodeId, Lease])[] {
-    const { standingOf, clock, log } = this.#parts;
+    const { node: self, standingOf, clock, log } = this.#parts;
     const holders = leases.map(([node]) => node);
     const { isMinority, ignored } = reachOf(holders, standingOf);
     const nowMs = clock.monotonicMs();
     this.#minoritySinceMs = isMinority && areCurrent ? (this.#minoritySinceMs ?? nowMs) : undefined;
-    const isIsolated = nowMs - (this.#minoritySinceMs ?? nowMs) >= MINORITY_MS;
-    if (isIsolated && !this.isIsolated)
-      log.warn('most other nodes are unreachable; this node gives up its partitions');
+    this.isEvicted = standingOf(self) === 'evicted';
+    const isIsolated = this.isEvicted || nowMs - (this.#minoritySinceMs ?? nowMs) >= MINORITY_MS;
+    const why = this.isEvicted ? 'membership has ended' : 'most other nodes are unreachable';
+    if (isIsolated && !this.isIsolated) log.warn(`${why}; this node gives up its partitions`);
     this.isIsolated = isIsolated;
     return leases.filter(([node]) => !ignored.has(node));
   }

@@ -124,7 +124,7 @@ export class Partitions {
         this.#mayHaveLost('recent');
       },
     });
-    this.#isolation = new Isolation({ standingOf, clock: ports.clock, log });
+    this.#isolation = new Isolation({ node, standingOf, clock: ports.clock, log });
     this.#preloader = new Preloader({
       logs,
       catalog,
@@ -237,7 +237,7 @@ export class Partitions {
     return !this.#isClosed && this.#own().state === 'ready';
   }
 
-  /** Whether this node has given up its partitions, because it cannot reach most of the others. */
+  /** Whether this node has given up its partitions, because it is evicted or cannot reach most of the others. */
   get isIsolated(): boolean {
     return this.#isolation.isIsolated && this.#slots.size === 0;
   }
@@ -299,8 +299,7 @@ export class Partitions {
     this.#assignment = assignPartitions([...others, [node, this.#own()]], count, this.#assignment);
     if (this.#leases.isValid()) {
       for (const [partition, owner] of this.#assignment.owners.entries())
-        if (owner === node && !this.#slots.has(partition) && !this.#holders.has(partition))
-          void this.#acquire(partition);
+        if (owner === node && this.#isFree(partition)) void this.#acquire(partition);
       for (const slot of this.#slots.values()) if (slot.phase !== 'loading') this.#tend(slot);
       this.#preloader.advance();
       if (
@@ -363,7 +362,13 @@ export class Partitions {
 
   #isUnwanted(partition: number): boolean {
     const { owners, hasReadyNodes } = this.#assignment;
-    return hasReadyNodes && owners[partition] !== this.#parts.node;
+    return this.#isolation.isEvicted || (hasReadyNodes && owners[partition] !== this.#parts.node);
+  }
+
+  /** Whether this node may take a partition that is assigned to it. */
+  #isFree(partition: number): boolean {
+    const isHeld = this.#slots.has(partition) || this.#holders.has(partition);
+    return !isHeld && !this.#isolation.isEvicted;
   }
 
   /** Returns the partitions that are assigned to this node and are still on another. */

@@ -10,8 +10,9 @@ import { isRevoked } from './rules.ts';
 /** A change to the configuration of a cluster or a standalone node. */
 export interface ApplyRequest {
   /**
-   * The new content by item name: `policy`, `tenants`, `approvers`, `signers`, `schedules/NAME` or
-   * `keys/ID`. Null removes an item. Other items stay as they are.
+   * The new content by item name: `policy`, `tenants`, `approvers`, `signers`, `schedules/NAME`,
+   * `keys/ID` or `secrets/NAME`. Null removes an item. Other items stay as they are. A secret is
+   * JSON with the fields that it has in a secrets file, and is reported without its value.
    */
   readonly items: Readonly<Record<string, string | null>>;
   /** Who makes the change, for the audit log. */

@@ -3,12 +3,19 @@ import { join } from 'node:path';
 import { failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { fileStamp, readBounded } from '../../host/index.ts';
 import { checkSchedule, readSchedules, type Schedules } from '../../runs/index.ts';
-import { APPROVERS_FILE, approversIn, POLICY_FILE, policyIn } from '../../sandbox/index.ts';
+import {
+  APPROVERS_FILE,
+  approversIn,
+  POLICY_FILE,
+  policyIn,
+  SECRET_NAME,
+} from '../../sandbox/index.ts';
 import { readTrustedSigners } from '../../skills/index.ts';
 import { API_KEYS_FILE, checkKey, readKeys } from '../config/api-keys-file.ts';
 import { TENANTS_FILE, tenantsIn } from '../config/tenants-file.ts';
 import { SIGNERS_FILE } from '../services/open-registry.ts';
-import { DOCUMENTS, type Item, idOf, isDocument, itemOf, sectionOf } from './entry.ts';
+import { DOCUMENTS, type Item, idOf, isDocument, isSecret, itemOf, sectionOf } from './entry.ts';
+import { checkEncryptedSecret } from './secret-cipher.ts';
 
 /** The sections that operators write as files. */
 export const FILE_SECTIONS = [...DOCUMENTS, 'schedules', 'keys'] as const;
@@ -64,11 +71,14 @@ export const itemsOfSchedules = (schedules: Schedules): Items =>
 const jsonItems = (values: readonly (readonly [string, unknown])[]): Items =>
   new Map(values.map(([name, value]) => [name, itemOf(name, JSON.stringify(value))]));
 
-/** Fails with ARGUMENT_INVALID unless the name is that of an item that a file can hold. */
+/** Fails with ARGUMENT_INVALID unless the name is that of an item that `apply` can set. */
 export function checkItemName(name: string): Result<void> {
   if (isDocument(name) || /^(schedules\/[A-Za-z0-9][\w.-]{0,63}|keys\/[0-9a-f]{8})$/.test(name))
     return success(undefined);
-  const expected = `${DOCUMENTS.join(', ')}, schedules/NAME or keys/ID`;
+  if (isSecret(name) && new RegExp(SECRET_NAME).test(idOf(name))) return success(undefined);
+  const expected = isSecret(name)
+    ? 'a name of up to 64 lowercase letters, digits, _ and -, that starts with a letter'
+    : `${DOCUMENTS.join(', ')}, schedules/NAME, keys/ID or secrets/NAME`;
   return failure('ARGUMENT_INVALID', { argument: 'items', found: name.slice(0, 100), expected });
 }
 
@@ -95,6 +105,7 @@ function checkJsonItem(name: string, text: string): Result<unknown> {
     return failure('CONFIG_INVALID', { file: name, found: reasonOf(thrown), expected: 'JSON' });
   }
   if (sectionOf(name) === 'schedules') return checkSchedule(value, name);
+  if (isSecret(name)) return checkEncryptedSecret(value, name);
   const key = checkKey(value);
   if (!key.ok) return failure('CONFIG_INVALID', { file: name, ...key.mismatch });
   if (key.value.id === idOf(name)) return success(key.value);

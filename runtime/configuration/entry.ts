@@ -1,7 +1,7 @@
 /**
  * The cluster's configuration is a set of named items: `policy`, `tenants`, `approvers`, `signers`,
- * `schedules/NAME`, `keys/ID`, `skills/NAME@VERSION` and `promotions/NAME`. An item's content is
- * text, and an entry describes its latest version.
+ * `schedules/NAME`, `keys/ID`, `secrets/NAME`, `skills/NAME@VERSION` and `promotions/NAME`. An
+ * item's content is text, and an entry describes its latest version.
  */
 import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
@@ -10,7 +10,7 @@ import { canonicalJson } from '../../contracts/index.ts';
 /** The sections that consist of one file. */
 export const DOCUMENTS = ['policy', 'tenants', 'approvers', 'signers'] as const;
 export type DocumentName = (typeof DOCUMENTS)[number];
-export type Section = DocumentName | 'schedules' | 'keys' | 'skills' | 'promotions';
+export type Section = DocumentName | 'schedules' | 'keys' | 'secrets' | 'skills' | 'promotions';
 
 export const NAME_MAX = 300;
 const PREVIOUS_MAX = 50;
@@ -46,6 +46,7 @@ export const sectionOf = (name: string): Section => name.split('/', 1)[0] as Sec
 export const idOf = (name: string): string => name.slice(name.indexOf('/') + 1);
 export const isDocument = (name: string): name is DocumentName =>
   DOCUMENTS.includes(name as DocumentName);
+export const isSecret = (name: string): boolean => sectionOf(name) === 'secrets';
 /** These items are installed in the node's registry, which also stores their content. */
 export const isInRegistry = (name: string): boolean =>
   ['skills', 'promotions'].includes(sectionOf(name));
@@ -57,6 +58,8 @@ export function itemOf(name: string, text: string): Item {
   const formatted = JSON.stringify(value, null, 2);
   // Machines keep the same plan in different folders.
   if (sectionOf(name) === 'schedules') delete value.request.target.folder;
+  // Each encryption of a secret differs, and its `digest` does not.
+  if (sectionOf(name) === 'secrets') delete value.encrypted;
   return { hash: hash('sha256', canonicalJson(value)), text: formatted };
 }
 

@@ -20,7 +20,7 @@ import { DOCUMENTS, type Item, type Section, sectionOf } from './entry.ts';
 
 type InputOptions = Pick<
   NodeOptions,
-  'dataDir' | 'policyFile' | 'signersFile' | 'schedules' | 'schedulesFile' | 'ownConfig'
+  'dataDir' | 'policyFile' | 'signersFile' | 'schedules' | 'schedulesFile' | 'ownConfig' | 'effects'
 >;
 
 /** A node uses the policy file of its group unless it has its own. */
@@ -38,14 +38,17 @@ export class LocalInputs {
   /** The IDs of the keys that `skein keys revoke` has revoked in this data directory. */
   revokedKeys: readonly string[] = [];
   readonly #folder: string | undefined;
+  readonly #secrets: () => Result<Items>;
   readonly #givenSchedules: Items | undefined;
   readonly #read = new Map<Section, Result<Items | undefined>>();
   readonly #changes = new Map<FileSection, FileChanges>();
   readonly #anyChanges: FileChanges;
 
-  constructor(options: InputOptions) {
+  /** `secrets` returns the node's own secrets that the cluster should have. */
+  constructor(options: InputOptions, secrets: () => Result<Items>) {
     const { dataDir, signersFile, schedules, schedulesFile } = options;
     const group = dataDir === 'memory' ? undefined : groupDirOf(dataDir);
+    this.#secrets = secrets;
     this.#folder = dataDir === 'memory' ? undefined : (group ?? dataDir);
     const defaults: ConfigFiles = this.#folder === undefined ? {} : configFilesIn(this.#folder);
     const policy = policyFileOf(options);
@@ -61,14 +64,15 @@ export class LocalInputs {
     );
     this.ownSections = new Set(
       options.ownConfig
-        ? [...DOCUMENTS, 'keys' as const, 'skills' as const, 'promotions' as const]
+        ? ([...DOCUMENTS, 'keys', 'secrets', 'skills', 'promotions'] as const)
         : differentFromGroup(this.files, group),
     );
     this.#givenSchedules = schedules && itemsOfSchedules(schedules);
     for (const [section, file] of Object.entries(this.files))
       if (file) this.#changes.set(section as FileSection, new FileChanges(file));
-    const revoked = this.#folder === undefined ? [] : [join(this.#folder, REVOKED_KEYS_FILE)];
-    this.#anyChanges = new FileChanges(...(Object.values(this.files) as string[]), ...revoked);
+    const revoked = this.#folder && join(this.#folder, REVOKED_KEYS_FILE);
+    const watched = [...Object.values(this.files), revoked, options.effects?.secretsFile];
+    this.#anyChanges = new FileChanges(...watched.filter((file) => file !== undefined));
   }
 
   /** Whether a file has changed, and has stayed the same since the previous call. */
@@ -85,6 +89,7 @@ export class LocalInputs {
       else if (section === 'schedules' || this.#changes.get(section)?.hasChanged())
         this.#read.set(section, await readConfigFile(section, file));
     }
+    this.#read.set('secrets', this.#secrets());
     const revoked = this.#folder === undefined ? undefined : readRevokedKeys(this.#folder);
     if (revoked?.ok) this.revokedKeys = revoked.value;
   }

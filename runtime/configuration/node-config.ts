@@ -23,6 +23,7 @@ import { KEYS_RECHECK_MS } from '../config/api-keys-file.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import { type ApplyReport, type ApplyRequest, planApply } from './apply.ts';
+import { ClusterSecrets, type ClusterSecretsParts } from './cluster-secrets.ts';
 import { auditEventOf } from './config-audit.ts';
 import { type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
 import type { ConfigControl, ConfigView } from './config-control.ts';
@@ -32,7 +33,7 @@ import {
   type NodeReach,
   type Versions,
 } from './config-peers.ts';
-import { type DocumentName, idOf, sectionOf } from './entry.ts';
+import { type DocumentName, idOf, isSecret, sectionOf } from './entry.ts';
 import { LocalInputs } from './local-inputs.ts';
 import { Reconciler } from './reconciler.ts';
 import type { RegistryItems } from './registry-items.ts';
@@ -46,6 +47,7 @@ export interface NodeConfigParts extends Pick<ConfigPeersParts, 'membership' | '
   readonly cache: ConfigCache | undefined;
   readonly journal: Journal;
   readonly registry: RegistryItems;
+  readonly secrets: Pick<ClusterSecretsParts, 'cipher' | 'own' | 'shared'>;
   /** Puts the configuration into effect. It is called after every reconciliation. */
   readonly install: () => Promise<void>;
 }
@@ -63,6 +65,7 @@ export class NodeConfig implements ConfigControl {
   /** A temporary node, or one that runs outside its cluster, obeys the saved copy and changes nothing. */
   readonly #isPassive: boolean;
   readonly #inputs: LocalInputs;
+  readonly #secrets: ClusterSecrets;
   readonly #reconciler: Reconciler;
   readonly #peers: ConfigPeers;
   readonly #serially = limitConcurrency(1);
@@ -87,7 +90,12 @@ export class NodeConfig implements ConfigControl {
     this.#cluster = cluster;
     this.#role = roleIn(cluster);
     this.#isPassive = !cluster && (options.resumesRuns === false || isAway);
-    this.#inputs = new LocalInputs(options);
+    this.#secrets = new ClusterSecrets({
+      ...parts.secrets,
+      isProvider: this.#role === 'member' && !options.ownConfig,
+      items: () => this.#reconciler.items,
+    });
+    this.#inputs = new LocalInputs(options, () => this.#secrets.ownItems());
     this.#schedules = options.schedules ?? new Map();
     const isCurrent = this.#isPassive || cache?.cluster === (cluster?.id ?? null);
     const cached = isCurrent ? (cache?.items ?? []) : inheritedItems(cache, this.#role);
@@ -239,7 +247,10 @@ export class NodeConfig implements ConfigControl {
     if (this.#isPassive || !this.#reconciler.isConnected)
       return configUnavailable('configuration', 'the node is not connected to its cluster');
     await this.#reconcile(by);
-    const plan = planApply(request, this.#reconciler.items);
+    const items = this.#secrets.encryptIn(request.items);
+    const plan = items.ok
+      ? planApply({ ...request, items: items.value }, this.#reconciler.items)
+      : items;
     if (!plan.ok) return plan;
     const { revision, changes, writes } = plan.value;
     if (dryRun) return success({ revision, changes });
@@ -294,6 +305,8 @@ export class NodeConfig implements ConfigControl {
       if (failures.has(name)) return `${name}: ${failures.get(name)}`;
       if (isBehind(wanted)) return `the node cannot read ${name} from NATS`;
       if (!isFollowed && local !== entry?.hash) return `the node keeps its own ${sectionOf(name)}`;
+      const problem = isSecret(name) && this.#secrets.problemOf(name);
+      if (problem) return problem;
     }
     return null;
   }
@@ -306,6 +319,7 @@ export class NodeConfig implements ConfigControl {
       const isEdited = (this.#inputs.item(name)?.hash ?? null) !== item.local;
       if (isEdited || this.#reconciler.isOwn(name)) items.set(name, { ...item, isFollowed: false });
     }
+    this.#secrets.install();
     await this.#parts.install();
   }
 
@@ -360,6 +374,8 @@ export class NodeConfig implements ConfigControl {
     this.#hasRead ||= wasConnected && !reconciler.failures.has('policy');
     this.#schedules = this.#schedulesInEffect();
     await install();
+    this.#secrets.install();
+    for (const { name, item, by } of this.#secrets.outdated()) await reconciler.set(name, item, by);
     const saved = this.#save();
     const isDone = published.ok && saved.ok && reconciler.failures.size === 0;
     this.#retryAtMs = isDone ? Number.POSITIVE_INFINITY : system.clock.monotonicMs() + RETRY_MS;

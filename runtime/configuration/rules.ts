@@ -1,5 +1,5 @@
 /** Decides between a node's own copy of an item and the cluster's. These are pure functions. */
-import { type Base, type Entry, isDocument, sectionOf } from './entry.ts';
+import { type Base, type Entry, isDocument, isSecret, sectionOf } from './entry.ts';
 
 /** A guest has joined by invitation. It reads the cluster's configuration and does not change it. */
 export type ConfigRole = 'standalone' | 'member' | 'guest';
@@ -32,9 +32,23 @@ export function isLocalEdit(facts: ItemFacts): boolean {
   if (local === undefined || local === (entry?.hash ?? null)) return false;
   if (!mayPublish(facts) || isRevoked(entry)) return false;
   if (!entry) return true;
+  if (isSecret(facts.name)) return isSecretEdit(facts, entry);
   if (local === null) return base?.version === entry.version && mayRemove(facts);
   if (role === 'standalone') return base?.hash !== local;
   return base?.version === entry.version || (entry.isFromGuest && role === 'member');
+}
+
+/**
+ * Operators rotate a secret by replacing nodes, so a value that the cluster has never had is an edit
+ * even on an empty disk. When a node withdraws its secret, another node that still has it provides it.
+ */
+function isSecretEdit({ base, local, origin }: ItemFacts, entry: Entry): boolean {
+  const wasEqual = base?.version === entry.version;
+  if (!local) return wasEqual && entry.origin === origin;
+  const isWithdrawn = entry.hash === null && entry.origin !== null;
+  const isSetByCommand = entry.hash !== null && entry.origin === null;
+  const isNew = base?.hash !== local && !entry.previous.includes(local);
+  return wasEqual || isWithdrawn || (isNew && !isSetByCommand);
 }
 
 /** A schedule fires on any node, so a guest must share its own. It cannot replace another's. */
@@ -71,6 +85,8 @@ export function driftOf(facts: ItemFacts, followed: boolean): string | undefined
       facts.base?.version === entry?.version && (facts.hasFile || entry?.origin === origin);
     return isDeleted ? "it was deleted here, and the cluster's version stays in effect" : undefined;
   }
+  if (isSecret(name))
+    return "the node's own secret differs from the cluster's, and is in effect here";
   // A guest may have keys of its own, and a revoked key in a file is harmless.
   if (sectionOf(name) === 'keys' && !entry?.hash) return undefined;
   return followed

@@ -27,6 +27,7 @@ import {
   Notifier,
   type Notify,
   SecretStore,
+  sharedSecretsOf,
   Workspaces,
 } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
@@ -90,6 +91,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const secrets = new SecretStore({
     env: process.env,
     file: secretsFile,
+    shared: sharedSecretsOf(system.node),
     onChange: (names) => {
       if (names.ok) system.log.info('secrets reloaded', { file: secretsFile, names: names.value });
       else

@@ -1,66 +1,25 @@
 /**
- * A node's named secrets, read from the environment and from a file that only its owner can read.
- * Skills refer to them by name and the node inserts the values. The file is reloaded when it
- * changes, so secrets rotate without a restart. Each thread has its own store, so no message
- * carries a value.
+ * A node's named secrets: its own, from the environment and from a file that only its owner can
+ * read, and those of its cluster. Skills refer to them by name and the node inserts the values. The
+ * file is reloaded when it changes, so secrets rotate without a restart. Each thread has its own
+ * store, so no message carries a value.
  *
  *     github: { value: ghp_0123456789, hosts: [api.github.com], skills: [releases] }      a file, YAML or JSON, mode 0600
  *     SKEIN_SECRET_GITHUB=ghp_0123456789 SKEIN_SECRET_GITHUB_HOSTS=api.github.com
  */
 
 import fs from 'node:fs';
-import Type, { type Static } from 'typebox';
 import {
   checker,
-  closed,
   decodeText,
   failure,
-  LIMITS,
   type Result,
   reasonOf,
   success,
 } from '../../contracts/index.ts';
 import { readDocument } from '../../contracts/schemas.ts';
-
-const NAME = '^[a-z][a-z0-9_-]{0,63}$';
-/**
- * A value must be valid in a header, and long enough that redaction does not match unrelated text.
- */
-const VALUE = '^[\\u0021-\\u007e]([\\u0020-\\u007e]{6,4094})[\\u0021-\\u007e]$';
-
-const SecretSchema = Type.Object(
-  {
-    value: Type.String({ pattern: VALUE }),
-    hosts: Type.Optional(
-      Type.Array(Type.String({ minLength: 1, maxLength: 300 }), {
-        maxItems: 50,
-        description:
-          'The exact `host` or `host:port` names that the secret may be sent to. Default: none.',
-      }),
-    ),
-    skills: Type.Optional(
-      Type.Array(Type.String({ minLength: 1, maxLength: 100 }), {
-        maxItems: 100,
-        description:
-          'The skills that may use the secret; write `./name` for a skill run from a folder. Default: any skill that is granted it.',
-      }),
-    ),
-    plain: Type.Optional(
-      Type.Boolean({
-        description: 'Allows the secret to be sent over plain http. Default: https only.',
-      }),
-    ),
-  },
-  closed,
-);
-export const SecretsSchema = Type.Record(Type.String({ pattern: NAME }), SecretSchema, {
-  ...closed,
-  maxProperties: LIMITS.secrets,
-});
-
-export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts'> {
-  readonly hosts: readonly string[];
-}
+import { SECRET_NAME, SECRET_VALUE, type Secret, SecretsSchema, VALUE_FORMAT } from './secret.ts';
+import type { SharedSecrets } from './shared-secrets.ts';
 
 /** Looks up secrets by name. */
 export interface Secrets {
@@ -90,22 +49,28 @@ export interface SecretSources {
    */
   readonly onChange?: (names: Result<readonly string[]>) => void;
   readonly env?: Readonly<Record<string, string | undefined>>;
+  /** The cluster's secrets. One of the node's own replaces the cluster's of the same name. */
+  readonly shared?: Pick<SharedSecrets, 'version' | 'read'> | undefined;
 }
 
-const VALUE_FORMAT = '8 to 4,096 printable ASCII characters';
+type SecretMap = ReadonlyMap<string, Secret>;
+
 const PREFIX = 'SKEIN_SECRET_';
 const HOSTS = '_HOSTS';
 const OTHERS = 0o077;
-const BYTES_MAX = 1024 * 1024;
+const BYTES_MAX = 8 * 1024 * 1024;
+const ROTATED_MAX = 200;
 const check = checker(SecretsSchema);
-const isName = new RegExp(NAME);
-const isValue = new RegExp(VALUE);
+const isName = new RegExp(SECRET_NAME);
+const isValue = new RegExp(SECRET_VALUE);
 
-/** The operator's secrets, from a file and the environment. */
+/** The operator's secrets, from a file, the environment and the cluster. */
 export class SecretStore implements Secrets {
   readonly #sources: SecretSources;
-  #read: Result<ReadonlyMap<string, Secret>> | undefined;
-  #version = '';
+  #own: { readonly version: string; readonly read: Result<SecretMap> } | undefined;
+  #all:
+    | { readonly own: SecretMap; readonly version: number; readonly secrets: SecretMap }
+    | undefined;
   /** Includes rotated values, because a service may echo an old secret later. */
   readonly #values = new Set<string>();
 
@@ -139,27 +104,44 @@ export class SecretStore implements Secrets {
     return new Map(secrets.map(([name, { value: _, ...rest }]) => [name, rest]));
   }
 
-  #current(): Result<ReadonlyMap<string, Secret>> {
-    const { file, env = {} } = this.#sources;
+  /** Returns the secrets of the file and the environment. Fails with SECRETS_UNUSABLE. */
+  own(): Result<SecretMap> {
+    const { file, env = {}, onChange } = this.#sources;
     const version = versionOf(file);
-    if (this.#read && version === this.#version) return this.#read;
-    this.#version = version;
+    if (this.#own?.version === version) return this.#own.read;
     const given = fromEnvironment(env);
-    const written = given.ok && file !== undefined ? fromFile(file) : success(new Map());
+    const written = given.ok && file !== undefined ? fromFile(file) : given;
     const read =
-      given.ok && written.ok ? success(new Map([...given.value, ...written.value])) : given;
-    const isChange = this.#read !== undefined;
-    this.#read = written.ok ? read : written;
-    if (isChange)
-      this.#sources.onChange?.(this.#read.ok ? success([...this.#read.value.keys()]) : this.#read);
-    if (this.#read.ok) {
-      for (const { value } of this.#read.value.values()) this.#values.add(value);
-      for (const value of this.#values) {
-        if (this.#values.size <= LIMITS.secrets * 2) break;
-        this.#values.delete(value);
-      }
+      given.ok && written.ok ? success(new Map([...given.value, ...written.value])) : written;
+    const isChange = this.#own !== undefined;
+    this.#own = { version, read };
+    if (isChange) onChange?.(read.ok ? success([...read.value.keys()]) : read);
+    return read;
+  }
+
+  #current(): Result<SecretMap> {
+    const own = this.own();
+    if (!own.ok) return own;
+    const { shared } = this.#sources;
+    const version = shared?.version ?? 0;
+    if (this.#all?.own !== own.value || this.#all.version !== version) {
+      const others = shared?.read() ?? [];
+      this.#all = { own: own.value, version, secrets: new Map([...others, ...own.value]) };
+      this.#remember([...others, ...own.value].map(([, { value }]) => value));
     }
-    return this.#read;
+    return success(this.#all.secrets);
+  }
+
+  /** Forgets the oldest rotated values, and never one that is in use. */
+  #remember(current: readonly string[]): void {
+    for (const value of current) {
+      this.#values.delete(value);
+      this.#values.add(value);
+    }
+    for (const value of this.#values) {
+      if (this.#values.size <= current.length + ROTATED_MAX) break;
+      this.#values.delete(value);
+    }
   }
 }
 
@@ -179,7 +161,7 @@ function versionOf(file: string | undefined): string {
  * Checks and reads the same open descriptor, so the file cannot be swapped in between. Errors never
  * quote its content.
  */
-function fromFile(file: string): Result<ReadonlyMap<string, Secret>> {
+function fromFile(file: string): Result<SecretMap> {
   let opened: number | undefined;
   try {
     opened = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);
@@ -226,9 +208,7 @@ const statOf = (opened: number) => {
   return { mode: stats.mode, uid: stats.uid, size: stats.size, isFile: stats.isFile() };
 };
 
-function fromEnvironment(
-  env: Readonly<Record<string, string | undefined>>,
-): Result<ReadonlyMap<string, Secret>> {
+function fromEnvironment(env: Readonly<Record<string, string | undefined>>): Result<SecretMap> {
   const secrets = new Map<string, Secret>();
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith(PREFIX) || variable.endsWith(HOSTS) || value === undefined) continue;

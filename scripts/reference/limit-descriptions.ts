@@ -191,7 +191,7 @@ export const DESCRIBED_LIMITS: Readonly<
     groupNodes: ['Nodes in a group', 'the setting is refused'],
     nodeLabels: ['Labels of a node', 'the setting is refused'],
     nodeLabelLength: ['Characters in a label', 'the setting is refused'],
-    secrets: ['Secrets per node', 'CONFIG_INVALID'],
+    secrets: ['Secrets per file and per cluster', 'CONFIG_INVALID'],
     trustedSigners: ['Keys in trusted-signers.yaml', 'CONFIG_INVALID'],
     operatorReports: ['Reports of commands in a data directory', 'the oldest are deleted'],
   },

@@ -9,7 +9,6 @@ import { incarnationKey } from '../../../cluster/join/incarnation.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
-import { ISOLATED } from '../../../runtime/readiness.ts';
 import { startNode } from '../../../start.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { counterOf } from '../../drills/activation/counter.ts';
@@ -118,12 +117,9 @@ withNats.describe('a partition owner that the others reject', () => {
     await expectAllServed();
     for (const name of ['a', 'b'])
       expect(await alertsOf(name)).not.toContain(`${node('c').id} is unreachable`);
-    await until(
-      'the evicted node notices',
-      () => node('c').facts().troubles.includes(ISOLATED),
-      60_000,
-    );
-    expect(node('c').facts().troubles).toContainEqual(expect.stringContaining('not a member'));
+    await until('the evicted node notices', () => node('c').facts().troubles.length > 0, 60_000);
+    await until('it has given up its partitions', () => ownedBy('c') === 0);
+    expect(node('c').facts().troubles).toEqual([expect.stringContaining('not a member')]);
     expect(await increment('c')).toMatchObject({ error: { code: 'CLUSTER_UNAVAILABLE' } });
     valueIn(await node('a').virtual.register(counter));
     expect(await increment('a')).toMatchObject({ value: { count: 2 } });

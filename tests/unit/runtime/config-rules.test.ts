@@ -97,3 +97,36 @@ it('on a standalone node, the later of an apply and an edit wins', () => {
   expect(decide('tenants', { ...applied, local: 'old' }, { origin: null })).toBe('cluster, drift');
   expect(decide('tenants', applied, { origin: null })).toBe('publish');
 });
+
+describe("a node's own secret", () => {
+  const REMOVED = { hash: null, previous: ['old', 'current'] };
+  it.each([
+    ['is new, on an empty disk', {}, {}, 'publish'],
+    ['is outdated', { local: 'old' }, {}, 'cluster, drift'],
+    ['is set back to an earlier value', { ...IN_SYNC, local: 'old' }, {}, 'publish'],
+    ['was replaced long ago', { base: { version: 1, hash: 'new' } }, {}, 'cluster, drift'],
+    ['differs from one that a command set', {}, { origin: null }, 'cluster, drift'],
+    ['was withdrawn by another node', { local: 'current' }, REMOVED, 'publish'],
+    [
+      'was removed by a command',
+      { local: 'current' },
+      { ...REMOVED, origin: null },
+      'cluster, drift',
+    ],
+    [
+      'is deleted where it came from',
+      { ...IN_SYNC, local: null, hasFile: false },
+      { origin: 'here' },
+      'publish',
+    ],
+    ['is deleted elsewhere', { ...IN_SYNC, local: null, hasFile: false }, {}, 'cluster'],
+    [
+      'is missing after its disk was replaced',
+      { local: null, hasFile: false },
+      { origin: 'here' },
+      'cluster',
+    ],
+  ])('%s', (_, facts, entry, decision) => {
+    expect(decide('secrets/bank', facts, entry)).toBe(decision);
+  });
+});

@@ -1,0 +1,145 @@
+/**
+ * Encrypts the value of a skill's secret for the cluster's configuration. Guests can read that
+ * configuration, so a secret for members is encrypted with a key that guests do not have.
+ */
+import { createHmac } from 'node:crypto';
+import { dirname } from 'node:path';
+import Type, { type Static } from 'typebox';
+import { readClusterJson, readCredentials } from '../../cluster/index.ts';
+import {
+  canonicalJson,
+  checker,
+  closed,
+  failure,
+  type Random,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import { groupDirOf, inspectNodeKey } from '../../data-directory/index.ts';
+import { checkSecret, type Secret } from '../../sandbox/index.ts';
+import { SealedValues } from '../../store/index.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
+
+const EncryptedSchema = Type.Object(
+  {
+    hosts: Type.Array(Type.String()),
+    skills: Type.Optional(Type.Array(Type.String())),
+    plain: Type.Boolean(),
+    share: Type.Enum(['members', 'all']),
+    /** A keyed hash, by which nodes compare values. */
+    digest: Type.String(),
+    encrypted: Type.String(),
+  },
+  closed,
+);
+/** The content of an item `secrets/NAME`. */
+export type EncryptedSecret = Static<typeof EncryptedSchema>;
+type Share = EncryptedSecret['share'];
+const check = checker(EncryptedSchema);
+
+/** Fails with CONFIG_INVALID. */
+export function checkEncryptedSecret(value: unknown, name: string): Result<EncryptedSecret> {
+  const checked = check(value);
+  return checked.ok ? checked : failure('CONFIG_INVALID', { file: name, ...checked.mismatch });
+}
+
+/** What a node derives the keys from. */
+export interface SecretSeeds {
+  /** The key of the node's group, if it is in one, and its own. */
+  readonly directory: readonly [Uint8Array, ...Uint8Array[]];
+  /** The admission key, which the members that joined with a join secret have. */
+  readonly admission?: Uint8Array | undefined;
+  /** The cluster secret, which guests have too. */
+  readonly cluster?: Uint8Array | undefined;
+}
+
+const derive = (seed: Uint8Array, purpose: string): Buffer =>
+  createHmac('sha256', seed).update(`skein skill secrets ${purpose}`).digest();
+
+/** Binds a value to its name and restrictions, so that a node without the key cannot widen them. */
+const contextOf = (
+  name: string,
+  { hosts, skills, plain, share }: Omit<EncryptedSecret, 'digest' | 'encrypted'>,
+): string => canonicalJson([name, hosts, skills ?? null, plain, share]);
+
+export class SecretCipher {
+  readonly #seeds: SecretSeeds;
+  readonly #random: Random;
+
+  constructor(seeds: SecretSeeds, random: Random) {
+    this.#seeds = seeds;
+    this.#random = random;
+  }
+
+  /** Whether nodes with other data directories can decrypt a secret that is shared in this way. */
+  reachesOthers(share: Share): boolean {
+    return this.#widestSeed(share) !== undefined;
+  }
+
+  encrypt(name: string, { value, hosts, skills, plain = false, share }: Secret): EncryptedSecret {
+    const restrictions = {
+      hosts: hosts.toSorted(),
+      ...(skills && { skills: skills.toSorted() }),
+      plain,
+      share: share === 'all' ? share : ('members' as const),
+    };
+    const seed = this.#widestSeed(restrictions.share) ?? this.#seeds.directory[0];
+    const context = contextOf(name, restrictions);
+    const digest = createHmac('sha256', derive(seed, 'digest')).update(context + value);
+    const encrypted = this.#valuesOf(seed).seal(context, value);
+    return {
+      ...restrictions,
+      digest: digest.digest('base64url'),
+      encrypted: Buffer.from(encrypted).toString('base64url'),
+    };
+  }
+
+  /** Returns undefined if the node lacks the key, or the item was altered. */
+  decrypt(
+    name: string,
+    { digest: _, encrypted, ...restrictions }: EncryptedSecret,
+  ): Secret | undefined {
+    const widest = this.#widestSeed(restrictions.share);
+    const bytes = Buffer.from(encrypted, 'base64url');
+    for (const seed of [...(widest ? [widest] : []), ...this.#seeds.directory]) {
+      const value = this.#valuesOf(seed).openBytes(contextOf(name, restrictions), bytes);
+      const secret = value && checkSecret({ ...restrictions, value: value.toString() }, name);
+      if (secret?.ok) return secret.value;
+    }
+    return undefined;
+  }
+
+  #widestSeed(share: Share): Uint8Array | undefined {
+    return share === 'all' ? this.#seeds.cluster : this.#seeds.admission;
+  }
+
+  #valuesOf(seed: Uint8Array): SealedValues {
+    const secret = derive(seed, 'value');
+    return new SealedValues({ secret, random: this.#random, onForeign: () => undefined });
+  }
+}
+
+/** Reads the seeds of a node whose own key is `seed`. One that cannot be read is left out. */
+export function openSecretCipher(
+  dataDir: string,
+  seed: Uint8Array,
+  cluster: Cluster | undefined,
+  random: Random,
+): SecretCipher {
+  const ownFolder = dataDir === 'memory' ? undefined : dataDir;
+  const group = ownFolder && groupDirOf(ownFolder);
+  const groupKey = group ? inspectNodeKey(group) : success(undefined);
+  const groupSeed = groupKey.ok ? groupKey.value?.seed : undefined;
+  const directory: SecretSeeds['directory'] = groupSeed ? [groupSeed, seed] : [seed];
+  const folder = cluster?.id ? dirname(cluster.options.memberKeysFile) : (group ?? ownFolder);
+  const place = folder ? readClusterJson(folder) : undefined;
+  if (!folder || !place?.ok || !place.value) return new SecretCipher({ directory }, random);
+  const credentials = readCredentials(folder, place.value.secret);
+  const admission = credentials.ok ? credentials.value?.keys.seed : undefined;
+  const seeds = {
+    directory,
+    cluster: Buffer.from(place.value.secret, 'base64url'),
+    admission: admission === undefined ? undefined : Buffer.from(admission, 'base64url'),
+  };
+  return new SecretCipher(seeds, random);
+}

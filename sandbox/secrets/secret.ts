@@ -1,0 +1,69 @@
+/** The format of a secret, in a secrets file and in the cluster's configuration. */
+import Type, { type Static } from 'typebox';
+import { checker, closed, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
+
+export const SECRET_NAME = '^[a-z][a-z0-9_-]{0,63}$';
+/**
+ * A value must be valid in a header, and long enough that redaction does not match unrelated text.
+ */
+export const SECRET_VALUE = '^[\\u0021-\\u007e]([\\u0020-\\u007e]{6,4094})[\\u0021-\\u007e]$';
+export const VALUE_FORMAT = '8 to 4,096 printable ASCII characters';
+
+/** The nodes that a secret can be shared with. */
+export const SECRET_SHARES = ['members', 'all', 'none'] as const;
+
+const SecretSchema = Type.Object(
+  {
+    value: Type.String({ pattern: SECRET_VALUE }),
+    hosts: Type.Optional(
+      Type.Array(Type.String({ minLength: 1, maxLength: 300 }), {
+        maxItems: 50,
+        description:
+          'The exact `host` or `host:port` names that the secret may be sent to. Default: none.',
+      }),
+    ),
+    skills: Type.Optional(
+      Type.Array(Type.String({ minLength: 1, maxLength: 100 }), {
+        maxItems: 100,
+        description:
+          'The skills that may use the secret; write `./name` for a skill run from a folder. Default: any skill that is granted it.',
+      }),
+    ),
+    plain: Type.Optional(
+      Type.Boolean({
+        description: 'Allows the secret to be sent over plain http. Default: https only.',
+      }),
+    ),
+    share: Type.Optional(
+      Type.Enum([...SECRET_SHARES], {
+        description:
+          'The other nodes that get the secret: `members` that joined with the join secret (default), `all` including guests, or `none`.',
+      }),
+    ),
+  },
+  closed,
+);
+export const SecretsSchema = Type.Record(Type.String({ pattern: SECRET_NAME }), SecretSchema, {
+  ...closed,
+  maxProperties: LIMITS.secrets,
+});
+
+/** A secret's value, and where it may be used. */
+export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts'> {
+  readonly hosts: readonly string[];
+}
+
+const check = checker(SecretSchema);
+
+/** Fails with CONFIG_INVALID, which never quotes the value. `source` names the secret in the error. */
+export function checkSecret(given: unknown, source: string): Result<Secret> {
+  const checked = check(given);
+  if (checked.ok) return success({ ...checked.value, hosts: checked.value.hosts ?? [] });
+  const { pointer, expected } = checked.mismatch;
+  return failure('CONFIG_INVALID', {
+    file: source,
+    pointer,
+    found: 'something else',
+    expected: pointer === '/value' ? VALUE_FORMAT : expected,
+  });
+}
