@@ -63,7 +63,7 @@ export const WORKFLOW_ERRORS = {
   ),
   PUBLIC_URL_MISSING: runError<Record<never, never>>(
     () =>
-      'the workflow needs a callback URL, but this node has no HTTP address; start it with --http-port or --public-url',
+      'the workflow needs a callback URL, but this node has no public URL; start it with --public-url or SKEIN_PUBLIC_URL',
     'The run is paused, and nothing is lost. Start every node with `--public-url URL`, the address at which callers reach the HTTP API, and then run `skein runs resume ID`. In a program, set `publicUrl` or `http` in `startNode`.',
   ),
   VALUE_UNSUPPORTED: runError<{ of: string; pointer: string; found: string }>(

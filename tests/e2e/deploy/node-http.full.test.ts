@@ -2,12 +2,13 @@
 import { existsSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { jetStreamIn, startExternalNats } from '../../support/external-nats.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { dataDir, finished, startSkein } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { workflowFiles } from '../../support/workflows.ts';
 
 const data = dataDir();
 afterAll(() => data.remove());
@@ -87,6 +88,26 @@ withNats.describe('a node behind a proxy', () => {
     ['an IP address as the origin', { host: '192.0.2.7', origin: 'http://192.0.2.7' }, 403],
   ])('answers a request with %s', async (_, headers, status) => {
     expect(await health(headers)).toMatchObject({ status });
+  });
+
+  it('pauses a workflow that needs a callback URL, and names only the flag that helps', async () => {
+    const files = workflowFiles();
+    onTestFinished(files.remove);
+    const started = await skeinInProcess(
+      ['run', files.make('await ctx.callback();'), '--detach'],
+      data.path,
+    );
+    const [id = ''] = /run-[0-9a-f]+/.exec(started.stdout) ?? [];
+    expect(id, started.stderr).not.toBe('');
+    const shown = await until(
+      'the run is paused',
+      async () => {
+        const { stdout } = await skeinInProcess(['runs', 'show', id], data.path);
+        return stdout.includes('--public-url') && stdout;
+      },
+      60_000,
+    );
+    expect(shown).not.toContain('--http-port');
   });
 
   it('keeps idle connections open for longer than a proxy does', async () => {
