@@ -112,6 +112,7 @@ export {
   recordBytesOf,
 } from './log-store.ts';
 export { markdownText, xmlText } from './markup.ts';
+export { findMember, suffixedName } from './member-name.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
 export {
@@ -173,6 +174,8 @@ export {
   type Kind,
   LABEL,
   type LogLevel,
+  lacksStoreCredentials,
+  omitStoreCredentials,
   S3_URL,
   type SandboxLevelSetting,
   type Scope,

@@ -155,6 +155,17 @@ const store: Kind<string> = {
 /** Returns the address of a blob store without its credentials. */
 export const shownStore = (address: string): string => address.replace(/(?<=:\/\/).*@/, '');
 
+/** Takes the place of a blob store's credentials in a backup. */
+const OMITTED = 'omitted-from-backup@';
+
+/** Replaces the credentials in the address of a blob store with a mark that they are missing. */
+export const omitStoreCredentials = (address: string): string =>
+  address.replace(/(?<=:\/\/).*@/, OMITTED);
+
+/** Returns whether the address comes from a backup that left out its credentials. */
+export const lacksStoreCredentials = (address: string): boolean =>
+  address.includes(`://${OMITTED}`);
+
 /** A flag without a value. */
 const booleanFlag: Kind<boolean> = {
   takes: 'nothing',

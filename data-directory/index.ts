@@ -18,6 +18,7 @@ export { nodeIdIn, upcasting } from './formats/upcast.ts';
 export type { LastStart } from './last-start.ts';
 export {
   groupDirOf,
+  LAST_START_FILE,
   nodeDirsIn,
   persistentSettingsOf,
   readLastStart,

@@ -22,7 +22,7 @@ import { makeDataDir } from './create-directory.ts';
 import { format1NodesIn } from './formats/format-1/layout.ts';
 import { refuseNewerData } from './formats/marker.ts';
 
-const LAST_START_FILE = 'last-start.json';
+export const LAST_START_FILE = 'last-start.json';
 const OWNER_ONLY = 0o600;
 
 const LastStartSchema = Type.Object(

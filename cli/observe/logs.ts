@@ -3,6 +3,7 @@
 import { isNodeId, renameNodes } from '../../api/control/members.ts';
 import {
   failure,
+  findMember,
   printable,
   type Result,
   type RunId,
@@ -85,7 +86,8 @@ export async function logsCommand(options: LogsOptions): Promise<number> {
 /** Fails with ARGUMENT_INVALID, or with NODE_AWAY if the node is dead and in another directory. */
 async function idOf(wanted: string, data: string): Promise<Result<string>> {
   const names = await nodeNamesOf(data);
-  const [id] = isNodeId(wanted) ? [wanted] : ([...names].find(([, is]) => is === wanted) ?? []);
+  const [exact] = isNodeId(wanted) ? [wanted] : ([...names].find(([, is]) => is === wanted) ?? []);
+  const id = exact ?? findMember(wanted, await membersOf(data))?.node;
   if (id === undefined) {
     const expected = names.size > 0 ? [...names.values()].join(', ') : 'the ID of a node';
     return failure('ARGUMENT_INVALID', { argument: '--node', found: wanted, expected });

@@ -3,6 +3,7 @@ import { isNodeId } from '../../api/control/members.ts';
 import { RELEASE_GRACE_MS } from '../../api/control/protocol.ts';
 import {
   failure,
+  findMember,
   nearest,
   type Result,
   type SkeinError,
@@ -127,7 +128,7 @@ async function withNodeId(scope: HaltScope, data: string): Promise<Result<HaltSc
   const asked = clientOf(data).get<readonly NamedMember[]>('/v1/cluster/names');
   const answer = await withTimeout(asked, LOOKUP_MS);
   const members = answer !== 'late' && answer.ok ? answer.value : [];
-  const found = members.find(({ name }) => name === scope.name);
+  const found = findMember(scope.name, members);
   if (found) return success({ ...scope, name: found.node });
   // A group also knows the names of its stopped nodes.
   if (members.length === 0 || (await nodesOf(data)).length > 0) return success(scope);

@@ -6,11 +6,18 @@
  */
 
 import { constants, existsSync } from 'node:fs';
-import { copyFile, readdir, rm, stat } from 'node:fs/promises';
+import { copyFile, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { CLUSTER_JSON, readClusterJson, writeClusterJson } from '../../cluster/index.ts';
-import { failure, type Result, reasonOf, success, valueIn } from '../../contracts/index.ts';
-import { refuseNewerData } from '../../data-directory/index.ts';
+import {
+  failure,
+  omitStoreCredentials,
+  type Result,
+  reasonOf,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import { LAST_START_FILE, refuseNewerData } from '../../data-directory/index.ts';
 import { makeFolder, pidIn, realClock, whilePaused } from '../../host/index.ts';
 import type { BackedUp } from '../../runtime/index.ts';
 import { copyDatabase } from '../../store/index.ts';
@@ -25,6 +32,7 @@ export interface NodeBackup {
 /** Excludes derived files, process state, the side files of databases, and what an earlier backup added. */
 const EXCLUDED =
   /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+const OWNER_ONLY = 0o600;
 const DATABASE = /\.db$/;
 /** A file of the server that is this old is copied ahead. Any later write then changes its time. */
 const SETTLED_MS = 2_000;
@@ -95,6 +103,8 @@ async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<
     if (excluded?.test(entry.name)) continue;
     if (entry.isFile() && excluded !== undefined && entry.name === CLUSTER_JSON)
       parts.push(await copyOne(source, target, copyClusterJson));
+    else if (entry.isFile() && excluded !== undefined && entry.name === LAST_START_FILE)
+      parts.push(await copyOne(source, target, copyLastStart));
     else if (entry.isFile())
       parts.push(
         await copyOne(source, target, DATABASE.test(source) ? copyDatabase : copyPlainFile),
@@ -157,6 +167,14 @@ async function copyClusterJson(from: string, to: string): Promise<void> {
   const place = read.ok ? read.value : undefined;
   if (!place?.nats?.includes('@')) return copyPlainFile(from, to);
   valueIn(writeClusterJson(dirname(to), { ...place, nats: withoutUserInfo(place.nats) }));
+}
+
+/** Leaves out the credentials of the blob store. */
+async function copyLastStart(from: string, to: string): Promise<void> {
+  const text = await readFile(from, 'utf8');
+  // It is edited as text, so that a damaged file is still copied, and still without them.
+  const copy = text.replace(/(?<="store"\s*:\s*")(?:[^"\\]|\\.)*/g, omitStoreCredentials);
+  await writeFile(to, copy, { flag: 'wx', mode: OWNER_ONLY });
 }
 
 async function copyOne(

@@ -8,7 +8,7 @@ import {
   memberListsOf,
   OWN_LIST,
 } from '../../cluster/index.ts';
-import { BUCKETS, failure, valueIn } from '../../contracts/index.ts';
+import { BUCKETS, failure, suffixedName, valueIn } from '../../contracts/index.ts';
 import { type MemberLine, nodeIdOf, readMemberLine } from '../../transport/index.ts';
 import { admissionOf, type ClusterAccess } from './cluster-access.ts';
 
@@ -131,14 +131,17 @@ function removeLines(dataDir: string, keys: ReadonlySet<string>): void {
   valueIn(changeList(join(dataDir, OWN_LIST), keep));
 }
 
+/** A name that several members share selects none, because the wrong one may be stopped only briefly. */
 function memberNamed(given: string, all: readonly ClusterMember[]): ClusterMember {
   const matches = all.filter(({ name, id, key, nodes }) =>
-    [name, id, key, ...nodes].includes(given),
+    [name, suffixedName(name, id), id, key, ...nodes].includes(given),
   );
   const [first] = matches;
   if (!first) return refuse(given.slice(0, 100), 'a name, ID or key that `skein members` lists');
   if (matches.length === 1) return first;
-  const ids = matches.map(({ id }) => id).join(', ');
+  const ids = matches
+    .map(({ id, isRunning }) => `${id} (${isRunning ? 'running' : 'stopped'})`)
+    .join(', ');
   return refuse(`${given}, the name of ${matches.length} members`, `one of their IDs: ${ids}`);
 }
 

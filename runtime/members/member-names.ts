@@ -1,5 +1,12 @@
 /** Gives the members of a cluster unique names, and finds a member by its name or ID. */
-import { failure, type NodeId, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  findMember,
+  type NodeId,
+  type Result,
+  success,
+  suffixedName,
+} from '../../contracts/index.ts';
 
 /** A member of the cluster, as one node sees it. */
 export interface NamedMember {
@@ -12,8 +19,6 @@ export interface NamedMember {
   readonly isOwn: boolean;
 }
 
-/** The characters of an ID, after its prefix, that tell two members of one name apart. */
-const SUFFIX = { from: 2, to: 8 };
 const NAMES_SHOWN = 20;
 const collator = new Intl.Collator('en', { numeric: true });
 
@@ -24,15 +29,14 @@ export function withUniqueNames(members: readonly NamedMember[]): readonly Named
     .map((member) =>
       byName.get(member.name)?.length === 1
         ? member
-        : { ...member, name: `${member.name}-${member.node.slice(SUFFIX.from, SUFFIX.to)}` },
+        : { ...member, name: suffixedName(member.name, member.node) },
     )
     .sort((one, other) => collator.compare(one.name, other.name));
 }
 
-/** Fails with ARGUMENT_INVALID. An ID wins, because a member could name itself after another's ID. */
+/** Like `findMember`, but fails with ARGUMENT_INVALID. */
 export function memberNamed(wanted: string, members: readonly NamedMember[]): Result<NamedMember> {
-  const found =
-    members.find(({ node }) => node === wanted) ?? members.find(({ name }) => name === wanted);
+  const found = findMember(wanted, members);
   if (found) return success(found);
   const names = members.slice(0, NAMES_SHOWN).map(({ name }) => name);
   const more = members.length > NAMES_SHOWN ? ', or another that `skein status` lists' : '';

@@ -227,13 +227,16 @@ withNats.describe('a join secret', () => {
     ]);
     for (const [from, name, reason] of [
       [a, members[0].name, 'the name of 2 members'],
+      [a, members[0].name, `${b.id} (stopped)`],
       [a, 'nobody', 'skein members'],
       [a, 'visitor', `the member-keys of ${b.id} admits`],
       [guest, a.id, '--join-secret-file'],
     ])
       expect((await skein(from, 'members', 'remove', name)).error.message).toContain(reason);
 
-    expect(await skein(a, 'members', 'remove', b.id)).toMatchObject({
+    expect(
+      await skein(a, 'members', 'remove', `${members[1].name}-${b.id.slice(2, 8)}`),
+    ).toMatchObject({
       removed: [{ id: b.id }, { id: guest.id }],
     });
     await until(

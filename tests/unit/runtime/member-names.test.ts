@@ -23,3 +23,13 @@ it('finds a member by ID even if another has taken that ID as its name', () => {
     error: { code: 'ARGUMENT_INVALID', details: { expected: 'n-a, alpha' } },
   });
 });
+
+it('selects by a shared name only its one running member, and never a guest', () => {
+  const [old, current] = [member('n-aaaaaaaa', 'web'), member('n-bbbbbbbb', 'web')];
+  const dead = { ...old, status: 'dead' };
+  const find = (name: string, ...all: object[]) => memberNamed(name, withUniqueNames(all as never));
+  expect(find('web', dead, current)).toMatchObject({ value: { node: current.node } });
+  expect(find('web-aaaaaa', dead, current)).toMatchObject({ value: { node: old.node } });
+  expect(find('web', old, current).ok).toBe(false);
+  expect(find('web', dead, { ...current, isOwn: false }).ok).toBe(false);
+});
