@@ -41,6 +41,7 @@ export {
   hasJoinSecret,
   type JoinSecretSource,
   type JoinSecrets,
+  joinSecretFlagOf,
   newJoinSecret,
   readJoinSecret,
 } from './join/join-secret.ts';

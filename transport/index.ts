@@ -53,7 +53,12 @@ export { mayHaveServerOlderThan, serversOlderThan } from './nats/old-servers.ts'
 export { type NatsServer, startNatsServer } from './nats/server.ts';
 export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats/server-config.ts';
 export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats/server-info.ts';
-export { serverUrlsOf, withoutPassword, withoutUserInfo } from './nats/server-urls.ts';
+export {
+  checkServerUrls,
+  serverUrlsOf,
+  withoutPassword,
+  withoutUserInfo,
+} from './nats/server-urls.ts';
 export type { SlowConsumerCount } from './nats/slow-consumers.ts';
 export {
   adminSeedOf,

@@ -6,6 +6,7 @@ import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { ALL_SETTINGS, addSettings, timeSpan, wholeNumber } from '../shared/flags.ts';
 import { addBackupCommands } from './backup-commands.ts';
 import type { DrainOptions, RedeployOptions } from './drain-redeploy.ts';
+import type { InviteOptions } from './invite.ts';
 import { addMembershipCommands } from './membership-commands.ts';
 import type { NodeCommandOptions } from './node.ts';
 import type { NukeOptions } from './nuke.ts';
@@ -54,14 +55,15 @@ export function addClusterCommands(program: CliCommand): void {
     .handle(async (options: StatusOptions, node?: string) =>
       (await import('./status.ts')).statusCommand(options, node),
     );
-  program
+  const invite = program
     .add('invite', 'Create an invitation for a node or group to join')
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein invite rack-2')
-    .argument('<name>', 'name of the new member')
-    .handle(async (options, name: string) =>
+    .argument('<name>', 'name of the new member');
+  addSettings(invite, 'nats', 'natsCreds', 'natsCa').handle(
+    async (options: InviteOptions, name: string) =>
       (await import('./invite.ts')).inviteCommand(name, options),
-    );
+  );
   addMembershipCommands(program);
   const timeout = (forWhat: string): Option =>
     new Option('--timeout <time>', forWhat).default(60_000, '60s').argParser(timeSpan);

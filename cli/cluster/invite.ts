@@ -1,7 +1,7 @@
 /** `skein invite NAME`: creates a token with which one node or group can join this cluster. */
 
 import { invite, readClusterJson, urlToDial } from '../../cluster/index.ts';
-import { failure, type Result } from '../../contracts/index.ts';
+import { failure, type Result, type Settings } from '../../contracts/index.ts';
 import { groupDirOf, inspectNodeKey } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import { realPorts } from '../../host/index.ts';
@@ -19,7 +19,12 @@ import { findRunning } from '../shared/running.ts';
 
 const LOOPBACK = /^\w+:\/\/(127\.|localhost|\[::1\])/;
 
-export async function inviteCommand(name: string, options: GlobalOptions): Promise<number> {
+export interface InviteOptions
+  extends GlobalOptions,
+    Pick<Settings, 'nats' | 'natsCreds' | 'natsCa'> {}
+
+/** The flags say how this command reaches NATS. The invitation names the URL of the running node. */
+export async function inviteCommand(name: string, options: InviteOptions): Promise<number> {
   const { data, json } = options;
   const dataDir = groupDirOf(data) ?? data;
   const running = await findRunning(dataDir);
@@ -30,9 +35,9 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   const by = key.value ? keyText(nodeKeyOf(key.value.seed).publicKey) : '';
   const place = readClusterJson(dataDir);
   const kept = place.ok ? place.value : undefined;
-  const { natsCreds, natsCa } = kept ?? {};
+  const { natsCreds = kept?.natsCreds, natsCa = kept?.natsCa } = options;
   const asked = await dialNats({
-    url: urlToDial(nats, kept),
+    url: options.nats ?? urlToDial(nats, kept),
     name: 'skein invite',
     log: silentLog(realPorts.clock),
     ...(key.value ? { keySeed: key.value.seed } : {}),
@@ -41,8 +46,9 @@ export async function inviteCommand(name: string, options: GlobalOptions): Promi
   });
   // An invitation is useless if NATS is unreachable. An external server may also refuse this command
   // for lack of the password, which is not stored.
+  const hasCredentials = options.nats?.includes('@') || options.natsCreds !== undefined;
   if (asked.ok) await asked.value.close();
-  else if (kept?.nats === undefined || !isAuthFailure(asked.error))
+  else if (hasCredentials || kept?.nats === undefined || !isAuthFailure(asked.error))
     return reportError(asked.error, json);
   const invited = invite({
     dataDir,

@@ -30,7 +30,7 @@ export async function listCommand(options: MembersOptions): Promise<number> {
 }
 
 export async function rotateCommand(file: string, options: RotateOptions): Promise<number> {
-  const next = readJoinSecret({ joinSecretFile: file });
+  const next = readJoinSecret({ joinSecretFile: file }, 'file');
   if (!next.ok) return reportError(next.error, options.json);
   const secret = next.value;
   invariant(secret !== undefined, 'a file yields a secret');

@@ -87,6 +87,22 @@ export class CliCommand extends Command {
     });
   }
 
+  /**
+   * Replaces commander's method, which suggests by spelling alone, and so `--nats` for `--name`. An
+   * option that ends with the unknown one, such as `--node-name`, is the better guess.
+   */
+  unknownOption(flag: string): void {
+    const ending = flag.replace(/^-|=.*/gs, '');
+    const meant = this.options.flatMap(({ long, hidden }) =>
+      flag.startsWith('--') && !hidden && long?.endsWith(ending) ? long : [],
+    );
+    if (meant.length > 0)
+      this.error(`error: unknown option '${flag}'\n(Did you mean ${meant.join(' or ')}?)`, {
+        code: 'commander.unknownOption',
+      });
+    Reflect.get(Command.prototype, 'unknownOption').call(this, flag);
+  }
+
   #takesUrl(): boolean {
     return this.#hasUrlOption || (this.parent instanceof CliCommand && this.parent.#takesUrl());
   }

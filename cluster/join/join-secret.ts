@@ -4,7 +4,14 @@
  */
 import { hash, scrypt } from 'node:crypto';
 import fs from 'node:fs';
-import { failure, type Random, type Result, reasonOf, success } from '../../contracts/index.ts';
+import {
+  decodeText,
+  failure,
+  type Random,
+  type Result,
+  reasonOf,
+  success,
+} from '../../contracts/index.ts';
 import { SealedValues } from '../../store/index.ts';
 
 const LENGTH_MIN = 16;
@@ -42,38 +49,65 @@ export type JoinSecrets = { readonly salt: string; readonly slots: readonly Slot
 export const hasJoinSecret = ({ joinSecret, joinSecretFile }: JoinSecretSource): boolean =>
   joinSecret !== undefined || joinSecretFile !== undefined;
 
+/** Returns the flag that an error about the join secret names. */
+export const joinSecretFlagOf = ({ joinSecretFile }: JoinSecretSource): string =>
+  joinSecretFile === undefined ? '--join-secret' : '--join-secret-file';
+
+/** Matches a path that ends like a random secret in hexadecimal or base64. */
+const SECRET_LIKE = /([0-9a-f]{32}|[a-z0-9+/]{22}==?)\s*$/i;
+
 /**
  * Returns the secret without surrounding whitespace, or undefined if none is configured. Fails with
  * ARGUMENT_INVALID or FILE_UNREADABLE, which never quote it.
  */
-export function readJoinSecret(source: JoinSecretSource): Result<string | undefined> {
+export function readJoinSecret(
+  source: JoinSecretSource,
+  argument = joinSecretFlagOf(source),
+): Result<string | undefined> {
   const { joinSecret, joinSecretFile: file } = source;
   if (file === undefined)
-    return joinSecret === undefined ? success(undefined) : checked(joinSecret, 'a secret');
+    return joinSecret === undefined
+      ? success(undefined)
+      : checked(joinSecret, 'a secret', argument);
   if (joinSecret !== undefined)
-    return refuse('both a secret and a file', 'either --join-secret-file or SKEIN_JOIN_SECRET');
+    return refuse(
+      argument,
+      'both a secret and a file',
+      'either --join-secret-file or SKEIN_JOIN_SECRET',
+    );
   try {
     const found = fs.statSync(file);
     if (!found.isFile() || found.size > 4 * LENGTH_MAX)
       throw new Error(`expected a regular file with up to ${LENGTH_MAX} characters`);
-    return checked(fs.readFileSync(file, 'utf8'), `${file}, with a secret`);
+    const decoded = decodeText(fs.readFileSync(file));
+    const what = `${file}, with a secret`;
+    // The decoder's reason would quote a byte of the secret.
+    if (!decoded.ok) return refuse(argument, `${what} that is not text`, ONE_LINE);
+    return checked(decoded.text, what, argument);
   } catch (thrown) {
+    if (SECRET_LIKE.test(file) && !fs.existsSync(file))
+      return failure('FILE_UNREADABLE', {
+        file: 'the join secret file',
+        reason: `there is no such file, and its name (not shown) looks like a secret. For ${argument}, give the path of a file that contains the secret`,
+      });
     return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
 }
 
-const refuse = (found: string, expected: string) =>
-  failure('ARGUMENT_INVALID', { argument: 'joinSecret', found, expected });
+const ONE_LINE = `one line of ${LENGTH_MIN} to ${LENGTH_MAX} characters; \`skein join-secret generate\` prints one`;
 
-function checked(given: unknown, what: string): Result<string> {
-  const expected = `one line of ${LENGTH_MIN} to ${LENGTH_MAX} characters; \`skein join-secret generate\` prints one`;
-  if (typeof given !== 'string') return refuse(`a value of type ${typeof given}`, expected);
+const refuse = (argument: string, found: string, expected: string) =>
+  failure('ARGUMENT_INVALID', { argument, found, expected });
+
+function checked(given: unknown, what: string, argument: string): Result<string> {
+  const invalid = (found: string) => refuse(argument, found, ONE_LINE);
+  if (typeof given !== 'string') return invalid(`a value of type ${typeof given}`);
   const text = given.trim();
-  if (text.includes('\n')) return refuse(`${what} of several lines`, expected);
+  if (text.includes('\n')) return invalid(`${what} of several lines`);
   if (text.length < LENGTH_MIN || text.length > LENGTH_MAX)
-    return refuse(`${what} of ${text.length} characters`, expected);
+    return invalid(`${what} of ${text.length} characters`);
   // Bytes that are not UTF-8 all decode to this character, which would weaken the secret.
-  return text.includes('\uFFFD') ? refuse(`${what} that is not text`, expected) : success(text);
+  return text.includes('\uFFFD') ? invalid(`${what} that is not text`) : success(text);
 }
 
 /** Generates a join secret of 256 bits. */

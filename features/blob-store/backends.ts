@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
-import { type Log, valueIn } from '../../contracts/index.ts';
+import { type Log, lacksStoreCredentials, valueIn } from '../../contracts/index.ts';
 import { callKubo, S3Client } from '../../host/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 
@@ -26,9 +26,16 @@ export interface Backend {
 
 /** `address` is the value of the `store` setting. Nothing is opened before the first call. */
 export function backendAt(address: string, log: Log): Backend {
+  if (lacksStoreCredentials(address)) return withoutCredentials();
   if (address.startsWith('s3+')) return new S3Client(address);
   if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
   return address.includes('://') ? objectStore(address, log) : folder(address);
+}
+
+function withoutCredentials(): Backend {
+  const reason = 'the backup left out its credentials; pass them again in SKEIN_STORE or --store';
+  const refuse = () => Promise.reject(new Error(reason));
+  return { put: refuse, get: refuse, remove: refuse };
 }
 
 const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
@@ -104,7 +111,9 @@ function objectStore(address: string, log: Log): Backend {
   };
   const open = async (signal: AbortSignal): Promise<ObjectStore> => {
     const { Objm } = await import('@nats-io/obj');
-    const dialled = valueIn(await dialNats({ url, name: 'skein store', log, isSecond: true }));
+    const dialled = valueIn(
+      await dialNats({ url, name: 'skein store', log, isSecond: true, isForeign: true }),
+    );
     if (signal.aborted) await dialled.close();
     signal.throwIfAborted();
     nats = dialled;

@@ -146,7 +146,13 @@ async function byNats(
 ): Promise<TransportResult> {
   const { url, key, head, body, caFile, timeoutMs: timeout, left } = request;
   const access = { url: url.href.replace(/\/$/, ''), ...(caFile === undefined ? {} : { caFile }) };
-  const nats = await dialNats({ ...access, name: 'skein peer', log, isSecond: true });
+  const nats = await dialNats({
+    ...access,
+    name: 'skein peer',
+    log,
+    isSecond: true,
+    isForeign: true,
+  });
   if (!nats.ok) return { silence: nats.error.message };
   const { connection, close } = nats.value;
   const leave = (): void => void close();

@@ -23,6 +23,7 @@ import {
 } from './check.ts';
 
 const DEFAULT_PORT = 4222;
+const URL_ADVICE = 'Write it as nats://HOST:PORT or tls://HOST:PORT.';
 const LOOPBACK = ['127.0.0.1', 'localhost', '[::1]'];
 
 export const serverCheck: Check = {
@@ -32,6 +33,7 @@ export const serverCheck: Check = {
     const { access } = context;
     if (!access) return skipped(NO_CLUSTER);
     const urls = serverUrlsOf(access.url);
+    if (urls.length === 0) return fail('--nats contains no URL', URL_ADVICE);
     const findings = await Promise.all(urls.map((url) => greet(context, url)));
     const found = findings.map((each) => each.found).join('; ');
     const failed = findings.find(({ verdict }) => verdict === 'fail');
@@ -45,8 +47,7 @@ export const serverCheck: Check = {
 /** Reads the greeting of one server. */
 async function greet(context: DoctorContext, url: string): Promise<Finding> {
   const shown = withoutPassword(url);
-  if (!URL.canParse(url))
-    return fail(`${shown} is not a valid URL`, 'Write it as nats://HOST:PORT or tls://HOST:PORT.');
+  if (!URL.canParse(url)) return fail(`${shown} is not a valid URL`, URL_ADVICE);
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[(.*)\]$/, '$1');
   const greeting = await readGreeting({ host, port: Number(port || DEFAULT_PORT) });

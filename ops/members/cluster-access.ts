@@ -126,6 +126,8 @@ export function admissionOf({ admission, admissionKey, bucket }: ClusterAccess):
       : '--join-secret-file, or --data with the directory of a member that has joined with the secret';
   return (
     admission ??
-    valueIn(failure('ARGUMENT_INVALID', { argument: 'joinSecret', found: 'none', expected }))
+    valueIn(
+      failure('ARGUMENT_INVALID', { argument: '--join-secret-file', found: 'none', expected }),
+    )
   );
 }

@@ -13,6 +13,7 @@ import {
   hasJoinSecret,
   type Invitation,
   type JoinSecretSource,
+  joinSecretFlagOf,
   listTrustedKeys,
   MembershipCheck,
   OWN_LIST,
@@ -46,6 +47,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import { HaltFolder } from '../../sandbox/index.ts';
 import {
+  checkServerUrls,
   keyText,
   type MemberLine,
   type NatsAccess,
@@ -158,7 +160,7 @@ interface Attempt {
 function planJoin(options: JoinOptions): Result<JoinPlan> {
   const { dataDir, replicas, trustedKeys } = options;
   const refuse = (found: string, expected: string) =>
-    failure('ARGUMENT_INVALID', { argument: 'joinSecret', found, expected });
+    failure('ARGUMENT_INVALID', { argument: joinSecretFlagOf(options), found, expected });
   if (hasJoinSecret(options) && (options.join ?? trustedKeys) !== undefined)
     return refuse(
       `a join secret together with ${trustedKeys ? 'trustedKeys' : 'an invitation'}`,
@@ -185,6 +187,8 @@ function planJoin(options: JoinOptions): Result<JoinPlan> {
       'a join secret without a NATS URL',
       '--nats too, because the nats-server that Skein starts admits only invited nodes',
     );
+  const urls = url === undefined ? success(undefined) : checkServerUrls(url);
+  if (!urls.ok) return urls;
   const checked = checkReplicas(replicas, url === undefined);
   if (!checked.ok) return checked;
   const format = pendingFormat(dataDir);

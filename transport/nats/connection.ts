@@ -16,10 +16,18 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import { nodeKeyOf } from '../identity/node-key.ts';
 import { credentialsOf } from './credentials.ts';
 import { PAYLOAD_BYTES_MIN } from './server-info.ts';
-import { serverUrlsOf, withoutPassword, withoutUserInfo } from './server-urls.ts';
+import {
+  checkServerUrls,
+  serverUrlsOf,
+  userInfoOf,
+  withoutPassword,
+  withoutUserInfo,
+} from './server-urls.ts';
+import { type ConnectOptions, isRefusal } from './socket-transport.ts';
 import { connectInEitherOrder } from './tls-order.ts';
 import { inboxOf } from './users.ts';
 
@@ -52,6 +60,8 @@ export interface NatsOptions extends NatsAccess {
   readonly isPatient?: boolean;
   /** Receives its own publications. Defaults to false. */
   readonly isEchoed?: boolean;
+  /** The URL is that of a blob store or a peer, so errors do not refer to `--nats`. */
+  readonly isForeign?: boolean;
 }
 
 /** A NATS connection, for callers that need more than a packet bus. */
@@ -83,16 +93,21 @@ const CONNECT_TIMEOUT_MS = 3_000;
  */
 const PING_MS = 1_000;
 const RECONNECT_MS = 250;
+const RECONNECT_JITTER_MS = 100;
+/** Each refusal of the credentials lengthens the pause between attempts on a server, up to a limit. */
+const REFUSED_BACKOFF = { factor: 1.5, maxMs: 10_000 };
 const AUTH_ATTEMPTS = 10;
 const TIMEOUT_ATTEMPTS = 3;
 const AUTH_RETRY_MS = 250;
 
 /**
- * Connects to NATS. Fails with NATS_CREDENTIALS_UNUSABLE, or NATS_FAILED, which quotes the client's
- * or server's error.
+ * Connects to NATS. Fails with ARGUMENT_INVALID, NATS_CREDENTIALS_UNUSABLE, or NATS_FAILED, which
+ * quotes the client's or server's error.
  */
 export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   const { url, name, isPatient = false, isEchoed = false } = options;
+  const checked = options.isForeign ? success(undefined) : checkServerUrls(url);
+  if (!checked.ok) return checked;
   const shown = withoutPassword(url);
   const key = options.keySeed && nodeKeyOf(options.keySeed);
   const authenticator = credentialsOf({
@@ -102,7 +117,9 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
   });
   if (!authenticator.ok) return authenticator;
   // A managed server may learn of a new member slightly later than the member does.
-  const attempts = key && !options.credsFile && !isPatient ? AUTH_ATTEMPTS : 1;
+  const usesKey = key && !options.credsFile && !userInfoOf(url);
+  const attempts = usesKey && !isPatient ? AUTH_ATTEMPTS : 1;
+  let refusals = 0;
   // The client takes `user:password@host:port` for an IPv6 address if it contains no dot.
   const servers = [...serverUrlsOf(withoutUserInfo(url))];
   try {
@@ -112,7 +129,8 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
       timeout: CONNECT_TIMEOUT_MS,
       pingInterval: PING_MS,
       maxReconnectAttempts: -1,
-      reconnectTimeWait: RECONNECT_MS,
+      reconnectDelayHandler: () => reconnectDelayMs(refusals),
+      onRefused: () => void refusals++,
       noEcho: !isEchoed,
       // Otherwise the client captures two stack traces for every request.
       noAsyncTraces: true,
@@ -125,24 +143,50 @@ export async function dialNats(options: NatsOptions): Promise<Result<Nats>> {
     });
     // The client drops the servers that were down during the first attempt.
     if (servers.length > 1) connection.setServers(servers);
-    return success({
-      ...monitorConnection(connection, options, shown),
-      inbox: key && inboxOf(key),
+    const monitored = monitorConnection(connection, options, shown);
+    refusals = 0;
+    monitored.onReturn(() => {
+      refusals = 0;
     });
+    return success({ ...monitored, inbox: key && inboxOf(key) });
   } catch (thrown) {
-    const reason = `${shown}: ${reasonOf(thrown)}`;
+    const advice = isRefusal(thrown) ? `. ${refusalAdvice(options)}` : '';
+    const reason = `${shown}: ${reasonOf(thrown)}${advice}`;
     return failure('NATS_FAILED', { reason, layer: layerOf(thrown) });
   }
 }
 
+function reconnectDelayMs(refusals: number): number {
+  const { factor, maxMs } = REFUSED_BACKOFF;
+  const [byte = 0] = realPorts.random.bytes(1);
+  return Math.min(RECONNECT_MS * factor ** refusals, maxMs) + (byte % RECONNECT_JITTER_MS);
+}
+
+function refusalAdvice({ url, credsFile, isForeign }: NatsOptions): string {
+  const refused = 'The server refused the credentials';
+  if (credsFile !== undefined) return `${refused} in ${credsFile}`;
+  if (isForeign) return refused;
+  const again = 'is not stored, so pass it again each time, in SKEIN_NATS_URL or --nats';
+  return userInfoOf(url)
+    ? `${refused} in the URL. Check the password or token, which ${again}`
+    : `${refused}. If it needs a password or token: one in a URL ${again}`;
+}
+
 async function connectWithRetries(
   attempts: number,
-  options: NodeConnectionOptions,
+  options: ConnectOptions,
   timeouts = TIMEOUT_ATTEMPTS,
 ): Promise<NatsConnection> {
+  let refusal: Error | undefined;
+  const onRefused = (error: Error): void => {
+    refusal = error;
+    options.onRefused?.(error);
+  };
   try {
-    return await connectInEitherOrder(options);
-  } catch (thrown) {
+    return await connectInEitherOrder({ ...options, onRefused });
+  } catch (last) {
+    // The client reports only the last server that it tried, which may merely be down.
+    const thrown = refusal ?? last;
     // A heavily loaded machine may miss the timeout.
     if (thrown instanceof errors.TimeoutError && timeouts > 1)
       return connectWithRetries(attempts, options, timeouts - 1);
@@ -173,8 +217,7 @@ export const isAuthFailure = ({ details }: SkeinError): boolean =>
   (details as { readonly layer?: NatsLayer }).layer === 'credentials';
 
 function layerOf(thrown: unknown): NatsLayer {
-  if (thrown instanceof errors.AuthorizationError) return 'credentials';
-  if (thrown instanceof errors.UserAuthenticationExpiredError) return 'credentials';
+  if (isRefusal(thrown)) return 'credentials';
   const { code = '', message = '' } = thrown as {
     readonly code?: unknown;
     readonly message?: unknown;

@@ -23,6 +23,15 @@ interface Address {
   readonly port: number;
 }
 
+export interface ConnectOptions extends NodeConnectionOptions {
+  /** Is told of each attempt in which a server refuses the credentials, including reconnects. */
+  readonly onRefused?: (error: Error) => void;
+}
+
+export const isRefusal = (thrown: unknown): thrown is Error =>
+  thrown instanceof errors.AuthorizationError ||
+  thrown instanceof errors.UserAuthenticationExpiredError;
+
 /** The options of closed connections. The client still dials for one that was closed during a DNS lookup. */
 const closed = new WeakSet<object>();
 
@@ -59,18 +68,31 @@ const defineTransport = (): typeof NodeTransport =>
     }
 
     override async close(error?: Error): Promise<void> {
+      if (isRefusal(error)) (this.options as ConnectOptions).onRefused?.(error);
       await super.close(error);
       this.discard();
     }
   };
 
-export async function connect(options: NodeConnectionOptions): Promise<NatsConnection> {
+export async function connect(options: ConnectOptions): Promise<NatsConnection> {
   if (hasWsProtocol(options))
     throw errors.InvalidArgumentError.format('servers', 'must not be WebSocket URLs');
   transportClass ??= defineTransport();
   const Transport = transportClass;
   setTransportFactory({ factory: () => new Transport(), dnsResolveFn: nodeResolveHost });
-  const connection = (await NatsConnectionImpl.connect(options)) as NatsConnectionImpl;
+  // The first connect ends when every server has failed and been dropped. A cluster advertises the
+  // dropped ones again before it refuses the credentials, so the client would retry without end.
+  const first = { ...options, ignoreClusterUpdates: true };
+  const connection = (await NatsConnectionImpl.connect(first)) as NatsConnectionImpl;
+  followClusterUpdates(connection);
   void connection.closed().then(() => closed.add(connection.options));
   return connection;
+}
+
+/** Adds the servers that have been advertised so far, and lets the client add later ones. */
+function followClusterUpdates({ options, protocol }: NatsConnectionImpl): void {
+  const { info, servers, transport } = protocol;
+  options.ignoreClusterUpdates = false;
+  if (info) servers.update(info, transport.isEncrypted());
+  if (transport.isEncrypted()) servers.updateTLSName();
 }

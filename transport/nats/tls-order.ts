@@ -2,22 +2,15 @@
  * Connects with TLS to either kind of server. Most send INFO in plain text and then expect the TLS
  * handshake. One with `handshake_first` (nats-server 2.10.4 and later) is silent until the handshake.
  */
-import {
-  delay,
-  errors,
-  type NatsConnection,
-  type NodeConnectionOptions,
-} from '@nats-io/transport-node';
+import { delay, errors, type NatsConnection } from '@nats-io/transport-node';
 import { reasonOf } from '../../contracts/index.ts';
-import { connect } from './socket-transport.ts';
+import { type ConnectOptions, connect } from './socket-transport.ts';
 
 /** The server lists that expect the handshake first. Only their first connection waits to find out. */
 const handshakeFirstServers = new Set<string>();
 
 /** Like the client's `connect`, but detects the order of the handshake if `options.tls` is set. */
-export async function connectInEitherOrder(
-  options: NodeConnectionOptions,
-): Promise<NatsConnection> {
+export async function connectInEitherOrder(options: ConnectOptions): Promise<NatsConnection> {
   if (!options.tls) return connect(options);
   // The client's own wait for the first connection would try only one order.
   for (;;) {
@@ -26,11 +19,11 @@ export async function connectInEitherOrder(
     } catch (thrown) {
       if (!options.waitOnFirstConnect) throw thrown;
     }
-    await delay(options.reconnectTimeWait);
+    await delay(options.reconnectDelayHandler?.());
   }
 }
 
-async function detectOrder(options: NodeConnectionOptions): Promise<NatsConnection> {
+async function detectOrder(options: ConnectOptions): Promise<NatsConnection> {
   const servers = String(options.servers);
   const attempt = async (handshakeFirst: boolean): Promise<NatsConnection> => {
     const connection = await connect({ ...options, tls: { ...options.tls, handshakeFirst } });

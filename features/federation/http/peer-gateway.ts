@@ -175,7 +175,13 @@ export class PeerGateway {
     }
     if (url !== undefined && key && !this.#gateway) {
       const log = silentLog(realPorts.clock);
-      const nats = await dialNats({ url, name: 'skein door', log, isSecond: true });
+      const nats = await dialNats({
+        url,
+        name: 'skein door',
+        log,
+        isSecond: true,
+        isForeign: true,
+      });
       if (!nats.ok && this.#lastReported !== place) this.#context.onTrouble(nats.error);
       this.#lastReported = place;
       if (nats.ok) this.#gateway = { place, nats: this.#listen(nats.value, key.text) };

@@ -20,6 +20,9 @@ describe('usage errors', () => {
     [['run', 'helo'], 2, /did you mean hello\?/],
     [['run', 'hello', '--input', '{'], 2, /ARGUMENT_INVALID/],
     [['up', '--threads', '99'], 2, /whole number from 1 to 16/],
+    [['node', '--name', 'x'], 2, /Did you mean .*--node-name/],
+    [['node', '--nat', 'x'], 2, /Did you mean --nats\?/],
+    [['members', '--nats', 'nats://u:pw@127.0.0.1:99999'], 2, /--nats: found an invalid URL \(not/],
     [['trace', 'xyz'], 2, /32 hex characters/],
     [
       ['skills', 'remove', 'a@1.0.0', '--data', 'no/such'],
