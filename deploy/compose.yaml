@@ -12,6 +12,8 @@ x-node: &node
     # The API is plain HTTP, so its ports are published on loopback only.
     SKEIN_BEHIND_PROXY: "true"
     SKEIN_HTTP_NAME: node-1,node-2,node-3,${SKEIN_HTTP_NAME:-localhost}
+    # The callback URLs of workflows start with this. The default is the published port of node-1.
+    SKEIN_PUBLIC_URL: ${SKEIN_PUBLIC_URL:-http://127.0.0.1:7421}
     SKEIN_METRICS_HOST: 0.0.0.0
   secrets: [join-secret]
   depends_on:
@@ -20,6 +22,7 @@ x-node: &node
   restart: unless-stopped
   # A node drains for up to 25 s, and then shuts down.
   stop_grace_period: 45s
+  mem_limit: ${NODE_MEMORY_LIMIT:-4g}
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
@@ -33,9 +36,10 @@ x-node: &node
 
 services:
   nats:
-    image: docker.io/library/nats:2.11-alpine
+    image: docker.io/library/nats:2.11.17-alpine
     command: [--jetstream, --store_dir, /data, --http_port, "8222"]
     volumes: [nats:/data]
+    mem_limit: ${NATS_MEMORY_LIMIT:-2g}
     restart: unless-stopped
     healthcheck:
       test: [CMD, wget, -q, --spider, http://127.0.0.1:8222/healthz]

@@ -18,6 +18,7 @@ import type { NodeStatus } from '../../runtime/index.ts';
 import {
   DEPLOY,
   isInstalled,
+  openToGroup,
   podOf,
   portOf,
   renderChart,
@@ -28,6 +29,7 @@ import { until } from '../support/until.ts';
 import { type Image, ImageBuilder } from './image/build.ts';
 import { Container, type ContainerSpec } from './image/runtime.ts';
 import {
+  initContainers,
   type Placement,
   podContainer,
   profileWithoutNamespaces,
@@ -48,6 +50,8 @@ const WITHOUT_NAMESPACES = ['network namespace', 'process namespace', ...WITHOUT
 interface Member {
   readonly host: Host;
   readonly spec: ContainerSpec;
+  /** Runs before each start. */
+  readonly prepare?: () => Promise<void>;
   /** Runs the deployment's own health checks. */
   readonly isHealthy: (container: Container) => boolean;
 }
@@ -149,11 +153,21 @@ function chartMembers(cluster: string, replicas: number, more: object = {}): rea
       [container.livenessProbe, container.readinessProbe].every(({ httpGet }) =>
         network.request(host, portOf(container, httpGet?.port), httpGet?.path ?? ''),
       );
-    return { host, spec: podContainer(pod, placement), isHealthy };
+    const spec = podContainer(pod, placement);
+    const prepare = async (): Promise<void> => {
+      openToGroup(join(placement.folder, 'data'));
+      for (const each of initContainers(pod, spec)) {
+        const init = new Container(each, volumes);
+        containers.push(init);
+        assert.equal(await init.exitCode, 0, init.output);
+      }
+    };
+    return { host, spec, prepare, isHealthy };
   });
 }
 
-async function start({ host, spec, isHealthy }: Member): Promise<Container> {
+async function start({ host, spec, prepare, isHealthy }: Member): Promise<Container> {
+  await prepare?.();
   const container = new Container(spec, volumes);
   containers.push(container);
   const check = async (): Promise<boolean> => {

@@ -17,11 +17,15 @@ export interface Probe {
 }
 
 export interface PodContainer {
+  readonly image: string;
   readonly args: readonly string[];
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+    readonly valueFrom?: {
+      readonly fieldRef?: { readonly fieldPath: string };
+      readonly secretKeyRef?: { readonly name: string; readonly key: string };
+    };
   }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
   readonly startupProbe: Probe;
@@ -47,6 +51,10 @@ interface SecretProjection {
 
 export interface Pod {
   readonly containers: readonly [PodContainer];
+  readonly initContainers?: readonly (Pick<
+    PodContainer,
+    'image' | 'securityContext' | 'volumeMounts'
+  > & { readonly command: readonly string[] })[];
   readonly hostUsers?: boolean;
   readonly terminationGracePeriodSeconds: number;
   readonly securityContext: Readonly<Record<'runAsUser' | 'runAsGroup' | 'fsGroup', number>>;
@@ -83,20 +91,45 @@ export function renderChart(values: object, release = 'skein'): readonly Manifes
   });
 }
 
+/** Returns the text that `helm install` prints. */
+export function notesOf(values: object): string {
+  const args = ['install', 'skein', CHART, '--dry-run=client', '--output', 'json', '--values', '-'];
+  return JSON.parse(outputOf('helm', args, JSON.stringify(values))).info.notes;
+}
+
 export function podOf(manifests: readonly Manifest[]): Pod {
   const set = manifests.find(({ kind }) => kind === 'StatefulSet');
   if (!set) throw new Error('the chart has no StatefulSet');
   return (set.spec.template as { readonly spec: Pod }).spec;
 }
 
-/** Resolves the container's variables as the kubelet does. */
-export function environmentOf({ env }: PodContainer, podIp: string): Record<string, string> {
-  const entries = env.map(({ name, value, valueFrom }) => {
-    if (typeof value === 'string') return [name, value];
-    if (valueFrom?.fieldRef.fieldPath === 'status.podIP') return [name, podIp];
-    throw new Error(`${name} has neither a string value nor a known source`);
-  });
-  return Object.fromEntries(entries);
+export interface PodFacts {
+  readonly name: string;
+  readonly ip: string;
+  /** The values of Secrets, by `NAME/KEY`. */
+  readonly secrets?: Readonly<Record<string, string>>;
+}
+
+/** Resolves the container's variables as the kubelet does, including references to earlier ones. */
+export function environmentOf({ env }: PodContainer, pod: PodFacts): Record<string, string> {
+  const fields: Record<string, string> = { 'metadata.name': pod.name, 'status.podIP': pod.ip };
+  const resolved: Record<string, string> = {};
+  for (const { name, value, valueFrom: { fieldRef, secretKeyRef } = {} } of env) {
+    const found =
+      value?.replace(/\$\((\w+)\)/g, (reference, earlier) => resolved[earlier] ?? reference) ??
+      (fieldRef && fields[fieldRef.fieldPath]) ??
+      (secretKeyRef && pod.secrets?.[`${secretKeyRef.name}/${secretKeyRef.key}`]);
+    if (found === undefined)
+      throw new Error(`${name} has neither a string value nor a known source`);
+    resolved[name] = found;
+  }
+  return resolved;
+}
+
+/** Changes the modes in a volume as a storage driver does that applies `fsGroup` at every mount. */
+export function openToGroup(volume: string): void {
+  outputOf('chmod', ['-R', 'g+rwX', volume]);
+  outputOf('find', [volume, '-type', 'd', '-exec', 'chmod', 'g+s', '{}', '+']);
 }
 
 export function portOf({ ports }: PodContainer, name: string | undefined): number {
@@ -136,6 +169,7 @@ export interface ComposeService {
   readonly volumes: readonly { readonly source: string; readonly target: string }[];
   readonly secrets?: readonly { readonly target: string }[];
   readonly tmpfs?: readonly string[];
+  readonly mem_limit?: string;
   readonly read_only?: boolean;
   readonly cap_drop?: readonly string[];
   readonly security_opt?: readonly string[];

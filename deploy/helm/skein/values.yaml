@@ -3,8 +3,10 @@ replicas: 3
 image:
   # Required. No image is published, so build deploy/Containerfile and push it to your registry.
   repository: ""
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion. Quote a tag such as "1.0" or "007", which YAML would change.
   tag: ""
+  # A digest, such as sha256:…, replaces the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -12,8 +14,10 @@ image:
 cluster: default
 
 nats:
-  # Required. The servers need JetStream.
+  # Required, unless urlsSecret is set. The servers need JetStream.
   urls: []
+  # A Secret with the URLs, separated by commas, for URLs that contain a password. It replaces urls.
+  urlsSecret: { secretName: "", key: nats-urls }
   # A Secret with a .creds file or an nkey seed.
   credentials: { secretName: "", key: nats.creds }
   # A Secret with the certificate authorities that verify the servers.
@@ -28,10 +32,23 @@ bindAddress: 0.0.0.0
 http:
   # The API is plain HTTP. Terminate TLS in an ingress, a gateway or a service mesh.
   port: 7420
-  # The public host names of the API. The names of the Service are always accepted.
+  # The public host names of the API. The names of the Service and of the pod are always accepted.
   names: []
+  # The callback URLs of workflows start with this. Default: https:// and the first of the names.
+  # Without either value, a workflow that calls ctx.callback is paused.
+  publicUrl: ""
+
+# The Service of the HTTP API.
+service:
+  # NodePort and LoadBalancer expose plain HTTP, and so API keys, unless the load balancer terminates TLS.
+  type: ClusterIP
+  annotations: {}
+
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
 
 metrics:
+  # This must differ from http.port.
   port: 9464
 
 sandbox:
@@ -43,7 +60,8 @@ sandbox:
   seccompProfile: profiles/skein.json
 
 persistence:
-  # The volume holds the node's key and its caches. Without it, every new pod is a new member.
+  # The volume holds the node's key and its caches. Without it, every new pod adds a member, and nothing
+  # removes the old ones: run `skein members remove --stopped` regularly.
   enabled: true
   size: 20Gi
   storageClass: ""
@@ -66,6 +84,7 @@ resources:
   limits: { memory: 4Gi }
 
 # More flags of `skein node`, and more variables. See docs/reference/settings.md.
+# A variable in extraEnv replaces the chart's variable of that name. One from extraEnvFrom does not.
 extraArgs: []
 extraEnv: []
 extraEnvFrom: []
@@ -73,6 +92,7 @@ extraVolumes: []
 extraVolumeMounts: []
 
 podAnnotations: {}
+# These cannot replace the selector labels, app.kubernetes.io/name and app.kubernetes.io/instance.
 podLabels: {}
 serviceAccountName: ""
 priorityClassName: ""

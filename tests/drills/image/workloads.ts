@@ -77,7 +77,7 @@ export function podContainer(pod: Pod, placement: Placement): ContainerSpec {
     rootfs: image.rootfs,
     hostname: host.name,
     args: [...image.entrypoint, ...container.args],
-    env: { ...image.env, ...environmentOf(container, host.address) },
+    env: { ...image.env, ...environmentOf(container, { name: host.name, ip: host.address }) },
     cwd: image.cwd,
     uid: pod.securityContext.runAsUser,
     gid: pod.securityContext.runAsGroup,
@@ -95,6 +95,15 @@ export function podContainer(pod: Pod, placement: Placement): ContainerSpec {
     firstHostId: uid,
   };
 }
+
+/** The init containers have the user and the volumes of `main`, and the engine's default restrictions. */
+export const initContainers = (pod: Pod, main: ContainerSpec): readonly ContainerSpec[] =>
+  (pod.initContainers ?? []).map(({ command }) => ({
+    ...main,
+    args: command,
+    masksProc: true,
+    seccomp: profileWithoutNamespaces(),
+  }));
 
 export function serviceContainer(service: ComposeService, placement: Placement): ContainerSpec {
   const { image, host, folder, hostsFile, joinSecret } = placement;

@@ -2,15 +2,17 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parse } from 'yaml';
 import { buildProgram } from '../../../cli/commands.ts';
 import { TERM_DRAIN_MS } from '../../../cli/shared/local-node.ts';
+import { ERROR_TABLE } from '../../../contracts/index.ts';
 import {
   DEPLOY,
   environmentOf,
   isInstalled,
   lintChart,
+  notesOf,
   podOf,
   portOf,
   renderChart,
@@ -42,6 +44,10 @@ const REQUIRED = {
   nats: { urls: [`nats://${await refusingHost()}`] },
   joinSecret: { secretName: 'skein-join' },
 };
+const POD = { name: 'skein-0', ip: '127.0.0.1' };
+const containerWith = (values: object) =>
+  podOf(renderChart({ ...REQUIRED, ...values })).containers[0];
+const DIGEST = `sha256:${'0a'.repeat(32)}`;
 
 describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
   it('passes helm lint', () => {
@@ -52,6 +58,10 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
     [{ image: { repository: '' } }, 'image.repository is empty'],
     [{ nats: { urls: [] } }, 'nats.urls is empty'],
     [{ joinSecret: { secretName: '' } }, 'joinSecret.secretName is empty'],
+    [{ http: { port: 9464 } }, 'http.port and metrics.port are both 9464'],
+    [{ http: { publicUrl: 'api.example' } }, 'publicUrl'],
+    [{ image: { repository: 'skein', digest: 'latest' } }, 'digest'],
+    [{ image: { repository: 'skein', tag: 1.1 } }, 'tag'],
     [{ replicaCount: 5 }, 'replicaCount'],
     [{ termination: { shutdownSeconds: DRAIN_SECONDS } }, 'shutdownSeconds'],
   ])('rejects the values %j', (values, message) => {
@@ -82,9 +92,15 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
 
   it('sets only variables that skein node reads, and mounts each file that they name', () => {
     const secrets = { credentials: { secretName: 'user' }, ca: { secretName: 'authority' } };
-    const pod = podOf(renderChart({ ...REQUIRED, nats: { ...REQUIRED.nats, ...secrets } }));
-    const env = environmentOf(pod.containers[0], '127.0.0.1');
-    expect(unknownAmong(Object.keys(env))).toEqual([]);
+    const pod = podOf(
+      renderChart({
+        ...REQUIRED,
+        http: { names: ['api.example'] },
+        nats: { ...REQUIRED.nats, ...secrets },
+      }),
+    );
+    const env = environmentOf(pod.containers[0], POD);
+    expect(unknownAmong(Object.keys(env))).toEqual(['STATEFULSET_POD_NAME']);
     expect(secretFilesOf(pod)).toMatchObject([
       { path: env.SKEIN_JOIN_SECRET_FILE, secret: 'skein-join', key: 'join-secret' },
       { path: env.SKEIN_NATS_CA, secret: 'authority', key: 'ca.crt' },
@@ -100,6 +116,91 @@ describe.skipIf(!(await isInstalled('helm')))('the Helm chart', () => {
       capabilities: { drop: ['ALL'] },
       seccompProfile: { type: 'RuntimeDefault' },
     });
+    expect(pod.initContainers?.[0]?.securityContext).toEqual(pod.containers[0].securityContext);
+  });
+
+  it.each([
+    [{}, undefined],
+    [{ names: ['a.example', 'b.example'] }, 'https://a.example'],
+    [{ names: ['a.example'], publicUrl: 'http://b.example/skein' }, 'http://b.example/skein'],
+  ])('derives the public URL from %j, and says so if there is none', (http, url) => {
+    expect(environmentOf(containerWith({ http }), POD).SKEIN_PUBLIC_URL).toBe(url);
+    expect(notesOf({ ...REQUIRED, http }).includes('http.publicUrl')).toBe(url === undefined);
+  });
+
+  it('reads the NATS URLs from a Secret, instead of nats.urls', () => {
+    const nats = { ...REQUIRED.nats, urlsSecret: { secretName: 'nats', key: 'urls' } };
+    expect(containerWith({ nats }).env.filter(({ name }) => name === 'SKEIN_NATS_URL')).toEqual([
+      { name: 'SKEIN_NATS_URL', valueFrom: { secretKeyRef: { name: 'nats', key: 'urls' } } },
+    ]);
+  });
+
+  it.each([[REQUIRED.nats], [{ urls: [] }]])(
+    'replaces its variables with those of extraEnv, in their order, with nats %j',
+    (nats) => {
+      const extraEnv = [
+        { name: 'PASSWORD', valueFrom: { secretKeyRef: { name: 'nats', key: 'password' } } },
+        { name: 'SKEIN_NATS_URL', value: 'nats://shop:$(PASSWORD)@nats.example' },
+        { name: 'SKEIN_CLUSTER', value: 'shop' },
+      ];
+      const { env } = containerWith({ nats, extraEnv });
+      expect(new Set(env.map(({ name }) => name)).size).toBe(env.length);
+      expect(env.slice(-3)).toEqual(extraEnv);
+    },
+  );
+
+  it('accepts names in the cluster’s domain, and changes no pod when it scales', () => {
+    const container = containerWith({ clusterDomain: 'k8s.example' });
+    const names = environmentOf(container, POD).SKEIN_HTTP_NAME;
+    expect(names?.split(',')).toEqual(
+      expect.arrayContaining([
+        'skein.shop.svc.k8s.example',
+        'skein-0.skein-nodes.shop.svc.k8s.example',
+      ]),
+    );
+    expect(names).not.toContain('cluster.local');
+    expect(containerWith({ clusterDomain: 'k8s.example', replicas: 5 })).toEqual(container);
+  });
+
+  it.each([
+    [{}, `skein:${manifest.version}`],
+    [{ tag: '1.10' }, 'skein:1.10'],
+    [{ tag: 20270105 }, 'skein:20270105'],
+    [{ tag: 'next', digest: DIGEST }, `skein@${DIGEST}`],
+  ])('names the image of %j', (image, expected) => {
+    const pod = podOf(renderChart({ ...REQUIRED, image: { ...REQUIRED.image, ...image } }));
+    expect([pod.containers[0].image, pod.initContainers?.[0]?.image]).toEqual([expected, expected]);
+  });
+
+  it('gives the type and the annotations only to the Service of the API', () => {
+    const service = { type: 'LoadBalancer', annotations: { internal: 'true' } };
+    const [, api, nodes] = renderChart({ ...REQUIRED, service });
+    expect(api).toMatchObject({
+      metadata: { annotations: service.annotations },
+      spec: { type: service.type },
+    });
+    expect(nodes).not.toHaveProperty('metadata.annotations');
+    expect(nodes).not.toHaveProperty('spec.type');
+  });
+
+  it('keeps the selector labels whatever podLabels says', () => {
+    const podLabels = { team: 'shop', 'app.kubernetes.io/name': 'other' };
+    expect(renderChart({ ...REQUIRED, podLabels }).at(-1)?.spec.template).toMatchObject({
+      metadata: { labels: { team: 'shop', 'app.kubernetes.io/name': 'skein' } },
+    });
+  });
+
+  it('renders the same without its newer values, as after --reuse-values', () => {
+    // A null removes the default.
+    const older = {
+      ...REQUIRED,
+      image: { ...REQUIRED.image, digest: null },
+      nats: { ...REQUIRED.nats, urlsSecret: null },
+      http: { publicUrl: null },
+      service: null,
+      clusterDomain: null,
+    };
+    expect(renderChart(older)).toEqual(renderChart(REQUIRED));
   });
 
   it('passes the optional values to the pod', () => {
@@ -147,6 +248,27 @@ describe.skipIf(!(await isInstalled('docker-compose')))('the Compose file', () =
       expect(Number.parseInt(grace, 10)).toBeGreaterThan(DRAIN_SECONDS);
     }
   });
+
+  it.each([
+    [undefined, 'http://127.0.0.1:7421'],
+    ['https://api.example', 'https://api.example'],
+  ])('gives every node a public URL with SKEIN_PUBLIC_URL=%s', (variable, url) => {
+    vi.stubEnv('SKEIN_PUBLIC_URL', variable);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { nats: _, ...nodes } = renderCompose();
+    expect(Object.values(nodes).map(({ environment }) => environment?.SKEIN_PUBLIC_URL)).toEqual([
+      url,
+      url,
+      url,
+    ]);
+  });
+
+  it('limits the memory of every service, and names a full version of NATS', () => {
+    const services = renderCompose();
+    for (const { mem_limit: limit } of Object.values(services))
+      expect(Number(limit)).toBeGreaterThan(0);
+    expect(services.nats?.image).toMatch(/:\d+\.\d+\.\d+-alpine$/);
+  });
 });
 
 describe('the systemd units', async () => {
@@ -163,6 +285,13 @@ describe('the systemd units', async () => {
       expect({ status, warnings }).toEqual({ status: 0, warnings: [] });
     },
   );
+
+  it('the unit of a node restarts it after errors that pass', () => {
+    const prevented =
+      /^RestartPreventExitStatus=(.*)$/m.exec(read('systemd/skein-node.service'))?.[1] ?? '';
+    for (const code of ['PORT_UNAVAILABLE', 'NODE_RUNNING', 'CLUSTER_NOT_UPGRADED'] as const)
+      expect(prevented.split(' ')).not.toContain(String(ERROR_TABLE[code].exitCode));
+  });
 
   it('the unit of a node sets known variables, and leaves time to drain', () => {
     const unit = read('systemd/skein-node.service');

@@ -17,14 +17,9 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "skein.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
-      {{- with .Values.podAnnotations }}
+        {{- include "skein.podLabels" . | nindent 8 }}
       annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+        {{- mergeOverwrite (dict "kubectl.kubernetes.io/default-container" "skein") (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ add .Values.termination.delaySeconds .Values.termination.shutdownSeconds }}
       automountServiceAccountToken: false
@@ -39,11 +34,40 @@ spec:
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
-        # The default would make the node's key readable by the group at every mount, and the node would refuse it.
+        # The default would open every file to the group at every mount.
         fsGroupChangePolicy: OnRootMismatch
+      {{- if .Values.persistence.enabled }}
+      initContainers:
+        # Some storage drivers ignore that policy, and a node refuses a key that its group can read.
+        - name: private-data
+          image: {{ include "skein.image" . | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          command:
+            - /bin/sh
+            - -c
+            - |
+              find "$1/node.key" -perm /070 2>/dev/null | grep -q . || exit 0
+              echo "The group can access $1/node.key. Removing the group's permissions from $1." >&2
+              # The node reports a key that stays accessible.
+              chmod -R g-rwx "$1" || true
+            - private-data
+            - {{ include "skein.dataDir" . }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+            seccompProfile:
+              type: RuntimeDefault
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - name: data
+              mountPath: /var/lib/skein
+      {{- end }}
       containers:
         - name: skein
-          image: "{{ required "image.repository is empty. Build deploy/Containerfile, push the image, and set its repository." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          image: {{ include "skein.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             {{- prepend .Values.extraArgs "node" | toYaml | nindent 12 }}
