@@ -113,6 +113,11 @@ export const ERROR_TABLE = {
     (d) => `cannot apply the configuration: ${d.reason}`,
     'Run `skein apply` on a member, and review the new diff.',
   ),
+  CONFIG_DIFFERS: badInput<{ files: readonly string[] }>(
+    (d) =>
+      `this node is new to its cluster, whose configuration differs from ${d.files.join(' and ')}; ignoring either could widen permissions`,
+    "Delete the file to take the cluster's version, or give it to the cluster with `skein apply` on a running node. With --own-config, the node keeps its own.",
+  ),
   INPUT_INVALID: badInput<Mismatch & { of: string }>(
     (d) => `invalid input for ${d.of}: ${mismatch(d)}`,
     'Compare the input with the fields that the plan references, or with the skill’s input schema (`skein skills describe NAME`).',

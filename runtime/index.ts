@@ -37,6 +37,7 @@ export {
   readConfigFile,
 } from './configuration/config-files.ts';
 export type { NodeReach } from './configuration/config-peers.ts';
+export { misnamedFilesIn } from './configuration/misnamed-files.ts';
 export type {
   AttachedFeature,
   FeatureContext,
@@ -61,7 +62,7 @@ export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts'
 export type { ClusterNode } from './members/cluster-nodes.ts';
 export type { NamedMember } from './members/member-names.ts';
 export type { MemberOverview } from './members/member-requests.ts';
-export { directUrl, type NodeEndpoints } from './node-endpoints.ts';
+export { directUrl, type NodeEndpoints, type OpenEndpoints } from './node-endpoints.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { delegationTermsOf } from './node-options.ts';
 export type { NodePorts } from './node-ports.ts';

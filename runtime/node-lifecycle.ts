@@ -41,7 +41,8 @@ export class NodeLifecycle {
     const joined = await place?.join();
     if (joined?.ok === false) return joined;
     if (place) phase('cluster connection');
-    await parts.config.start();
+    const configured = await parts.config.start();
+    if (!configured.ok) return configured;
     const virtual = this.#openVirtual();
     if (!virtual.ok) return virtual;
     await this.#openHalts(virtual.value);

@@ -130,6 +130,13 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   return { isReady: reasons.length === 0, reasons, troubles, ...degraded };
 }
 
+/** Returns the readiness of a node that has not finished starting, whatever else is wrong with it. */
+export const starting = (readiness: Readiness): Readiness => ({
+  ...readiness,
+  isReady: false,
+  reasons: ['the node is starting', ...readiness.reasons],
+});
+
 export interface WarningFacts {
   /** The members that stopped without leaving. */
   readonly dead: readonly string[];

@@ -37,6 +37,7 @@ import { observeNode } from './observability/node-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
+import { starting } from './readiness.ts';
 import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
 import type { NodeActors } from './services/package-actors.ts';
@@ -61,6 +62,7 @@ export class RunningNode implements SkeinNode {
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
   readonly #registry: RegistryCommands;
+  #isStarted = false;
   readonly #options: NodeOptions;
   readonly #opened: OpenedNode;
   readonly #parts: NodeParts;
@@ -135,6 +137,7 @@ export class RunningNode implements SkeinNode {
     const endpoints = await openEndpoints?.(this);
     if (endpoints?.ok === false) return endpoints;
     this.#parts.endpoints = endpoints?.value;
+    this.#isStarted = true;
     void this.#closeAfterFailure();
     return started;
   }
@@ -198,10 +201,12 @@ export class RunningNode implements SkeinNode {
       ? loadPackageIn(this.#opened.skills.definitions, skill)
       : this.#opened.skills.registry.find(skill);
 
-  readonly register: SkeinNode['register'] = (skill) => this.#registry.register(skill);
+  readonly register: SkeinNode['register'] = (skill, options) =>
+    this.#registry.register(skill, options?.by);
   readonly publish: SkeinNode['publish'] = async (text, options) =>
     unknownOption('publish', PUBLISH_OPTIONS, options) ?? this.#registry.publish(text, options);
-  readonly remove: SkeinNode['remove'] = (name, version) => this.#registry.remove(name, version);
+  readonly remove: SkeinNode['remove'] = (name, version, options) =>
+    this.#registry.remove(name, version, options?.by);
   readonly yank: SkeinNode['yank'] = (name, version, reason) =>
     this.#registry.yank(name, version, reason);
   readonly promote: SkeinNode['promote'] = (promotion) => this.#registry.promote(promotion);
@@ -300,7 +305,7 @@ export class RunningNode implements SkeinNode {
       pool: parts.services.pool,
       supervisor: parts.base.main.supervisor,
       tree: parts.base.main.tree,
-      readiness: () => readinessOf(parts),
+      readiness: () => (this.#isStarted ? readinessOf(parts) : starting(readinessOf(parts))),
     });
   }
 }

@@ -167,8 +167,14 @@ export interface SkeinNode {
   readonly schedules: Pick<ScheduledRuns, 'list' | 'pause' | 'resume' | 'trigger' | 'steer'>;
   /** Finds a skill by `name`, `name@range` or folder path. Fails with SKILL_NOT_FOUND. */
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
-  /** Stores a skill package on every node of the cluster, or only on this one if it is a guest. */
-  readonly register: (skill: SkillPackage) => Promise<Result<SkillPackage>>;
+  /**
+   * Stores a skill package on every node of the cluster, or only on this one if it is a guest. The
+   * audit log records `by`.
+   */
+  readonly register: (
+    skill: SkillPackage,
+    options?: { readonly by?: string },
+  ) => Promise<Result<SkillPackage>>;
   /**
    * Publishes a signed package, given as the text of its file, to every node that trusts its
    * signer. Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SIGNATURE_REFUSED, VERSION_REFUSED,
@@ -179,7 +185,11 @@ export interface SkeinNode {
    * Deletes a registered version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or VERSION_REFUSED
    * if it is published.
    */
-  readonly remove: (name: string, version: string) => Promise<Result<void>>;
+  readonly remove: (
+    name: string,
+    version: string,
+    options?: { readonly by?: string },
+  ) => Promise<Result<void>>;
   /**
    * Excludes a published version from range resolution; an exact version still finds it. An
    * undefined reason restores it. Fails with SKILL_NOT_FOUND, STATE_UNAVAILABLE or FILE_UNWRITABLE.

@@ -13,6 +13,7 @@ import {
   type Checked,
   checker,
   failure,
+  findMember,
   invariant,
   type Json,
   LIMITS,
@@ -178,6 +179,7 @@ const Apply = closed({
   revision: Type.Optional(text(64)),
   force: Type.Optional(Type.Boolean()),
 });
+const OptionalBy = { by: Type.Optional(text(HALT_TEXT_MAX)) };
 const Sync = closed({ names: Type.Array(text(300), { maxItems: 100 }), by: text(HALT_TEXT_MAX) });
 const Redeploy = closed({
   group: Type.Optional(Type.String({ maxLength: 64 })),
@@ -397,12 +399,12 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/v1/tools', { node: (node) => success(node.publicTools()), group: anyNode }),
   get('/v1/skills/:name', { node: (node, { name }) => node.describe(name), group: anyNode }),
-  post('/v1/skills', closed({ folder: text() }), {
+  post('/v1/skills', closed({ folder: text(), ...OptionalBy }), {
     node: async (node, { body }) => {
       const skill = await (isActorFile(body.folder)
         ? node.describe(resolve(body.folder))
         : loadForRegistry(body.folder, node.skills()));
-      const added = skill.ok ? await node.register(skill.value) : skill;
+      const added = skill.ok ? await node.register(skill.value, body) : skill;
       if (!added.ok) return added;
       const current = await node.describe(added.value.manifest.name);
       return success({
@@ -428,8 +430,8 @@ export const ROUTES: readonly Route[] = [
     },
     group: anyNode,
   }),
-  post('/v1/removals', closed(Version), {
-    node: (node, { body }) => node.remove(body.name, body.version),
+  post('/v1/removals', closed({ ...Version, ...OptionalBy }), {
+    node: (node, { body }) => node.remove(body.name, body.version, body),
     group: everyNode,
   }),
   post('/v1/yanks', Yank, {
@@ -592,8 +594,9 @@ export async function callInProcess<T>(
 /** Returns a failure unless `name` is the node's name, its ID or `self`. */
 function checkNodeName({ id, members }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
-  const own = members.names().find(({ node }) => node === id)?.name ?? id;
-  if (name === own) return undefined;
+  const all = members.names();
+  if (findMember(name, all)?.node === id) return undefined;
+  const own = all.find(({ node }) => node === id)?.name ?? id;
   const expected = `${own}, the only node in this data directory; for another node, run this on its machine`;
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
 }

@@ -6,7 +6,6 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isInCluster } from '../../cluster/index.ts';
 import {
   failure,
   type Ports,
@@ -134,8 +133,8 @@ export class ApiKeys {
     }
     const rest = this.#own.filter(({ id }) => id !== one.id);
     const isOwn = rest.length < this.#own.length;
-    const isShared = isInCluster(this.#dataDir) || this.#cluster.current().has(keyItemName(one.id));
-    const recorded = isShared ? this.#recordRevoked(one.id) : success(undefined);
+    // The directory may join a cluster later, in which another node's file still has the key.
+    const recorded = this.#recordRevoked(one.id);
     const written = recorded.ok && isOwn ? this.#write(rest) : recorded;
     return written.ok ? success(one) : written;
   }

@@ -7,11 +7,12 @@ import {
   type Result,
   type Settings,
   type SkeinError,
+  success,
   type TimerHandle,
 } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import { isContained, openParentPipe, realPorts } from '../../host/index.ts';
-import type { SkeinNode } from '../../runtime/index.ts';
+import type { NodeEndpoints, SkeinNode } from '../../runtime/index.ts';
 import { type FromNode, lineOf, readToNode, type ToNode } from '../../supervisor/index.ts';
 import {
   checkHttpFlags,
@@ -59,27 +60,35 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
   process.on('uncaughtExceptionMonitor', (thrown) => {
     if (!isContained()) link?.send({ kind: 'failed', error: errorOf(thrown) });
   });
-  const started = await start(options, link).catch((thrown: unknown) => ({
+  const started = await start(options, http, link).catch((thrown: unknown) => ({
     ok: false as const,
     error: errorOf(thrown),
   }));
   if (!started.ok) return fail(started.error);
   const node = started.value;
   for (const note of node.recovered) printNote(`recovered: ${note}`);
-  const control = await startControlServer(node, options.data, () => link?.next());
-  if (!control.ok) {
-    await node.close();
-    return fail(control.error);
-  }
-  if (link) node.faults.holdRestartsWith((forMs) => holdRestart(options.data, node.id, forMs));
-  const gateway = await startGatewayProcess({ ...http, data: options.data });
   if (link) link.begin(node);
-  else await printReady(node, gateway?.url, options);
+  else await printReady(node, options);
   await node.ended;
-  gateway?.close();
-  await control.value.close();
   await node.close();
   return 0;
+}
+
+async function openEndpoints(
+  node: SkeinNode,
+  data: string,
+  http: HttpFlags,
+  link: SupervisorLink | undefined,
+): Promise<Result<NodeEndpoints>> {
+  const control = await startControlServer(node, data, () => link?.next());
+  if (!control.ok) return control;
+  if (link) node.faults.holdRestartsWith((forMs) => holdRestart(data, node.id, forMs));
+  const gateway = await startGatewayProcess({ ...http, data });
+  const close = async (): Promise<void> => {
+    gateway?.close();
+    await control.value.close();
+  };
+  return success({ httpUrl: gateway?.url, close });
 }
 
 /** Asks the supervisor to keep this node down for the duration of an injected fault. */
@@ -90,6 +99,7 @@ async function holdRestart(dataDir: string, node: string, forMs: number): Promis
 
 function start(
   options: NodeCommandOptions,
+  http: HttpFlags,
   link: SupervisorLink | undefined,
 ): Promise<Result<SkeinNode>> {
   const isPlain = !options.json && process.stderr.isTTY === true;
@@ -100,6 +110,7 @@ function start(
     endsByInterrupt: true,
     isSupervised: link !== undefined,
     keepsRules: true,
+    openEndpoints: (node) => openEndpoints(node, options.data, http, link),
     log: { level: options.log ?? 'info', format: isPlain ? 'plain' : 'json' },
     onPhase: (phase) => {
       if (link) link.send({ kind: 'phase', ...phase });
@@ -109,14 +120,10 @@ function start(
   });
 }
 
-async function printReady(
-  node: SkeinNode,
-  httpUrl: string | undefined,
-  options: NodeCommandOptions,
-): Promise<void> {
+async function printReady(node: SkeinNode, options: NodeCommandOptions): Promise<void> {
   const { json, data } = options;
   const { key = '', name: cluster = '' } = (await node.status()).cluster ?? {};
-  const { id, metricsUrl } = node;
+  const { id, httpUrl, metricsUrl } = node;
   if (json)
     return printJson({
       ready: { node: id, pid: process.pid, dataDir: data, cluster, key, httpUrl, metricsUrl },

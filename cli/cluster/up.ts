@@ -6,6 +6,7 @@ import { startControlServer } from '../../api/index.ts';
 import { isInCluster } from '../../cluster/index.ts';
 import {
   flagOf,
+  lacksStoreCredentials,
   type SettingName,
   type Settings,
   type SkeinError,
@@ -51,6 +52,20 @@ function withPreviousGroup(options: UpOptions, last: LastStart | undefined): UpO
   return file === undefined ? { ...options, nodes: nodes.length } : { ...options, file };
 }
 
+/** Rejects a start that would keep a blob store whose credentials a backup has left out. */
+function missingStoreCredentials(
+  { store: given, resetRules, file }: UpOptions,
+  { store = '' }: LastStart = {},
+): SkeinError | undefined {
+  const isKept = given === undefined && !resetRules && file === undefined;
+  if (!isKept || !lacksStoreCredentials(store)) return undefined;
+  return skeinError('ARGUMENT_INVALID', {
+    argument: '--store',
+    found: `none, but this directory was restored from a backup, which leaves out the credentials of ${shownStore(store)}`,
+    expected: 'that URL with its credentials, once, in SKEIN_STORE or --store',
+  });
+}
+
 /**
  * Returns the rules carried over from the last start, and prints each so that none is a surprise.
  */
@@ -71,7 +86,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   const last = readLastStart(given.data);
   if (!last.ok) return reportError(last.error, given.json);
   const options = withPreviousGroup(given, last.value);
-  const wrong = groupMismatch(options, last.value);
+  const wrong = groupMismatch(options, last.value) ?? missingStoreCredentials(options, last.value);
   if (wrong) return reportError(wrong, options.json);
   const kept = keptRules(options, last.value);
   if (options.nodes !== undefined || options.file !== undefined)
@@ -120,6 +135,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
         node: node.id,
         pid: process.pid,
         dataDir: options.data,
+        httpUrl: gateway?.url ?? null,
         metricsUrl: node.metricsUrl ?? null,
       },
     });

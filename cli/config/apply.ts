@@ -8,6 +8,7 @@ import {
   type ConfigView,
   configFilesIn,
   FILE_SECTIONS,
+  misnamedFilesIn,
   readConfigFile,
 } from '../../runtime/index.ts';
 import { askUser } from '../shared/confirm.ts';
@@ -50,7 +51,7 @@ export async function applyCommand(
   const planned = await client.post<ApplyReport>('/v1/config', { ...request, dryRun: true });
   if (!planned.ok) return reportError(planned.error, json);
   const { changes, revision } = planned.value;
-  if (!json) for (const change of changes) printChange(change);
+  if (!json) printChanges(changes);
   if (dryRun || changes.length === 0) {
     if (json) printJson(planned.value);
     else if (changes.length === 0) printLine('No changes.');
@@ -77,8 +78,8 @@ async function itemsIn(
     const expected = "a folder, because --url cannot read the node's own files";
     return failure('ARGUMENT_INVALID', { argument: 'folder', found: 'none', expected });
   }
-  if (folder !== undefined && !statSync(folder, { throwIfNoEntry: false })?.isDirectory())
-    return failure('FILE_UNREADABLE', { file: folder, reason: 'the path is not a folder' });
+  const unusable = folder === undefined ? undefined : problemIn(folder);
+  if (unusable) return failure('FILE_UNREADABLE', unusable);
   const files = folder === undefined ? view.files : configFilesIn(folder);
   const prunable = prune ? view.items.filter(({ name }) => PRUNABLE.test(name)) : [];
   const items: Record<string, string | null> = Object.fromEntries(
@@ -96,6 +97,13 @@ async function itemsIn(
   return failure('FILE_UNREADABLE', { file: folder, reason });
 }
 
+/** A misnamed file is an error, because `--prune` would remove what it was meant to set. */
+function problemIn(folder: string): { file: string; reason: string } | undefined {
+  const found = statSync(folder, { throwIfNoEntry: false });
+  if (found?.isDirectory()) return misnamedFilesIn(folder)[0];
+  return { file: folder, reason: found ? 'the path is not a folder' : 'the folder does not exist' };
+}
+
 async function confirm(count: number, { yes, json }: ApplyOptions): Promise<Result<void>> {
   if (yes) return success(undefined);
   if (json || process.stdin.isTTY !== true)
@@ -108,11 +116,27 @@ async function confirm(count: number, { yes, json }: ApplyOptions): Promise<Resu
   return isAgreed ? success(undefined) : failure('RUN_CANCELLED', { reason: 'you declined' });
 }
 
+/** The removals are repeated at the end, where a long diff cannot hide them. */
+function printChanges(changes: readonly ConfigChange[]): void {
+  for (const change of changes) printChange(change);
+  const removed = changes.flatMap(({ name, after }) => (after === null ? name : []));
+  const schedules = removed.filter((name) => name.startsWith('schedules/')).length;
+  const listed = removed.filter((name) => !name.startsWith('schedules/'));
+  if (schedules > 0) listed.push(counted(schedules, 'schedule'));
+  if (listed.length > 0) printLine(bold(`This removes: ${listed.join(', ')}`));
+}
+
 function printChange({ name, before, after }: ConfigChange): void {
   printLine(bold(`${before === null ? 'add' : after === null ? 'remove' : 'change'} ${name}`));
-  const { hunks } = structuredPatch(name, name, before ?? '', after ?? '');
-  for (const { oldStart, newStart, lines } of hunks) {
-    printLine(dim(`@@ -${oldStart} +${newStart} @@`));
+  const [from = '', to = ''] = [before, after].map((text) => text?.replaceAll('\r\n', '\n'));
+  if (from === to && from !== '') printLine(dim('only the line endings differ'));
+  for (const { oldStart, oldLines, newStart, newLines, lines } of structuredPatch(
+    name,
+    name,
+    from,
+    to,
+  ).hunks) {
+    printLine(dim(`@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`));
     // A line that starts with a backslash only notes a missing final newline.
     for (const line of lines
       .filter((each) => !each.startsWith('\\'))

@@ -47,7 +47,9 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
   else if (found.value.length === 0) printLine('No matching audit log entries.');
   else printTable(found.value.flatMap(rowsOf));
   if (found.value.length === limit)
-    printNote(`Showing the newest ${limit} entries. Use --limit to see more.`);
+    printNote(
+      `Showing the newest ${limit} entries. Use --limit, up to 1000, or --until to see more.`,
+    );
   return 0;
 }
 

@@ -18,6 +18,7 @@ import {
   type NodeOptions,
   type NodeStatus,
   nodeOptionsOf,
+  type OpenEndpoints,
   type SkeinNode,
   startNodeWith,
 } from '../../runtime/index.ts';
@@ -38,6 +39,8 @@ export interface LocalNodeOptions
   readonly isSupervised?: boolean;
   /** Stores the node's rules, so that later temporary nodes on the directory follow them. */
   readonly keepsRules?: boolean;
+  /** Opens the control socket and the HTTP API, before the node reports that it is ready. */
+  readonly openEndpoints?: OpenEndpoints;
 }
 
 /** The drain timeout after SIGTERM. Most init systems and orchestrators allow 30 s. */
@@ -92,14 +95,19 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
   }
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
-  const started = await startNodeWith(NODE_FEATURES, {
-    ...configured.value,
-    dataDir,
-    cluster,
-    log,
-    onPhase,
-    resumesRuns,
-  });
+  const started = await startNodeWith(
+    NODE_FEATURES,
+    {
+      ...configured.value,
+      dataDir,
+      cluster,
+      log,
+      onPhase,
+      resumesRuns,
+    },
+    undefined,
+    options.openEndpoints,
+  );
   if (!started.ok) {
     removeHandler();
     return started;

@@ -19,6 +19,7 @@ import {
 } from '../shared/output.ts';
 import { shareChange } from '../shared/reach.ts';
 import { printTable } from '../shared/table.ts';
+import { userName } from '../shared/user-name.ts';
 import { type AddedSkill, warnIfShadowed } from './shadowed-version.ts';
 
 /**
@@ -39,7 +40,7 @@ export async function addSkillsCommand(
 
 async function addSkill(path: string, options: GlobalOptions): Promise<number> {
   const folder = resolve(path);
-  const request = { path: '/v1/skills', body: { folder } };
+  const request = { path: '/v1/skills', body: { folder, by: userName() } };
   const added = await askNode<AddedSkill>(options.data, request);
   if (!added.ok) return reportError(added.error, options.json);
   const { manifest, contentHash } = added.value;

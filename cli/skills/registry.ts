@@ -18,6 +18,7 @@ import {
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
+import { userName } from '../shared/user-name.ts';
 
 interface Published {
   readonly name: string;
@@ -48,7 +49,7 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   const wanted = await versionIn(named);
   if (!wanted.ok) return reportError(wanted.error, options.json);
   const { name, version } = wanted.value;
-  const request = { path: '/v1/removals', body: wanted.value };
+  const request = { path: '/v1/removals', body: { name, version, by: userName() } };
   const removed = await askNode(options.data, request);
   if (!removed.ok) return reportError(removed.error, options.json);
   if (options.json) printJson({ name, version });

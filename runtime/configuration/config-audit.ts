@@ -18,6 +18,8 @@ export function auditEventOf(
   if (text === null && before?.text === null) return undefined;
   const key: Partial<ApiKey> = JSON.parse(text ?? before?.text ?? '{}');
   const { name: keyName = null, role = null, tenant = null, expiresAtMs = null } = key;
-  const type = text === null ? 'key.revoked' : before?.text ? 'key.changed' : 'key.created';
+  // A key that was only deleted from a file is valid again if a file lists it.
+  const ended = entry.origin === null ? 'key.revoked' : 'key.removed';
+  const type = text === null ? ended : before?.text ? 'key.changed' : 'key.created';
   return { type, body: { key: idOf(name), name: keyName, role, tenant, expiresAtMs, by } };
 }

@@ -11,7 +11,7 @@ import { fileStamp } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 import { EntrySchema } from './entry.ts';
 
-const CACHE_FILE = 'cluster-config.json';
+export const CACHE_FILE = 'cluster-config.json';
 const OWNER_ONLY = 0o600;
 const nullableText = Type.Union([Type.String(), Type.Null()]);
 

@@ -14,6 +14,8 @@ export type Section = DocumentName | 'schedules' | 'keys' | 'secrets' | 'skills'
 
 export const NAME_MAX = 300;
 const PREVIOUS_MAX = 50;
+/** The hash of an empty file. */
+export const EMPTY_HASH = hash('sha256', '');
 
 const Hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 export const EntrySchema = Type.Object({

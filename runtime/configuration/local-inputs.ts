@@ -17,6 +17,7 @@ import {
   readConfigFile,
 } from './config-files.ts';
 import { DOCUMENTS, type Item, type Section, sectionOf } from './entry.ts';
+import { type MisnamedFile, misnamedFilesIn } from './misnamed-files.ts';
 
 type InputOptions = Pick<
   NodeOptions,
@@ -73,6 +74,15 @@ export class LocalInputs {
     const revoked = this.#folder && join(this.#folder, REVOKED_KEYS_FILE);
     const watched = [...Object.values(this.files), revoked, options.effects?.secretsFile];
     this.#anyChanges = new FileChanges(...watched.filter((file) => file !== undefined));
+  }
+
+  /** Returns the files in the data directory that look like configuration, and are not read. */
+  ignoredFiles(): readonly MisnamedFile[] {
+    if (this.#folder === undefined) return [];
+    const { schedules } = configFilesIn(this.#folder);
+    const isUnused = this.files.schedules === undefined && existsSync(schedules);
+    const unused = { file: schedules, reason: 'a node reads only the file that --schedules names' };
+    return [...misnamedFilesIn(this.#folder), ...(isUnused ? [unused] : [])];
   }
 
   /** Whether a file has changed, and has stayed the same since the previous call. */

@@ -2,7 +2,7 @@
  * The configuration of a node. It reconciles whenever a file or the cluster's state changes, saves
  * the result, and serves the commands that change the configuration.
  */
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isInCluster, readClusterJson } from '../../cluster/index.ts';
 import {
   failure,
@@ -25,7 +25,7 @@ import { auditTo } from '../policy/audit-operator.ts';
 import { type ApplyReport, type ApplyRequest, planApply } from './apply.ts';
 import { ClusterSecrets, type ClusterSecretsParts } from './cluster-secrets.ts';
 import { auditEventOf } from './config-audit.ts';
-import { type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
+import { CACHE_FILE, type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
 import type { ConfigControl, ConfigView } from './config-control.ts';
 import {
   ConfigPeers,
@@ -35,7 +35,7 @@ import {
 } from './config-peers.ts';
 import { type DocumentName, idOf, isSecret, sectionOf } from './entry.ts';
 import { LocalInputs } from './local-inputs.ts';
-import { Reconciler } from './reconciler.ts';
+import { type Drift, Reconciler } from './reconciler.ts';
 import type { RegistryItems } from './registry-items.ts';
 import type { ConfigRole } from './rules.ts';
 import { configUnavailable, SharedEntries } from './shared-entries.ts';
@@ -64,6 +64,7 @@ export class NodeConfig implements ConfigControl {
   readonly #role: ConfigRole;
   /** A temporary node, or one that runs outside its cluster, obeys the saved copy and changes nothing. */
   readonly #isPassive: boolean;
+  readonly #hasJoinSecret: boolean;
   readonly #inputs: LocalInputs;
   readonly #secrets: ClusterSecrets;
   readonly #reconciler: Reconciler;
@@ -75,6 +76,8 @@ export class NodeConfig implements ConfigControl {
   #hasRead: boolean;
   #saved: string;
   #schedules: Schedules;
+  /** The drift that the log has reported, by item. */
+  #logged = new Map<string, string>();
   #isQueued = false;
   #retryAtMs = Number.POSITIVE_INFINITY;
   #timer: TimerHandle | undefined;
@@ -90,6 +93,7 @@ export class NodeConfig implements ConfigControl {
     this.#cluster = cluster;
     this.#role = roleIn(cluster);
     this.#isPassive = !cluster && (options.resumesRuns === false || isAway);
+    this.#hasJoinSecret = parts.secrets.cipher.reachesOthers('members');
     this.#secrets = new ClusterSecrets({
       ...parts.secrets,
       isProvider: this.#role === 'member' && !options.ownConfig,
@@ -106,6 +110,8 @@ export class NodeConfig implements ConfigControl {
       {
         role: this.#role,
         origin: group === undefined ? system.node : nodeIdIn(group),
+        hasJoinSecret: this.#hasJoinSecret,
+        isNew: () => !this.#hasRead,
         inputs: this.#inputs,
         registry: cluster && parts.registry,
         shared: () => this.#shared,
@@ -128,10 +134,12 @@ export class NodeConfig implements ConfigControl {
     });
   }
 
-  /** Reads the files, and then the cluster's configuration if that is reachable. */
-  async start(): Promise<void> {
+  /** Reads the files, and then the cluster's configuration if that is reachable. Fails with CONFIG_DIFFERS. */
+  async start(): Promise<Result<void>> {
     const { system } = this.#parts;
-    if (this.#isPassive) return this.#startPassive();
+    if (this.#isPassive) return success(await this.#startPassive());
+    for (const ignored of this.#inputs.ignoredFiles())
+      system.log.warn('configuration file is not read', { ...ignored });
     if (this.#parts.membership()) this.#peers.listen();
     if (this.#cluster) {
       this.#opening = this.#open(this.#cluster);
@@ -139,6 +147,11 @@ export class NodeConfig implements ConfigControl {
     }
     await within(system.timers, FIRST_READ_MS, this.#reconcileNow());
     if (this.#cluster || Object.keys(this.#inputs.files).length > 0) this.#schedulePoll();
+    // Clusters without a join secret predate the shared configuration, and their nodes keep starting.
+    const files = this.#reconciler.conflicts.map((name) => this.#sourceOf(name));
+    return this.#hasJoinSecret && files.length > 0
+      ? failure('CONFIG_DIFFERS', { files })
+      : success(undefined);
   }
 
   /** Whether the node is in a cluster whose policy it has never read, and so must run nothing. */
@@ -176,21 +189,25 @@ export class NodeConfig implements ConfigControl {
    * Changes the registry between two reconciliations, and then tells the cluster. If that is
    * unreachable, it gets the change later.
    */
-  changeRegistry<T>(name: string, change: () => Promise<Result<T>>): Promise<Result<T>> {
+  changeRegistry<T>(
+    name: string,
+    by: string | undefined,
+    change: () => Promise<Result<T>>,
+  ): Promise<Result<T>> {
     if (!this.sharesRegistry()) return change();
     return this.#serially(async () => {
       const changed = await change();
       if (!changed.ok) return changed;
-      this.#reconciler.requested.add(name);
+      this.#reconciler.requested.set(name, by);
       await this.#reconcile();
       return changed;
     });
   }
 
   /** Tells the cluster, in the background, about a change that the registry already has. */
-  registryChanged(name: string): void {
+  registryChanged(name: string, by: string): void {
     if (!this.sharesRegistry()) return;
-    this.#reconciler.requested.add(name);
+    this.#reconciler.requested.set(name, by);
     this.#enqueue();
   }
 
@@ -200,8 +217,7 @@ export class NodeConfig implements ConfigControl {
   }
 
   view(): ConfigView {
-    const { items, drift, isConnected } = this.#reconciler;
-    const invalid = this.#inputs.problems().map(([name, reason]) => ({ name, reason }));
+    const { items, isConnected } = this.#reconciler;
     return {
       role: this.#role,
       isConnected,
@@ -211,8 +227,7 @@ export class NodeConfig implements ConfigControl {
           hash === null ? [] : [{ name, hash, by, atMs, text }],
         )
         .sort((a, b) => a.name.localeCompare(b.name)),
-      // The policy and the tenants have an alert of their own for an invalid file.
-      drift: [...drift, ...invalid.filter(({ name }) => name !== 'policy' && name !== 'tenants')],
+      drift: this.#drift(),
     };
   }
 
@@ -371,7 +386,9 @@ export class NodeConfig implements ConfigControl {
     const reconciler = this.#reconciler;
     const wasConnected = reconciler.isConnected;
     const published = await reconciler.reconcile(by);
-    this.#hasRead ||= wasConnected && !reconciler.failures.has('policy');
+    const isAgreed = !reconciler.failures.has('policy') && reconciler.conflicts.length === 0;
+    this.#hasRead ||= wasConnected && isAgreed;
+    this.#logDrift();
     this.#schedules = this.#schedulesInEffect();
     await install();
     this.#secrets.install();
@@ -380,6 +397,33 @@ export class NodeConfig implements ConfigControl {
     const isDone = published.ok && saved.ok && reconciler.failures.size === 0;
     this.#retryAtMs = isDone ? Number.POSITIVE_INFINITY : system.clock.monotonicMs() + RETRY_MS;
     return published.ok ? saved : published;
+  }
+
+  /** Returns the file from which the node has its own version of a document. */
+  #sourceOf(name: DocumentName): string {
+    const { options, cache } = this.#parts;
+    const isApplied = cache?.items.some(
+      ({ entry }) => entry.name === name && entry.origin === null,
+    );
+    return isApplied
+      ? `${name} in ${join(options.dataDir, CACHE_FILE)}`
+      : (this.#inputs.files[name] ?? name);
+  }
+
+  #logDrift(): void {
+    const drift = this.#drift();
+    for (const { name, reason } of drift)
+      if (this.#logged.get(name) !== reason)
+        this.#parts.system.log.warn('configuration drift', { item: name, reason });
+    this.#logged = new Map(drift.map(({ name, reason }) => [name, reason]));
+  }
+
+  #drift(): readonly Drift[] {
+    const invalid = this.#inputs.problems().map(([name, reason]) => ({ name, reason }));
+    // One node raises the alert for an invalid policy or tenants file, and sees only its own directory.
+    const hasOwnAlert = ({ name }: Drift) =>
+      !this.#cluster && (name === 'policy' || name === 'tenants');
+    return [...this.#reconciler.drift, ...invalid.filter((each) => !hasOwnAlert(each))];
   }
 
   #schedulesInEffect(): Schedules {

@@ -6,7 +6,16 @@
 import { type Clock, type Result, success } from '../../contracts/index.ts';
 import type { CachedItem } from './config-cache.ts';
 import { checkItem } from './config-files.ts';
-import { type Entry, type Item, isInRegistry, nextEntry, sectionOf } from './entry.ts';
+import {
+  DOCUMENTS,
+  type DocumentName,
+  type Entry,
+  type Item,
+  isDocument,
+  isInRegistry,
+  nextEntry,
+  sectionOf,
+} from './entry.ts';
 import type { LocalInputs } from './local-inputs.ts';
 import type { RegistryItems } from './registry-items.ts';
 import {
@@ -14,14 +23,19 @@ import {
   driftOf,
   type ItemFacts,
   isFollowed,
+  isForeign,
   isLocalEdit,
   isRevoked,
+  replacesLimits,
 } from './rules.ts';
 import { configUnavailable, type SharedEntries } from './shared-entries.ts';
 
 export interface ReconcilerParts {
   readonly role: ConfigRole;
   readonly origin: string;
+  readonly hasJoinSecret: boolean;
+  /** Whether the node has yet to agree with this cluster for the first time. */
+  readonly isNew: () => boolean;
   readonly inputs: LocalInputs;
   /** Undefined on a standalone node, whose registry needs no second record. */
   readonly registry: RegistryItems | undefined;
@@ -38,23 +52,33 @@ export interface Drift {
 }
 
 const FROM_FILE = 'a file';
+const CONFLICT =
+  "the file differs from the cluster's, so this node keeps all its own files and keys until they are equal";
 
 export class Reconciler {
   /** The newest known version of each item, by name. */
   readonly items: Map<string, CachedItem>;
-  /** The registry items that a command has changed on this node since the last pass. */
-  readonly requested = new Set<string>();
+  /** The registry items that a command has changed on this node since the last pass, with its user. */
+  readonly requested = new Map<string, string | undefined>();
   /** Why the cluster's version of an item could not be installed. */
   readonly failures = new Map<string, string>();
   drift: readonly Drift[] = [];
+  /**
+   * The files in which a new member contradicts the cluster. While there are any, the two exchange
+   * nothing. Only a node without a join secret keeps running then, and it shares its schedules.
+   */
+  conflicts: readonly DocumentName[] = [];
   readonly #parts: ReconcilerParts;
   #registryHashes: ReadonlyMap<string, string | undefined> = new Map();
-  readonly #pending = new Set<string>();
+  readonly #pending = new Map<string, string | undefined>();
+  /** The hashes of the saved items. For a new member, commands set them while it was standalone. */
+  readonly #inherited: ReadonlyMap<string, string | null>;
   #isStarting = true;
 
   constructor(parts: ReconcilerParts, cached: readonly CachedItem[]) {
     this.#parts = parts;
     this.items = new Map(cached.map((item) => [item.entry.name, item]));
+    this.#inherited = new Map(cached.map(({ entry }) => [entry.name, entry.hash]));
   }
 
   get isConnected(): boolean {
@@ -62,17 +86,21 @@ export class Reconciler {
   }
 
   isOwn(name: string): boolean {
-    return this.#parts.inputs.ownSections.has(sectionOf(name));
+    const section = sectionOf(name);
+    const isShared = section === 'schedules' && !this.#parts.hasJoinSecret;
+    const isHeldBack = this.conflicts.length > 0 && !isShared;
+    return isHeldBack || this.#parts.inputs.ownSections.has(section);
   }
 
   /** Fails with STATE_UNAVAILABLE if the node has an edit that the cluster did not take. */
   async reconcile(by = FROM_FILE): Promise<Result<void>> {
     const { inputs, registry } = this.#parts;
     // A request that arrives from here on may be for a change that this pass does not see.
-    for (const name of this.requested) this.#pending.add(name);
+    for (const [name, user] of this.requested) this.#pending.set(name, user);
     this.requested.clear();
     await inputs.read();
     await this.#pull();
+    this.#findConflicts();
     if (registry) this.#registryHashes = await registry.hashes();
     const published = await this.#publish(by);
     if (published.ok && this.isConnected) {
@@ -95,11 +123,17 @@ export class Reconciler {
 
   /** Decides which copy of each item is in effect. */
   decide(): void {
-    const drift: Drift[] = [];
+    const drift: Drift[] = this.conflicts.map((name) => ({ name, reason: CONFLICT }));
+    const follows = (facts: ItemFacts): boolean =>
+      isFollowed(facts, this.items.get(facts.name)?.isFollowed ?? false);
+    const refusesKeys = DOCUMENTS.map((name) => this.#factsOf(name)).some((facts) =>
+      replacesLimits(facts, follows(facts)),
+    );
     for (const name of this.#names()) {
       const [facts, known] = [this.#factsOf(name), this.items.get(name)];
-      const isOwn = this.isOwn(name);
-      const followed = !isOwn && isFollowed(facts, known?.isFollowed ?? false);
+      const isLiveKey = sectionOf(name) === 'keys' && Boolean(facts.entry?.hash);
+      const isOwn = this.isOwn(name) || (refusesKeys && isLiveKey);
+      const followed = !isOwn && follows(facts);
       if (known) {
         const { version, hash } = known.entry;
         const base = facts.local === hash ? { base: { version, hash } } : {};
@@ -113,15 +147,30 @@ export class Reconciler {
     this.drift = drift;
   }
 
+  /** A version that a command has set overrules a new node's file, unless the node has keys that the file limits. */
+  #findConflicts(): void {
+    const { role, inputs, isNew } = this.#parts;
+    const hasNewKeys = () =>
+      inputs.names().some((name) => sectionOf(name) === 'keys' && !this.items.has(name));
+    const contradicts = (name: DocumentName): boolean => {
+      const facts = this.#factsOf(name);
+      const local = this.#inherited.get(name) ?? facts.local;
+      return isForeign({ ...facts, local }) && (facts.entry?.origin !== null || hasNewKeys());
+    };
+    const shared = DOCUMENTS.filter((name) => !inputs.ownSections.has(name));
+    this.conflicts = role === 'member' && isNew() ? shared.filter(contradicts) : [];
+  }
+
+  /** The documents come first, so that a key is published after the rules that limit it. */
   #names(): ReadonlySet<string> {
-    const { inputs } = this.#parts;
-    return new Set([...this.items.keys(), ...inputs.names(), ...this.#registryHashes.keys()]);
+    const own = [...this.#parts.inputs.names(), ...this.#registryHashes.keys()];
+    return new Set([...DOCUMENTS, ...this.items.keys(), ...own]);
   }
 
   #factsOf(name: string): ItemFacts {
-    const { role, origin, inputs } = this.#parts;
+    const { role, origin, inputs, hasJoinSecret } = this.#parts;
     const { entry, base } = this.items.get(name) ?? {};
-    const facts = { name, role, origin, entry, base, isStarting: this.#isStarting };
+    const facts = { name, role, origin, entry, base, hasJoinSecret, isStarting: this.#isStarting };
     if (!isInRegistry(name)) {
       const own = inputs.item(name);
       return { ...facts, local: own === null ? null : own?.hash, hasFile: inputs.hasFile(name) };
@@ -166,11 +215,16 @@ export class Reconciler {
         const item = facts.local === null ? null : this.#ownItem(name);
         if (item === undefined) continue;
         const written = await this.#write(name, item, {
-          by,
+          by: this.#pending.get(name) ?? by,
           origin,
           isFromGuest: role === 'guest',
         });
         if (!written.ok) return written;
+        if (!written.value && isDocument(name)) {
+          // Another node that starts at the same time has provided other rules.
+          await this.#pull();
+          this.#findConflicts();
+        }
       }
       this.#pending.delete(name);
     }
@@ -198,7 +252,7 @@ export class Reconciler {
     if (!shared?.isCaughtUp || this.#parts.role !== 'member') return success(undefined);
     for (const [name, { entry, text }] of this.items) {
       const version = shared.entryOf(name)?.version ?? -1;
-      if (version >= entry.version) continue;
+      if (version >= entry.version || this.conflicts.length > 0) continue;
       const own = isInRegistry(name) ? this.#ownItem(name) : undefined;
       const content = own?.hash === entry.hash ? own.text : text;
       if (content === null && entry.hash !== null) continue;

@@ -1,5 +1,5 @@
 /** Decides between a node's own copy of an item and the cluster's. These are pure functions. */
-import { type Base, type Entry, isDocument, isSecret, sectionOf } from './entry.ts';
+import { type Base, EMPTY_HASH, type Entry, isDocument, isSecret, sectionOf } from './entry.ts';
 
 /** A guest has joined by invitation. It reads the cluster's configuration and does not change it. */
 export type ConfigRole = 'standalone' | 'member' | 'guest';
@@ -17,6 +17,8 @@ export interface ItemFacts {
   readonly hasFile: boolean;
   /** Whether the node's files are still as it found them at startup. */
   readonly isStarting: boolean;
+  /** Whether the node joined with a join secret. Such a node may lose its files at any restart. */
+  readonly hasJoinSecret: boolean;
 }
 
 /** Whether an item is a key that a command has revoked. Nothing brings such a key back. */
@@ -35,6 +37,7 @@ export function isLocalEdit(facts: ItemFacts): boolean {
   if (isSecret(facts.name)) return isSecretEdit(facts, entry);
   if (local === null) return base?.version === entry.version && mayRemove(facts);
   if (role === 'standalone') return base?.hash !== local;
+  if (isTruncatedPolicy(facts)) return false;
   return base?.version === entry.version || (entry.isFromGuest && role === 'member');
 }
 
@@ -51,16 +54,37 @@ function isSecretEdit({ base, local, origin }: ItemFacts, entry: Entry): boolean
   return wasEqual || isWithdrawn || (isNew && !isSetByCommand);
 }
 
+/** An empty file is valid, but is more often a failed write than a wish to lift every rule of a cluster. */
+const isTruncatedPolicy = ({ name, local }: ItemFacts): boolean =>
+  name === 'policy' && local === EMPTY_HASH;
+
+const liftsLimits = (name: string): boolean => name === 'policy' || name === 'tenants';
+
+/**
+ * Whether a node has a file that the cluster has never had, in place of one that it has or has
+ * removed. Neither can then replace the other without widening somebody's permissions.
+ */
+export const isForeign = ({ name, entry, local, origin }: ItemFacts): boolean =>
+  isDocument(name) &&
+  typeof local === 'string' &&
+  entry !== undefined &&
+  entry.origin !== origin &&
+  ![entry.hash, ...entry.previous].includes(local);
+
+/** Whether a guest keeps a policy or tenants of its own, under which the cluster's keys could do more. */
+export const replacesLimits = (facts: ItemFacts, followed: boolean): boolean =>
+  facts.role === 'guest' && liftsLimits(facts.name) && Boolean(facts.entry?.hash) && !followed;
+
 /** A schedule fires on any node, so a guest must share its own. It cannot replace another's. */
 const mayPublish = ({ name, role, entry, origin }: ItemFacts): boolean =>
   role !== 'guest' || (sectionOf(name) === 'schedules' && (!entry || entry.origin === origin));
 
 /** A missing file removes only what came from that file, because a node needs no files at all. */
-function mayRemove({ name, entry, origin, hasFile, isStarting }: ItemFacts): boolean {
+function mayRemove(facts: ItemFacts): boolean {
+  const { name, entry, origin, hasFile, isStarting, hasJoinSecret } = facts;
   if (hasFile) return true;
   // An editor may be about to write the file again, and meanwhile its limits must hold.
-  const liftsLimits = name === 'policy' || name === 'tenants';
-  return entry?.origin === origin && (isStarting || !liftsLimits);
+  return entry?.origin === origin && (!liftsLimits(name) || (isStarting && !hasJoinSecret));
 }
 
 /** Whether the cluster's version is in effect on the node, instead of its own copy. */
@@ -81,10 +105,14 @@ export function driftOf(facts: ItemFacts, followed: boolean): string | undefined
     return undefined;
   if (role === 'standalone' && !followed) return undefined;
   if (local === null) {
-    const isDeleted =
-      facts.base?.version === entry?.version && (facts.hasFile || entry?.origin === origin);
-    return isDeleted ? "it was deleted here, and the cluster's version stays in effect" : undefined;
+    if (facts.base?.version !== entry?.version) return undefined;
+    if (facts.hasFile) return "it was deleted here, and the cluster's version stays in effect";
+    return entry?.origin === origin && !facts.hasJoinSecret
+      ? 'it was deleted here, and the whole cluster loses it when this node restarts'
+      : undefined;
   }
+  if (followed && isTruncatedPolicy(facts))
+    return 'the file is empty, and is ignored; `skein apply` applies it';
   if (isSecret(name))
     return "the node's own secret differs from the cluster's, and is in effect here";
   // A guest may have keys of its own, and a revoked key in a file is harmless.

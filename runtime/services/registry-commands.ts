@@ -22,19 +22,26 @@ export class RegistryCommands {
     this.countPromotion = metrics ? countPromotions(metrics) : () => undefined;
   }
 
-  async register(skill: SkillPackage): Promise<Result<SkillPackage>> {
+  async register(skill: SkillPackage, by?: string): Promise<Result<SkillPackage>> {
     const { registry } = this.#skills;
-    const registered = await this.#parts.config.changeRegistry(skillItemName(skill), async () => {
-      const isNew = !registry.added().some(({ contentHash }) => contentHash === skill.contentHash);
-      const stored = await registry.register(skill);
-      if (stored.ok && isNew) await this.#audit({ type: 'skill.added', body: factsOf(skill) });
-      return stored;
-    });
+    const registered = await this.#parts.config.changeRegistry(
+      skillItemName(skill),
+      by,
+      async () => {
+        const isNew = !registry
+          .added()
+          .some(({ contentHash }) => contentHash === skill.contentHash);
+        const stored = await registry.register(skill);
+        if (stored.ok && isNew)
+          await this.#audit({ type: 'skill.added', body: { ...factsOf(skill), by: by ?? null } });
+        return stored;
+      },
+    );
     const hosted = registered.ok ? await this.#parts.actors?.host(skill.manifest.name) : undefined;
     return hosted?.ok === false ? hosted : registered;
   }
 
-  async remove(skill: string, version: string): Promise<Result<void>> {
+  async remove(skill: string, version: string, by?: string): Promise<Result<void>> {
     const name = `skills/${skill}@${version}`;
     const own = this.#skills.registry.added().find((each) => skillItemName(each) === name);
     const { config } = this.#parts;
@@ -44,12 +51,13 @@ export class RegistryCommands {
     }
     const remove = async (): Promise<Result<void>> => {
       const removed = await this.#skills.registry.remove(skill, version);
-      if (removed.ok) await this.#audit({ type: 'skill.removed', body: { skill, version } });
+      if (removed.ok)
+        await this.#audit({ type: 'skill.removed', body: { skill, version, by: by ?? null } });
       return removed;
     };
     // Removing a copy that differs from the cluster's makes way for the cluster's.
     const isDifferent = ![undefined, own?.contentHash].includes(config.sharedHash(name));
-    return isDifferent ? remove() : config.changeRegistry(name, remove);
+    return isDifferent ? remove() : config.changeRegistry(name, by, remove);
   }
 
   async publish(text: string, options: PublishOptions | undefined): Promise<Result<SkillPackage>> {
@@ -88,7 +96,7 @@ export class RegistryCommands {
     this.countPromotion(isEarlier ? 'rolled_back' : 'promoted');
     const body = { skill, version, contentHash, generation: promoted.value.hash, by, why };
     void this.#audit({ type: isEarlier ? 'skill.rolled-back' : 'skill.promoted', body });
-    config.registryChanged(`promotions/${skill}`);
+    config.registryChanged(`promotions/${skill}`, by);
     return promoted;
   }
 }

@@ -1,5 +1,5 @@
-/** Runs, at their default sizes, some drills that need no root and check their own results. */
-import { spawn } from 'node:child_process';
+/** Runs, at their default sizes, some drills that check their own results. */
+import { spawn, spawnSync } from 'node:child_process';
 import { expect } from 'vitest';
 import { finished, root } from '../support/skein-command.ts';
 import { withNats } from '../support/with-nats.ts';
@@ -15,8 +15,20 @@ const DRILLS = [
   'long-workflows',
 ];
 
-withNats.it.for(DRILLS)('the drill %s passes', { timeout: 1_800_000 }, async (name, { signal }) => {
+const LONG = { timeout: 1_800_000 };
+const hasNamespaces = spawnSync('unshare', ['--net', 'ip', 'link']).status === 0;
+
+async function expectPass(name: string, signal: AbortSignal): Promise<void> {
   const drill = spawn(process.execPath, ['scripts/drill.ts', name], { cwd: root, signal });
   const { code, stdout, stderr } = await finished(drill);
   expect(code, `${stdout}${stderr}`.slice(-4_000)).toBe(0);
+}
+
+withNats.it.for(DRILLS)('the drill %s passes', LONG, (name, { signal }) =>
+  expectPass(name, signal),
+);
+
+withNats.it('the drill production passes', LONG, async ({ signal, skip }) => {
+  skip(!hasNamespaces, 'it needs root and iproute2, for network namespaces');
+  await expectPass('production', signal);
 });

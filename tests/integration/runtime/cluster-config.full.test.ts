@@ -1,6 +1,6 @@
 /** Three members and a guest, each with its own data directory and HTTP API, share one configuration. */
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ApiKeys } from '../../../api/http/index.ts';
@@ -225,7 +225,7 @@ withNats.describe('the configuration of a cluster', { timeout: 120_000 }, () => 
     const [first, second] = ['1.0.0', '2.0.0'].map((version) =>
       packageOf(manifestOf('says', version), `export default () => '${version}'; ${padding}`),
     );
-    for (const skill of [first, second]) valueIn(await node('b').register(skill));
+    for (const skill of [first, second]) valueIn(await node('b').register(skill, { by: 'ada' }));
     await until(
       'c has both',
       () =>
@@ -253,7 +253,13 @@ withNats.describe('the configuration of a cluster', { timeout: 120_000 }, () => 
       'the audit log has the removal',
       async () => (await audited('skill.removed')).length > 0,
     );
-    expect(await audited('skill.added')).toHaveLength(2);
+    expect(await audited('skill.added')).toMatchObject([{ by: 'ada' }, { by: 'ada' }]);
+    expect(await audited('skill.removed')).toMatchObject([{ by: expect.any(String) }]);
+    expect(
+      node('a')
+        .config.view()
+        .items.find(({ name }) => name === 'skills/says@1.0.0')?.by,
+    ).toBe('ada');
     expect(await audited('skill.promoted')).toHaveLength(2);
     expect(await audited('skill.rolled-back')).toMatchObject([{ version: '1.0.0', by: 'ada' }]);
   });
@@ -339,8 +345,14 @@ withNats.describe('the configuration of a cluster', { timeout: 120_000 }, () => 
     );
     await stop('guest');
     cluster.dataDir('input', { 'schedules.yaml': schedule('report', YEARLY) });
-    expect((await skein('c', 'apply', folder, '--yes', '--prune')).stdout).toContain(
-      'remove schedules/s1',
+    cluster.dataDir('input', { 'aprovers.yml': '' });
+    expect(await skein('c', 'apply', folder, '--yes', '--prune')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('approvers.yaml'),
+    });
+    rmSync(join(folder, 'aprovers.yml'));
+    expect((await skein('c', 'apply', folder, '--yes', '--prune')).stdout).toMatch(
+      /remove schedules\/s1.*This removes: .*4 schedules/s,
     );
     await until('b has pruned them', async () => (await schedulesOf('b')).length < 2);
     expect(await schedulesOf('b')).toEqual([`report ${YEARLY}`]);
