@@ -108,6 +108,8 @@ const INHERITED_ENV = [
   /^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|REGION)$/,
   /^(SSL_CERT_\w+|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA)$/,
   /^((HTTPS?|NO)_PROXY|(https?|no)_proxy|SKEIN_PROXY_RESOLVES)$/,
+  // Without it, a node that starts after an edit during a test run first rebuilds the bundle.
+  /^SKEIN_TEST_BUNDLE$/,
 ];
 
 /**

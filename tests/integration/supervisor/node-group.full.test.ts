@@ -1,13 +1,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '@nats-io/transport-node';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { ControlClient } from '../../../api/index.ts';
 import { equalNodes } from '../../../ops/groups/group-options.ts';
 import type { RunningGroup } from '../../../ops/groups/start-group.ts';
+import { bundledSources } from '../../../scripts/bundle.js';
 import { startNodeGroup } from '../../../start.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { processesWith } from '../../support/processes.ts';
@@ -48,6 +49,30 @@ withNats.it(
     expect(supervisor.nodes()[0]?.pid).toBe(first?.pid);
     await started.value.stop();
     expect(processesWith(dataDir)).toEqual([]);
+  },
+);
+
+withNats.it(
+  "starts its nodes from the test runner's bundle, so that none rebuilds it",
+  async () => {
+    const bundle = await bundledSources();
+    vi.stubEnv('SKEIN_TEST_BUNDLE', bundle);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const started = await startNodeGroup({
+      dataDir: join(dataDir, 'bundled'),
+      settings: { cluster: 'bundled', threads: 1 },
+      nodes: equalNodes(1),
+    });
+    if (!started.ok) throw new Error(started.error.message);
+    const { supervisor, stop } = started.value;
+    onTestFinished(stop);
+    expect(await supervisor.ready()).toEqual({ ok: true, value: undefined });
+    const variables = readFileSync(`/proc/${supervisor.nodes()[0]?.pid}/environ`, 'utf8').split(
+      '\0',
+    );
+    expect(variables.filter((each) => each.startsWith('SKEIN_TEST_BUNDLE='))).toEqual([
+      `SKEIN_TEST_BUNDLE=${bundle}`,
+    ]);
   },
 );
 
