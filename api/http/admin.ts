@@ -83,7 +83,7 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
     ...admin,
     method: 'POST',
     path: '/v1/config',
-    summary: "Changes items of the cluster's configuration, and waits up to 2 s for every node.",
+    summary: "Changes items of the cluster's configuration, and waits up to 10 s for every node.",
     maxBodyBytes: INPUT_BYTES,
     body: Type.Object(
       {
@@ -163,7 +163,7 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
     ...admin,
     method: 'POST',
     path: '/v1/keys/{id}/revoke',
-    summary: 'Revokes an API key, and waits up to 2 s for every node.',
+    summary: 'Revokes an API key, and waits up to 10 s for every node.',
     answer: Type.Object({ revoked: text, nodes: NodesSchema }, closed),
     handle: async (request) => {
       const permitted = await request.permit(request.name);

@@ -29,7 +29,7 @@ export interface ConfigView {
 export interface ConfigControl {
   readonly view: () => ConfigView;
   /**
-   * Validates all items, writes those that differ, and waits up to 2 s for every node. Fails with
+   * Validates all items, writes those that differ, and waits up to 10 s for every node. Fails with
    * ARGUMENT_INVALID, CONFIG_INVALID, POLICY_INVALID, CONFIG_CONFLICT or STATE_UNAVAILABLE.
    * @example
    * await node.config.apply({ by: 'ada', items: { tenants: 'tenants: { acme: { runsAtOnce: 5 } }' } });

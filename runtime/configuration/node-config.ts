@@ -26,6 +26,7 @@ import { type ApplyReport, type ApplyRequest, planApply } from './apply.ts';
 import { ClusterSecrets, type ClusterSecretsParts } from './cluster-secrets.ts';
 import { auditEventOf } from './config-audit.ts';
 import { CACHE_FILE, type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
+import { ConfigConnection } from './config-connection.ts';
 import type { ConfigControl, ConfigView } from './config-control.ts';
 import {
   ConfigPeers,
@@ -38,7 +39,7 @@ import { LocalInputs } from './local-inputs.ts';
 import { type Drift, Reconciler } from './reconciler.ts';
 import type { RegistryItems } from './registry-items.ts';
 import type { ConfigRole } from './rules.ts';
-import { configUnavailable, SharedEntries } from './shared-entries.ts';
+import { configUnavailable } from './shared-entries.ts';
 
 export interface NodeConfigParts extends Pick<ConfigPeersParts, 'membership' | 'rateOf'> {
   readonly system: ActorSystem;
@@ -70,9 +71,7 @@ export class NodeConfig implements ConfigControl {
   readonly #reconciler: Reconciler;
   readonly #peers: ConfigPeers;
   readonly #serially = limitConcurrency(1);
-  readonly #firstRead = Promise.withResolvers<void>();
-  #shared: SharedEntries | undefined;
-  #opening: Promise<void> = Promise.resolve();
+  #connection: ConfigConnection | undefined;
   #hasRead: boolean;
   #saved: string;
   #schedules: Schedules;
@@ -114,7 +113,7 @@ export class NodeConfig implements ConfigControl {
         isNew: () => !this.#hasRead,
         inputs: this.#inputs,
         registry: cluster && parts.registry,
-        shared: () => this.#shared,
+        shared: () => this.#connection?.entries,
         clock: system.clock,
         onWritten: async (item, before) => {
           const event = auditEventOf(item, before);
@@ -142,8 +141,10 @@ export class NodeConfig implements ConfigControl {
       system.log.warn('configuration file is not read', { ...ignored });
     if (this.#parts.membership()) this.#peers.listen();
     if (this.#cluster) {
-      this.#opening = this.#open(this.#cluster);
-      await within(system.timers, FIRST_READ_MS, this.#firstRead.promise);
+      const { log, timers } = system;
+      const onChange = () => this.#enqueue();
+      this.#connection = new ConfigConnection({ cluster: this.#cluster, log, timers, onChange });
+      await within(timers, FIRST_READ_MS, this.#connection.firstRead);
     }
     await within(system.timers, FIRST_READ_MS, this.#reconcileNow());
     if (this.#cluster || Object.keys(this.#inputs.files).length > 0) this.#schedulePoll();
@@ -252,8 +253,7 @@ export class NodeConfig implements ConfigControl {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
-    await this.#opening;
-    await this.#shared?.close();
+    await this.#connection?.close();
     await this.#serially(async () => undefined);
   }
 
@@ -311,7 +311,7 @@ export class NodeConfig implements ConfigControl {
     const isBehind = ({ name, version }: Versions[number]): boolean =>
       (items.get(name)?.entry.version ?? -1) < version;
     for (const { name } of versions.filter(isBehind))
-      if ((await this.#shared?.refresh(name))?.ok !== true) break;
+      if ((await this.#connection?.entries?.refresh(name))?.ok !== true) break;
     const reconciled = await this.#reconcileNow();
     if (!reconciled.ok) return reconciled.error.message;
     for (const wanted of versions) {
@@ -336,23 +336,6 @@ export class NodeConfig implements ConfigControl {
     }
     this.#secrets.install();
     await this.#parts.install();
-  }
-
-  async #open(cluster: Cluster): Promise<void> {
-    const { log } = this.#parts.system;
-    const state = await cluster.openState('skills', log);
-    if (state.ok) {
-      this.#shared = new SharedEntries(state.value, () => {
-        this.#firstRead.resolve();
-        this.#enqueue();
-      });
-      return;
-    }
-    log.warn('cluster configuration unreachable', { reason: state.error.message });
-    this.#firstRead.resolve();
-    this.#parts.system.timers.after(RETRY_MS, () => {
-      if (!this.#isClosed) this.#opening = this.#open(cluster);
-    });
   }
 
   #schedulePoll(): void {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { jetStreamIn, startExternalNats } from '../../support/external-nats.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { freePort } from '../../support/ports.ts';
 import { dataDir, finished, startSkein } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -26,6 +27,25 @@ it.each([undefined, 'false'])(
     expect(existsSync(unused)).toBe(false);
   },
 );
+
+withNats.it('passes /readyz only once its HTTP API answers', { timeout: 120_000 }, async () => {
+  const [own, http, metrics] = [dataDir(), await freePort(), await freePort()];
+  const ports = ['--http-port', `${http}`, '--metrics-port', `${metrics}`];
+  const node = startSkein(['node', '--threads', '1', ...ports], own.path);
+  const ended = finished(node);
+  onTestFinished(async () => {
+    node.kill('SIGINT');
+    await ended;
+    own.remove();
+  });
+  const passes = (port: number, path: string) =>
+    fetch(`http://127.0.0.1:${port}${path}`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  await until('/readyz passes', () => passes(metrics, '/readyz'), 100_000);
+  expect(await passes(http, '/v1/health')).toBe(true);
+});
 
 withNats.describe('a node behind a proxy', () => {
   let nats: Awaited<ReturnType<typeof startExternalNats>>;
