@@ -267,7 +267,7 @@ export interface SkillContext {
      * @example
      * const { status, body } = await ctx.http.request({
      *   url: 'https://api.example.com/orders',
-     *   headers: { authorization: { secret: 'SHOP_TOKEN', prefix: 'Bearer ' } },
+     *   headers: { authorization: { secret: 'shop', prefix: 'Bearer ' } },
      * });
      */
     readonly request: (request: HttpRequest) => Promise<HttpResponse>;

@@ -116,7 +116,7 @@ export const ERROR_TABLE = {
   CONFIG_DIFFERS: badInput<{ files: readonly string[] }>(
     (d) =>
       `this node is new to its cluster, whose configuration differs from ${d.files.join(' and ')}; ignoring either could widen permissions`,
-    "Delete the file to take the cluster's version, or give it to the cluster with `skein apply` on a running node. With --own-config, the node keeps its own.",
+    "Delete the file to take the cluster's version, or give it to the cluster with `skein apply` on a running node. With --own-config, the node keeps its own files. cluster-config.json has the only copy of the rules and secrets that commands set on a standalone node, so keep a copy of it.",
   ),
   INPUT_INVALID: badInput<Mismatch & { of: string }>(
     (d) => `invalid input for ${d.of}: ${mismatch(d)}`,

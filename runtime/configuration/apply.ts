@@ -4,7 +4,7 @@ import { failure, type Result, success } from '../../contracts/index.ts';
 import type { CachedItem } from './config-cache.ts';
 import { checkItem, checkItemName } from './config-files.ts';
 import type { NodeReach } from './config-peers.ts';
-import type { Item } from './entry.ts';
+import { type Item, isSecret } from './entry.ts';
 import { isRevoked } from './rules.ts';
 
 /** A change to the configuration of a cluster or a standalone node. */
@@ -61,7 +61,9 @@ export function planApply(
     if (!item.ok) return item;
     const { entry, text: before = null } = current.get(name) ?? {};
     const wanted = item.value?.hash ?? null;
-    if (wanted === (entry?.hash ?? null) || isRevoked(entry)) continue;
+    // Setting a secret that a node has provided makes it independent of that node.
+    const isTakenOver = isSecret(name) && wanted !== null && entry?.origin !== null;
+    if ((wanted === (entry?.hash ?? null) && !isTakenOver) || isRevoked(entry)) continue;
     writes.set(name, item.value);
     changes.push({ name, before, after: item.value?.text ?? null });
     versions.push([name, entry?.version, wanted]);

@@ -23,6 +23,7 @@ export interface ClusterSecretsParts {
   readonly shared: Pick<SharedSecrets, 'write'>;
   /** Whether the node gives its own secrets to a cluster. */
   readonly isProvider: boolean;
+  readonly isGuest: boolean;
   readonly items: () => ReadonlyMap<string, CachedItem>;
 }
 
@@ -66,7 +67,7 @@ export class ClusterSecrets {
     const stored = new Set(this.#installed.keys());
     for (const [name, text] of Object.entries(items).filter(([name]) => isSecret(name))) {
       if (text === null) continue;
-      const secret = secretIn(name, text);
+      const secret = secretIn(name, text, this.#parts.isGuest);
       if (!secret.ok) return secret;
       if (!stored.has(name) && stored.add(name).size > LIMITS.secrets) {
         const expected = `at most ${LIMITS.secrets} secrets in a cluster`;
@@ -121,9 +122,11 @@ export class ClusterSecrets {
   }
 
   #decrypt(name: string, text: string): Secret | undefined {
-    const secret = this.#parts.cipher.decrypt(name, JSON.parse(text));
-    const again = secret && this.#itemOf(name, secret);
-    if (again && again.hash !== itemOf(name, text).hash) this.#outdated.set(name, again);
+    const { cipher } = this.#parts;
+    const item = JSON.parse(text);
+    const secret = cipher.decrypt(name, item);
+    if (secret && !cipher.isCurrent(name, item))
+      this.#outdated.set(name, this.#itemOf(name, secret));
     else this.#outdated.delete(name);
     return secret;
   }
@@ -134,7 +137,7 @@ export class ClusterSecrets {
 }
 
 /** Parses a secret of a request. The parser's message is dropped, because it quotes the text. */
-function secretIn(name: string, text: string): Result<Secret> {
+function secretIn(name: string, text: string, isGuest: boolean): Result<Secret> {
   const invalid = (found: string, expected: string) =>
     failure('CONFIG_INVALID', { file: name, found, expected });
   let given: unknown;
@@ -144,10 +147,16 @@ function secretIn(name: string, text: string): Result<Secret> {
     return invalid('other text', 'JSON such as {"value": "…", "hosts": ["api.example.com"]}');
   }
   const secret = checkSecret(given, name);
-  return secret.ok && secret.value.share === 'none'
-    ? invalid(
-        'share: none',
-        "members or all; a node's secrets file holds the secrets that it keeps to itself",
-      )
-    : secret;
+  if (!secret.ok) return secret;
+  const { hosts, share = 'members' } = secret.value;
+  const url = hosts.find((host) => /[/*\s]/.test(host));
+  if (url !== undefined) return invalid(`the host ${url}`, 'an exact HOST or HOST:PORT');
+  if (share === 'none')
+    return invalid(
+      'share: none',
+      "members or all; only a node's secrets file can keep a secret to that node",
+    );
+  if (isGuest && share !== 'all')
+    return invalid('share: members', "share: all, because a guest lacks the members' key");
+  return secret;
 }

@@ -29,6 +29,8 @@ const CacheSchema = Type.Object({
   /** The ID of the cluster. Null for a standalone node. */
   cluster: nullableText,
   writtenAtMs: Type.Number(),
+  /** Set while the node uses its own configuration, and so has not agreed with the cluster's. */
+  isApart: Type.Optional(Type.Boolean()),
   items: Type.Array(CachedItemSchema),
 });
 export type CachedItem = Static<typeof CachedItemSchema>;

@@ -53,6 +53,13 @@ export const isSecret = (name: string): boolean => sectionOf(name) === 'secrets'
 export const isInRegistry = (name: string): boolean =>
   ['skills', 'promotions'].includes(sectionOf(name));
 
+/** The first half of a secret's hash identifies its value, and the second its restrictions. */
+const HALF = 32;
+export const hasSameValue = (one: string, other: string): boolean =>
+  one.slice(0, -HALF) === other.slice(0, -HALF);
+export const hasSameRestrictions = (one: string, other: string): boolean =>
+  one.slice(-HALF) === other.slice(-HALF);
+
 /** Hashes valid content. The layout of JSON does not count. */
 export function itemOf(name: string, text: string): Item {
   if (isDocument(name)) return { hash: hash('sha256', text), text };
@@ -60,8 +67,12 @@ export function itemOf(name: string, text: string): Item {
   const formatted = JSON.stringify(value, null, 2);
   // Machines keep the same plan in different folders.
   if (sectionOf(name) === 'schedules') delete value.request.target.folder;
-  // Each encryption of a secret differs, and its `digest` does not.
-  if (sectionOf(name) === 'secrets') delete value.encrypted;
+  if (isSecret(name)) {
+    // Each encryption of a secret differs, and its `digest` does not.
+    const { encrypted: _, digest, ...restrictions } = value;
+    const halves = [digest, restrictions].map((each) => hash('sha256', canonicalJson(each)));
+    return { hash: halves.map((each) => each.slice(0, HALF)).join(''), text: formatted };
+  }
   return { hash: hash('sha256', canonicalJson(value)), text: formatted };
 }
 

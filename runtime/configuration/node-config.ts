@@ -2,7 +2,7 @@
  * The configuration of a node. It reconciles whenever a file or the cluster's state changes, saves
  * the result, and serves the commands that change the configuration.
  */
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { isInCluster, readClusterJson } from '../../cluster/index.ts';
 import {
   failure,
@@ -25,7 +25,7 @@ import { auditTo } from '../policy/audit-operator.ts';
 import { type ApplyReport, type ApplyRequest, planApply } from './apply.ts';
 import { ClusterSecrets, type ClusterSecretsParts } from './cluster-secrets.ts';
 import { auditEventOf } from './config-audit.ts';
-import { CACHE_FILE, type CachedItem, type ConfigCache, writeCache } from './config-cache.ts';
+import { type ConfigCache, writeCache } from './config-cache.ts';
 import { ConfigConnection } from './config-connection.ts';
 import type { ConfigControl, ConfigView } from './config-control.ts';
 import {
@@ -40,6 +40,7 @@ import { type Drift, Reconciler } from './reconciler.ts';
 import type { RegistryItems } from './registry-items.ts';
 import type { ConfigRole } from './rules.ts';
 import { configUnavailable } from './shared-entries.ts';
+import { appliedItems, inheritedItems, placeOf } from './standalone-items.ts';
 
 export interface NodeConfigParts extends Pick<ConfigPeersParts, 'membership' | 'rateOf'> {
   readonly system: ActorSystem;
@@ -65,6 +66,8 @@ export class NodeConfig implements ConfigControl {
   readonly #role: ConfigRole;
   /** A temporary node, or one that runs outside its cluster, obeys the saved copy and changes nothing. */
   readonly #isPassive: boolean;
+  /** Whether the node gives its files to a cluster. */
+  readonly #isProvider: boolean;
   readonly #hasJoinSecret: boolean;
   readonly #inputs: LocalInputs;
   readonly #secrets: ClusterSecrets;
@@ -73,6 +76,8 @@ export class NodeConfig implements ConfigControl {
   readonly #serially = limitConcurrency(1);
   #connection: ConfigConnection | undefined;
   #hasRead: boolean;
+  /** Whether the node has ever used the cluster's configuration, without contradicting it. */
+  #hasAgreed: boolean;
   #saved: string;
   #schedules: Schedules;
   /** The drift that the log has reported, by item. */
@@ -92,25 +97,30 @@ export class NodeConfig implements ConfigControl {
     this.#cluster = cluster;
     this.#role = roleIn(cluster);
     this.#isPassive = !cluster && (options.resumesRuns === false || isAway);
+    this.#isProvider = this.#role === 'member' && !options.ownConfig;
     this.#hasJoinSecret = parts.secrets.cipher.reachesOthers('members');
     this.#secrets = new ClusterSecrets({
       ...parts.secrets,
-      isProvider: this.#role === 'member' && !options.ownConfig,
+      isProvider: this.#isProvider,
+      isGuest: this.#role === 'guest',
       items: () => this.#reconciler.items,
     });
     this.#inputs = new LocalInputs(options, () => this.#secrets.ownItems());
     this.#schedules = options.schedules ?? new Map();
     const isCurrent = this.#isPassive || cache?.cluster === (cluster?.id ?? null);
-    const cached = isCurrent ? (cache?.items ?? []) : inheritedItems(cache, this.#role);
+    const inherited = this.#isProvider ? inheritedItems(cache) : [];
+    const cached = isCurrent ? (cache?.items ?? []) : inherited;
+    this.#hasAgreed = isCurrent && !cache?.isApart && !options.ownConfig;
     this.#hasRead = !cluster || isCurrent;
-    this.#saved = isCurrent || (!cache && !cluster) ? JSON.stringify(cached) : '';
+    const isSaved = isCurrent || (!cache && !cluster);
+    this.#saved = isSaved ? JSON.stringify([cached, cache?.isApart ?? false]) : '';
     const audit = auditTo(parts.journal, system.log);
     this.#reconciler = new Reconciler(
       {
         role: this.#role,
         origin: group === undefined ? system.node : nodeIdIn(group),
         hasJoinSecret: this.#hasJoinSecret,
-        isNew: () => !this.#hasRead,
+        isNew: () => !this.#hasAgreed,
         inputs: this.#inputs,
         registry: cluster && parts.registry,
         shared: () => this.#connection?.entries,
@@ -135,8 +145,13 @@ export class NodeConfig implements ConfigControl {
 
   /** Reads the files, and then the cluster's configuration if that is reachable. Fails with CONFIG_DIFFERS. */
   async start(): Promise<Result<void>> {
-    const { system } = this.#parts;
+    const { system, cache, options } = this.#parts;
     if (this.#isPassive) return success(await this.#startPassive());
+    const applied = this.#cluster ? appliedItems(cache) : [];
+    if (applied.length > 0 && !this.#isProvider) {
+      const names = applied.map(({ entry }) => entry.name).join(', ');
+      return failure('CONFIG_DIFFERS', { files: [placeOf(names.slice(0, 500), options.dataDir)] });
+    }
     for (const ignored of this.#inputs.ignoredFiles())
       system.log.warn('configuration file is not read', { ...ignored });
     if (this.#parts.membership()) this.#peers.listen();
@@ -149,10 +164,16 @@ export class NodeConfig implements ConfigControl {
     await within(system.timers, FIRST_READ_MS, this.#reconcileNow());
     if (this.#cluster || Object.keys(this.#inputs.files).length > 0) this.#schedulePoll();
     // Clusters without a join secret predate the shared configuration, and their nodes keep starting.
-    const files = this.#reconciler.conflicts.map((name) => this.#sourceOf(name));
-    return this.#hasJoinSecret && files.length > 0
-      ? failure('CONFIG_DIFFERS', { files })
-      : success(undefined);
+    const files = this.#hasJoinSecret ? this.#conflictingFiles() : [];
+    if (files.length > 0) return failure('CONFIG_DIFFERS', { files });
+    for (const { name, hash } of applied.map(({ entry }) => entry)) {
+      const now = this.#reconciler.items.get(name)?.entry;
+      if (now && ![now.hash, ...now.previous].includes(hash))
+        system.log.warn("the cluster's version replaces one that was set on this node", {
+          item: name,
+        });
+    }
+    return success(undefined);
   }
 
   /** Whether the node is in a cluster whose policy it has never read, and so must run nothing. */
@@ -371,6 +392,7 @@ export class NodeConfig implements ConfigControl {
     const published = await reconciler.reconcile(by);
     const isAgreed = !reconciler.failures.has('policy') && reconciler.conflicts.length === 0;
     this.#hasRead ||= wasConnected && isAgreed;
+    this.#hasAgreed ||= wasConnected && isAgreed && !this.#parts.options.ownConfig;
     this.#logDrift();
     this.#schedules = this.#schedulesInEffect();
     await install();
@@ -382,15 +404,16 @@ export class NodeConfig implements ConfigControl {
     return published.ok ? saved : published;
   }
 
-  /** Returns the file from which the node has its own version of a document. */
-  #sourceOf(name: DocumentName): string {
+  /** Names the files that keep a new member out of its cluster. */
+  #conflictingFiles(): readonly string[] {
     const { options, cache } = this.#parts;
-    const isApplied = cache?.items.some(
-      ({ entry }) => entry.name === name && entry.origin === null,
-    );
-    return isApplied
-      ? `${name} in ${join(options.dataDir, CACHE_FILE)}`
-      : (this.#inputs.files[name] ?? name);
+    const problems = new Map(this.#inputs.problems());
+    return this.#reconciler.conflicts.map((name) => {
+      if (appliedItems(cache).some(({ entry }) => entry.name === name))
+        return placeOf(name, options.dataDir);
+      const file = this.#inputs.files[name] ?? name;
+      return problems.has(name) ? `the invalid ${file} (${problems.get(name)})` : file;
+    });
   }
 
   #logDrift(): void {
@@ -426,10 +449,12 @@ export class NodeConfig implements ConfigControl {
   #save(): Result<void> {
     const { options, system } = this.#parts;
     const items = [...this.#reconciler.items.values()];
-    const text = JSON.stringify(items);
+    const isApart = this.#cluster !== undefined && !this.#hasAgreed;
+    const text = JSON.stringify([items, isApart]);
     if (options.dataDir === 'memory' || !this.#hasRead || text === this.#saved)
       return success(undefined);
-    const cache = { cluster: this.#cluster?.id ?? null, writtenAtMs: system.clock.wallMs(), items };
+    const head = { cluster: this.#cluster?.id ?? null, writtenAtMs: system.clock.wallMs() };
+    const cache = { ...head, ...(isApart && { isApart }), items };
     const written = writeCache(options.dataDir, cache);
     if (written.ok) this.#saved = text;
     return written;
@@ -440,20 +465,4 @@ function roleIn(cluster: Cluster | undefined): ConfigRole {
   if (!cluster) return 'standalone';
   const joined = readClusterJson(dirname(cluster.options.memberKeysFile));
   return joined.ok && joined.value?.invitation === undefined ? 'member' : 'guest';
-}
-
-/**
- * A standalone node that grows into a cluster brings along what commands have set. Version 0 loses
- * to whatever the cluster already has.
- */
-function inheritedItems(cache: ConfigCache | undefined, role: ConfigRole): readonly CachedItem[] {
-  if (role !== 'member' || cache?.cluster !== null) return [];
-  return cache.items
-    .filter(({ entry }) => entry.origin === null)
-    .map(({ entry, text, isFollowed, local }) => ({
-      entry: { ...entry, version: 0 },
-      text,
-      isFollowed,
-      local,
-    }));
 }

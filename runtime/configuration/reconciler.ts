@@ -20,10 +20,10 @@ import type { LocalInputs } from './local-inputs.ts';
 import type { RegistryItems } from './registry-items.ts';
 import {
   type ConfigRole,
+  contradicts,
   driftOf,
   type ItemFacts,
   isFollowed,
-  isForeign,
   isLocalEdit,
   isRevoked,
   replacesLimits,
@@ -53,7 +53,7 @@ export interface Drift {
 
 const FROM_FILE = 'a file';
 const CONFLICT =
-  "the file differs from the cluster's, so this node keeps all its own files and keys until they are equal";
+  "the file is invalid or differs from the cluster's, so this node keeps all its own files and keys until they are equal";
 
 export class Reconciler {
   /** The newest known version of each item, by name. */
@@ -71,14 +71,16 @@ export class Reconciler {
   readonly #parts: ReconcilerParts;
   #registryHashes: ReadonlyMap<string, string | undefined> = new Map();
   readonly #pending = new Map<string, string | undefined>();
-  /** The hashes of the saved items. For a new member, commands set them while it was standalone. */
+  /** The hashes of the items that commands set while the node was standalone. */
   readonly #inherited: ReadonlyMap<string, string | null>;
   #isStarting = true;
 
   constructor(parts: ReconcilerParts, cached: readonly CachedItem[]) {
     this.#parts = parts;
     this.items = new Map(cached.map((item) => [item.entry.name, item]));
-    this.#inherited = new Map(cached.map(({ entry }) => [entry.name, entry.hash]));
+    this.#inherited = new Map(
+      cached.flatMap(({ entry }) => (entry.version === 0 ? [[entry.name, entry.hash]] : [])),
+    );
   }
 
   get isConnected(): boolean {
@@ -147,18 +149,18 @@ export class Reconciler {
     this.drift = drift;
   }
 
-  /** A version that a command has set overrules a new node's file, unless the node has keys that the file limits. */
   #findConflicts(): void {
     const { role, inputs, isNew } = this.#parts;
-    const hasNewKeys = () =>
-      inputs.names().some((name) => sectionOf(name) === 'keys' && !this.items.has(name));
-    const contradicts = (name: DocumentName): boolean => {
+    this.conflicts = [];
+    if (role !== 'member' || !isNew()) return;
+    const hasNewKeys = inputs
+      .names()
+      .some((name) => sectionOf(name) === 'keys' && !this.items.has(name));
+    this.conflicts = DOCUMENTS.filter((name) => {
       const facts = this.#factsOf(name);
       const local = this.#inherited.get(name) ?? facts.local;
-      return isForeign({ ...facts, local }) && (facts.entry?.origin !== null || hasNewKeys());
-    };
-    const shared = DOCUMENTS.filter((name) => !inputs.ownSections.has(name));
-    this.conflicts = role === 'member' && isNew() ? shared.filter(contradicts) : [];
+      return !inputs.ownSections.has(name) && contradicts({ ...facts, local }, hasNewKeys);
+    });
   }
 
   /** The documents come first, so that a key is published after the rules that limit it. */

@@ -1,5 +1,14 @@
 /** Decides between a node's own copy of an item and the cluster's. These are pure functions. */
-import { type Base, EMPTY_HASH, type Entry, isDocument, isSecret, sectionOf } from './entry.ts';
+import {
+  type Base,
+  EMPTY_HASH,
+  type Entry,
+  hasSameRestrictions,
+  hasSameValue,
+  isDocument,
+  isSecret,
+  sectionOf,
+} from './entry.ts';
 
 /** A guest has joined by invitation. It reads the cluster's configuration and does not change it. */
 export type ConfigRole = 'standalone' | 'member' | 'guest';
@@ -43,15 +52,17 @@ export function isLocalEdit(facts: ItemFacts): boolean {
 
 /**
  * Operators rotate a secret by replacing nodes, so a value that the cluster has never had is an edit
- * even on an empty disk. When a node withdraws its secret, another node that still has it provides it.
+ * even on an empty disk, if it keeps the restrictions. When a node withdraws its secret, another
+ * node that has the same one provides it.
  */
 function isSecretEdit({ base, local, origin }: ItemFacts, entry: Entry): boolean {
   const wasEqual = base?.version === entry.version;
   if (!local) return wasEqual && entry.origin === origin;
-  const isWithdrawn = entry.hash === null && entry.origin !== null;
-  const isSetByCommand = entry.hash !== null && entry.origin === null;
-  const isNew = base?.hash !== local && !entry.previous.includes(local);
-  return wasEqual || isWithdrawn || (isNew && !isSetByCommand);
+  if (wasEqual) return true;
+  const isFromNode = entry.origin !== null;
+  const isNew = base?.hash !== local && !entry.previous.some((old) => hasSameValue(old, local));
+  if (entry.hash === null) return isNew || (isFromNode && entry.previous.at(-1) === local);
+  return isNew && isFromNode && hasSameRestrictions(entry.hash, local);
 }
 
 /** An empty file is valid, but is more often a failed write than a wish to lift every rule of a cluster. */
@@ -61,15 +72,16 @@ const isTruncatedPolicy = ({ name, local }: ItemFacts): boolean =>
 const liftsLimits = (name: string): boolean => name === 'policy' || name === 'tenants';
 
 /**
- * Whether a node has a file that the cluster has never had, in place of one that it has or has
- * removed. Neither can then replace the other without widening somebody's permissions.
+ * Whether a new member's file and the cluster's version cannot replace each other without widening
+ * somebody's permissions. Keys are limited by the file that they were created under. Without keys,
+ * the node's file yields to a version that has replaced it, or that a command has set.
  */
-export const isForeign = ({ name, entry, local, origin }: ItemFacts): boolean =>
-  isDocument(name) &&
-  typeof local === 'string' &&
-  entry !== undefined &&
-  entry.origin !== origin &&
-  ![entry.hash, ...entry.previous].includes(local);
+export function contradicts(facts: ItemFacts, hasNewKeys: boolean): boolean {
+  const { name, entry, local, origin, hasJoinSecret } = facts;
+  if (local === undefined) return liftsLimits(name) && (hasJoinSecret || entry !== undefined);
+  if (local === null || !entry || local === entry.hash || entry.origin === origin) return false;
+  return hasNewKeys || (entry.origin !== null && !entry.previous.includes(local));
+}
 
 /** Whether a guest keeps a policy or tenants of its own, under which the cluster's keys could do more. */
 export const replacesLimits = (facts: ItemFacts, followed: boolean): boolean =>

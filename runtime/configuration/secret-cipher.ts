@@ -83,9 +83,10 @@ export class SecretCipher {
       plain,
       share: share === 'all' ? share : ('members' as const),
     };
-    const seed = this.#widestSeed(restrictions.share) ?? this.#seeds.directory[0];
+    const seed = this.#seedFor(restrictions.share);
     const context = contextOf(name, restrictions);
-    const digest = createHmac('sha256', derive(seed, 'digest')).update(context + value);
+    const digestKey = derive(this.#seeds.admission ?? seed, 'digest');
+    const digest = createHmac('sha256', digestKey).update(`${name} ${value}`);
     const encrypted = this.#valuesOf(seed).seal(context, value);
     return {
       ...restrictions,
@@ -95,18 +96,29 @@ export class SecretCipher {
   }
 
   /** Returns undefined if the node lacks the key, or the item was altered. */
-  decrypt(
-    name: string,
-    { digest: _, encrypted, ...restrictions }: EncryptedSecret,
-  ): Secret | undefined {
-    const widest = this.#widestSeed(restrictions.share);
-    const bytes = Buffer.from(encrypted, 'base64url');
-    for (const seed of [...(widest ? [widest] : []), ...this.#seeds.directory]) {
-      const value = this.#valuesOf(seed).openBytes(contextOf(name, restrictions), bytes);
-      const secret = value && checkSecret({ ...restrictions, value: value.toString() }, name);
-      if (secret?.ok) return secret.value;
+  decrypt(name: string, item: EncryptedSecret): Secret | undefined {
+    for (const seed of [this.#seedFor(item.share), ...this.#seeds.directory]) {
+      const secret = this.#decryptWith(seed, name, item);
+      if (secret) return secret;
     }
     return undefined;
+  }
+
+  /** Whether a secret is encrypted with the key that this node would use now. */
+  isCurrent(name: string, item: EncryptedSecret): boolean {
+    return this.#decryptWith(this.#seedFor(item.share), name, item) !== undefined;
+  }
+
+  #decryptWith(seed: Uint8Array, name: string, item: EncryptedSecret): Secret | undefined {
+    const { digest: _, encrypted, ...restrictions } = item;
+    const bytes = Buffer.from(encrypted, 'base64url');
+    const value = this.#valuesOf(seed).openBytes(contextOf(name, restrictions), bytes);
+    const secret = value && checkSecret({ ...restrictions, value: value.toString() }, name);
+    return secret?.ok ? secret.value : undefined;
+  }
+
+  #seedFor(share: Share): Uint8Array {
+    return this.#widestSeed(share) ?? this.#seeds.directory[0];
   }
 
   #widestSeed(share: Share): Uint8Array | undefined {

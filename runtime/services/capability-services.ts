@@ -95,7 +95,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     onChange: (names) => {
       if (names.ok) system.log.info('secrets reloaded', { file: secretsFile, names: names.value });
       else
-        system.log.error('secrets reload failed; no secret is available', {
+        system.log.error("secrets reload failed; the node's own secrets are unavailable", {
           reason: names.error.message,
         });
     },

@@ -69,7 +69,7 @@ export class SecretStore implements Secrets {
   readonly #sources: SecretSources;
   #own: { readonly version: string; readonly read: Result<SecretMap> } | undefined;
   #all:
-    | { readonly own: SecretMap; readonly version: number; readonly secrets: SecretMap }
+    | { readonly own: Result<SecretMap>; readonly version: number; readonly secrets: SecretMap }
     | undefined;
   /** Includes rotated values, because a service may echo an old secret later. */
   readonly #values = new Set<string>();
@@ -80,16 +80,17 @@ export class SecretStore implements Secrets {
 
   /** Fails with SECRETS_UNUSABLE. */
   load(): Result<void> {
-    const read = this.#current();
-    return read.ok ? success(undefined) : read;
+    this.#current();
+    const own = this.own();
+    return own.ok ? success(undefined) : own;
   }
 
   find(name: string): Result<Secret> {
-    const read = this.#current();
-    if (!read.ok)
-      return unavailable(name, `the secrets are currently unusable: ${read.error.message}`);
-    const secret = read.value.get(name);
-    return secret ? success(secret) : unavailable(name, 'no secret with that name is configured');
+    const secret = this.#current().get(name);
+    if (secret) return success(secret);
+    const own = this.own();
+    const problem = !own.ok && `the secrets are currently unusable: ${own.error.message}`;
+    return unavailable(name, problem || 'no secret with that name is configured');
   }
 
   values(): readonly string[] {
@@ -99,9 +100,7 @@ export class SecretStore implements Secrets {
 
   /** Returns where each secret may be used, by name and without its value. */
   restrictions(): ReadonlyMap<string, Omit<Secret, 'value'>> {
-    const read = this.#current();
-    const secrets = read.ok ? [...read.value] : [];
-    return new Map(secrets.map(([name, { value: _, ...rest }]) => [name, rest]));
+    return new Map([...this.#current()].map(([name, { value: _, ...rest }]) => [name, rest]));
   }
 
   /** Returns the secrets of the file and the environment. Fails with SECRETS_UNUSABLE. */
@@ -119,17 +118,16 @@ export class SecretStore implements Secrets {
     return read;
   }
 
-  #current(): Result<SecretMap> {
-    const own = this.own();
-    if (!own.ok) return own;
-    const { shared } = this.#sources;
+  /** While the node's own secrets are unusable, it has only the cluster's. */
+  #current(): SecretMap {
+    const [own, { shared }] = [this.own(), this.#sources];
     const version = shared?.version ?? 0;
-    if (this.#all?.own !== own.value || this.#all.version !== version) {
-      const others = shared?.read() ?? [];
-      this.#all = { own: own.value, version, secrets: new Map([...others, ...own.value]) };
-      this.#remember([...others, ...own.value].map(([, { value }]) => value));
+    if (this.#all?.own !== own || this.#all.version !== version) {
+      const all = [...(shared?.read() ?? []), ...(own.ok ? own.value : [])];
+      this.#all = { own, version, secrets: new Map(all) };
+      this.#remember(all.map(([, { value }]) => value));
     }
-    return success(this.#all.secrets);
+    return this.#all.secrets;
   }
 
   /** Forgets the oldest rotated values, and never one that is in use. */

@@ -7,7 +7,8 @@ export const SECRET_NAME = '^[a-z][a-z0-9_-]{0,63}$';
  * A value must be valid in a header, and long enough that redaction does not match unrelated text.
  */
 export const SECRET_VALUE = '^[\\u0021-\\u007e]([\\u0020-\\u007e]{6,4094})[\\u0021-\\u007e]$';
-export const VALUE_FORMAT = '8 to 4,096 printable ASCII characters';
+export const VALUE_FORMAT =
+  '8 to 4,096 printable ASCII characters on one line, without spaces at the ends';
 
 /** The nodes that a secret can be shared with. */
 export const SECRET_SHARES = ['members', 'all', 'none'] as const;
@@ -63,7 +64,7 @@ export function checkSecret(given: unknown, source: string): Result<Secret> {
   return failure('CONFIG_INVALID', {
     file: source,
     pointer,
-    found: 'something else',
+    found: 'a value that is not shown',
     expected: pointer === '/value' ? VALUE_FORMAT : expected,
   });
 }

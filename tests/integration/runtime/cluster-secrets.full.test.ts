@@ -123,6 +123,26 @@ withNats.describe("the cluster's secrets", { timeout: 120_000 }, () => {
     expect((await nodes.a.status()).differences).toEqual([]);
   });
 
+  it("stay when a command has taken them over from a file, and keep their restrictions against a new node's file", async () => {
+    const bank = secret('canary-bank-2');
+    write('a', {
+      bank,
+      moved: secret('canary-moved'),
+      kept: secret('canary-limited', { skills: ['x'] }),
+    });
+    await untilSent('b', 'moved', 'canary-moved');
+    expect((await set(nodes.b, 'moved', secret('canary-moved'))).changes).toHaveLength(1);
+    await start('lax', { kept: secret('canary-limited', { share: 'all' }) });
+    expect(await sentBy(nodes.b, 'kept')).toBe('none');
+    await cluster.stop('lax');
+    write('a', { bank });
+    await until(
+      'the file has withdrawn its own',
+      () => !JSON.stringify(nodes.b.config.view()).includes('secrets/kept'),
+    );
+    expect(await sentBy(nodes.b, 'moved')).toBe('canary-moved');
+  });
+
   it('reach a run that continues after the only node with the file has lost its disk', async () => {
     const run = await startSuspended(nodes.a, {
       target: planFor('bank', { id: 'go', skill: 'signal', input: { name: 'go' } }),
@@ -168,6 +188,10 @@ withNats.describe("the cluster's secrets", { timeout: 120_000 }, () => {
     expect(forAll.nodes.map(({ problem }) => problem)).toEqual([null, null]);
     expect(await sentBy(nodes.guest, 'mail')).toBe('canary-mail');
     expect(await sentBy(nodes.c, 'theirs')).toBe('none');
+    const items = { 'secrets/mail': JSON.stringify(secret('canary-of-the-guest')) };
+    expect(await nodes.guest.config.apply({ by: 'eve', force: true, items })).toMatchObject({
+      error: { message: expect.stringContaining('share: all') },
+    });
   });
 
   it('are neither given nor taken by a node with its own configuration', async () => {
@@ -184,6 +208,9 @@ withNats.describe("the cluster's secrets", { timeout: 120_000 }, () => {
     await set(alone, 'early', secret('canary-early'));
     expect(await sentBy(alone, 'early')).toBe('canary-early');
     await alone.close();
+    await expect(start('late', {}, { ownConfig: true })).rejects.toThrow(
+      /secrets\/early in .*cluster-config/,
+    );
     await start('late');
     await untilSent('c', 'early', 'canary-early');
   });

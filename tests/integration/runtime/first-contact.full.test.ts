@@ -169,3 +169,25 @@ withNats.it(
     expect(y.config.view().items).toMatchObject([{ name: 'policy', text: FORBID }]);
   },
 );
+
+withNats.it(
+  'neither a typo, an earlier version of the policy nor a start with its own configuration lets a key in',
+  SLOW,
+  async () => {
+    await using nodes = await NatsNodes.open();
+    nodes.dataDir('first', { 'policy.cedar': FORBID });
+    const first = await nodes.start('first', memberOf(nodes));
+    valueIn(await first.config.apply({ by: 'ada', items: { policy: PERMIT } }));
+    const REFUSED = { error: { code: 'CONFIG_DIFFERS' } };
+    keyIn(nodes.dataDir('new', { 'policy.cedar': FORBID.slice(0, -2) }));
+    expect(await tryToStart(nodes, 'new')).toMatchObject({
+      error: { message: expect.stringContaining('invalid') },
+    });
+    nodes.dataDir('new', { 'policy.cedar': FORBID });
+    expect(await tryToStart(nodes, 'new')).toMatchObject(REFUSED);
+    await nodes.start('new', { ...memberOf(nodes), ownConfig: true });
+    await nodes.stop('new');
+    expect(await tryToStart(nodes, 'new')).toMatchObject(REFUSED);
+    expect(namesOn(first)).toEqual(['policy']);
+  },
+);

@@ -99,34 +99,38 @@ it('on a standalone node, the later of an apply and an edit wins', () => {
 });
 
 describe("a node's own secret", () => {
-  const REMOVED = { hash: null, previous: ['old', 'current'] };
+  const hashOf = (value: string, hosts = 'narrow') => value.padEnd(32) + hosts.padEnd(32);
+  const [OLD, CURRENT, NEW] = ['old', 'current', 'new'].map((value) => hashOf(value));
+  const EQUAL = { base: { version: 2, hash: CURRENT } };
+  const WITHDRAWN = { hash: null, previous: [OLD, CURRENT] };
+  const REMOVED = { ...WITHDRAWN, origin: null };
+  const DRIFT = 'cluster, drift';
   it.each([
     ['is new, on an empty disk', {}, {}, 'publish'],
-    ['is outdated', { local: 'old' }, {}, 'cluster, drift'],
-    ['is set back to an earlier value', { ...IN_SYNC, local: 'old' }, {}, 'publish'],
-    ['was replaced long ago', { base: { version: 1, hash: 'new' } }, {}, 'cluster, drift'],
-    ['differs from one that a command set', {}, { origin: null }, 'cluster, drift'],
-    ['was withdrawn by another node', { local: 'current' }, REMOVED, 'publish'],
+    ['is new and less restricted', { local: hashOf('new', 'wide') }, {}, DRIFT],
+    ['is the same and less restricted', { local: hashOf('current', 'wide') }, {}, DRIFT],
     [
-      'was removed by a command',
-      { local: 'current' },
-      { ...REMOVED, origin: null },
-      'cluster, drift',
-    ],
-    [
-      'is deleted where it came from',
-      { ...IN_SYNC, local: null, hasFile: false },
-      { origin: 'here' },
+      'is edited to be less restricted',
+      { ...EQUAL, local: hashOf('current', 'wide') },
+      {},
       'publish',
     ],
-    ['is deleted elsewhere', { ...IN_SYNC, local: null, hasFile: false }, {}, 'cluster'],
-    [
-      'is missing after its disk was replaced',
-      { local: null, hasFile: false },
-      { origin: 'here' },
-      'cluster',
-    ],
+    ['is outdated', { local: OLD }, {}, DRIFT],
+    ['is set back to an earlier value', { ...EQUAL, local: OLD }, {}, 'publish'],
+    ['was replaced long ago', { base: { version: 1, hash: NEW } }, {}, DRIFT],
+    ['differs from one that a command set', {}, { origin: null }, DRIFT],
+    ['was withdrawn by another node', { local: CURRENT }, WITHDRAWN, 'publish'],
+    ['is older than the one that was withdrawn', { local: OLD }, WITHDRAWN, DRIFT],
+    ['was removed by a command', { local: CURRENT }, REMOVED, DRIFT],
+    ['was removed, and has other hosts here', { local: hashOf('current', 'wide') }, REMOVED, DRIFT],
+    ['is new after a removal', {}, REMOVED, 'publish'],
+    ['is deleted where it came from', { ...EQUAL, local: null }, { origin: 'here' }, 'publish'],
+    ['is deleted elsewhere', { ...EQUAL, local: null }, {}, 'cluster'],
+    ['is missing after its disk was replaced', { local: null }, { origin: 'here' }, 'cluster'],
   ])('%s', (_, facts, entry, decision) => {
-    expect(decide('secrets/bank', facts, entry)).toBe(decision);
+    const cluster = { hash: CURRENT, previous: [OLD], ...entry };
+    expect(decide('secrets/bank', { local: NEW, hasFile: false, ...facts }, cluster)).toBe(
+      decision,
+    );
   });
 });

@@ -32,3 +32,12 @@ it('redacts every value in use, however many there are', () => {
   shared.write(values.map((value, at) => [`s${at}`, secret(value)]));
   expect(store.values()).toEqual(values);
 });
+
+it("keeps the cluster's secrets while the node's own are unusable", () => {
+  const { shared, store } = open({ SKEIN_SECRET_BANK: 'short' });
+  shared.write([['mail', secret('a-shared-value')]]);
+  expect(store.find('mail')).toMatchObject({ ok: true });
+  expect(store.find('bank')).toMatchObject({
+    error: { message: expect.stringContaining('unusable') },
+  });
+});
