@@ -63,12 +63,20 @@ export class WorkflowLanes implements WorkflowSandbox {
   readonly #system: ActorSystem;
   readonly #pool: RefOf<typeof skillPoolActor>;
   readonly #programs = new Map<string, Map<string, Lane>>();
+  /** The shared lanes that have runs, other than the first of each package. */
+  readonly #extraLanes = new Set<Lane>();
+  readonly #extraMax: number;
   readonly #cores: number;
   #instances = 0;
 
-  /** `pool` is the node's own skill pool. Busy runs are spread over a lane for each of the `cores`. */
-  constructor(system: ActorSystem, pool: ActorRef, cores = 1) {
+  /**
+   * `pool` is the node's own skill pool, which has `slots` hosts. Busy runs are spread over a lane
+   * for each of the `cores`.
+   */
+  constructor(system: ActorSystem, pool: ActorRef, cores = 1, slots = 2 * LANES_MAX) {
     this.#cores = cores;
+    // With more, a backlog of runs would take the hosts of the skills that those runs wait for.
+    this.#extraMax = Math.floor(slots / 2) - 1;
     this.#system = system;
     this.#pool = pool as RefOf<typeof skillPoolActor>;
   }
@@ -98,8 +106,12 @@ export class WorkflowLanes implements WorkflowSandbox {
   #sharedLane(program: WorkflowProgram): Lane {
     const lanes: Lane[] = [];
     const crowded: Lane[] = [];
+    for (const extra of this.#extraLanes) if (extra.sessions === 0) this.#extraLanes.delete(extra);
+    const mayAdd = this.#extraLanes.size < this.#extraMax;
     for (let at = 0; at < LANES_MAX && crowded.length < this.#cores; at++) {
       const lane = this.#laneOf(program, String(at));
+      if (at > 0 && !mayAdd && !this.#extraLanes.has(lane)) continue;
+      if (at > 0) this.#extraLanes.add(lane);
       lanes.push(lane);
       if (lane.sessions >= SESSIONS_PER_LANE || lane.isBlocked) continue;
       if (!lane.isCrowded) return lane;

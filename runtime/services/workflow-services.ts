@@ -9,7 +9,7 @@ import type { NodeActors } from './package-actors.ts';
 /** `actors` returns undefined until the node is ready. */
 export function openWorkflows(
   { options, main: { system } }: NodeBase,
-  { pool, rules, halts }: NodeServices,
+  { pool, rules, halts, capacity }: NodeServices,
   actors: () => NodeActors | undefined,
 ): WorkflowParts {
   const calls = new LocalCalls({
@@ -21,5 +21,9 @@ export function openWorkflows(
       actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
-  return { sandbox: new WorkflowLanes(system, pool, availableParallelism()), tools, calls };
+  return {
+    sandbox: new WorkflowLanes(system, pool, availableParallelism(), capacity),
+    tools,
+    calls,
+  };
 }
