@@ -22,6 +22,7 @@ import { makeDataDir } from './create-directory.ts';
 import { format1NodesIn } from './formats/format-1/layout.ts';
 import { refuseNewerData } from './formats/marker.ts';
 
+/** The file in which a data directory keeps the settings of its last start. */
 export const LAST_START_FILE = 'last-start.json';
 const OWNER_ONLY = 0o600;
 

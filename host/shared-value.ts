@@ -7,6 +7,7 @@ const HEADER_BYTES = 8;
 /** Only address space is reserved, until a value needs it. */
 const BYTES_MAX = 64 * 1024 * 1024;
 
+/** Found by its name. Reads never block the writer. */
 export class SharedValue<T> {
   readonly #name: string;
   readonly #memory: SharedArrayBuffer;

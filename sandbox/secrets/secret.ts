@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox';
 import { checker, closed, failure, LIMITS, type Result, success } from '../../contracts/index.ts';
 
+/** The pattern of a secret's name. */
 export const SECRET_NAME = '^[a-z][a-z0-9_-]{0,63}$';
 /**
  * A value must be valid in a header, and long enough that redaction does not match unrelated text.

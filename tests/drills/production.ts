@@ -107,6 +107,7 @@ async function check(when: string, beforeMs: number): Promise<void> {
 const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
   'Grow to six nodes': () =>
     tellClients({ kind: 'start', key: words.shop ?? '', perSecond: Number(values.rate) }),
+  'Inject faults': () => check('after the replacement of every node', Date.now()),
   'Destroy everything, and restore': async () => {
     await tellClients({ kind: 'stop' });
     await check('before the destruction', Date.now());

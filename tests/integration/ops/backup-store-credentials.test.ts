@@ -5,6 +5,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { readLastStart, writeLastStart } from '../../../data-directory/index.ts';
 import { backendAt } from '../../../features/blob-store/backends.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { refusingHost } from '../../support/own-addresses.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { recordingLog } from '../../support/systems.ts';
 
@@ -22,9 +23,11 @@ async function restoredWith(name: string, store: string) {
   return restored;
 }
 
+const HOST = await refusingHost();
+
 it.each([
-  ['nats', 'nats://hunter2@127.0.0.1:22499/blobs', 'nats://127.0.0.1:22499/blobs'],
-  ['s3', 's3+http://KEY:hunter2@127.0.0.1:22499/b', 's3+http://127.0.0.1:22499/b'],
+  ['nats', `nats://hunter2@${HOST}/blobs`, `nats://${HOST}/blobs`],
+  ['s3', `s3+http://KEY:hunter2@${HOST}/b`, `s3+http://${HOST}/b`],
 ])('a backup leaves out the credentials of a store in %s', async (name, store, shown) => {
   const restored = await restoredWith(name, store);
   expect(readFileSync(join(restored, 'last-start.json'), 'utf8')).not.toContain('hunter2');

@@ -28,11 +28,13 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
   ],
   'the address is only parsed, logged, type-checked or sent as a header': [
     'tests/conformance/log-suite.ts',
+    'tests/e2e/deploy/manifests.test.ts',
     'tests/e2e/deploy/node-http.test.ts',
     'tests/integration/api/actor-tokens.test.ts',
     'tests/integration/api/http.test.ts',
     'tests/integration/cli/authoring/import-tools.test.ts',
     'tests/integration/cli/authoring/pack.test.ts',
+    'tests/integration/cli/usage-errors.test.ts',
     'tests/integration/workflows/callbacks.test.ts',
     'tests/support/mcp-conformance-tools.ts',
   ],
