@@ -89,7 +89,7 @@ describe.each([
       "globalThis[Symbol.for('skein.platform')].wait(1); 0",
       'new Promise(() => {})',
       "Promise.reject(new Error('unhandled')); 0",
-      'try { new ArrayBuffer(2 ** 31); } catch {} 0',
+      'try { new ArrayBuffer(0, { maxByteLength: 1 }).resize(2); } catch {} 0',
       "'x'.repeat(2_000)",
       'new Date()',
       "'invalid'",
@@ -100,6 +100,10 @@ describe.each([
         DECLINED,
         DECLINED,
       ]);
+    // V8 collects garbage before it refuses an allocation, which can use up the batch's CPU time. That
+    // would decline earlier calls too, so this call comes first.
+    const refused = 'try { new ArrayBuffer(2 ** 31); } catch {} 0';
+    expect(await batch(refused, logged)).toEqual([DECLINED, DECLINED]);
     expect({ lines, reads }).toEqual({ lines: [], reads: [] });
   });
 
