@@ -92,6 +92,7 @@ export {
   voteBytes,
 } from './policy/approval.ts';
 export { approvalActor } from './policy/approval-actor.ts';
+export { listedApprovals } from './policy/approval-limits.ts';
 export type { ApprovalView } from './policy/approval-store.ts';
 export { APPROVERS_FILE, approvalTerms, approversIn } from './policy/approvers-file.ts';
 export { auditActor } from './policy/audit-actor.ts';

@@ -1,4 +1,4 @@
-import { type Clock, LIMITS, type NodeId } from '../../contracts/index.ts';
+import type { Clock, NodeId } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import { type RunSummary, rulesInForce } from '../../runs/index.ts';
 import type { Membership, SkeinNode } from '../../runtime/index.ts';
@@ -88,7 +88,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         : undefined;
       return ends?.ok ? ends.value : {};
     };
-    const asked = await node.approvals.list(LIMITS.mailboxCapacity);
+    const asked = await node.approvals.list();
     const waits = (asked.ok ? asked.value : [])
       .filter(({ state }) => state === 'waiting')
       .map(({ requestedAtMs }) => nowMs - requestedAtMs);

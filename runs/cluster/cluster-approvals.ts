@@ -1,10 +1,10 @@
 /** Lists the approvals of all nodes, and sends a vote to the node that can count it. */
 import { isRunId, type NodeId, success } from '../../contracts/index.ts';
-import type { ApprovalView } from '../../sandbox/index.ts';
+import { type ApprovalView, listedApprovals } from '../../sandbox/index.ts';
 import { type NodeApprovals, runOf } from '../engine/approvals.ts';
 import { newestApprovals } from './merge-results.ts';
 import type { PeerCalls } from './peer-calls.ts';
-import { APPROVALS_MAX, ASK_MS, checkedReply, isApproval, OWNER_MS } from './peer-schemas.ts';
+import { ASK_MS, checkedReply, isApproval, OWNER_MS } from './peer-schemas.ts';
 import type { RunRouter } from './run-router.ts';
 
 export interface ClusterApprovalsParts {
@@ -39,13 +39,13 @@ export function clusterApprovals({
   };
   return {
     show,
-    list: async (limit = APPROVALS_MAX, tenant = undefined) => {
+    list: async (limit, tenant) => {
       const here = await own.list(limit, tenant);
       if (!here.ok) return here;
       const there = (await elsewhere()).filter(
         ({ request }) => tenant === undefined || request.principal.tenant === tenant,
       );
-      return success(newestApprovals([...here.value, ...there]).slice(0, limit));
+      return success(listedApprovals(newestApprovals([...here.value, ...there]), limit));
     },
     vote: async (vote) => {
       const shown = await show(vote.approval);

@@ -17,7 +17,7 @@ import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { ControlOperation, CopyExtent, OwnedRuns, RunCopy } from './owned-runs.ts';
 import type { PeerMethod } from './peer-calls.ts';
-import { APPROVALS_MAX, REQUESTS } from './peer-schemas.ts';
+import { REQUESTS } from './peer-schemas.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 export interface PeerMethodParts {
@@ -67,7 +67,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     queryAll: (query: RunQuery) => owned.queryAll(query),
     locate: (correlationId: string) => owned.locate(correlationId),
     logs: (query: RunQuery) => parts.query(query),
-    approvals: () => approvals.list(APPROVALS_MAX),
+    approvals: () => approvals.list(),
     rules: async (tenant: TenantId | null) => success(await parts.rules(tenant)),
     vote: ({ run, vote }: { readonly run?: RunId; readonly vote: Vote }) =>
       run ? owned.vote(run, vote) : approvals.vote(vote),

@@ -12,7 +12,6 @@ import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
 import type { ControlOperation } from './owned-runs.ts';
 
-export const APPROVALS_MAX = 100;
 /** The timeout of a request to one of many nodes, and of one that only the owner can answer. */
 export const ASK_MS = 3_000;
 export const OWNER_MS = 10_000;

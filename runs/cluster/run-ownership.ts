@@ -24,7 +24,6 @@ export interface RunOwnershipParts {
   readonly approvalsRef: ActorRef;
 }
 
-const APPROVALS_MAX = 1_000;
 const DELETED_AT_ONCE = 500;
 /** The catalog keeps the rows of a released partition this long, because it may come back after a restart of another node. */
 const CACHED_MS = 600_000;
@@ -75,7 +74,7 @@ export class RunOwnership {
   async reconcileApprovals(): Promise<void> {
     const { system, approvals, approvalsRef, runs } = this.#parts;
     const partitions = this.#parts.partitions();
-    const known = await approvals.list(APPROVALS_MAX);
+    const known = await approvals.list();
     for (const approval of known.ok ? known.value : []) {
       const runId = runOf(approval);
       if (!isRunId(runId) || (approval.state !== 'waiting' && approval.state !== 'approved'))

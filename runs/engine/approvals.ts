@@ -95,7 +95,10 @@ export async function decisionOn(
 
 /** The approvals that runs on a node are waiting for. */
 export interface NodeApprovals {
-  /** Lists the approvals of one tenant or of all tenants, newest first. */
+  /**
+   * Lists the approvals of one tenant or of all tenants, newest first. Without a `limit`, it lists all
+   * that are open and the newest 100 others.
+   */
   readonly list: (limit?: number, tenant?: string) => Promise<Result<readonly ApprovalView[]>>;
   /** Returns one approval. Fails with APPROVAL_NOT_FOUND. */
   readonly show: (approval: string) => Promise<Result<ApprovalView>>;

@@ -5,7 +5,6 @@
 
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
-import { LIMITS } from '../../contracts/index.ts';
 import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
@@ -184,7 +183,7 @@ export interface ObservedParts {
 async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const { node, index, rules, stores } = parts;
   const runs = await index.counts();
-  const approvals = await rules.approvals.list(LIMITS.mailboxCapacity);
+  const approvals = await rules.approvals.list();
   const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
   const pool = await poolCounts(node.system, parts.pool);
   const threads = await supervisorReportOf(node.system, parts.supervisor);

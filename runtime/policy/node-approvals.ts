@@ -10,8 +10,9 @@ const LIST_MAX = 1_000;
 export function approvalsOf(system: ActorSystem, ref: RefOf<typeof approvalActor>): NodeApprovals {
   const timeoutMs = ASK_MS;
   return {
-    list: async (limit = 100, tenant) => {
-      const most = Math.min(Math.max(1, Math.trunc(limit) || 1), LIST_MAX);
+    list: async (limit, tenant) => {
+      const most =
+        limit === undefined ? limit : Math.min(Math.max(1, Math.trunc(limit) || 1), LIST_MAX);
       const answer = await system.ask(ref, 'list', { most, tenant }, { timeoutMs });
       return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
     },

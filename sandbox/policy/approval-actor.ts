@@ -19,7 +19,7 @@ export const approvalActor = defineActor({
     vote: (store, vote: Vote, ctx: ActorContext) => ctx.replyLater(store.vote(vote)),
     list: (
       store,
-      { most, tenant }: { readonly most: number; readonly tenant?: string | undefined },
+      { most, tenant }: { readonly most: number | undefined; readonly tenant?: string | undefined },
       ctx: ActorContext,
     ) => ctx.replyLater(store.list(most, tenant)),
     show: (store, approval: string, ctx: ActorContext) => ctx.replyLater(store.show(approval)),

@@ -32,6 +32,7 @@ import {
   type Vote,
   validateVote,
 } from './approval.ts';
+import { listedApprovals, whyTooMany } from './approval-limits.ts';
 import type { ActionFacts } from './policy-check.ts';
 
 export const APPROVAL_STREAM = 'approvals';
@@ -61,11 +62,8 @@ export interface ApprovalView extends ApprovalFacts {
   readonly usedBy: string | null;
 }
 
-/** Limits on pending approvals: in total, and per skill and tenant. */
-const WAITING_MAX = 1_000;
-const WAITING_PER_SKILL_MAX = 20;
-/** How many finished approvals are retained. */
-const RETAINED_MAX = 1_000;
+/** Beyond this many approvals, each new event drops one that has expired. */
+const RETAINED_MAX = 2_000;
 const ARGUMENT_BYTES_MAX = 64 * 1024;
 const CONFIRM_MS = 5_000;
 
@@ -164,14 +162,14 @@ export class ApprovalStore {
     });
   }
 
-  /** Lists at most `limit` approvals, newest first, optionally for one tenant. */
-  list(limit = 100, tenant?: string): Promise<Result<readonly ApprovalView[]>> {
+  /** Lists approvals as `listedApprovals` does, optionally for one tenant. */
+  list(limit?: number, tenant?: string): Promise<Result<readonly ApprovalView[]>> {
     return this.#enqueue(async (terms) => {
       const all = [...this.#approvals.values()].reverse();
       const views = all
         .filter(({ facts }) => !tenant || facts.request.principal.tenant === tenant)
-        .slice(0, limit);
-      return success(views.map((each) => viewOf(each, terms, this.#parts.nowMs())));
+        .map((each) => viewOf(each, terms, this.#parts.nowMs()));
+      return success(listedApprovals(views, limit));
     });
   }
 
@@ -210,16 +208,11 @@ export class ApprovalStore {
     const waiting = [...this.#approvals.values()].filter(
       (each) => stateOf(each, terms, requestedAtMs) === 'waiting',
     );
-    const { name, tenant } = request.principal;
-    const own = waiting.filter(
-      ({
-        facts: {
-          request: { principal },
-        },
-      }) => principal.name === name && principal.tenant === tenant,
+    const excess = whyTooMany(
+      action,
+      waiting.map(({ facts }) => facts),
     );
-    if (waiting.length >= WAITING_MAX || own.length >= WAITING_PER_SKILL_MAX)
-      return refused(`${own.length} actions of ${name} are already waiting for approval`);
+    if (excess) return refused(excess);
     const unique = `${this.#parts.node} ${actionHash} ${this.#sequence} ${requestedAtMs}`;
     const askedBy = requesterOf(action);
     const facts: ApprovalFacts = {
@@ -269,7 +262,7 @@ export class ApprovalStore {
     const after = afterEvent(this.#approvals.get(approval), event);
     if (!after) return void this.#approvals.delete(approval);
     this.#approvals.set(approval, after);
-    if (this.#approvals.size <= WAITING_MAX + RETAINED_MAX) return;
+    if (this.#approvals.size <= RETAINED_MAX) return;
     const nowMs = this.#parts.nowMs();
     const expired = [...this.#approvals].find(([, { facts }]) => facts.expiresAtMs < nowMs);
     if (expired) this.#approvals.delete(expired[0]);

@@ -35,7 +35,11 @@ export const ApproversSchema = Type.Object(
       { maxItems: 100 },
     ),
     expiresAfterMs: Type.Optional(
-      Type.Integer({ minimum: 1_000, maximum: 86_400_000, description: 'Default: 15 minutes.' }),
+      Type.Integer({
+        minimum: 1_000,
+        maximum: 365 * 86_400_000,
+        description: 'Default: 15 minutes.',
+      }),
     ),
     release: Type.Optional(
       Type.Object(

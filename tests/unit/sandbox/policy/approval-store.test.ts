@@ -323,6 +323,29 @@ describe('an approval', () => {
     const long = action(['k', 'x'.repeat(70_000)]);
     expect(await world.store.claim(long)).toMatchObject(refused(/too large for an approver/));
   });
+
+  it('limits the pending actions of each run and tenant, and lists all of them', async () => {
+    const world = new Harness(2_000);
+    const inRun = (run: number, call: number, tenant = 't') => {
+      const base = action([run, call]);
+      const request = { ...base.request, principal: { ...principal, tenant } };
+      const idempotencyKey = `run-${String(run).padStart(16, '0')}/pay-${call}/0/1`;
+      return { ...base, request, idempotencyKey };
+    };
+    for (let at = 0; at < 100; at++) await world.ask(inRun(0, at));
+    expect(await world.store.claim(inRun(0, 100))).toMatchObject(
+      refused(/100 actions of this run/),
+    );
+    for (let run = 1; run <= 900; run++) await world.ask(inRun(run, 0));
+    expect(await world.store.claim(inRun(901, 0))).toMatchObject(
+      refused(/1000 actions of tenant t/),
+    );
+    await world.ask(inRun(901, 0, 'other'));
+    expect((await world.store.list()).value).toHaveLength(1_001);
+    expect((await world.store.list(5)).value).toHaveLength(5);
+    world.nowMs = 1_000;
+    expect((await world.store.list()).value).toHaveLength(100);
+  });
 });
 
 type Step =
