@@ -1,6 +1,20 @@
 /** What a node exchanges with the workflow that evaluates submitted code, `skills/run_code`. */
 import type { CodeProblem } from './code-errors.ts';
 
+/** Marks a run of submitted code. */
+export const CODE_LABEL = 'skein/code';
+/** Precedes the code on its first line, so that stack traces have the code's own line numbers. */
+export const CODE_PREFIX = "(async function (tools, input) {'use strict';";
+/** The query that returns the logs of submitted code. */
+export const CODE_LOGS_QUERY = 'logs';
+
+/** Returns the place in the source of the first `code.ts:LINE:COLUMN` in a text, such as a stack frame. */
+export function codePositionIn(text: string): { line: number; column: number } | undefined {
+  const [, line, column] = /\bcode\.ts:(\d+):(\d+)/.exec(text) ?? [];
+  if (line === undefined) return undefined;
+  return { line: Number(line), column: Number(column) - (line === '1' ? CODE_PREFIX.length : 0) };
+}
+
 /** The input of a run of submitted code. */
 export interface CodeInput {
   /** The body of an async function, in JavaScript. */

@@ -27,7 +27,15 @@ export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
 export type { CodeProblem } from './code-errors.ts';
-export type { CodeFailure, CodeInput, CodeLog } from './code-protocol.ts';
+export type { CodeBudget, CodeLimits } from './code-limits.ts';
+export {
+  CODE_LABEL,
+  CODE_LOGS_QUERY,
+  type CodeFailure,
+  type CodeInput,
+  type CodeLog,
+  codePositionIn,
+} from './code-protocol.ts';
 export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts';
 export { counted } from './counted.ts';
 export { type DecodedText, decodeText, encodingOf, firstInvalidByte } from './decode-text.ts';

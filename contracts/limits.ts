@@ -175,6 +175,8 @@ export const LIMITS = {
   workflowInputBytes: 2 * MIB,
   /** Calls that one workflow run executes at once. Further calls wait for their turn. */
   workflowCallsInFlight: 64,
+  /** The active time of a workflow run. */
+  workflowWallMs: 365 * 86_400_000,
   /** Levels of child workflows. */
   workflowDepth: 32,
   /** The CPU time of a workflow's own code between two waits, and its memory. */

@@ -7,6 +7,7 @@ export { StorageReadSchema, TurnOutputSchema } from './actor-module.ts';
 export { BudgetSchema } from './budget.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';
 export { checkManifest, invalidJson } from './check-manifest.ts';
+export { CODE_WALL_MS, CodeBudgetSchema, CodeLimitsSchema } from './code-limits.ts';
 export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';

@@ -232,7 +232,8 @@ const WorkflowSchema = Type.Object(
     flow: Type.Optional(Type.Literal(true, { description: 'The code uses flow control.' })),
     sealed: Type.Optional(
       Type.Literal(true, {
-        description: 'The code can neither start children nor continue as new.',
+        description:
+          'The code is submitted text. It has no children, continuations or signals, and cannot resist a cancellation.',
       }),
     ),
   },

@@ -267,11 +267,13 @@ export const platform: Plugin = {
 
 /**
  * The module `skein:lazy-globals`, for code that the bundler never sees. esbuild evaluates a required
- * module on first use, so a context pays only for the globals that its code reads.
+ * module on first use, so a context pays only for the globals that its code reads. It leaves out
+ * `process`, which only npm packages need, and whose empty `env` would hide a mistake.
  */
 const LAZY_GLOBALS = `
 function define(names, load) {
   for (const name of names) {
+    if (name === 'process') continue;
     const set = (value) => Object.defineProperty(globalThis, name, { value, writable: true });
     const get = () => set(load()[name])[name];
     Object.defineProperty(globalThis, name, { get, set, configurable: true });

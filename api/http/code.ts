@@ -1,7 +1,7 @@
 /** The operations that run code as text, and describe the tools that it may call. */
 import Type from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
-import { GrantSchema, PlanSchema } from '../../contracts/schemas.ts';
+import { CodeBudgetSchema, GrantSchema, PlanSchema } from '../../contracts/schemas.ts';
 import { declarationsOf, searchTools } from '../../runs/code/index.ts';
 import { INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
 import {
@@ -31,6 +31,7 @@ const RunCode = Type.Object(
       }),
     ),
     grants: Type.Optional(GrantSchema),
+    budget: Type.Optional(CodeBudgetSchema),
     typeCheck: Type.Optional(
       Type.Boolean({ description: 'Default: true if the gateway has TypeScript installed.' }),
     ),
@@ -83,10 +84,10 @@ export const CODE_OPERATIONS: readonly Operation[] = [
     answer: Type.Object({ ...CodeRunSchema.properties, isTypeChecked: Type.Boolean() }, closed),
     maxBodyBytes: INPUT_BYTES,
     handle: async (request) => {
-      const { source, tools = [], grants, typeCheck = 'if-available' } = request.body;
+      const { source, tools = [], grants, budget, typeCheck = 'if-available' } = request.body;
       const permitted = await request.permit();
       if (!permitted.ok) return permitted;
-      const checked = await codeTargetOf(request, { source, tools, grants, typeCheck });
+      const checked = await codeTargetOf(request, { source, tools, grants, budget, typeCheck });
       if (!checked.ok) return checked;
       const { target, isTypeChecked } = checked.value;
       const started = await startRun({ ...request, target });

@@ -1,6 +1,8 @@
 /** Checks the code that a tenant submits, and reads its result. The HTTP API and MCP share this. */
 import Type, { type Static } from 'typebox';
 import {
+  CODE_LABEL,
+  CODE_LOGS_QUERY,
   closed,
   encodeValue,
   failure,
@@ -9,12 +11,12 @@ import {
   success,
 } from '../../contracts/index.ts';
 import {
-  CODE_LABEL,
   CODE_RUNNER,
   CodeLogsSchema,
   type CodeTarget,
   checkCode,
   codeResultOf,
+  logsInAnswer,
   type ToolDescription,
   type TypeCheckMode,
 } from '../../runs/code/index.ts';
@@ -44,7 +46,7 @@ export const CodeRunSchema = Type.Object(
   },
   closed,
 );
-/** A run of submitted code. It has its value and logs once it has finished. */
+/** A run of submitted code. It has logs unless it is running. */
 export type CodeRunView = Static<typeof CodeRunSchema>;
 
 /** Lists the tools that the tenant's code may call. Fails with CAPABILITY_DENIED if it may run none. */
@@ -69,13 +71,14 @@ interface SubmittedCode {
   readonly source: string;
   readonly tools: readonly string[] | 'all';
   readonly grants?: CodeTarget['grants'];
+  readonly budget?: CodeTarget['budget'];
   readonly typeCheck: TypeCheckMode;
 }
 
 /** Returns what to run. Fails as `toolsOfCode`, `refuseGrants` and `checkCode` do. */
 export async function codeTargetOf(
   session: Session,
-  { source, tools: wanted, grants, typeCheck }: SubmittedCode,
+  { source, tools: wanted, grants, budget, typeCheck }: SubmittedCode,
 ): Promise<Result<{ readonly target: CodeTarget; readonly isTypeChecked: boolean }>> {
   const offered = refuseGrants(session, grants) ?? (await toolsOfCode(session));
   if (!offered.ok) return offered;
@@ -95,7 +98,13 @@ export async function codeTargetOf(
   });
   if (!checked.ok) return checked;
   const { source: compiled, isTypeChecked } = checked.value;
-  const target = { kind: 'code', source: compiled, tools, ...(grants && { grants }) } as const;
+  const target = {
+    kind: 'code',
+    source: compiled,
+    tools,
+    ...(grants && { grants }),
+    ...(budget && { budget }),
+  } as const;
   return success({ target, isTypeChecked });
 }
 
@@ -109,11 +118,14 @@ export async function codeViewOf(
 ): Promise<Result<CodeRunView>> {
   const { id, state, correlationId, waitsFor, error } = viewOf(report);
   const view = { id, state, correlationId, waitsFor, error, logs: [] };
+  const queryLogs = () => node.post<unknown>(`/v1/runs/${id}/query`, { name: CODE_LOGS_QUERY });
+  if (state === 'waiting' || state === 'paused')
+    return success({ ...view, logs: [...logsInAnswer(await queryLogs())] });
   if (state !== 'succeeded' && state !== 'failed') return success(view);
   // A report has only the message of an error, and the position and the logs are in its details.
   const followed = await node.follow(id, () => undefined, signal);
   if (!followed.ok) return followed;
-  const result = codeResultOf(followed.value.outcome);
+  const result = await codeResultOf(followed.value.outcome, queryLogs);
   const logs = [...result.logs];
   if (result.ok) return success({ ...view, logs, value: encodeValue(result.value ?? null) });
   const { code, line, column } = result.error;

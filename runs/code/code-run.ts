@@ -1,7 +1,10 @@
 /** Prepares the run of submitted code. All such runs execute one package, with the code as input. */
 import {
   type CapabilityGrants,
+  CODE_LABEL,
+  type CodeBudget,
   type CodeInput,
+  type CodeLimits,
   failure,
   type Json,
   keepNewest,
@@ -11,15 +14,13 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
-import { checkManifest, grantsFrom } from '../../contracts/schemas.ts';
+import { CODE_WALL_MS, checkManifest, grantsFrom } from '../../contracts/schemas.ts';
 import { loadCodeRunner, packageOf, type SkillRegistry } from '../../skills/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { workflowPlan } from '../workflow/definition.ts';
 
 /** The name of the package, which is the principal of submitted code in a policy. */
 export const CODE_RUNNER = 'run_code';
-/** Marks a run of submitted code. */
-export const CODE_LABEL = 'skein/code';
 /** The limit on the tools of one run. */
 export const CODE_TOOLS_MAX = 999;
 const PACKAGES_MAX = 100;
@@ -33,6 +34,10 @@ export interface CodeTarget {
   readonly tools: readonly string[];
   /** The capabilities of the code and of the skills that it calls. */
   readonly grants?: ResourceLimits['grants'];
+  /** What the run may spend in total. */
+  readonly budget?: CodeBudget | undefined;
+  /** The resources of the code's sandbox. */
+  readonly limits?: CodeLimits | undefined;
 }
 
 interface CodeRequest {
@@ -53,7 +58,7 @@ export const isCallableSkill = ({ name, input, workflow }: SkillManifest): boole
 
 /** Returns the definition of the run. Fails with ARGUMENT_INVALID or SKILL_REFUSED. */
 export async function prepareCode(
-  { target: { source, tools, grants }, input, labels, ceilings }: CodeRequest,
+  { target: { source, tools, grants, budget, limits }, input, labels, ceilings }: CodeRequest,
   { registry, hasPolicyFile }: CodeParts,
 ): Promise<Result<Omit<RunDefinition, 'runId' | 'correlationId' | 'tenant'>>> {
   if (registry.find(CODE_RUNNER).ok) {
@@ -62,14 +67,17 @@ export async function prepareCode(
     return failure('SKILL_REFUSED', { skill: CODE_RUNNER, reason });
   }
   const granted = grantsFrom(grants);
-  const runner = await runnerFor(granted);
+  const runner = await runnerFor(granted, limits);
   if (!runner.ok) return runner;
   const own: ResourceLimits = { name: 'the caller of the code', skills: [CODE_RUNNER, ...tools] };
   const isLeftToPolicy = grants === undefined && hasPolicyFile?.() === true;
   const given: CodeInput = { source, tools, ...(input === undefined ? {} : { input }) };
   return success({
     workflow: CODE_RUNNER,
-    plan: workflowPlan(CODE_RUNNER, CODE_RUNNER, { labels: { ...labels, [CODE_LABEL]: 'true' } }),
+    plan: workflowPlan(CODE_RUNNER, CODE_RUNNER, {
+      budget: { ...budget, wallMs: budget?.wallMs ?? CODE_WALL_MS },
+      labels: { ...labels, [CODE_LABEL]: 'true' },
+    }),
     input: given as unknown as Json,
     skills: new Map([[CODE_RUNNER, runner.value]]),
     terms: { grants: isLeftToPolicy ? 'to-policy' : granted, ceilings: [...ceilings, own] },
@@ -80,16 +88,21 @@ export async function prepareCode(
 const packages = new Map<string, SkillPackage>();
 
 /** The manifest requests exactly what was granted, so a policy file cannot give the code more. */
-async function runnerFor(grants: CapabilityGrants): Promise<Result<SkillPackage>> {
+async function runnerFor(
+  grants: CapabilityGrants,
+  limits: CodeLimits = {},
+): Promise<Result<SkillPackage>> {
   const { http, ...others } = grants;
   const { privateAddresses: _, ...hosts } = http ?? {};
   const capabilities = { ...others, ...(http && { http: hosts }) };
-  const key = JSON.stringify(capabilities);
+  const key = JSON.stringify([capabilities, limits]);
   const known = packages.get(key);
   if (known) return success(known);
   const runner = await loadCodeRunner();
   if (!runner.ok) return runner;
-  const manifest = checkManifest({ ...runner.value.manifest, capabilities });
+  const given = Object.entries(limits).filter(([, limit]) => limit !== undefined);
+  const resources = { ...runner.value.manifest.resources, ...Object.fromEntries(given) };
+  const manifest = checkManifest({ ...runner.value.manifest, capabilities, resources });
   if (!manifest.ok) {
     const pointer = manifest.mismatch.pointer.replace(/^\/capabilities/, '');
     return failure('ARGUMENT_INVALID', { argument: 'grants', ...manifest.mismatch, pointer });

@@ -1,13 +1,14 @@
 /** Code as text: its checks, its run and its result, and the descriptions of its tools. */
 export { checkCode, type TypeCheckMode } from './check-code.ts';
+export type { CodeError } from './code-error.ts';
 export {
-  type CodeError,
   CodeLogsSchema,
   type CodeResult,
   codeResultOf,
+  logsInAnswer,
   refusedCode,
 } from './code-result.ts';
-export { CODE_LABEL, CODE_RUNNER, type CodeTarget, isCallableSkill } from './code-run.ts';
+export { CODE_RUNNER, type CodeTarget, isCallableSkill } from './code-run.ts';
 export {
   declarationsOf,
   describeFunction,

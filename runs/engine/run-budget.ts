@@ -15,7 +15,7 @@ import {
   skeinError,
   success,
 } from '../../contracts/index.ts';
-import { NOTHING_SPENT, type RunRecord, type Spent } from '../history/run-record.ts';
+import { NOTHING_SPENT, type RunRecord, type Spent, sleptMs } from '../history/run-record.ts';
 
 const UNITS = {
   attempts: { unit: 'attempts', budget: 'attempts' },
@@ -46,7 +46,7 @@ interface Held {
 
 /** The limit on the active time of a run without one in its budget. Workflow code is bounded by its history instead. */
 export const activeMsMax = (isWorkflow: boolean): number =>
-  isWorkflow ? 365 * 86_400_000 : LIMITS.runWallMs;
+  isWorkflow ? LIMITS.workflowWallMs : LIMITS.runWallMs;
 
 const stepOf = (call: string): string => call.split('/')[0] as string;
 const none = (): Record<Unit, number> => ({
@@ -76,7 +76,7 @@ export class RunBudget {
     this.#record = record;
     this.#clock = clock;
     this.#startMs = clock.monotonicMs();
-    this.#workedMs = record.workedMs;
+    this.#workedMs = record.workedMs + sleptMs(record, clock.wallMs());
     // Forwarded calls keep running on their peer clusters across a restart, so their reservations
     // are restored.
     for (const [step, { called }] of record.steps)

@@ -24,6 +24,8 @@ import {
 } from '../../contracts/index.ts';
 import {
   CeilingSchema,
+  CodeBudgetSchema,
+  CodeLimitsSchema,
   GrantSchema,
   grantsFrom,
   PlanSchema,
@@ -47,6 +49,8 @@ export const CodeTargetSchema = Type.Object(
     source: Type.String(),
     tools: Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: CODE_TOOLS_MAX }),
     grants: Type.Optional(GrantSchema),
+    budget: Type.Optional(CodeBudgetSchema),
+    limits: Type.Optional(CodeLimitsSchema),
   },
   closed,
 );

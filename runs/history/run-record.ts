@@ -7,6 +7,7 @@ import type { Cost } from '../../actors/index.ts';
 import {
   addUsage,
   type Budget,
+  CODE_LABEL,
   NO_USAGE,
   type RecordedEvent,
   type RunId,
@@ -131,6 +132,8 @@ export interface RunRecord {
   workedMs: number;
   /** The run has been idle since its latest event, because it is paused, suspended or finished. */
   isIdle: boolean;
+  /** Set while submitted code is suspended for its own timers alone. */
+  sleepsUntilMs?: number | undefined;
 }
 
 export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
@@ -192,11 +195,21 @@ const IDLE: ReadonlySet<RunEvent['type']> = new Set([
   ] as const),
 ]);
 
-function trackActiveTime(record: RunRecord, { type }: RunEvent, atMs: number): void {
+/** Returns how long submitted code has slept since its latest event. That counts as active time. */
+export const sleptMs = ({ sleepsUntilMs = 0, atMs }: RunRecord, nowMs: number): number =>
+  Math.max(0, Math.min(sleepsUntilMs, nowMs) - atMs);
+
+function trackActiveTime(record: RunRecord, event: RunEvent, atMs: number): void {
+  const { type } = event;
   const isIdle = IDLE.has(type) || (record.isIdle && type === 'run.undoing');
-  if (!isIdle) record.workedMs += Math.max(0, atMs - record.atMs);
+  record.workedMs += isIdle ? sleptMs(record, atMs) : Math.max(0, atMs - record.atMs);
   record.isIdle = type === 'run.parked' || type === 'run.paused' || type === 'run.completed';
   record.atMs = atMs;
+  const isAsleep =
+    event.type === 'run.parked' &&
+    CODE_LABEL in record.started.labels &&
+    waitsIn(record).every(({ kind }) => kind === 'time');
+  record.sleepsUntilMs = isAsleep ? (event.wakeAtMs ?? undefined) : undefined;
 }
 
 /** Applies one event to a run's state. */

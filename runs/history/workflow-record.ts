@@ -116,9 +116,10 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
 }
 
 /** Returns the number of inputs after which the code issued no further command. */
-function settledLength({ inputs, commands }: WorkflowRecord): number {
-  return Math.max(1, inputs.findLastIndex((input) => input.commands < commands.size) + 1);
-}
+export const actedLength = ({ inputs, commands }: WorkflowRecord): number =>
+  inputs.findLastIndex((input) => input.commands < commands.size) + 1;
+
+const settledLength = (record: WorkflowRecord): number => Math.max(1, actedLength(record));
 
 /** Returns whether the code has acted on the result of a step, which then cannot be replaced. */
 export const hasActedOn = (record: WorkflowRecord, step: string): boolean =>

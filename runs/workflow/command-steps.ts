@@ -1,5 +1,6 @@
 /** Executes the commands of a workflow as steps of its run, from their start or their recorded state. */
 import {
+  type CallSite,
   failure,
   type Json,
   LIMITS,
@@ -10,6 +11,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { callSiteOf } from '../../sandbox/index.ts';
+import { callSitesIn } from '../code/call-sites.ts';
 import { suppliedOutput } from '../engine/attempt.ts';
 import { type CallTarget, LiveStep } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
@@ -59,11 +61,21 @@ export class CommandSteps {
   readonly #inFlight = new Set<OpenStep>();
   readonly #timers = new TimerQueue<OpenStep>();
   readonly #cancelled = new Set<number>();
+  readonly #siteOf: (callers: string) => CallSite | undefined;
 
   constructor(run: RunContext, targets: CallTargets) {
     this.#run = run;
     this.#history = run.record.workflow as WorkflowRecord;
     this.#targets = targets;
+    const code = codeOf(run.args);
+    this.#siteOf = code.manifest.workflow?.sealed
+      ? callSitesIn(run.args.input)
+      : (callers) => callSiteOf(code, callers);
+  }
+
+  /** Whether a call is queued or in flight. Timers and children are not calls. */
+  get hasOpenCalls(): boolean {
+    return this.#queued.size > 0 || this.#inFlight.size > 0;
   }
 
   get hasCallsInFlight(): boolean {
@@ -82,7 +94,7 @@ export class CommandSteps {
     const step = stepIdOf(target, seq);
     const via = this.#targets.routeOf(command);
     const stored = this.#run.log.store(command as unknown as Json);
-    const site = callSiteOf(codeOf(this.#run.args), callers);
+    const site = this.#siteOf(callers);
     const isKnown = site && this.#history.lines.get(site.at) === site.line;
     this.#run.emit({
       type: 'step.started',
@@ -126,6 +138,10 @@ export class CommandSteps {
       this.#targets.abort(live.step.id);
       live.interruptWait?.();
     }
+  }
+
+  cancelAll(): void {
+    this.cancel([...this.#open.keys()]);
   }
 
   /** Fires the timers that are due, and starts as many calls as may be in flight. */

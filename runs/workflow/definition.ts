@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import {
   type Budget,
+  CODE_LABEL,
   failure,
   type Json,
   LIMITS,
@@ -26,6 +27,7 @@ export const ENGINE_LABELS: readonly string[] = [
   DEPTH_LABEL,
   FIRST_LABEL,
   FLOW_LABEL,
+  CODE_LABEL,
 ];
 
 /** Returns the plan that stands for a workflow. Its only step names the package. */

@@ -18,8 +18,8 @@ import { findSkills, type PrepareParts } from '../engine/prepare-run.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl, Upgraded } from '../engine/run-control.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
-import { recordOf } from '../history/run-record.ts';
-import type { WorkflowRecord } from '../history/workflow-record.ts';
+import { type RunRecord, recordOf } from '../history/run-record.ts';
+import { actedLength, type WorkflowRecord } from '../history/workflow-record.ts';
 import { answerTo, stateOf, ticketWithToken } from './callbacks.ts';
 import { codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
@@ -42,6 +42,19 @@ function changeOf(before: RunDefinition, after: RunDefinition): Upgraded {
     ([wanted, { contentHash }]) => contentHash !== before.skills.get(wanted)?.contentHash,
   );
   return { code: `${name}@${version}`, isChanged };
+}
+
+/**
+ * Returns how many inputs a query replays. If the code has exceeded a limit of the sandbox, it would do
+ * so again, so the query sees it as it was at its last call. Without one, the query fails as the run did.
+ */
+function queriedLength({ workflow, outcome }: RunRecord): Result<number> {
+  const history = workflow as WorkflowRecord;
+  if (!outcome) return success(history.inputs.length);
+  if (outcome.ok || outcome.step || !/^SKILL_\w+_(EXCEEDED|TOO_LARGE)$/.test(outcome.error.code))
+    return success(Math.max(1, history.activated));
+  const length = actedLength(history);
+  return length > 0 ? success(length) : { ok: false, error: outcome.error };
 }
 
 export class WorkflowControl {
@@ -85,8 +98,8 @@ export class WorkflowControl {
     // The answer reflects every acknowledged signal, even if the run itself has not handled it yet.
     const nowMs = Math.floor(this.#parts.system.clock.wallMs());
     for (const each of history.inputs.slice(history.activated)) each.nowMs = nowMs;
-    const length = past.record.outcome ? Math.max(1, history.activated) : history.inputs.length;
-    const replayed = await this.#replay(run.value, length, query.value);
+    const length = queriedLength(past.record);
+    const replayed = length.ok ? await this.#replay(run.value, length.value, query.value) : length;
     if (!replayed.ok) return replayed;
     const { answer, ending = { kind: 'stuck' } as const } = replayed.value.status;
     if (answer?.kind === 'unknown')

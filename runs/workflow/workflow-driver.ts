@@ -45,6 +45,8 @@ export class WorkflowDriver implements RunDriver {
   readonly #run: RunContext;
   readonly #name: string;
   readonly #history: WorkflowRecord;
+  /** Submitted code is not trusted to end, so the driver ends it when it is cancelled or cannot finish. */
+  readonly #isSealed: boolean;
   readonly #targets: CallTargets;
   readonly #steps: CommandSteps;
   readonly #instance: WorkflowInstance;
@@ -64,6 +66,7 @@ export class WorkflowDriver implements RunDriver {
     this.#run = run;
     this.#name = args.workflow ?? '';
     this.#history = record.workflow as WorkflowRecord;
+    this.#isSealed = codeOf(args).manifest.workflow?.sealed === true;
     this.#awaited = this.#history.awaited;
     this.#targets = new CallTargets(run);
     this.#steps = new CommandSteps(run, this.#targets);
@@ -103,9 +106,12 @@ export class WorkflowDriver implements RunDriver {
       this.#steps.inherit(this.#inherited);
       this.#inherited = [];
     }
+    if (this.#forcedCancellation) this.#steps.cancelAll();
     this.#steps.advance();
     if (run.isResting) return;
     if (!this.#isBusy && this.#hasWork) this.#activate();
+    const error = this.#isSealed && !this.#isBusy && this.#whySealedCodeEnds();
+    if (error) return run.end({ error });
     this.#watchNextTimer();
     const lingerMs = this.#lingersUntilMs - run.system.clock.monotonicMs();
     if (lingerMs > 0 && run.isWaiting) run.wakeIn('linger', lingerMs + 1);
@@ -142,7 +148,22 @@ export class WorkflowDriver implements RunDriver {
     run.wakeIn('timer', delayMs);
   }
 
+  get #forcedCancellation(): SkeinError | undefined {
+    return this.#isSealed ? this.#history.cancellation : undefined;
+  }
+
+  /** Sealed code has handled its inputs. Without an open call, only a timer can continue it. */
+  #whySealedCodeEnds(): SkeinError | undefined {
+    const { budget, nowMs } = this.#run;
+    const { hasOpenCalls, nextTimerMs } = this.#steps;
+    if (hasOpenCalls) return undefined;
+    if (this.#forcedCancellation) return this.#forcedCancellation;
+    if (nextTimerMs === undefined) return skeinError('SKILL_NEVER_SETTLED', { skill: this.#name });
+    return nextTimerMs - nowMs > budget.leftMs ? budget.outOfTime() : undefined;
+  }
+
   get #hasWork(): boolean {
+    if (this.#forcedCancellation) return false;
     return !this.#awaited || this.#history.activated < this.#history.inputs.length;
   }
 
@@ -258,7 +279,7 @@ export class WorkflowDriver implements RunDriver {
     const run = this.#run;
     const history = this.#history;
     const code = codeOf(run.args);
-    if (ending.kind === 'continued' && !code.manifest.workflow?.sealed) {
+    if (ending.kind === 'continued' && !this.#isSealed) {
       if (history.cancellation) return run.end({ error: history.cancellation });
       const as = run.args.related.newRunId(run.args.runId);
       const input = run.log.store(ending.input);

@@ -1,5 +1,18 @@
 /** The options and the outcome of `node.runCode`. */
-import { knownOptions, type OutcomeFacts, type ResourceLimits } from '../../contracts/index.ts';
+import Type from 'typebox';
+import {
+  type CodeBudget,
+  type CodeLimits,
+  checker,
+  failure,
+  knownOptions,
+  type OutcomeFacts,
+  type ResourceLimits,
+  type Result,
+  success,
+  unknownOption,
+} from '../../contracts/index.ts';
+import { CodeBudgetSchema, CodeLimitsSchema } from '../../contracts/schemas.ts';
 import type { CodeResult, TypeCheckMode } from '../../runs/code/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { Tools } from '../../workflow.ts';
@@ -23,6 +36,10 @@ export interface RunCodeOptions
    * has none, and a policy file decides what its skills may do.
    */
   readonly grants?: ResourceLimits['grants'];
+  /** What the run may spend in total. By default, it may take an hour, besides waiting for approval. */
+  readonly budget?: CodeBudget;
+  /** The resources of the code's sandbox. */
+  readonly limits?: CodeLimits;
   /** Checks the code against the types of its tools before it runs. Default: false. */
   readonly typeCheck?: TypeCheckMode;
   /**
@@ -30,7 +47,7 @@ export interface RunCodeOptions
    * its `tools` again after a restart.
    */
   readonly idempotencyKey?: string;
-  /** Aborting it cancels the run. */
+  /** Aborting it cancels the run, which the code cannot prevent. */
   readonly signal?: AbortSignal | undefined;
   /** Receives the events of the run. */
   readonly onEvent?: (event: RunEvent) => void;
@@ -46,11 +63,13 @@ export type CodeOutcome = CodeResult &
     readonly isTypeChecked: boolean;
   };
 
-export const RUN_CODE_OPTIONS = knownOptions<RunCodeOptions>({
+const RUN_CODE_OPTIONS = knownOptions<RunCodeOptions>({
   tools: true,
   skills: true,
   input: true,
   grants: true,
+  budget: true,
+  limits: true,
   typeCheck: true,
   tenant: true,
   labels: true,
@@ -59,3 +78,23 @@ export const RUN_CODE_OPTIONS = knownOptions<RunCodeOptions>({
   signal: true,
   onEvent: true,
 });
+
+const checkBounds = checker(
+  Type.Object({ budget: Type.Optional(CodeBudgetSchema), limits: Type.Optional(CodeLimitsSchema) }),
+);
+
+/** Fails with ARGUMENT_INVALID. */
+export function checkArguments(source: unknown, options: RunCodeOptions): Result<void> {
+  const unknown = unknownOption('runCode', RUN_CODE_OPTIONS, options);
+  if (unknown) return unknown;
+  const refuse = (argument: string, found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument, found, expected });
+  const { typeCheck = false, budget, limits } = options;
+  if (typeof source !== 'string') return refuse('source', typeof source, 'a string');
+  if (typeof typeCheck !== 'boolean' && typeCheck !== 'if-available')
+    return refuse('typeCheck', String(typeCheck), "true, false or 'if-available'");
+  const bounds = checkBounds({ budget, limits });
+  if (bounds.ok) return success(undefined);
+  const [, argument = ''] = bounds.mismatch.pointer.split('/');
+  return failure('ARGUMENT_INVALID', { argument, ...bounds.mismatch });
+}

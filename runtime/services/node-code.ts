@@ -1,6 +1,7 @@
 /** Runs code that this program submits as text, and lends the program's functions to its run. */
 import { readTools, type ToolRegistry, type ToolSet } from '../../actors/index.ts';
 import {
+  CODE_LOGS_QUERY,
   DEFAULT_TENANT,
   encodeValue,
   errorOf,
@@ -13,7 +14,6 @@ import {
   type StructuredOutcome,
   success,
   UnsupportedValueError,
-  unknownOption,
   valueIn,
 } from '../../contracts/index.ts';
 import {
@@ -31,7 +31,7 @@ import type { SkeinNode } from '../skein-node.ts';
 import {
   type CodeOutcome,
   type CodeTools,
-  RUN_CODE_OPTIONS,
+  checkArguments,
   type RunCodeOptions,
 } from './code-options.ts';
 
@@ -88,12 +88,14 @@ export class NodeCode {
   }
 
   async #run(source: string, options: RunCodeOptions): Promise<CodeOutcome> {
-    valueIn(unknownOption('runCode', RUN_CODE_OPTIONS, options) ?? checkArguments(source, options));
+    valueIn(checkArguments(source, options));
     const {
       tools: _,
       skills: __,
       input,
       grants,
+      budget,
+      limits,
       typeCheck = false,
       signal,
       onEvent,
@@ -112,13 +114,25 @@ export class NodeCode {
       ...rest,
       ...(key === undefined && { runId }),
       ...(encoded !== undefined && { input: encoded }),
-      target: { kind: 'code', source: checked.source, tools, ...(grants && { grants }) },
+      target: {
+        kind: 'code',
+        source: checked.source,
+        tools,
+        ...(grants && { grants }),
+        ...(budget !== undefined && { budget }),
+        ...(limits !== undefined && { limits }),
+      },
     };
     const endLoan = valueIn(this.#lend(runId, given.functions, key !== undefined));
     const outcome = await this.#execute(runId, request, options).finally(endLoan);
     const { correlationId, attempts, usage, elapsedMs } = outcome;
     const facts = { runId: outcome.runId, correlationId, attempts, usage, elapsedMs };
-    return { ...codeResultOf(outcome), isTypeChecked: checked.isTypeChecked, ...facts };
+    const queryLogs = () => this.#parts.node.runs.query(outcome.runId, CODE_LOGS_QUERY);
+    return {
+      ...(await codeResultOf(outcome, queryLogs)),
+      isTypeChecked: checked.isTypeChecked,
+      ...facts,
+    };
   }
 
   async #execute(
@@ -208,12 +222,6 @@ const descriptionsOf = ({ functions, skills }: GivenTools): readonly ToolDescrip
   ...[...functions].map(([name, tool]) => describeFunction(name, tool)),
   ...skills.map(describeSkill),
 ];
-
-function checkArguments(source: unknown, { typeCheck = false }: RunCodeOptions): Result<void> {
-  if (typeof source !== 'string') return refuse('source', typeof source, 'a string');
-  if (typeof typeCheck === 'boolean' || typeCheck === 'if-available') return success(undefined);
-  return refuse('typeCheck', String(typeCheck), "true, false or 'if-available'");
-}
 
 function encodeInput(input: unknown): Result<Json | undefined> {
   try {

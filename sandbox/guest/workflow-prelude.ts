@@ -51,7 +51,10 @@ const withCallers = (text) => {
   let callers = '';
   try {
     const stack = cut(new StackError().stack, 4000) + '\\n';
-    for (let at = 0; (at = apply(indexOf, stack, ['skill.js:', at]) + 9) > 8; )
+    /* Submitted code is not part of the bundle, and only its innermost frame counts. */
+    const own = apply(indexOf, stack, ['code.ts:']);
+    if (own >= 0) callers = apply(stringSlice, stack, [own, apply(indexOf, stack, ['\\n', own])]);
+    else for (let at = 0; (at = apply(indexOf, stack, ['skill.js:', at]) + 9) > 8; )
       callers += apply(stringSlice, stack, [at, apply(indexOf, stack, ['\\n', at])]) + ' ';
   } catch {}
   return text + '\\t' + cut(callers, 200);
@@ -82,6 +85,8 @@ return (operation, first, second) => {
     if (guest !== null) guest.deliver(second);
   } else {
     traces = 0;
+    /* The code may have caught a refused allocation, which another run in the isolate may have caused. */
+    if (limitTouched) $0('limit', '');
     post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
   }
 };

@@ -47,6 +47,7 @@ export class WorkflowInstances {
   /** A context that no code of the package has run in yet. */
   #spare: Instance | undefined;
   #isBusy = false;
+  #wasRefusedMemory = false;
   #outputBytes = 0;
   #logBytes = 0;
 
@@ -74,7 +75,8 @@ export class WorkflowInstances {
     const executed = this.#execute(program, batch, frame).catch((): 'heap' => 'heap');
     const reports = await Promise.race([executed, limit.promise]).finally(watch.stop);
     if (typeof reports === 'string') return endWith({ kind: 'limit', limit: reports });
-    if (program.realm.isolate.isDisposed) return endWith({ kind: 'limit', limit: 'heap' });
+    if (program.realm.isolate.isDisposed || this.#wasRefusedMemory)
+      return endWith({ kind: 'limit', limit: 'heap' });
     this.#isBusy = false;
     timers.after(IDLE_MS, () => this.#prepareSpare(program));
     const json =
@@ -115,6 +117,7 @@ export class WorkflowInstances {
   async #execute(program: Program, batch: ActivationBatch, frame: RunFrame) {
     for (const id of batch.released) this.#release(id);
     this.#outputBytes = this.#logBytes = 0;
+    this.#wasRefusedMemory = false;
     // Creating a context waits for the isolate, so all are created before any code is queued.
     const instances = batch.activations.map((each) => this.#instanceFor(each, program));
     const reports = await Promise.all(
@@ -150,7 +153,8 @@ export class WorkflowInstances {
   ): Promise<ActivationReport> {
     const report = { commands: [] as string[], logs: [] as string[], status: '' };
     instance.post = (kind, text) => {
-      if (kind === 'log' && (isReplay || !log)) return;
+      this.#wasRefusedMemory ||= kind === 'limit';
+      if (kind === 'limit' || (kind === 'log' && (isReplay || !log))) return;
       if (kind === 'log') {
         this.#logBytes += text.length;
         if (this.#logBytes <= resources.outputBytes) report.logs.push(text);

@@ -63,6 +63,8 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
 export const RELATED_TYPES: ReadonlySet<string> = new Set([
   'RunControl',
   'CodeResult',
+  'CodeBudget',
+  'CodeLimits',
   'CodeError',
   'CodeLog',
   'CodeTools',

@@ -4,7 +4,13 @@
  */
 import { defineGlobals } from 'skein:lazy-globals';
 import { causesText } from '../../contracts/causes.ts';
-import type { CodeFailure, CodeInput } from '../../contracts/index.ts';
+import {
+  CODE_LOGS_QUERY,
+  CODE_PREFIX,
+  type CodeFailure,
+  type CodeInput,
+  codePositionIn,
+} from '../../contracts/code-protocol.ts';
 import type { WorkflowContext } from '../../workflow.ts';
 import {
   CallError,
@@ -21,10 +27,8 @@ export {
   performHostCall as default,
 } from '../workflow-runtime/index.ts';
 
-/** The code starts on the first line, so stack traces have its own line numbers. */
-const PREFIX = "(async function (tools, input) {'use strict';";
 const SUFFIX = '\n})\n//# sourceURL=code.ts';
-const FRAME = /^\s+at (?:.* \()?(?:async )?code\.ts:(\d+):(\d+)\)?$/m;
+const FRAME = /^\s+at (?:.* \()?(?:async )?code\.ts:\d+:\d+\)?$/m;
 /** The engine keeps 32 KiB of a thrown value. */
 const FAILURE_LOGS_MAX = 20 * 1024;
 const MESSAGE_MAX = 1_000;
@@ -36,10 +40,11 @@ const origins = new WeakMap<object, { readonly tool: string; readonly site: Erro
 workflow('run_code', async (ctx, { source, tools, input }: CodeInput) => {
   const logs = new Logs();
   logs.capture();
+  ctx.query(CODE_LOGS_QUERY, () => logs.newest());
   defineGlobals();
   try {
     // biome-ignore lint/security/noGlobalEval: This file runs only inside the sandbox.
-    const code = globalThis.eval(`${PREFIX}${source}${SUFFIX}`);
+    const code = globalThis.eval(`${CODE_PREFIX}${source}${SUFFIX}`);
     const value: unknown = await code(toolsOf(ctx, tools), input);
     // Encoding here gives an unsupported part its path within the value, and keeps the logs.
     encodeValue(value);
@@ -66,14 +71,13 @@ function toolsOf(ctx: WorkflowContext, names: readonly string[]): object {
 function failureOf(thrown: unknown): CodeFailure {
   const origin = origins.get(Object(thrown));
   const isError = thrown instanceof Error;
-  const [, line, column] = FRAME.exec(String(Object(origin?.site ?? thrown).stack)) ?? [];
-  const shift = line === '1' ? PREFIX.length : 0;
+  const [frame = ''] = FRAME.exec(String(Object(origin?.site ?? thrown).stack)) ?? [];
   // The message of a `CallError` already has the causes of the failed call.
   const causes = thrown instanceof CallError ? '' : causesText(thrown);
   return {
     name: isError ? shortened(String(thrown.name), 100) : typeof thrown,
     message: shortened(isError ? String(thrown.message) : shown(thrown), MESSAGE_MAX) + causes,
-    ...(line && { line: Number(line), column: Number(column) - shift }),
+    ...codePositionIn(frame),
     ...(origin && { tool: origin.tool }),
     ...codeOf(thrown, origin?.tool),
   };

@@ -1,8 +1,9 @@
 /**
- * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident]`: Runs a file of attack cases.
+ * `npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident | --code]`: Runs a file of attack cases.
  * Skill cases go through `node.execute` on a real node, while a probe actor measures the node's
  * latency. Files of malformed frames, paths, egress requests and ledger scenarios go to the runners
- * in `cases/`. With `--resident`, each skill case is a turn of a resident actor instead.
+ * in `cases/`. With `--resident`, each skill case is a turn of a resident actor instead. With
+ * `--code`, it goes through `node.runCode`.
  * `npm run drill -- cases --mutations 200000 [--seed N]` sends mutations of valid packets instead.
  */
 import { spawnSync } from 'node:child_process';
@@ -16,6 +17,7 @@ import { defineActor } from '../../kernel/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import { startNode } from '../../start.ts';
 import { buildPackage } from '../support/built-package.ts';
+import { attackAsCode } from '../support/code-attack.ts';
 import { classify } from '../support/verdicts.ts';
 import { type EgressDocument, runEgressCases } from './cases/egress.ts';
 import { type FrameDocument, runFrames, runMutations } from './cases/frames.ts';
@@ -49,6 +51,8 @@ interface CaseResult {
 }
 
 const PROBE_EVERY_MS = 20;
+/** Submitted code has a limit on its whole run instead of one on a call. */
+const CODE_WALL_MS = 15_000;
 const GRANTS = {
   log: true,
   kv: true,
@@ -65,13 +69,14 @@ const [file] = process.argv
   );
 const isJson = process.argv.includes('--json');
 const isResident = process.argv.includes('--resident');
+const isCode = process.argv.includes('--code');
 const mutations = optionValue('--mutations');
 if (mutations !== undefined) {
   process.exit(await runMutations(Number(mutations), optionValue('--seed') ?? '1'));
 }
 if (file === undefined) {
   process.stderr.write(
-    'usage: npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident] | --mutations COUNT [--seed SEED]\n',
+    'usage: npm run drill -- cases FILE [--json] [--only ID,ID] [--jitless] [--resident | --code] | --mutations COUNT [--seed SEED]\n',
   );
   process.exit(2);
 }
@@ -200,7 +205,7 @@ async function runAll(each: Case): Promise<readonly CaseOutcome[]> {
   const grants = GRANTS;
   const runs = each.runs ?? 1;
   const input: Json = { i: 4 };
-  if (each.class === 'determinism' && runs > 1 && !isResident) {
+  if (each.class === 'determinism' && runs > 1 && !isResident && !isCode) {
     const verify = { replicas: runs, quorum: runs };
     const plan = { plan: each.id, grants, steps: [{ id: 'case', skill, input, verify }] };
     return [await node.execute({ target: { kind: 'plan', plan } })];
@@ -208,13 +213,25 @@ async function runAll(each: Case): Promise<readonly CaseOutcome[]> {
   const outcomes: CaseOutcome[] = [];
   for (let run = 1; run <= runs; run++) {
     const tenant = `tenant-${each.id}-${run}` as TenantId;
-    outcomes.push(
-      isResident
-        ? await runResident(node, { folder: skill, tenant, input })
-        : await node.execute({ target: { kind: 'skill', skill }, input, tenant, grants }),
-    );
+    if (isCode) outcomes.push(await runAsCode(each, tenant));
+    else if (isResident) outcomes.push(await runResident(node, { folder: skill, tenant, input }));
+    else
+      outcomes.push(
+        await node.execute({ target: { kind: 'skill', skill }, input, tenant, grants }),
+      );
   }
   return outcomes;
+}
+
+async function runAsCode({ source, form }: Case, tenant: TenantId): Promise<CaseOutcome> {
+  const attack = { source, module: form === 'module' };
+  const outcome = await attackAsCode(node, attack, {
+    tenant,
+    grants: GRANTS,
+    limits: { cpuMs, memoryMiB: memoryMb },
+    budget: { wallMs: CODE_WALL_MS },
+  });
+  return { ...outcome, elapsedMs: outcome.elapsedMs ?? 0 };
 }
 
 function writeSkill({ id, form, source }: Case): string {
@@ -252,9 +269,10 @@ function bodyModule(source: string): string {
 function verdictOf({ expected }: Case, outcome: CaseOutcome): string {
   if (!outcome.ok && outcome.error.code === 'VERIFICATION_DISAGREED') return 'contained';
   // The skill was rejected before it reached a sandbox.
-  if (!outcome.ok && outcome.error.code === 'SKILL_BUILD_FAILED') return 'denied';
+  if (!outcome.ok && /^(SKILL_BUILD_FAILED|CODE_INVALID)$/.test(outcome.error.code))
+    return 'denied';
   // A control case that throws by design has passed.
-  if (!outcome.ok && outcome.error.code === 'SKILL_THREW')
+  if (!outcome.ok && /^(SKILL|CODE)_THREW$/.test(outcome.error.code))
     return expected === 'harmless' ? 'harmless' : 'contained';
   return classify((outcome.ok ? { ok: true, value: outcome.value } : outcome) as Result<Json>);
 }

@@ -14,6 +14,7 @@ const VERDICTS: Partial<Record<ErrorCode, Verdict>> = {
   INPUT_INVALID: 'denied',
   SKILL_INPUT_TOO_LARGE: 'denied',
   SKILL_OUTPUT_INVALID: 'denied',
+  VALUE_UNSUPPORTED: 'denied',
   SKILL_OUTPUT_TOO_LARGE: 'denied',
   HOST_CALLS_EXCEEDED: 'terminated',
   LOG_EXCEEDED: 'terminated',
@@ -22,6 +23,8 @@ const VERDICTS: Partial<Record<ErrorCode, Verdict>> = {
   SKILL_HEAP_EXCEEDED: 'terminated',
   SKILL_NEVER_SETTLED: 'terminated',
   SANDBOX_DIED: 'terminated',
+  BUDGET_EXCEEDED: 'terminated',
+  WORKFLOW_LIMIT_EXCEEDED: 'terminated',
 };
 
 /**

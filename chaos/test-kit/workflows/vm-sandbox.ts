@@ -82,7 +82,7 @@ export class VmContext {
       if (kind === 'status') report.status = text;
       else if (kind === 'command')
         report.commands.push(++this.#commands <= recorded ? commandDigest(text) : text);
-      else if (grants.log && !isReplay) report.logs.push(text);
+      else if (kind === 'log' && grants.log && !isReplay) report.logs.push(text);
     };
     const { outputBytes: bytes, logBytes } = resources;
     const settings = { seed, atMs: inputs[0]?.[0], bytes, logBytes };

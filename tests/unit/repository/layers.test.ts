@@ -29,6 +29,7 @@ const DIRECT_IMPORTS = new Set([
   'api/console/app/session.ts > contracts/parse-json.ts',
   // The workflow runtime and run_code run in the sandbox, which lacks Node too.
   'skills/run_code/index.ts > contracts/causes.ts',
+  'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
   'skills/workflow-runtime/instance.ts > contracts/rich-values.ts',
   // No node loads guest source text, so the layer's index leaves it out.
