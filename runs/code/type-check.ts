@@ -7,25 +7,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import {
-  type CodeProblem,
-  failure,
-  KeyedMutex,
-  type Result,
-  reasonOf,
-  success,
-} from '../../contracts/index.ts';
+import { failure, KeyedMutex, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { runProgram } from '../../host/index.ts';
+import {
+  type Diagnostic,
+  problemsAmong,
+  VARIANT_TYPES,
+  VARIANTS,
+  type Variant,
+} from './type-problems.ts';
 
 const TIMEOUT_MS = 30_000;
-const PROBLEMS_MAX = 10;
-const MESSAGE_LENGTH_MAX = 1_000;
-const DIAGNOSTIC = /^code\.ts\((\d+),(\d+)\): error (TS\d+: .*(?:\n +.*)*)/gm;
-/** The function takes the first line, so that columns stay as they are. */
-const PREFIX = 'async function $code(input: any) {\n';
-const GLOBALS = 'declare const Buffer: any, process: any, setImmediate: any, clearImmediate: any;';
+const DIAGNOSTIC = /^(\w+)\.ts\((\d+),(\d+)\): error TS(\d+): (.*(?:\r?\n +.*)*)/gm;
+const GLOBALS = 'declare const Buffer: any, setImmediate: any, clearImmediate: any;';
 
-/** Strict mode is off, so that plain JavaScript passes. Wrong names, fields and types are still found. */
 const CONFIG = JSON.stringify({
   compilerOptions: {
     target: 'esnext',
@@ -36,7 +31,7 @@ const CONFIG = JSON.stringify({
     noResolve: true,
     skipLibCheck: true,
   },
-  files: ['code.ts', 'tools.d.ts'],
+  files: ['tools.d.ts', ...Object.keys(VARIANTS).map((variant) => `${variant}.ts`)],
 });
 
 /** A tenant runs one compiler at a time. */
@@ -75,8 +70,13 @@ async function runCompiler({ source, declarations, compiler }: TypeCheck): Promi
   try {
     await Promise.all([
       writeFile(join(folder, 'tsconfig.json'), CONFIG),
-      writeFile(join(folder, 'tools.d.ts'), disguised(`${declarations}\n${GLOBALS}`)),
-      writeFile(join(folder, 'code.ts'), disguised(`${PREFIX}${source}\n}`)),
+      writeFile(
+        join(folder, 'tools.d.ts'),
+        disguised(`${declarations}\n${GLOBALS}\n${VARIANT_TYPES}`),
+      ),
+      ...Object.keys(VARIANTS).map((variant) =>
+        writeFile(join(folder, `${variant}.ts`), disguised(wrapped(source, variant))),
+      ),
     ]);
     const { exitCode, output, fault } = await runProgram({
       file: process.execPath,
@@ -85,14 +85,21 @@ async function runCompiler({ source, declarations, compiler }: TypeCheck): Promi
       timeoutMs: TIMEOUT_MS,
     });
     if (exitCode === 0) return success(undefined);
-    const problems = problemsIn(output.replaceAll(DISGUISE, 'import'));
+    // Output that was cut off lacks the diagnostics to compare with.
+    const diagnostics = fault ? [] : diagnosticsIn(output.replaceAll(DISGUISE, 'import'));
+    const problems = problemsAmong(diagnostics, source, declarations);
     if (problems.length > 0) return failure('CODE_INVALID', { problems });
+    if (diagnostics.length > 0) return success(undefined);
     const reason = fault ?? (output.trim().slice(0, 500) || `tsc exited with code ${exitCode}`);
     return failure('TYPE_CHECK_UNAVAILABLE', { reason });
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
+
+/** The function takes the first line, so that columns stay as they are. */
+const wrapped = (source: string, variant: string): string =>
+  `(tools: $${variant}, input: any) => async function () {\n${source}\n};`;
 
 const DISGUISE = 'imp0rt';
 
@@ -102,9 +109,11 @@ const DISGUISE = 'imp0rt';
  */
 const disguised = (text: string): string => text.replaceAll(/\bimport\b/g, DISGUISE);
 
-const problemsIn = (output: string): readonly CodeProblem[] =>
-  [...output.matchAll(DIAGNOSTIC)].slice(0, PROBLEMS_MAX).map(([, line, column, text = '']) => ({
-    message: text.replace(/\n +/g, ' ').slice(0, MESSAGE_LENGTH_MAX),
+const diagnosticsIn = (output: string): readonly Diagnostic[] =>
+  [...output.matchAll(DIAGNOSTIC)].map(([, variant, line, column, code, text = '']) => ({
+    variant: variant as Variant,
     line: Number(line) - 1,
     column: Number(column),
+    code: Number(code),
+    reasons: text.split(/\r?\n +/),
   }));
