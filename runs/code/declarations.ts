@@ -21,10 +21,15 @@ interface DescribedFunction {
   readonly output?: StandardSchema<unknown, unknown>;
 }
 
+/** Marks the schema of an input that may be omitted, which JSON Schema can say only of a field. */
+const OPTIONAL = 'x-optional';
+/** Marks the schema of a `Date`, for which JSON Schema has no type. */
+const DATE = 'x-date';
+
 export const describeFunction = (name: string, tool: DescribedFunction): ToolDescription => ({
   name,
   description: tool.description ?? '',
-  input: jsonSchemaOf(tool.input, 'input'),
+  input: inputSchemaOf(tool.input),
   output: jsonSchemaOf(tool.output, 'output'),
 });
 
@@ -35,12 +40,34 @@ export const describeSkill = (manifest: SkillManifest): ToolDescription => ({
   output: manifest.output,
 });
 
+/** Reads Zod's own mark, because validating `undefined` would run the tool's transforms. */
+function inputSchemaOf(schema: DescribedFunction['input']): unknown {
+  const converted = jsonSchemaOf(schema, 'input');
+  const isOptional = typeof converted === 'object' && Object(schema)._zod?.optin !== undefined;
+  return isOptional ? { ...converted, [OPTIONAL]: true } : converted;
+}
+
+/** Zod calls this for each part of a schema. A date that is coerced may also be given as text or a number. */
+const dateMarker =
+  (side: 'input' | 'output') =>
+  ({
+    zodSchema,
+    jsonSchema,
+  }: {
+    zodSchema: unknown;
+    jsonSchema: Record<string, unknown>;
+  }): void => {
+    const { type, coerce } = Object(Object(zodSchema)._zod?.def);
+    if (type === 'date' && !(coerce && side === 'input')) jsonSchema[DATE] = true;
+  };
+
 /** Converts by https://standardschema.dev/json-schema, if the schema's library implements that. */
 function jsonSchemaOf(schema: DescribedFunction['input'], side: 'input' | 'output'): unknown {
   const convert = Object(schema?.['~standard']).jsonSchema?.[side];
   try {
-    // Without the library option, Zod gives up on a whole schema that contains a Date.
-    const options = { target: 'draft-2020-12', libraryOptions: { unrepresentable: 'any' } };
+    // Without `unrepresentable`, Zod gives up on a whole schema that contains a Date.
+    const libraryOptions = { unrepresentable: 'any', override: dateMarker(side) };
+    const options = { target: 'draft-2020-12', libraryOptions };
     return convert ? JSON.parse(JSON.stringify(convert(options))) : true;
   } catch {
     return true;
@@ -51,7 +78,10 @@ function jsonSchemaOf(schema: DescribedFunction['input'], side: 'input' | 'outpu
 export function declarationsOf(tools: readonly ToolDescription[]): string {
   const named: string[] = [];
   const typeOf = (schema: unknown, prefix: string): string => {
-    const { type, declarations } = typesOfSchema(schema, prefix);
+    const { type, declarations } = typesOfSchema(schema, prefix, {
+      typeOf: (part) => (part[DATE] === true ? 'Date' : undefined),
+      showsDefaults: true,
+    });
     named.push(...declarations.map((each) => loosened(each.replace(/^export /, ''))));
     return loosened(type).replaceAll('\n', '\n  ');
   };
@@ -60,10 +90,17 @@ export function declarationsOf(tools: readonly ToolDescription[]): string {
     const note = description.replaceAll('*/', '*\\/').replace(/\s+/g, ' ');
     // A method named `new` would declare a constructor.
     const key = /^(?!new$)[A-Za-z_]\w*$/.test(name) ? name : JSON.stringify(name);
-    const parameter = `input${given === 'any' ? '?' : ''}: ${given}`;
+    const parameter = `input${given === 'any' || mayBeOmitted(input) ? '?' : ''}: ${given}`;
     return `${note && `  /** ${note} */\n`}  ${key}(${parameter}): Promise<${made}>;\n`;
   });
   return [`declare const tools: {\n${members.join('')}};`, ...named].join('\n');
+}
+
+/** A call without an argument passes `{}` to a tool that refuses `undefined`. */
+function mayBeOmitted(input: unknown): boolean {
+  const { type, required = [], minProperties = 0, anyOf, oneOf, allOf, ...rest } = Object(input);
+  const needsFields = required.length > 0 || minProperties > 0 || (anyOf ?? oneOf ?? allOf);
+  return rest[OPTIONAL] === true || (type === 'object' && !needsFields);
 }
 
 const COMMENT_STRING_OR_UNKNOWN = /\/\*\*.*?\*\/|"(?:\\.|[^"\\])*"|\bunknown\b(?!\??:)/g;

@@ -6,6 +6,9 @@ const WEIGHTS = [3, 2, 1];
 /** Words of at least this length also match longer forms, such as `order` and `orders`. */
 const STEM_LENGTH_MIN = 4;
 const QUERY_WORDS_MAX = 32;
+/** These scripts put no spaces between words. */
+const UNSPACED =
+  /([\p{scx=Han}\p{scx=Hiragana}\p{scx=Katakana}\p{sc=Thai}\p{sc=Lao}\p{sc=Khmer}\p{sc=Myanmar}]+)/u;
 
 /**
  * Returns the tools that match any word of the query, best first. A word that few tools have counts
@@ -19,12 +22,13 @@ export function searchTools(
   query: string,
   limit: number,
 ): readonly ToolDescription[] {
-  const wanted = [...new Set(wordsOf(query))].slice(0, QUERY_WORDS_MAX);
+  const wanted = [...new Set(wordsOf(query).flatMap(segmentsOf))].slice(0, QUERY_WORDS_MAX);
   if (wanted.length === 0) return tools.slice(0, limit);
   const ranked = tools.map((tool) => ({ tool, fields: fieldsOf(tool), score: 0 }));
   for (const word of wanted) {
+    const matches = matcherOf(word);
     const hits = ranked.flatMap((entry) => {
-      const weight = WEIGHTS[entry.fields.findIndex((words) => words.some(matcherOf(word)))];
+      const weight = WEIGHTS[entry.fields.findIndex((words) => words.some(matches))];
       return weight === undefined ? [] : [{ entry, weight }];
     });
     const rarity = Math.log(1 + tools.length / hits.length);
@@ -44,9 +48,25 @@ const wordsOf = (text: string): string[] =>
   text
     .replace(/(\p{Ll})(\p{Lu})/gu, '$1 $2')
     .toLowerCase()
-    .match(/[\p{L}\p{N}]+/gu) ?? [];
+    .split(UNSPACED)
+    .flatMap((part) => part.match(/[\p{L}\p{M}\p{N}]+/gu) ?? [])
+    .map(singularOf);
 
-const matcherOf = (wanted: string) => (word: string) =>
-  Math.min(wanted.length, word.length) < STEM_LENGTH_MIN
-    ? word === wanted
-    : word.startsWith(wanted) || wanted.startsWith(word);
+/** Covers the English plurals that a match by prefix misses. Both sides of a match get the same form. */
+const singularOf = (word: string): string =>
+  word.replace(/(?<=..)ies$|(?<=..)ie$/, 'y').replace(/(?<=.x)es$|(?<=..[^s])s$/, '');
+
+/** Segmenting is slow, so only the query is segmented, and its words are found as substrings. */
+function segmentsOf(word: string): string[] {
+  if (!UNSPACED.test(word)) return [word];
+  const segments = new Intl.Segmenter('en', { granularity: 'word' }).segment(word);
+  return Array.from(segments, ({ segment }) => segment);
+}
+
+function matcherOf(wanted: string): (word: string) => boolean {
+  if (UNSPACED.test(wanted)) return (word) => word.includes(wanted);
+  return (word) =>
+    Math.min(wanted.length, word.length) < STEM_LENGTH_MIN
+      ? word === wanted
+      : word.startsWith(wanted) || wanted.startsWith(word);
+}

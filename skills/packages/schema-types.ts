@@ -14,9 +14,21 @@ export interface SchemaTypes {
 
 const DEPTH_MAX = 32;
 
+/** Lets a caller render more of a schema than its standard keywords give. */
+export interface SchemaExtras {
+  /** Returns the type of a schema that JSON Schema cannot express. */
+  readonly typeOf?: (schema: Schema) => string | undefined;
+  /** Whether the comment of a field shows its default. */
+  readonly showsDefaults?: boolean;
+}
+
 /** `prefix` keeps the names of declarations distinct, for example `Input` or `Output`. */
-export function typesOfSchema(schema: unknown, prefix: string): SchemaTypes {
-  const writer = new SchemaWriter(schema, prefix);
+export function typesOfSchema(
+  schema: unknown,
+  prefix: string,
+  extras: SchemaExtras = {},
+): SchemaTypes {
+  const writer = new SchemaWriter(schema, prefix, extras);
   const type = writer.write(schema, 0);
   return { type, declarations: writer.declarations() };
 }
@@ -24,12 +36,14 @@ export function typesOfSchema(schema: unknown, prefix: string): SchemaTypes {
 class SchemaWriter {
   readonly #root: unknown;
   readonly #prefix: string;
+  readonly #extras: SchemaExtras;
   readonly #named = new Map<string, string>();
   readonly #bodies = new Map<string, string>();
 
-  constructor(root: unknown, prefix: string) {
+  constructor(root: unknown, prefix: string, extras: SchemaExtras) {
     this.#root = root;
     this.#prefix = prefix;
+    this.#extras = extras;
   }
 
   declarations(): readonly string[] {
@@ -39,6 +53,8 @@ class SchemaWriter {
   write(schema: unknown, depth: number): string {
     if (schema === false) return 'never';
     if (!isObject(schema) || depth > DEPTH_MAX) return 'unknown';
+    const own = this.#extras.typeOf?.(schema);
+    if (own !== undefined) return own;
     const parts = [
       ...this.#reference(schema, depth),
       ...values(schema),
@@ -130,7 +146,7 @@ class SchemaWriter {
     const lines = fields.map(([name, field]) => {
       const optional = needed.has(name) ? '' : '?';
       const type = this.write(field, depth + 1);
-      return `${noteOf(field, pad)}${pad}${keyOf(name)}${optional}: ${type};`;
+      return `${noteOf(asObject(field), pad, this.#extras)}${pad}${keyOf(name)}${optional}: ${type};`;
     });
     const open = this.#openFields(schema, fields.length, depth);
     if (open !== undefined) lines.push(`${pad}[name: string]: ${open};`);
@@ -202,10 +218,13 @@ const keyOf = (name: string): string =>
   /^[A-Za-z_$][\w$]*$/.test(name) ? name : JSON.stringify(name);
 
 /** Renders the description as a doc comment, so that editors show it. */
-function noteOf(schema: unknown, pad: string): string {
-  const description = isObject(schema) ? schema.description : undefined;
-  if (typeof description !== 'string' || description === '') return '';
-  return `${pad}/** ${description.replaceAll('*/', '*\\/').replace(/\s+/g, ' ')} */\n`;
+function noteOf(schema: Schema, pad: string, { showsDefaults }: SchemaExtras): string {
+  const hasDefault = showsDefaults && schema.default !== undefined;
+  const note = [schema.description, hasDefault && `@default ${JSON.stringify(schema.default)}`]
+    .filter((part) => typeof part === 'string' && part !== '')
+    .join(' ');
+  if (note === '') return '';
+  return `${pad}/** ${note.replaceAll('*/', '*\\/').replace(/\s+/g, ' ')} */\n`;
 }
 
 const isObject = (value: unknown): value is Schema =>
