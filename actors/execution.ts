@@ -85,6 +85,8 @@ export interface Invocation extends ExecutionRequest {
   readonly place?: StepPlace;
   /** Calls of one skill and tenant with the same lane go to one sandbox host, which keeps state for them. */
   readonly lane?: string;
+  /** The call restores the state of its lane, so the pool keeps the host for the call that follows. */
+  readonly rebuildsLane?: boolean;
 }
 
 /** The result of an executed call, with its resource usage and effect log. */

@@ -54,6 +54,10 @@ export interface Slot {
   isRetiring: boolean;
   /** The slot has been asked to report when all its calls are blocked on I/O. */
   isAskedForCapacity: boolean;
+  /** When the host became ready, which starts the slot's time slice. */
+  readyAtMs: number;
+  /** The slot's latest call prepares its host for a later call of the same lane. */
+  isRebuilding: boolean;
   usedAtMs: number;
   /** The slot's latest call was sandboxed and made no host call, so it waited only for a CPU. */
   wasCpuBound: boolean;

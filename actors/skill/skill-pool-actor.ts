@@ -90,7 +90,7 @@ export const skillPoolActor = defineActor({
       const { system, trace } = ctx;
       const waitsSinceMs = ctx.clock.wallMs();
       const start = (slot: Slot, isOffered: boolean): void => {
-        const { skill, tenant, avoidThreads, place, lane, ...asked } = invocation;
+        const { skill, tenant, avoidThreads, place, lane, rebuildsLane, ...asked } = invocation;
         const policyGeneration = state.policyGeneration?.() ?? 0;
         recordPause(trace, SLOT_WAIT, waitsSinceMs, ctx.clock.wallMs());
         const timeLeftMs = untilMs - ctx.clock.monotonicMs();
@@ -166,6 +166,7 @@ export const skillPoolActor = defineActor({
      * has been assigned a call since.
      */
     slotFree: (state, { slot, given }: { readonly slot: Slot; readonly given: number }, ctx) => {
+      if (slot.isOpening) slot.readyAtMs = ctx.clock.monotonicMs();
       slot.isOpening = false;
       slot.isAskedForCapacity = false;
       if (slot.assigned === given) slot.isBusy = slot.isRetiring;

@@ -1,4 +1,4 @@
-/** Assigns queued calls to slots, and opens and evicts slots as demand changes. */
+/** Assigns queued calls to slots, and opens slots as demand changes. */
 
 import { describeExit, type ExitReason, LIMITS, type ThreadName } from '../../contracts/index.ts';
 import { moduleBeside } from '../../host/index.ts';
@@ -17,6 +17,7 @@ import {
   unavailable,
 } from './pool-state.ts';
 import { QuickCalls } from './quick-calls.ts';
+import { evictFor, evictUnused, type SlotRequest } from './slot-eviction.ts';
 
 /** The skill actor's module, which each worker thread loads for itself. */
 export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
@@ -26,14 +27,17 @@ const START_MS = 100;
  * How long a skill without a slot waits for another skill's slot before it gets an overflow slot.
  */
 const STARVATION_MS = 1_000;
-/**
- * A slot that was used within this time is likely to be needed again. Starting a host costs as much
- * as a hundred short calls, so skills that evict each other's slots can overload a node.
- */
-const IN_USE_MS = 2_000;
 /** The first call on a thread also loads the policy engine, so it is not yet known to be slow. */
 const FIRST_CALL_MS = 500;
 const RECHECK_MS = 250;
+
+interface Placement {
+  /** The threads on which the call may run. */
+  readonly threads: readonly ThreadName[];
+  /** The skills that have queued calls and no slot, each with its request once it has made one. */
+  readonly unplaced: Map<string, SlotRequest | undefined>;
+  readonly ctx: ActorContext;
+}
 
 /**
  * Starts every queued call that can start. The tenant with the fewest busy slots goes first, then
@@ -55,6 +59,9 @@ export function assign(state: PoolState, ctx: ActorContext): void {
   const blocked = new Set<string>();
   /** Skills with a call that found no slot. It would never find one if later calls kept their slots busy. */
   const overtaken = new Set<string>();
+  const unplaced: Placement['unplaced'] = new Map();
+  for (const { key } of state.waiting) unplaced.set(key, undefined);
+  for (const { key } of state.slots) unplaced.delete(key);
   for (const each of state.waiting.toSorted((a, b) => busySlotsOf(a) - busySlotsOf(b))) {
     const { invocation, key, start } = each;
     if (blocked.has(key) && !invocation.avoidThreads) continue;
@@ -66,7 +73,8 @@ export function assign(state: PoolState, ctx: ActorContext): void {
       (one) => isFit(one) && (takesOffer(one) || (!one.isBusy && !isFull(one))),
     );
     const [slot] = free.sort((a, b) => inFlightIn(a) - inFlightIn(b));
-    const isOpened = (!slot || inFlightIn(slot) > 0) && openAnother(state, each, { threads, ctx });
+    const isOpened =
+      (!slot || inFlightIn(slot) > 0) && openAnother(state, each, { threads, unplaced, ctx });
     if (!slot) {
       askForCapacity(state, isFit, ctx);
       overtaken.add(key);
@@ -75,11 +83,16 @@ export function assign(state: PoolState, ctx: ActorContext): void {
     }
     const isOffered = takesOffer(slot);
     slot.isBusy = true;
+    // The first call of a lane only discovers that the new host lacks its state.
+    slot.isRebuilding =
+      invocation.lane !== undefined && (slot.assigned === 0 || invocation.rebuildsLane === true);
     slot.assigned++;
     started.add(each);
     start(slot, isOffered);
   }
   if (started.size > 0) state.waiting = state.waiting.filter((each) => !started.has(each));
+  const requests = [...unplaced.values()].filter((request) => request !== undefined);
+  evictFor(state, requests, ctx);
 }
 
 /**
@@ -124,37 +137,49 @@ function threadsFor({ avoidThreads = [] }: Invocation, { system }: ActorContext)
  * Opens another slot if there is capacity, and returns whether it did. A thread that has no slot
  * for the skill gets one immediately. Further slots open one at a time, and only for a call that
  * has waited as long as a host takes to start, while the skill does not already use every core.
+ * A call that has a slot to wait for gets no other while a skill has none.
  */
 function openAnother(
   state: PoolState,
   { invocation, key, sinceMs }: QueuedCall,
-  { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
+  { threads, unplaced, ctx }: Placement,
 ): boolean {
   const own = [...state.slots].filter((slot) => slot.key === key);
   if (invocation.lane !== undefined && own.length > 0) return false;
   const without = threads.filter((thread) => !own.some(({ ref }) => ref.thread === thread));
-  const waitsOnMs = sinceMs + START_MS - ctx.clock.monotonicMs();
+  if (unplaced.size > 0 && without.length < threads.length) {
+    checkAgain(state, START_MS, ctx);
+    return false;
+  }
+  const waitedMs = ctx.clock.monotonicMs() - sinceMs;
   const isDue =
-    waitsOnMs <= 0 &&
+    waitedMs >= START_MS &&
     !own.some(({ isOpening }) => isOpening) &&
     !usesEveryCore(own, invocation, state, ctx);
   const hasNone = own.length === 0;
-  const starvedMs = ctx.clock.monotonicMs() - sinceMs;
+  const isOverdue = waitedMs >= STARVATION_MS;
   const thread =
     leastLoadedThread(state, isDue ? threads : without) ??
-    (hasNone && starvedMs >= STARVATION_MS ? overflowThread(state, threads) : undefined);
-  if (thread !== undefined) openSlot(state, invocation, { thread, ctx });
-  else {
-    if (isDue || hasNone)
-      evictSlot(state, { key, hasOne: !hasNone, waitedMs: starvedMs }, { threads, ctx });
+    (hasNone && isOverdue ? overflowThread(state, threads) : undefined);
+  if (thread !== undefined) {
+    openSlot(state, invocation, { thread, ctx });
+    unplaced.delete(key);
+  } else if (hasNone) {
+    unplaced.set(key, unplaced.get(key) ?? { threads, isOverdue });
+    // No message announces that another skill's time slice has ended.
+    checkAgain(state, START_MS, ctx);
+  } else {
+    if (isDue) evictUnused(state, threads, ctx);
     // A skill that has a slot looks again in case another skill's slot has fallen out of use.
-    const checkInMs = hasNone ? STARVATION_MS - starvedMs : waitsOnMs > 0 ? waitsOnMs : RECHECK_MS;
-    if (checkInMs > 0 && !state.isCheckScheduled) {
-      state.isCheckScheduled = true;
-      ctx.after('look', checkInMs, 'look');
-    }
+    checkAgain(state, waitedMs < START_MS ? START_MS - waitedMs : RECHECK_MS, ctx);
   }
   return thread !== undefined;
+}
+
+function checkAgain(state: PoolState, inMs: number, ctx: ActorContext): void {
+  if (state.isCheckScheduled) return;
+  state.isCheckScheduled = true;
+  ctx.after('look', inMs, 'look');
 }
 
 /**
@@ -228,6 +253,8 @@ function openSlot(
     isRetiring: false,
     assigned: 0,
     finished: 0,
+    readyAtMs: Number.POSITIVE_INFINITY,
+    isRebuilding: false,
     usedAtMs: ctx.clock.monotonicMs(),
     wasCpuBound: false,
     calls: new Set(),
@@ -259,47 +286,4 @@ function leastLoadedThread(
   const load = (thread: string) =>
     [...state.slots].filter((slot) => slot.ref.thread === thread).length;
   return threads.toSorted((a, b) => load(a) - load(b)).find((thread) => load(thread) < slotsMax);
-}
-
-/**
- * Frees capacity for a skill by evicting a slot of another. A skill that already has a slot takes
- * only one that is out of use. One that has none takes a spare slot before another skill's only one,
- * and drains a busy slot if it must: a skill that is called continuously would never become idle.
- */
-function evictSlot(
-  state: PoolState,
-  {
-    key,
-    hasOne,
-    waitedMs,
-  }: { readonly key: string; readonly hasOne: boolean; readonly waitedMs: number },
-  { threads, ctx }: { readonly threads: readonly ThreadName[]; readonly ctx: ActorContext },
-): void {
-  const others = [...state.slots].filter(
-    (slot) => slot.key !== key && !slot.isOpening && threads.includes(slot.ref.thread),
-  );
-  // A slot that has just started is about to take a queued call.
-  const isWanted = (slot: Slot) => state.waiting.some((each) => each.key === slot.key);
-  const idle = others
-    .filter((slot) => !slot.isBusy && inFlightIn(slot) === 0 && !isWanted(slot))
-    .sort((a, b) => a.usedAtMs - b.usedAtMs);
-  const unused = idle.find(({ usedAtMs }) => ctx.clock.monotonicMs() - usedAtMs >= IN_USE_MS);
-  if (unused) return retire(unused, ctx);
-  if (hasOne) return;
-  const staying = others.filter(({ isRetiring }) => !isRetiring);
-  const isSpare = (slot: Slot) => staying.some((one) => one !== slot && one.key === slot.key);
-  const [emptiest] = (staying.some(isSpare) ? staying.filter(isSpare) : staying).sort(
-    (a, b) => inFlightIn(a) - inFlightIn(b),
-  );
-  const isDraining = staying.length < others.length;
-  const isOverdue = waitedMs >= STARVATION_MS;
-  const takesIdle = isOverdue || !(isDraining || staying.some(isSpare));
-  const chosen = (takesIdle ? idle[0] : undefined) ?? (isDraining ? undefined : emptiest);
-  if (chosen) retire(chosen, ctx);
-}
-
-/** A slot with calls in flight stops after the last of them. */
-function retire(slot: Slot, ctx: ActorContext): void {
-  slot.isBusy = slot.isRetiring = true;
-  if (inFlightIn(slot) === 0) ctx.stop(slot.ref);
 }

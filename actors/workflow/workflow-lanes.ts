@@ -219,7 +219,8 @@ class Lane {
   async #execute(queued: readonly Queued[]): Promise<Result<readonly ActivationReport[]>> {
     const activations = queued.map(({ activation }) => activation);
     const batch = { activations, released: this.#released.splice(0) };
-    const invocation = { ...activationCall(this.#program, batch), lane: this.#name };
+    const rebuildsLane = activations.some(({ isReplay }) => isReplay);
+    const invocation = { ...activationCall(this.#program, batch), lane: this.#name, rebuildsLane };
     const answer = await this.#system.ask(this.#pool, 'invoke', invocation, {
       timeoutMs: ATTEMPT_MS,
     });
