@@ -3,7 +3,8 @@
  * tenant. It has one batch in flight, and the activations that arrive meanwhile form the next.
  *
  * A batch shares the limits of one activation. If it exceeds them, each of its runs is replayed and
- * continues alone, so that only the run at fault fails.
+ * continues alone, so that only the run at fault fails. If the batch started new runs, those are the
+ * likely cause, and the others are first replayed where they are.
  */
 import {
   type Activation,
@@ -33,9 +34,15 @@ export interface WorkflowSandbox {
   readonly open: (program: WorkflowProgram) => WorkflowSession;
 }
 
+/** What else was in the batch of an activation. */
+interface BatchFacts {
+  readonly wasAlone: boolean;
+  readonly hadNewRuns: boolean;
+}
+
 interface Queued {
   readonly activation: Activation;
-  readonly settle: (report: Result<ActivationReport>, wasAlone: boolean) => void;
+  readonly settle: (report: Result<ActivationReport>, batch: BatchFacts) => void;
 }
 
 const LANES_MAX = 4;
@@ -49,6 +56,11 @@ const BATCH_ACTIVATIONS = 64;
 /** A lane whose batches are this long keeps a core busy, and the node waits for it. */
 const CROWDED_ACTIVATIONS = 12;
 const CROWDED_MS = 5_000;
+/**
+ * How often a run stays in its lane after a batch with new runs exceeded a limit. Without a bound, a
+ * stream of new runs would hide an older one that is at fault.
+ */
+const SHARED_RETRIES = 2;
 /** After these errors, another run in the same batch or isolate may have been the cause. */
 const SHARED_LIMITS: ReadonlySet<string> = new Set([
   'SKILL_CPU_EXCEEDED',
@@ -85,13 +97,15 @@ export class WorkflowLanes implements WorkflowSandbox {
     const instance = String(++this.#instances);
     let lane = this.#sharedLane(program);
     let isExclusive = false;
+    let retries = SHARED_RETRIES;
     lane.sessions++;
     const activate: WorkflowSession['activate'] = (activation) =>
       new Promise((resolve) => {
-        const settle: Queued['settle'] = (report, wasAlone) => {
+        const settle: Queued['settle'] = (report, { wasAlone, hadNewRuns }) => {
           if (report.ok || !SHARED_LIMITS.has(report.error.code)) return resolve(report);
           const isHeap = report.error.code === 'SKILL_HEAP_EXCEEDED';
           if (wasAlone && (isExclusive || !isHeap)) return resolve(report);
+          if (hadNewRuns && !isNewRun(activation) && retries-- > 0) return resolve(success(null));
           isExclusive = wasAlone;
           lane.release(instance);
           lane = this.#laneOf(program, isExclusive ? `exclusive ${instance}` : ALONE);
@@ -137,6 +151,9 @@ export class WorkflowLanes implements WorkflowSandbox {
     return lane;
   }
 }
+
+const isNewRun = ({ from, isReplay }: Pick<Activation, 'from' | 'isReplay'>): boolean =>
+  from === 0 && !isReplay;
 
 /** The lane whose batches have one activation each. */
 const ALONE = 'alone';
@@ -197,8 +214,10 @@ class Lane {
       if (batch.length >= CROWDED_ACTIVATIONS)
         this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
       const reports = await this.#execute(batch);
+      const hadNewRuns = batch.some(({ activation }) => isNewRun(activation));
+      const facts = { wasAlone: batch.length === 1, hadNewRuns };
       for (const [at, { settle }] of batch.entries())
-        settle(reports.ok ? success(reports.value[at] ?? null) : reports, batch.length === 1);
+        settle(reports.ok ? success(reports.value[at] ?? null) : reports, facts);
     }
     this.#busySinceMs = undefined;
   }
