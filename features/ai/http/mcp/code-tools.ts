@@ -2,7 +2,7 @@
 import type { CallToolResult, ServerContext, Tool } from '@modelcontextprotocol/server';
 import Type from 'typebox';
 import { codeTargetOf, permit, type Session, toolsOfCode } from '../../../../api/http/index.ts';
-import { checker, closed, failure } from '../../../../contracts/index.ts';
+import { checker, checkIdempotencyKey, closed, failure } from '../../../../contracts/index.ts';
 import {
   CODE_FIELD,
   CODE_RUNNER,
@@ -18,6 +18,12 @@ const RunCode = Type.Object(
   {
     code: Type.String(CODE_FIELD),
     input: Type.Optional(Type.Unknown({ description: 'The value of the variable `input`.' })),
+    idempotencyKey: Type.Optional(
+      Type.String({
+        description:
+          'A new unique text, such as a UUID, for code that has effects or may wait for approval. After a timeout, repeat the call with the same arguments: it returns the result of the first run, and repeats no effect. Changed code needs a new key.',
+      }),
+    ),
   },
   closed,
 );
@@ -57,12 +63,16 @@ export async function runCode(
   const read = checkRunCode(given);
   if (!read.ok)
     return errorResult(failure('INPUT_INVALID', { of: CODE_RUNNER, ...read.mismatch }).error);
-  const { code: source, input } = read.value;
+  const { code: source, input, idempotencyKey } = read.value;
+  const invalidKey = checkIdempotencyKey(idempotencyKey);
+  if (invalidKey) return errorResult(invalidKey.error);
   const permitted = await permit(session, 'runCode', '');
   if (!permitted.ok) return errorResult(permitted.error);
   const checked = await codeTargetOf(session, { source, tools: 'all', typeCheck: 'if-available' });
   if (!checked.ok) return errorResult(checked.error);
-  return callAsRun(session, context, { target: checked.value.target, body: { input } });
+  // A repeat must have the same body, so the source is a part of it.
+  const body = { source, ...(input === undefined ? {} : { input }) };
+  return callAsRun(session, context, { target: checked.value.target, body, idempotencyKey });
 }
 
 export async function findTools(session: Session, given: unknown): Promise<CallToolResult> {

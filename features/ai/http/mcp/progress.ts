@@ -20,7 +20,7 @@ export class Progress {
 
   report(event: RunEvent): void {
     const message = messageOf(event);
-    if (message !== undefined) this.#send(message);
+    if (message !== undefined) this.send(message);
   }
 
   /** No notification may follow the response. */
@@ -29,7 +29,7 @@ export class Progress {
     this.#repeat?.cancel();
   }
 
-  #send(message: string): void {
+  send(message: string): void {
     const progressToken = this.#request._meta?.progressToken;
     if (progressToken === undefined || this.#isStopped) return;
     // The total is unknown, so `progress` only counts the notifications.
@@ -37,7 +37,7 @@ export class Progress {
     // Sending fails only if the client has disconnected, which the call notices by itself.
     this.#request.notify({ method: 'notifications/progress', params }).catch(() => this.stop());
     this.#repeat?.cancel();
-    this.#repeat = this.#timers.after(REPEAT_MS, () => this.#send(message));
+    this.#repeat = this.#timers.after(REPEAT_MS, () => this.send(message));
   }
 }
 
@@ -64,7 +64,13 @@ function messageOf(event: RunEvent): string | undefined {
   }
 }
 
-export function describeWait(wait: RunReport['waits'][number]): string {
+/** Says what an unfinished run waits for. */
+export function describeStatus({ waits, run }: RunReport): string {
+  const described = new Set(waits.map(describeWait));
+  return described.size > 0 ? [...described].join(' ') : `Its run is ${run.state}.`;
+}
+
+function describeWait(wait: RunReport['waits'][number]): string {
   switch (wait.kind) {
     case 'approval':
       return `Waiting for approval ${wait.approval}.`;

@@ -14,7 +14,7 @@ import {
 import { ERROR_TABLE, type Result, type SkeinError, success } from '../../../../contracts/index.ts';
 import type { RunReport } from '../../../../runs/index.ts';
 
-const failed = (text: string): CallToolResult => ({
+export const failed = (text: string): CallToolResult => ({
   isError: true,
   content: [{ type: 'text', text }],
 });

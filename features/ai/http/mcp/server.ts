@@ -21,8 +21,10 @@ import {
   toolsOfCode,
 } from '../../../../api/http/index.ts';
 import { readTraceHeaders, type SkillManifest } from '../../../../contracts/index.ts';
+import { realPorts } from '../../../../host/index.ts';
 import { callAsRun } from './calls.ts';
 import { codeTools, findTools, runCode } from './code-tools.ts';
+import { SESSION_HEADER, withCancellation } from './held-calls.ts';
 import { refusalResult, serverError } from './results.ts';
 import { asTool, inputOf, toolsOf } from './skill-tools.ts';
 import { runsAsTasks } from './tasks.ts';
@@ -77,7 +79,12 @@ function argumentsIn(body: unknown, id: string | number): Record<string, unknown
 }
 
 /** Handles one MCP message. */
-export async function handleMcp(
+export const handleMcp = (exchange: RawExchange, version: string): Promise<void> =>
+  withCancellation(exchange, (signal) =>
+    respond({ ...exchange, session: { ...exchange.session, signal } }, version),
+  );
+
+async function respond(
   { request, response, session, body }: RawExchange,
   version: string,
 ): Promise<void> {
@@ -96,6 +103,9 @@ export async function handleMcp(
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
   const answer = await handler.fetch(webRequest, { parsedBody: body });
+  // The ID only tells clients apart when they cancel. It is not stored, so every gateway accepts it.
+  if (Object(body).method === 'initialize' && answer.ok)
+    response.setHeader(SESSION_HEADER, Buffer.from(realPorts.random.bytes(16)).toString('hex'));
   response.writeHead(answer.status, Object.fromEntries(answer.headers));
   if (answer.body) await pipeline(Readable.fromWeb(answer.body as never), response);
   else response.end();

@@ -14,7 +14,7 @@ import {
 } from '../../../../api/http/index.ts';
 import type { SkeinError } from '../../../../contracts/index.ts';
 import type { RunReport } from '../../../../runs/index.ts';
-import { describeWait } from './progress.ts';
+import { describeStatus } from './progress.ts';
 import { resultOf } from './results.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -35,9 +35,7 @@ function fieldsOf(report: RunReport) {
 }
 
 export function workingTask(report: RunReport): DetailedTask {
-  const waits = new Set(report.waits.map(describeWait));
-  const statusMessage = waits.size > 0 ? [...waits].join(' ') : `Its run is ${report.run.state}.`;
-  return { ...fieldsOf(report), status: 'working', statusMessage };
+  return { ...fieldsOf(report), status: 'working', statusMessage: describeStatus(report) };
 }
 
 /** A failed run is a completed task with an error result. MCP keeps `failed` for protocol errors. */
