@@ -3,6 +3,9 @@ import Type from 'typebox';
 import { exampleOf } from './examples.ts';
 import type { Operation } from './operation.ts';
 
+const position = Type.Optional(
+  Type.Integer({ description: 'For CODE_INVALID. Counts from 1, in the source.' }),
+);
 const PROBLEM = Type.Object({
   type: Type.String({ format: 'uri' }),
   title: Type.String(),
@@ -10,6 +13,14 @@ const PROBLEM = Type.Object({
   code: Type.String({ description: 'An error code from docs/reference/errors.md.' }),
   detail: Type.String(),
   retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
+  line: position,
+  column: position,
+  problems: Type.Optional(
+    Type.Array(Type.Object({ message: Type.String(), line: position, column: position }), {
+      description:
+        'For CODE_INVALID, the mistakes in the code. `line` and `column` are those of the first.',
+    }),
+  ),
 });
 
 const HEALTH = {

@@ -1,7 +1,7 @@
 /** Writes the responses of the HTTP API: JSON, problem documents, console files and event data. */
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
+import { type CodeProblem, ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
 import { detailOf } from './run-views.ts';
@@ -16,6 +16,11 @@ export interface Problem {
   readonly retryable: boolean;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   readonly last?: number;
+  /** For CODE_INVALID, the mistakes in the code. */
+  readonly problems?: readonly CodeProblem[];
+  /** For CODE_INVALID, the position of the first mistake, if it is known. */
+  readonly line?: number;
+  readonly column?: number;
 }
 
 const TITLES: Readonly<Record<number, string>> = {
@@ -61,7 +66,14 @@ export function problemOf(error: SkeinError): Problem {
     detail: detailOf(error),
     retryable,
     ...(code === 'EVENTS_EXPIRED' ? { last: (error.details as { last: number }).last } : {}),
+    ...(code === 'CODE_INVALID' ? mistakesOf(error) : {}),
   };
+}
+
+function mistakesOf({ details }: SkeinError): Pick<Problem, 'problems' | 'line' | 'column'> {
+  const { problems } = details as { readonly problems: readonly CodeProblem[] };
+  const { line, column } = problems[0] ?? {};
+  return { problems, ...(line ? { line } : {}), ...(column ? { column } : {}) };
 }
 
 /** Sends an error as a problem document. */

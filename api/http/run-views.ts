@@ -244,7 +244,8 @@ function workflowOf({ workflow, failed }: RunReport): Pick<RunView, 'workflow'> 
 /** Converts a run report to its public form. */
 export function viewOf(report: RunReport): RunView {
   const { run, used, attempts, error, output } = report;
-  const code = (run.code ?? 'BUDGET_EXCEEDED') as ErrorCode;
+  // A node of an earlier release does not report the code of a pause.
+  const code = (run.code ?? report.pauseCode ?? 'BUDGET_EXCEEDED') as ErrorCode;
   return {
     ...summaryOf(run),
     labels: ownLabels(report.labels.map(pairOf)),
@@ -320,7 +321,8 @@ export function eventOf(event: RunEvent): object | undefined {
     readonly error?: SkeinError;
     readonly outcome?: StructuredOutcome;
   };
-  const failed = outcome?.ok === false ? outcome.error : error;
+  const cause = event.type === 'run.paused' ? event.spent : error;
+  const failed = outcome?.ok === false ? outcome.error : cause;
   return {
     type: event.type,
     ...Object.fromEntries(fields),

@@ -39,6 +39,8 @@ export interface BudgetReport {
 /** The full report of one run. */
 export interface RunReport extends BudgetReport {
   readonly steps: readonly StepReport[];
+  /** The code of `error`, if that has paused the run. */
+  readonly pauseCode?: string;
   /** Set if the run executes workflow code. */
   readonly workflow?: WorkflowReport;
   /** The call that failed and its input. `input` is null if it cannot be reconstructed. */
@@ -137,6 +139,7 @@ async function reportOf(
     left: leftOf(record, run),
     input: definition.input,
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
+    ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,

@@ -6,9 +6,11 @@ import { TasksClientExtension } from '@modelcontextprotocol/client/ext/tasks';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { CODE_OPERATIONS } from '../../../api/http/code.ts';
+import { eventOf } from '../../../api/http/run-views.ts';
 import { checker } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { startActorGateway } from '../../support/actor-gateway.ts';
+import { until } from '../../support/until.ts';
 
 let gateway: Awaited<ReturnType<typeof startActorGateway>>;
 let url: string;
@@ -72,7 +74,36 @@ it('reports errors with the lines of the source', async () => {
   ).toMatchObject({
     code: 'CODE_INVALID',
     detail: expect.stringMatching(/line 2:13: .*item/),
+    line: 2,
+    column: 13,
+    problems: [{ line: 2, column: 13, message: expect.stringContaining('item') }],
   });
+});
+
+it('reports the code of the error that has paused a run', async () => {
+  const held = Promise.withResolvers<string>();
+  const lent = async (_: unknown, { runId }) => {
+    await gateway.node.runs.pause(runId, 'ada');
+    held.resolve(runId);
+  };
+  const source = 'await tools.lent(); await tools.lent();';
+  void gateway.node.runCode(source, { tools: { lent }, tenant: 'ada' });
+  const id = await held.promise;
+  const pausedRun = (isWanted: (view: { error: unknown }) => unknown) =>
+    until('the run is paused', async () => {
+      const view = await ask(`/v1/code/${id}`);
+      return view.state === 'paused' && isWanted(view) && view;
+    });
+  await pausedRun(({ error }) => error === null);
+  await gateway.restartNode();
+  await gateway.node.runs.resume(id);
+  const error = { code: 'TOOL_MISSING', detail: expect.stringContaining('lent') };
+  expect(await pausedRun((view) => view.error)).toMatchObject({ error });
+  await gateway.node.runs.cancel(id, 'ada');
+  const events: unknown[] = [];
+  await gateway.node.runs.follow(id, (event) => events.push(eventOf(event)));
+  expect(events).toContainEqual(expect.objectContaining({ type: 'run.paused', error }));
+  expect(await ask(`/v1/code/${id}`)).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
 });
 
 it.each([
