@@ -88,8 +88,8 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         : undefined;
       return ends?.ok ? ends.value : {};
     };
-    const asked = await node.approvals.list();
-    const waits = (asked.ok ? asked.value : [])
+    const asked = isWhole ? await node.approvals.list() : undefined;
+    const waits = (asked?.ok ? asked.value : [])
       .filter(({ state }) => state === 'waiting')
       .map(({ requestedAtMs }) => nowMs - requestedAtMs);
     const ends = {

@@ -129,6 +129,8 @@ export class PartitionedRuns {
   readonly history: PartitionedJournal;
   readonly placement: RunPlacement;
   readonly #parts: PartitionedRunsParts;
+  /** The partitions whose approvals this node is still loading, so that its list would be incomplete. */
+  readonly #acquiring = new Set<number>();
   readonly #router: RunRouter;
   #attached: Attached | undefined;
   #storage: ClusterStorage | undefined;
@@ -213,9 +215,22 @@ export class PartitionedRuns {
     });
     const forwarded = new ForwardedRuns(history, engine.prepare);
     const subscriptions = new Subscriptions(ports);
+    const list: NodeApprovals['list'] = async (...scope) => {
+      const [partition] = this.#acquiring;
+      if (partition !== undefined) return failure('PARTITION_MOVED', { partition });
+      return approvals.list(...scope);
+    };
     const calls = new PeerCalls(
       system,
-      peerMethods({ owned, subscriptions, forwarded, approvals, query, isOwn, rules: sources.own }),
+      peerMethods({
+        owned,
+        subscriptions,
+        forwarded,
+        approvals: { list, vote: (vote) => approvals.vote(vote) },
+        query,
+        isOwn,
+        rules: sources.own,
+      }),
     );
     const rules = new ClusterRules({
       node: system.node,
@@ -237,7 +252,7 @@ export class PartitionedRuns {
     this.#attached = { engine, calls, cluster, rules };
     return {
       runs: cluster,
-      approvals: clusterApprovals({ own: approvals, router, calls, others }),
+      approvals: clusterApprovals({ node: system.node, own: approvals, router, calls, others }),
     };
   }
 
@@ -399,7 +414,8 @@ export class PartitionedRuns {
       own: () => ({ state: state(), isRestoring: restorer.isRestoring }),
       work: {
         acquired: (partition) => {
-          void ownership.acquired(partition);
+          this.#acquiring.add(partition);
+          void ownership.acquired(partition).finally(() => this.#acquiring.delete(partition));
           due.hasAcquired = true;
         },
         activityIn: (partition) => ownership.activityIn(partition),

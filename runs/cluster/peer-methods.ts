@@ -24,7 +24,7 @@ export interface PeerMethodParts {
   readonly owned: OwnedRuns;
   readonly subscriptions: Subscriptions;
   readonly forwarded: ForwardedRuns;
-  readonly approvals: NodeApprovals;
+  readonly approvals: Pick<NodeApprovals, 'list' | 'vote'>;
   readonly rules: RuleSources['own'];
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;

@@ -49,9 +49,15 @@ withNats.it(
       return types.has('run.approval');
     });
     await cluster.wipe('b');
-    const approval = await until('the next owner lists the approval', async () =>
-      valueIn(await a.approvals.list()).at(0),
-    );
+    // A request waits for the next owner or fails, but never reports that there is no approval.
+    const [listed, shown] = await until('the next owner answers', async () => {
+      const answers = await Promise.all([a.approvals.list(), a.approvals.show(requested.approval)]);
+      return (
+        answers.every((each) => each.ok || each.error.code !== 'CLUSTER_UNAVAILABLE') && answers
+      );
+    });
+    const [approval] = valueIn(listed);
+    expect(valueIn(shown)).toEqual(requested);
     expect(approval).toEqual(requested);
     const vote = { approval: approval.approval, by: 'ada', verdict: 'approve' } as const;
     const signature = Buffer.from(ada.sign(voteBytes(approval, vote))).toString('base64');

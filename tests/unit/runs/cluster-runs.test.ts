@@ -54,13 +54,13 @@ function setUp(
     const rules = { refusal: async () => undefined };
     const parts = { system, router, calls, owned, rules, others, fullStorage };
     const runs = new ClusterRuns(parts as never);
-    return { runs, approvals: clusterApprovals({ own, router, calls, others } as never) };
+    return { runs, approvals: clusterApprovals({ node, own, router, calls, others } as never) };
   });
   type Node = (typeof nodes)[number];
   return {
     view,
     nodes: nodes as [Node, Node, Node],
-    on: <T>(work: Promise<T>) => settled(cluster, work),
+    on: <T>(work: Promise<T>, withinMs = 3_000) => settled(cluster, work, { withinMs }),
   };
 }
 
@@ -151,26 +151,27 @@ it("only nodes of the owner's operator may make a fork read its files", async ()
   expect(await on(stranger.runs.fork(runId, { by: 'ada' }))).toMatchObject({ ok: true });
 });
 
+const approval = (node: string, tenant: string) => ({
+  approval: `${tenant} on ${node}`,
+  state: 'waiting',
+  requestedAtMs: 1,
+  approvedBy: [],
+  actionHash: '',
+  call: '',
+  correlationId: '',
+  risk: 'high',
+  expiresAtMs: 2,
+  approversNeeded: 1,
+  args: [],
+  request: {
+    principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
+    resource: { type: 'Host', id: 'bank' },
+  },
+});
+
 it('a tenant sees only its own approvals, on every node', async () => {
-  const approval = (node: string, tenant: string) => ({
-    approval: `${tenant} on ${node}`,
-    state: 'waiting',
-    requestedAtMs: 1,
-    approvedBy: [],
-    actionHash: '',
-    call: '',
-    correlationId: '',
-    risk: 'high',
-    expiresAtMs: 2,
-    approversNeeded: 1,
-    args: [],
-    request: {
-      principal: { name: 'pay', version: '1.0.0', tenant, contentHash: '' },
-      resource: { type: 'Host', id: 'bank' },
-    },
-  });
   const { nodes, on } = setUp(
-    () => ({}),
+    () => ({ locate: async () => success({ partitions: [0, 1], value: null }) }),
     (node) => ({
       list: async (_limit: number, wanted?: string) =>
         success(
@@ -182,4 +183,63 @@ it('a tenant sees only its own approvals, on every node', async () => {
   );
   const found = valueIn(await on(nodes[0].approvals.list(9, 'eve')));
   expect(found.map((each) => each.approval).sort()).toEqual(NAMES.map((node) => `eve on ${node}`));
+});
+
+/** The owner of partition 0 has died. `n-3` takes it over, with its approval, when it is asked for the `takeoverAt`th time. */
+function setUpFailover(takeoverAt: number) {
+  const waiting = { ...approval('n-2', 'ada'), askedBy: `${runId}/pay` };
+  const away = async () => failure('NODE_AWAY', { reason: 'no reply' });
+  const unknown = async () => failure('APPROVAL_NOT_FOUND', { approval: waiting.approval });
+  let asked = 0;
+  const served = (node: NodeId) => (node === 'n-1' ? [1] : ++asked >= takeoverAt ? [0] : []);
+  const cluster = setUp(
+    (node) => ({
+      locate:
+        node === 'n-2' ? away : async () => success({ partitions: served(node), value: null }),
+      vote: async () => success({ ...waiting, state: 'approved' }),
+    }),
+    (node) => ({
+      list:
+        node === 'n-2'
+          ? away
+          : async () => success(node === 'n-3' && asked >= takeoverAt ? [waiting] : []),
+      show: unknown,
+      vote: unknown,
+    }),
+  );
+  cluster.view.owner = 'n-3' as NodeId;
+  const { approvals } = cluster.nodes[0];
+  const vote = { approval: waiting.approval, by: 'ada', verdict: 'approve', signature: 'AA==' };
+  return {
+    list: () => cluster.on(approvals.list(), 20_000),
+    show: (id = waiting.approval) => cluster.on(approvals.show(id), 20_000),
+    vote: () => cluster.on(approvals.vote(vote as never), 20_000),
+  };
+}
+const UNAVAILABLE = { error: { code: 'CLUSTER_UNAVAILABLE', retryable: true } };
+
+it.each([
+  ['list', [{ state: 'waiting' }]],
+  ['show', { state: 'waiting' }],
+  ['vote', { state: 'approved' }],
+] as const)(
+  'the %s of approvals waits for a failover, and fails with a retryable error if none comes',
+  async (request, value) => {
+    expect(await setUpFailover(3)[request]()).toMatchObject({ value });
+    expect(await setUpFailover(Number.POSITIVE_INFINITY)[request]()).toMatchObject(UNAVAILABLE);
+  },
+);
+
+it('an approval is reported as unknown only if every member has answered', async () => {
+  expect(await setUpFailover(1).show('a-other')).toMatchObject(UNAVAILABLE);
+  const { nodes, on } = setUp(
+    () => ({ locate: async () => success({ partitions: [0, 1], value: null }) }),
+    () => ({
+      list: async () => success([]),
+      show: async (approval: string) => failure('APPROVAL_NOT_FOUND', { approval }),
+    }),
+  );
+  expect(await on(nodes[0].approvals.show('a-other'))).toMatchObject({
+    error: { code: 'APPROVAL_NOT_FOUND' },
+  });
 });
