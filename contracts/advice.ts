@@ -46,7 +46,7 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return `This limit cannot be raised. ${resource.instead}`;
   if (code === 'BUDGET_EXCEEDED' && budget === 'of memory for its outputs')
     return 'Return less from the run’s steps, or give the node a larger heap with NODE_OPTIONS=--max-old-space-size.';
-  if (code === 'BUDGET_EXCEEDED' && budget === 'of elapsed time' && limit >= LIMITS.runWallMs)
+  if (code === 'BUDGET_EXCEEDED' && budget === 'of elapsed time' && limit === LIMITS.runWallMs)
     return 'This limit cannot be raised. `skein runs retry ID` resumes the run with a fresh budget. A workflow suits longer work than a plan.';
   if (code === 'QUOTA_EXCEEDED' && quota === 'concurrent requests')
     return 'This limit cannot be raised. Close event streams and long polls that are no longer needed.';

@@ -1,5 +1,6 @@
 /** The errors of code that is submitted as text. */
 import { badInput, row, runError } from './error-row.ts';
+import { type ThrownDetails, thrownText } from './thrown-text.ts';
 
 /** A mistake in submitted code. Positions count from 1, in the text as it was submitted. */
 export interface CodeProblem {
@@ -16,8 +17,8 @@ export const CODE_ERRORS = {
     (d) => `the code was not run: ${d.problems.map(describeProblem).join('\n')}`,
     'The code must be the body of an async function in JavaScript or erasable TypeScript, without imports. Correct it and submit it again. No tool has been called.',
   ),
-  CODE_THREW: runError<CodeProblem & { name: string }>(
-    (d) => describeProblem({ ...d, message: `the code threw ${d.name}: ${d.message}` }),
+  CODE_THREW: runError<CodeProblem & ThrownDetails>(
+    (d) => describeProblem({ ...d, message: `the code threw ${thrownText(d)}` }),
     'The submitted code threw this error. The tool calls that it made before have taken effect, and `skein trace ID` lists them.',
   ),
   TYPE_CHECK_UNAVAILABLE: row(

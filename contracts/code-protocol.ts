@@ -1,10 +1,11 @@
 /** What a node exchanges with the workflow that evaluates submitted code, `skills/run_code`. */
-import type { CodeProblem } from './code-errors.ts';
 
 /** Marks a run of submitted code. */
 export const CODE_LABEL = 'skein/code';
 /** Precedes the code on its first line, so that stack traces have the code's own line numbers. */
 export const CODE_PREFIX = "(async function (tools, input) {'use strict';";
+/** Reading this property of a promise makes the run wait for it. The compiler adds it to the code's last call. */
+export const CODE_AWAITED = '$awaited';
 /** The query that returns the logs of submitted code. */
 export const CODE_LOGS_QUERY = 'logs';
 
@@ -29,14 +30,4 @@ export interface CodeLog {
   readonly level: 'debug' | 'info' | 'warn' | 'error';
   /** The arguments, separated by spaces. Objects are written as JSON. */
   readonly message: string;
-}
-
-/** The error that submitted code did not catch. */
-export interface CodeFailure extends CodeProblem {
-  readonly name: string;
-  /** Set if the error came from a call of this tool. */
-  readonly tool?: string;
-  /** Set, with `details`, if it is one of Skein's errors. */
-  readonly code?: string;
-  readonly details?: unknown;
 }

@@ -361,11 +361,11 @@ export const ERROR_TABLE = {
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s input'),
-    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json (`limits.inputBytes` in a workflow or actor file), up to 64 MiB. The input of a workflow includes each result and signal that it receives. The limit of submitted code is fixed.',
+    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json (`limits.inputBytes` in a workflow or actor file), up to 64 MiB. The input of a workflow includes each result and signal that it receives. For submitted code, raise `limits` in `runCode`.',
   ),
   SKILL_OUTPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s output'),
-    'Return less, or raise resources.outputBytes in skill.json (`limits.outputBytes` in an actor file), up to 32 MiB. An actor’s output includes what its turn stores, publishes and sends. The limit of submitted code is fixed.',
+    'Return less, or raise resources.outputBytes in skill.json (`limits.outputBytes` in an actor file), up to 32 MiB. An actor’s output includes what its turn stores, publishes and sends. For submitted code, raise `limits` in `runCode`.',
   ),
   SKILL_OUTPUT_INVALID: skillError<{
     skill: string;

@@ -29,9 +29,9 @@ export { type Checked, checker, closed, fits, type Mismatch, preview } from './c
 export type { CodeProblem } from './code-errors.ts';
 export type { CodeBudget, CodeLimits } from './code-limits.ts';
 export {
+  CODE_AWAITED,
   CODE_LABEL,
   CODE_LOGS_QUERY,
-  type CodeFailure,
   type CodeInput,
   type CodeLog,
   codePositionIn,

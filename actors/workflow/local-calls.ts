@@ -83,14 +83,19 @@ export class LocalCalls {
   }
 
   /** Calls a tool. The input and the result are in the form of `encodeValue`. Never rejects. */
-  async tool(name: string, tool: Tool, input: Json, call: LocalCall): Promise<Result<Json>> {
+  async tool(
+    name: string,
+    tool: Tool,
+    input: Json | undefined,
+    call: LocalCall,
+  ): Promise<Result<Json>> {
     const { halted, system } = this.#parts;
     const { tenant, timeoutMs, abort } = call;
     const error = halted?.({ skill: name, tenant });
     if (error) return { ok: false, error };
     const valid = await validInput(name, tool, decodeValue(input));
     if (!valid.ok) return valid;
-    const request = requestOf('tool.call', [name, input], call);
+    const request = requestOf('tool.call', [name, input ?? null], call);
     const allowed = await guardedToolCall(request, await this.#policyContext(call));
     if (!allowed.ok) return allowed;
     if (abort.signal.aborted) return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
@@ -149,6 +154,8 @@ async function validInput(of: string, tool: Tool, input: unknown): Promise<Resul
   try {
     const { value, issues = [] } = (await tool.input['~standard'].validate(input)) as Validated;
     if (!issues[0]) return success(value);
+    // A schema whose fields are all optional needs no argument.
+    if (input === undefined) return validInput(of, tool, {});
     const { message, path = [] } = issues[0];
     const expected = `one that the schema accepts (${message})`;
     const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
@@ -163,7 +170,7 @@ async function invoke(
   name: string,
   tool: Tool,
   input: unknown,
-  { task: idempotencyKey, attempt, runId, tenant, abort, correlationId }: LocalCall,
+  { task: idempotencyKey, attempt, runId, tenant, abort, correlationId, caller }: LocalCall,
   log: Log,
 ): Promise<Result<Json>> {
   const ctx = {
@@ -183,12 +190,12 @@ async function invoke(
     // The stack has this program's paths, so only its own log gets it, and the run does not.
     const { stack } = diagnostics.describe(thrown);
     log.warn('a tool threw', { ...origin, attempt, stack });
-    return threw(name, thrown);
+    return threw(name, thrown, caller);
   }
   try {
     return success(encodeValue(output));
   } catch (thrown) {
-    if (!(thrown instanceof UnsupportedValueError)) return threw(name, thrown);
+    if (!(thrown instanceof UnsupportedValueError)) return threw(name, thrown, caller);
     const { pointer, found } = thrown;
     return failure('VALUE_UNSUPPORTED', { of: `the result of ${name}`, pointer, found });
   }
@@ -199,8 +206,16 @@ const strayLog =
   (thrown: unknown): void =>
     log.error(strayErrorText(thrown), origin);
 
-function threw(tool: string, thrown: unknown): Result<never> {
-  const stored = encodeThrown(thrown);
+/** Submitted code gets an error as logs show it, without the credentials that HTTP clients attach. */
+function withoutCredentials(thrown: unknown): Error {
+  const { name, message, properties } = thrownDetails(thrown);
+  const status = diagnostics.read(thrown, 'status');
+  const own = { ...Object(properties), name, ...(typeof status === 'number' && { status }) };
+  return Object.assign(new Error(message), own);
+}
+
+function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
+  const stored = encodeThrown(manifest.workflow?.sealed ? withoutCredentials(thrown) : thrown);
   const isSmall = stored !== undefined && JSON.stringify(stored).length <= THROWN_LENGTH_MAX;
   const { error } = failure('TOOL_THREW', {
     tool,

@@ -19,13 +19,14 @@ interface Submitted {
 
 /** Returns the code as JavaScript. Fails with CODE_INVALID, TYPE_CHECK_UNAVAILABLE or ARGUMENT_INVALID. */
 export async function checkCode(
-  { source, tenant, typeCheck, toolCount, describeTools }: Submitted,
+  { source: given, tenant, typeCheck, toolCount, describeTools }: Submitted,
   find: () => string | undefined = findCompiler,
 ): Promise<Result<{ readonly source: string; readonly isTypeChecked: boolean }>> {
   if (toolCount > CODE_TOOLS_MAX) {
     const problem = { found: `${toolCount} tools`, expected: `at most ${CODE_TOOLS_MAX}` };
     return failure('ARGUMENT_INVALID', { argument: 'tools', ...problem });
   }
+  const source = withoutFence(given);
   const compiled = await compileCode(source, tenant);
   if (!compiled.ok) return compiled;
   const compiler = typeCheck === false ? undefined : find();
@@ -36,4 +37,12 @@ export async function checkCode(
   const declarations = declarationsOf(describeTools());
   const checked = await checkTypes({ source, declarations, tenant, compiler });
   return checked.ok ? success({ source: compiled.value, isTypeChecked: true }) : checked;
+}
+
+/** Models often put code in a Markdown fence. The lines inside it keep their numbers. */
+function withoutFence(source: string): string {
+  const [opening] = /^\s*```\w*(?=\r?\n)/.exec(source.slice(0, 200)) ?? [];
+  const rest = source.trimEnd();
+  if (opening === undefined || !rest.endsWith('\n```')) return source;
+  return opening.replace(/[^\r\n]/g, '') + rest.slice(opening.length, -3);
 }

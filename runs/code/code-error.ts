@@ -1,14 +1,12 @@
 /** Describes the failure of a run in terms of the submitted code, and not of the workflow that evaluates it. */
-import Type from 'typebox';
 import {
-  type CodeFailure,
-  checker,
   codePositionIn,
-  ERROR_TABLE,
   type ErrorCode,
   type SkeinError,
   skeinError,
+  type WorkflowEnding,
 } from '../../contracts/index.ts';
+import { printable, thrownError } from '../../sandbox/index.ts';
 
 /** The error of submitted code. */
 export interface CodeError extends SkeinError {
@@ -18,73 +16,59 @@ export interface CodeError extends SkeinError {
   readonly column?: number | undefined;
 }
 
-type Position = Pick<CodeError, 'line' | 'column'>;
+const FRAME = /\n\s+at .*\bcode\.ts:\d+:\d+/;
+const PLACE = /^line (\d+):(\d+): /;
+const MISSING = /^(require|process|module|exports|__dirname) is not defined$/;
 
-const position = Type.Optional(Type.Integer());
-const text = Type.Optional(Type.String());
-const checkFailure = checker(
-  Type.Object({
-    name: Type.String(),
-    message: Type.String(),
-    line: position,
-    column: position,
-    tool: text,
-    code: text,
-  }),
-);
+const positionInStack = (stack = '') => codePositionIn(FRAME.exec(stack)?.[0] ?? '');
 
-const CALLED_AT = / \(called at [^()]*\)$/;
+/** Returns the error for a value that the code threw. */
+export function thrownByCode(ending: Extract<WorkflowEnding, { kind: 'threw' }>): SkeinError {
+  const { name, properties } = thrownError(ending, { source: '' });
+  // The hints of `thrownError` are for the authors of skills.
+  const hint = MISSING.test(ending.message)
+    ? ': the code has only `tools`, `input` and web APIs'
+    : '';
+  const message = `${printable(ending.message, 2_000)}${hint}`;
+  const details = { name, message, ...(properties !== undefined && { properties }) };
+  return skeinError('CODE_THREW', { ...details, ...positionInStack(ending.stack) });
+}
+
+/** Starts a message with the place of a call: the recorded one, or else the one in a stack. */
+export function atCall(
+  error: SkeinError,
+  { at, stack }: { at?: string; stack?: string },
+): SkeinError {
+  const position = positionInStack(stack);
+  const place = at?.replace('code.ts:', '') ?? (position && `${position.line}:${position.column}`);
+  return place ? { ...error, message: `line ${place}: ${error.message}` } : error;
+}
+
+/** Gives an error the position with which its message starts. */
+export function withPosition(error: SkeinError): CodeError {
+  const [, line, column] = PLACE.exec(error.message) ?? [];
+  return line === undefined ? error : { ...error, line: Number(line), column: Number(column) };
+}
+
 const over = (what: string, option: string) => (limit: string) =>
   `${what} exceeded the limit of ${limit} (limits.${option})`;
-const MESSAGES: Partial<Record<ErrorCode, (limit: string) => string>> = {
+const LIMIT_MESSAGES: Partial<Record<ErrorCode, (limit: string) => string>> = {
   SKILL_CPU_EXCEEDED: over('the code’s CPU time between two waits', 'cpuMs'),
   SKILL_HEAP_EXCEEDED: over('the code’s memory', 'memoryMiB'),
-  SKILL_INPUT_TOO_LARGE: over('the source with its input, or the result of a call,', 'inputBytes'),
+  SKILL_INPUT_TOO_LARGE: over('the source with its input', 'inputBytes'),
   SKILL_OUTPUT_TOO_LARGE: over(
     'the result, or the inputs of calls started together,',
     'outputBytes',
   ),
   SKILL_NEVER_SETTLED: () => 'the code can never finish: it awaits a promise that nothing resolves',
+  WORKFLOW_LIMIT_EXCEEDED: (limit) => `the code exceeded the limit of ${limit}`,
   BUDGET_EXCEEDED: (limit) =>
     `the code has run, or would sleep, for longer than its limit of ${limit} (budget.wallMs)`,
 };
 
-/** `reported` is what the sandbox says of an error that the code did not catch. It is not trusted. */
-export function errorOfCode(
-  { error, step }: { readonly error: SkeinError; readonly step?: string },
-  reported: unknown,
-): CodeError {
-  if (checkFailure(reported).ok) return uncaught(reported as CodeFailure);
-  const { name, message, at = '', limit, unit } = Object(error.details);
-  // The code never awaited the promise that was rejected with one of these errors.
-  if (error.code === 'WORKFLOW_THREW') return uncaught({ name, message, ...codePositionIn(at) });
-  const [calledAt] = CALLED_AT.exec(error.message) ?? [];
-  if (calledAt)
-    return placed(
-      { ...error, message: error.message.replace(calledAt, '') },
-      codePositionIn(calledAt),
-    );
-  const own = step === undefined ? MESSAGES[error.code] : undefined;
-  return own ? { ...error, message: own(`${limit} ${unit}`) } : error;
+/** Rewords the error of a run that exceeded a limit by itself, and not in one of its calls. */
+export function limitOfCode(error: SkeinError): SkeinError {
+  const { limit, unit } = Object(error.details);
+  const message = LIMIT_MESSAGES[error.code]?.(`${limit} ${unit}`);
+  return message === undefined ? error : { ...error, message };
 }
-
-function uncaught({
-  name,
-  message,
-  tool,
-  code,
-  details = {},
-  line,
-  column,
-}: CodeFailure): CodeError {
-  const at = line === undefined ? undefined : { line, column };
-  if (code !== undefined && Object.hasOwn(ERROR_TABLE, code)) {
-    const { retryable } = ERROR_TABLE[code as ErrorCode];
-    return placed({ code, message, details, retryable } as SkeinError, at);
-  }
-  if (tool !== undefined) return placed(skeinError('TOOL_THREW', { tool, name, message }), at);
-  return { ...skeinError('CODE_THREW', { name, message, ...at }), ...at };
-}
-
-const placed = (error: SkeinError, at: Position | undefined): CodeError =>
-  at ? { ...error, message: `line ${at.line}:${at.column}: ${error.message}`, ...at } : error;

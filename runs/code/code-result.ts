@@ -8,7 +8,7 @@ import {
   type SkeinError,
   type StructuredOutcome,
 } from '../../contracts/index.ts';
-import { type CodeError, errorOfCode } from './code-error.ts';
+import { type CodeError, limitOfCode, withPosition } from './code-error.ts';
 
 /** How submitted code has ended. */
 export type CodeResult = { readonly logs: readonly CodeLog[] } & (
@@ -33,17 +33,17 @@ const logsIn = (lines: unknown): readonly CodeLog[] =>
 export const logsInAnswer = (answer: Result<unknown>): readonly CodeLog[] =>
   logsIn(answer.ok && answer.value);
 
-/** `queryLogs` sends `CODE_LOGS_QUERY` to a run that ended before its code could report its logs. */
+/** `queryLogs` sends `CODE_LOGS_QUERY` to the run, because only a value comes with its logs. */
 export async function codeResultOf(
   outcome: StructuredOutcome,
   queryLogs: () => Promise<Result<unknown>>,
 ): Promise<CodeResult> {
-  const hasThrown = !outcome.ok && outcome.error.code === 'WORKFLOW_THREW';
-  const reported = outcome.ok ? outcome.value : hasThrown && Object(outcome.error.details).thrown;
-  const { value, logs, failure } = Object(decodeValue(reported));
-  if (outcome.ok) return { ok: true, value, logs: logsIn(logs) };
-  const error = errorOfCode(outcome, failure);
-  return { ok: false, error, logs: logs ? logsIn(logs) : logsInAnswer(await queryLogs()) };
+  if (outcome.ok) {
+    const { value, logs } = Object(decodeValue(outcome.value));
+    return { ok: true, value, logs: logsIn(logs) };
+  }
+  const error = outcome.step === undefined ? limitOfCode(outcome.error) : outcome.error;
+  return { ok: false, error: withPosition(error), logs: logsInAnswer(await queryLogs()) };
 }
 
 /** Returns the result of code that was refused before its run started. */

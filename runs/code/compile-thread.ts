@@ -1,21 +1,38 @@
 /**
  * The worker thread of `compileCode`. It replaces the types in a function body with spaces, which
- * keeps every position, and checks the syntax of what remains.
+ * keeps every position, and checks the syntax and the shape of what remains.
  */
-import { parse } from 'acorn';
-import type { CodeProblem } from '../../contracts/index.ts';
+import { type FunctionDeclaration, type Node, Parser, type Statement } from 'acorn';
+import { CODE_AWAITED, type CodeProblem } from '../../contracts/index.ts';
 import { withoutTypes } from '../../skills/without-types.ts';
 
 export type Compiled = { readonly body: string } | { readonly problem: CodeProblem };
 
 const PREFIX = "async function code(tools, input) {'use strict';\n";
 const SUFFIX = '\n}';
+const NO_IMPORTS =
+  'The code cannot import or export. It is the body of a function, and uses `tools` and `return`.';
+const ONLY_FUNCTIONS =
+  'The code only defines a function, and calls nothing. Write the statements of its body instead.';
+
+/** Acorn's plugins override its methods, which its types do not declare. */
+interface ParserInternals {
+  raise(position: number, message: string): never;
+}
+const BodyParser = Parser.extend(
+  (Base) =>
+    class extends Base {
+      parseDynamicImport({ start }: Node): never {
+        return (this as unknown as ParserInternals).raise(start, NO_IMPORTS);
+      }
+    },
+);
 
 export default function compile(source: string): Compiled {
   try {
     const text = withoutTypes(`${PREFIX}${source}${SUFFIX}`);
-    const [whole] = parse(text, { ecmaVersion: 'latest' }).body;
-    if (whole?.end === text.length) return { body: text.slice(PREFIX.length, -SUFFIX.length) };
+    const [whole] = BodyParser.parse(text, { ecmaVersion: 'latest' }).body;
+    if (whole?.end === text.length) return bodyOf(text, whole as FunctionDeclaration);
     const line = text.slice(0, whole?.end).split('\n').length - 1;
     return { problem: { message: 'This } closes no block.', line } };
   } catch (thrown) {
@@ -25,9 +42,26 @@ export default function compile(source: string): Compiled {
   }
 }
 
+const isFunction = (statement: Statement): boolean =>
+  statement.type === 'FunctionDeclaration' ||
+  (statement.type === 'ExpressionStatement' &&
+    /FunctionExpression$/.test(statement.expression.type));
+
+/** If the code ends with a call such as `main();`, its run waits for the promise that this returns. */
+function bodyOf(text: string, { body }: FunctionDeclaration): Compiled {
+  const statements = body.body.slice(1).filter(({ type }) => type !== 'EmptyStatement');
+  const last = statements.findLast((statement) => !isFunction(statement));
+  if (statements.length > 0 && !last) return { problem: { message: ONLY_FUNCTIONS } };
+  const between = (start: number, end = -SUFFIX.length): string => text.slice(start, end);
+  const call = last?.type === 'ExpressionStatement' ? last.expression : undefined;
+  if (call?.type !== 'CallExpression' || text.startsWith('console.', call.start))
+    return { body: between(PREFIX.length) };
+  return { body: `${between(PREFIX.length, call.end)}?.${CODE_AWAITED}${between(call.end)}` };
+}
+
 function problemOf(error: SyntaxError, source: string): CodeProblem {
   const message = /^'import', and 'export'/.test(error.message)
-    ? 'The code cannot import or export. It is the body of a function, and uses `tools` and `return`.'
+    ? NO_IMPORTS
     : error.message.replace(/ \(\d+:\d+\)$/, '');
   const position = positionOf(error);
   if (!position) return { message };

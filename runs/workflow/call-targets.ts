@@ -1,10 +1,12 @@
 /** Decides what executes each command of a workflow, and with which side effects. */
 import {
   ATTEMPT_MS,
+  bytesInBatch,
   contractOf,
   type Execution,
   hashOf,
   type LocalCall,
+  resourcesOf,
 } from '../../actors/index.ts';
 import {
   decodeValue,
@@ -49,6 +51,8 @@ const HOST_EFFECTS: Readonly<Record<string, Effects | 'declared'>> = {
 /** These built-in skills stand for waits, which a workflow has its own functions for. */
 const WAITS: readonly string[] = ['sleep', 'signal'];
 const ACTOR_TIMEOUT_MS = 60_000;
+/** The size of an activation without its input. */
+const ENVELOPE_BYTES = 1_024;
 
 /** Returns a package that only describes a call to the engine. */
 const described = (name: string, effects: Effects, isSandboxed = false): SkillPackage => ({
@@ -123,7 +127,7 @@ export class CallTargets {
         expected: `that only for a ${expected}`,
       });
     }
-    if (via === 'tool') return this.#tool(target, input);
+    if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input);
     if (via === 'gate') return this.#gate(target, input);
     if (via === 'workflow') return this.#child(command, options);
     const plain = plainInput(command);
@@ -131,11 +135,24 @@ export class CallTargets {
     if (via === 'callback') return this.#callback(plain.value);
     if (via === 'actor') return this.#actor(target, plain.value);
     if (via === 'host') return this.#host(target, plain.value);
+    const given = options.withoutInput ? {} : plain.value;
     const { findElsewhere } = this.#run.args.lookup;
     const found = this.#findLocally(target);
     if (!found.ok && findElsewhere && !target.includes('/'))
       return findElsewhere(target).then((other) => (other.ok ? other : found));
-    return found.ok ? this.#skill(found.value, target, plain.value, options) : found;
+    return found.ok ? this.#skill(found.value, target, given, options) : found;
+  }
+
+  /** Fails a call of submitted code whose result is too large for its sandbox, so that the code can handle it. */
+  deliverable({ target }: Command, result: Result<Json>): Result<Json> {
+    const { manifest } = this.#code;
+    if (!result.ok || !manifest.workflow?.sealed) return result;
+    const limit = resourcesOf(manifest, termsNow(this.#run.args).ceilings).inputBytes;
+    const used = bytesInBatch([0, JSON.stringify(result.value)]) + ENVELOPE_BYTES;
+    if (used <= limit) return result;
+    const { error } = failure('SKILL_INPUT_TOO_LARGE', { limit, used, unit: 'bytes' });
+    const message = `${target} succeeded, but its result of ${used} bytes exceeds the limit of ${limit} (limits.inputBytes)`;
+    return { ok: false, error: { ...error, message } };
   }
 
   /** Makes the run use this package for a name from now on. */
@@ -206,13 +223,13 @@ export class CallTargets {
     return success({ skill: found.value, input, wanted, child });
   }
 
-  #tool(name: string, input: Json): Result<CallTarget> {
+  #tool(name: string, input: Json | undefined): Result<CallTarget> {
     const { workflows, runId } = this.#run.args;
     const tool = workflows.tools.find(name, runId);
     if (!tool) return failure('TOOL_MISSING', { tool: name });
     return success({
       skill: described(name, tool.effects ?? 'once'),
-      input,
+      input: input ?? null,
       wanted: name,
       isSingleEffect: true,
       ...(tool.effects === undefined && { retriesThrown: true }),

@@ -117,7 +117,7 @@ export class CommandSteps {
   #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
     const options = optionsOf(command);
-    const { detached: _, ...settings } = options.ok ? options.value : {};
+    const { detached: _, withoutInput: __, ...settings } = options.ok ? options.value : {};
     const step = { id, skill: command.target, ...settings };
     const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
     const open = { seq, via, command, options, live };
@@ -161,13 +161,14 @@ export class CommandSteps {
   }
 
   /** Records the end of a step, which makes its result the next input of the code. */
-  complete(live: LiveStep, result: Result<Json>): void {
+  complete(live: LiveStep, given: Result<Json>): void {
     const { id } = live.step;
     const step = this.#open.get(this.#history.commands.get(id)?.seq ?? 0);
     if (!step) return;
     this.#open.delete(step.seq);
     this.#inFlight.delete(step);
     this.#timers.remove(step);
+    const result = this.#targets.deliverable(step.command, given);
     if (!result.ok) return this.#run.emit({ type: 'step.failed', step: id, error: result.error });
     this.outputs.set(id, result.value);
     this.#run.emit({ type: 'step.succeeded', step: id, elapsedMs: live.elapsedMs });

@@ -9,6 +9,7 @@ import {
   type WorkflowEnding,
 } from '../../contracts/index.ts';
 import { thrownError } from '../../sandbox/index.ts';
+import { atCall, thrownByCode } from '../code/code-error.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 
 /** A thrown value is stored in several events, so a larger one keeps only its name and message. */
@@ -24,10 +25,12 @@ export function resultOfEnding(
   { code, history }: { readonly code: SkillPackage; readonly history: WorkflowRecord },
 ): Result<Json> & { readonly step?: string } {
   const refused = (reason: string) => failure('SKILL_REFUSED', { skill: workflow, reason });
+  const isSubmitted = code.manifest.workflow?.sealed;
   switch (ending.kind) {
     case 'value':
       return success(ending.value);
     case 'threw': {
+      if (isSubmitted) return { ok: false, error: thrownByCode(ending) };
       const { thrown } = ending;
       const isSmall = thrown !== undefined && JSON.stringify(thrown).length <= THROWN_LENGTH_MAX;
       const details = { workflow, ...described(ending, code), ...(isSmall && { thrown }) };
@@ -35,8 +38,10 @@ export function resultOfEnding(
     }
     case 'failed':
       for (const { cause } of history.inputs)
-        if (cause.type === 'step.failed' && history.commands.get(cause.step)?.seq === ending.seq)
-          return { ...failedAt(cause.error, ending.stack, code), step: cause.step };
+        if (cause.type === 'step.failed' && history.commands.get(cause.step)?.seq === ending.seq) {
+          const { at } = history.commands.get(cause.step) ?? {};
+          return { ...failedAt(cause.error, { at, stack: ending.stack }, code), step: cause.step };
+        }
       return refused('it reported the failure of a call that has not failed');
     case 'cancelled':
       return history.cancellation
@@ -44,8 +49,8 @@ export function resultOfEnding(
         : failure('RUN_CANCELLED', { reason: 'its code cancelled it' });
     case 'unsupported': {
       const { pointer, found, stack } = ending;
-      const of = `a value of workflow ${workflow}`;
-      return failedAt(failure('VALUE_UNSUPPORTED', { of, pointer, found }).error, stack, code);
+      const of = isSubmitted ? 'a value of the code' : `a value of workflow ${workflow}`;
+      return failedAt(failure('VALUE_UNSUPPORTED', { of, pointer, found }).error, { stack }, code);
     }
     case 'input-invalid': {
       const { pointer, expected } = ending;
@@ -78,8 +83,13 @@ function described(
 }
 
 /** Adds the position of a call to its error. */
-function failedAt(error: SkeinError, stack: string | undefined, code: SkillPackage): Result<Json> {
-  const { at } = described({ name: '', message: '', stack }, code);
+function failedAt(
+  error: SkeinError,
+  call: Parameters<typeof atCall>[1],
+  code: SkillPackage,
+): Result<Json> {
+  if (code.manifest.workflow?.sealed) return { ok: false, error: atCall(error, call) };
+  const { at } = described({ name: '', message: '', stack: call.stack }, code);
   const message = at === undefined ? error.message : `${error.message} (called at ${at})`;
   return { ok: false, error: { ...error, message } };
 }

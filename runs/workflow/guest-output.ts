@@ -27,6 +27,8 @@ export interface Command {
 
 export type CommandOptions = Pick<Step, 'retry' | 'timeoutMs' | 'verify' | 'place'> & {
   readonly detached?: boolean;
+  /** Submitted code has passed `undefined`, which a command holds as `null`. */
+  readonly withoutInput?: boolean;
 };
 
 export interface LogLine {
@@ -90,8 +92,9 @@ const checkLine = checker(
 );
 const checkAny = checker(value);
 const { retry, timeoutMs, verify, place } = StepSchema.properties;
+const flag = Type.Optional(Type.Boolean());
 const checkOptions = checker(
-  Type.Object({ retry, timeoutMs, verify, place, detached: Type.Optional(Type.Boolean()) }, closed),
+  Type.Object({ retry, timeoutMs, verify, place, detached: flag, withoutInput: flag }, closed),
 );
 
 function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
@@ -139,9 +142,9 @@ export function optionsOf({ options, target }: Command): Result<CommandOptions> 
   const argument = `options of the call to ${target}`;
   if (!checked.ok) {
     const option = `${checked.mismatch.pointer.slice(1)} in the ${argument}`;
-    // The runtime sends `timeout` in milliseconds, and `detached` belongs to `ctx.child`.
+    // The runtime sends `timeout` in milliseconds, and the last two options are its own.
     const asWritten = (text: string) =>
-      text.replace('timeoutMs', 'timeout').replace(', detached', '');
+      text.replace('timeoutMs', 'timeout').replace(', detached, withoutInput', '');
     const { found, expected } = checked.mismatch;
     return failure('ARGUMENT_INVALID', {
       argument: asWritten(option),

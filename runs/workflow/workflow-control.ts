@@ -21,7 +21,7 @@ import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';
 import { actedLength, type WorkflowRecord } from '../history/workflow-record.ts';
 import { answerTo, stateOf, ticketWithToken } from './callbacks.ts';
-import { codeOf } from './definition.ts';
+import { codeKeyOf, codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { notLoadable, whyNotUpgradable } from './upgrade-check.ts';
 import { WorkflowInstance } from './workflow-instance.ts';
@@ -145,7 +145,11 @@ export class WorkflowControl {
 
   async #withCurrentCode(run: LoadedRun): Promise<Result<LoadedRun>> {
     const { definition } = run;
-    const found = await findSkills(definition.plan, definition.folder, this.#parts);
+    const code = codeOf(definition);
+    // Submitted code is part of its run's input, so only the skills that it calls have newer versions.
+    const found = code.manifest.workflow?.sealed
+      ? success(new Map([[codeKeyOf(definition), code]]))
+      : await findSkills(definition.plan, definition.folder, this.#parts);
     if (!found.ok) return found;
     const skills = new Map<string, SkillPackage>(found.value);
     for (const wanted of definition.skills.keys()) {

@@ -29,6 +29,7 @@ import { CommandSteps } from './command-steps.ts';
 import { codeOf, continuationOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Command, readCommand, readLogLine } from './guest-output.ts';
+import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
 
@@ -45,8 +46,8 @@ export class WorkflowDriver implements RunDriver {
   readonly #run: RunContext;
   readonly #name: string;
   readonly #history: WorkflowRecord;
-  /** Submitted code is not trusted to end, so the driver ends it when it is cancelled or cannot finish. */
-  readonly #isSealed: boolean;
+  /** Set if the run executes submitted code. */
+  readonly #sealed: SealedRun | undefined;
   readonly #targets: CallTargets;
   readonly #steps: CommandSteps;
   readonly #instance: WorkflowInstance;
@@ -66,10 +67,10 @@ export class WorkflowDriver implements RunDriver {
     this.#run = run;
     this.#name = args.workflow ?? '';
     this.#history = record.workflow as WorkflowRecord;
-    this.#isSealed = codeOf(args).manifest.workflow?.sealed === true;
     this.#awaited = this.#history.awaited;
     this.#targets = new CallTargets(run);
     this.#steps = new CommandSteps(run, this.#targets);
+    this.#sealed = codeOf(args).manifest.workflow?.sealed && new SealedRun(run, this.#steps);
     this.#instance = new WorkflowInstance({
       sandbox: args.workflows.sandbox,
       definition: args,
@@ -106,12 +107,14 @@ export class WorkflowDriver implements RunDriver {
       this.#steps.inherit(this.#inherited);
       this.#inherited = [];
     }
-    if (this.#forcedCancellation) this.#steps.cancelAll();
+    this.#sealed?.cancelIfStopped();
     this.#steps.advance();
+    // A call that has just failed may stop the run too.
+    this.#sealed?.cancelIfStopped();
     if (run.isResting) return;
     if (!this.#isBusy && this.#hasWork) this.#activate();
-    const error = this.#isSealed && !this.#isBusy && this.#whySealedCodeEnds();
-    if (error) return run.end({ error });
+    const failed = !this.#isBusy && this.#sealed?.failure();
+    if (failed) return run.end(failed);
     this.#watchNextTimer();
     const lingerMs = this.#lingersUntilMs - run.system.clock.monotonicMs();
     if (lingerMs > 0 && run.isWaiting) run.wakeIn('linger', lingerMs + 1);
@@ -148,22 +151,8 @@ export class WorkflowDriver implements RunDriver {
     run.wakeIn('timer', delayMs);
   }
 
-  get #forcedCancellation(): SkeinError | undefined {
-    return this.#isSealed ? this.#history.cancellation : undefined;
-  }
-
-  /** Sealed code has handled its inputs. Without an open call, only a timer can continue it. */
-  #whySealedCodeEnds(): SkeinError | undefined {
-    const { budget, nowMs } = this.#run;
-    const { hasOpenCalls, nextTimerMs } = this.#steps;
-    if (hasOpenCalls) return undefined;
-    if (this.#forcedCancellation) return this.#forcedCancellation;
-    if (nextTimerMs === undefined) return skeinError('SKILL_NEVER_SETTLED', { skill: this.#name });
-    return nextTimerMs - nowMs > budget.leftMs ? budget.outOfTime() : undefined;
-  }
-
   get #hasWork(): boolean {
-    if (this.#forcedCancellation) return false;
+    if (this.#sealed?.isStopped) return false;
     return !this.#awaited || this.#history.activated < this.#history.inputs.length;
   }
 
@@ -279,7 +268,7 @@ export class WorkflowDriver implements RunDriver {
     const run = this.#run;
     const history = this.#history;
     const code = codeOf(run.args);
-    if (ending.kind === 'continued' && !this.#isSealed) {
+    if (ending.kind === 'continued' && !this.#sealed) {
       if (history.cancellation) return run.end({ error: history.cancellation });
       const as = run.args.related.newRunId(run.args.runId);
       const input = run.log.store(ending.input);

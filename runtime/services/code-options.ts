@@ -12,7 +12,7 @@ import {
   success,
   unknownOption,
 } from '../../contracts/index.ts';
-import { CodeBudgetSchema, CodeLimitsSchema } from '../../contracts/schemas.ts';
+import { CodeBudgetSchema, CodeLimitsSchema, GrantSchema } from '../../contracts/schemas.ts';
 import type { CodeResult, TypeCheckMode } from '../../runs/code/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { Tools } from '../../workflow.ts';
@@ -80,20 +80,27 @@ const RUN_CODE_OPTIONS = knownOptions<RunCodeOptions>({
 });
 
 const checkBounds = checker(
-  Type.Object({ budget: Type.Optional(CodeBudgetSchema), limits: Type.Optional(CodeLimitsSchema) }),
+  Type.Object({
+    grants: Type.Optional(GrantSchema),
+    budget: Type.Optional(CodeBudgetSchema),
+    limits: Type.Optional(CodeLimitsSchema),
+  }),
 );
 
 /** Fails with ARGUMENT_INVALID. */
 export function checkArguments(source: unknown, options: RunCodeOptions): Result<void> {
-  const unknown = unknownOption('runCode', RUN_CODE_OPTIONS, options);
-  if (unknown) return unknown;
   const refuse = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
-  const { typeCheck = false, budget, limits } = options;
+  if (Object(options) !== options) return refuse('options', String(options), 'an object');
+  const unknown = unknownOption('runCode', RUN_CODE_OPTIONS, options);
+  if (unknown) return unknown;
+  const { typeCheck = false, grants, budget, limits, signal } = options;
   if (typeof source !== 'string') return refuse('source', typeof source, 'a string');
   if (typeof typeCheck !== 'boolean' && typeCheck !== 'if-available')
     return refuse('typeCheck', String(typeCheck), "true, false or 'if-available'");
-  const bounds = checkBounds({ budget, limits });
+  if (signal !== undefined && !(signal instanceof AbortSignal))
+    return refuse('signal', 'something else', 'an AbortSignal');
+  const bounds = checkBounds({ grants, budget, limits });
   if (bounds.ok) return success(undefined);
   const [, argument = ''] = bounds.mismatch.pointer.split('/');
   return failure('ARGUMENT_INVALID', { argument, ...bounds.mismatch });

@@ -15,6 +15,7 @@ import {
   success,
   UnsupportedValueError,
   valueIn,
+  within,
 } from '../../contracts/index.ts';
 import {
   checkCode,
@@ -36,7 +37,7 @@ import {
 } from './code-options.ts';
 
 export interface NodeCodeParts {
-  readonly node: Pick<SkeinNode, 'execute' | 'runs' | 'query'>;
+  readonly node: Pick<SkeinNode, 'execute' | 'runs' | 'query' | 'system'>;
   readonly tools: ToolRegistry;
   readonly registry: Pick<SkillRegistry, 'find' | 'list'>;
   /** Returns an ID that places the run on this node. */
@@ -48,6 +49,8 @@ interface GivenTools {
   readonly functions: ToolSet;
   readonly skills: readonly SkillManifest[];
 }
+
+const CANCEL_GRACE_MS = 2_000;
 
 const refuse = (argument: string, found: string, expected: string) =>
   failure('ARGUMENT_INVALID', { argument, found, expected });
@@ -150,8 +153,14 @@ export class NodeCode {
         void this.#resumeIfPausedBy(runId, missing.message);
       onEvent?.(event);
     });
-    const cancel = () => void started.promise.then(() => node.runs.cancel(runId, 'its caller'));
-    return onAbortDuring(outcome, signal, cancel);
+    const cancel = async (): Promise<void> => {
+      await started.promise;
+      await node.runs.cancel(runId, 'its caller');
+      // A second cancellation does not wait for a tool that ignores its signal.
+      if ((await within(node.system.timers, CANCEL_GRACE_MS, outcome)) === 'late')
+        await node.runs.cancel(runId, 'its caller');
+    };
+    return onAbortDuring(outcome, signal, () => void cancel());
   }
 
   /** A repeat also receives old events, and must not end a later pause that has another reason. */

@@ -126,6 +126,8 @@ export function grantedTarget(host: string, protocol: string): string | undefine
  * grant.
  */
 export function explainEgressRefusal(refused: Failure, manifest: SkillManifest): Failure {
+  // Submitted code requests exactly what it was granted.
+  if (manifest.workflow?.sealed) return refused;
   const requester = requesterOf(manifest);
   const { url, reason } = refused.error.details as ErrorDetails['EGRESS_REFUSED'];
   if (reason.startsWith('method '))

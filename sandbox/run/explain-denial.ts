@@ -25,7 +25,9 @@ export function explainDenial(
   };
   if (deniedBecause !== NOT_GRANTED) return served;
   const isAsked = Object.hasOwn(manifest.capabilities ?? {}, capability);
-  const unasked = `${requesterOf(manifest)} does not request it in \`capabilities\``;
+  const unasked = manifest.workflow?.sealed
+    ? 'the code was submitted without it in `grants`'
+    : `${requesterOf(manifest)} does not request it in \`capabilities\``;
   const reason = isAsked ? withheld[capability] : unasked;
   return reason === undefined ? served : failure('CAPABILITY_DENIED', { capability, reason });
 }

@@ -3,24 +3,12 @@
  * everything here, so the node limits its calls and distrusts its outcome.
  */
 import { defineGlobals } from 'skein:lazy-globals';
-import { causesText } from '../../contracts/causes.ts';
-import {
-  CODE_LOGS_QUERY,
-  CODE_PREFIX,
-  type CodeFailure,
-  type CodeInput,
-  codePositionIn,
-} from '../../contracts/code-protocol.ts';
-import type { WorkflowContext } from '../../workflow.ts';
-import {
-  CallError,
-  CancelledError,
-  encodeValue,
-  UnsupportedValueError,
-  workflow,
-} from '../workflow-runtime/index.ts';
+import { CODE_LOGS_QUERY, CODE_PREFIX, type CodeInput } from '../../contracts/code-protocol.ts';
+import type { CallOptions, WorkflowContext } from '../../workflow.ts';
+import { encodeValue, UnsupportedValueError, workflow } from '../workflow-runtime/index.ts';
 import { peek } from '../workflow-runtime/tasks.ts';
-import { Logs, shortened, shown } from './logs.ts';
+import { Logs } from './logs.ts';
+import { UnfinishedWork } from './unfinished-work.ts';
 
 export {
   createInstance as workflow,
@@ -28,67 +16,47 @@ export {
 } from '../workflow-runtime/index.ts';
 
 const SUFFIX = '\n})\n//# sourceURL=code.ts';
-const FRAME = /^\s+at (?:.* \()?(?:async )?code\.ts:\d+:\d+\)?$/m;
-/** The engine keeps 32 KiB of a thrown value. */
-const FAILURE_LOGS_MAX = 20 * 1024;
-const MESSAGE_MAX = 1_000;
-const DETAILS_MAX = 4 * 1024;
-
-/** The tool call that each rejection came from, and an error whose stack has the call's position. */
-const origins = new WeakMap<object, { readonly tool: string; readonly site: Error }>();
+const FRAME = /^\s+at .*\bcode\.ts:\d+:\d+.*$/m;
+/** The engine passes `null` for a missing input, unless the call has this option. */
+const WITHOUT_INPUT = { withoutInput: true } as CallOptions;
 
 workflow('run_code', async (ctx, { source, tools, input }: CodeInput) => {
   const logs = new Logs();
   logs.capture();
   ctx.query(CODE_LOGS_QUERY, () => logs.newest());
+  const unfinished = new UnfinishedWork();
+  unfinished.install(ctx);
   defineGlobals();
   try {
     // biome-ignore lint/security/noGlobalEval: This file runs only inside the sandbox.
     const code = globalThis.eval(`${CODE_PREFIX}${source}${SUFFIX}`);
-    const value: unknown = await code(toolsOf(ctx, tools), input);
-    // Encoding here gives an unsupported part its path within the value, and keeps the logs.
+    const value: unknown = await code(toolsOf(ctx, tools, unfinished), input);
+    await unfinished.finish();
+    // Encoding here gives an unsupported part its path within the value.
     encodeValue(value);
     return { value, logs: logs.newest() };
   } catch (thrown) {
-    if (thrown instanceof CancelledError) throw thrown;
-    const failure = failureOf(thrown);
-    const { name, message } = failure;
-    throw Object.assign(new Error(message), { name, failure, logs: logs.newest(FAILURE_LOGS_MAX) });
+    keepPosition(thrown, thrown);
+    throw thrown;
   }
 });
 
-function toolsOf(ctx: WorkflowContext, names: readonly string[]): object {
-  const call = (tool: string) => (input: unknown, options?: object) => {
+function toolsOf(ctx: WorkflowContext, names: readonly string[], unfinished: UnfinishedWork) {
+  const call = (tool: string) => (input: unknown) => {
     const site = new Error();
-    const result = ctx.call(tool, input, options);
+    const result = ctx.call(tool, input, input === undefined ? WITHOUT_INPUT : undefined);
     // `then` would mark a failure as handled, even if the code never awaits it.
-    void peek(result, undefined, (thrown) => origins.set(Object(thrown), { tool, site }));
-    return result;
+    void peek(result, undefined, (thrown: unknown) => {
+      if (thrown instanceof UnsupportedValueError) keepPosition(thrown, site);
+    });
+    return unfinished.watch(tool, result);
   };
   return Object.fromEntries(names.map((name) => [name, call(name)]));
 }
 
-function failureOf(thrown: unknown): CodeFailure {
-  const origin = origins.get(Object(thrown));
-  const isError = thrown instanceof Error;
-  const [frame = ''] = FRAME.exec(String(Object(origin?.site ?? thrown).stack)) ?? [];
-  // The message of a `CallError` already has the causes of the failed call.
-  const causes = thrown instanceof CallError ? '' : causesText(thrown);
-  return {
-    name: isError ? shortened(String(thrown.name), 100) : typeof thrown,
-    message: shortened(isError ? String(thrown.message) : shown(thrown), MESSAGE_MAX) + causes,
-    ...codePositionIn(frame),
-    ...(origin && { tool: origin.tool }),
-    ...codeOf(thrown, origin?.tool),
-  };
-}
-
-function codeOf(thrown: unknown, tool: string | undefined): Pick<CodeFailure, 'code' | 'details'> {
-  if (thrown instanceof UnsupportedValueError) {
-    const { code, pointer, found } = thrown;
-    return { code, details: { of: tool ? `the input of ${tool}` : 'the result', pointer, found } };
-  }
-  if (!(thrown instanceof CallError)) return {};
-  const isSmall = shown(thrown.details).length <= DETAILS_MAX;
-  return { code: thrown.code, details: isSmall ? thrown.details : {} };
+/** Only the start of a stack leaves the sandbox, so this reduces it to the innermost frame of the code. */
+function keepPosition(thrown: unknown, source: unknown): void {
+  if (!(thrown instanceof Error)) return;
+  const [frame] = FRAME.exec(String(Object(source).stack)) ?? [];
+  if (frame) Reflect.set(thrown, 'stack', `\n${frame}`);
 }

@@ -88,7 +88,7 @@ it.each([
     "throw new AggregateError([1n], 'a', { cause: new Error('b') });",
     { message: 'line 1:7: the code threw AggregateError: a [1]; caused by Error: b' },
   ],
-  ['tools.failing(); return 1;', { code: 'TOOL_THREW' }],
+  ['tools.failing(); return 1;', { code: 'TOOL_THREW', line: 1, column: 7 }],
   ['\n\nawait tools.search({});', { code: 'INPUT_INVALID', line: 3 }],
   [
     'await Promise.all([tools.search({ q: "a" }),\n tools.erase()]);',
@@ -96,7 +96,20 @@ it.each([
   ],
   ['return { a: [() => 1] };', { code: 'VALUE_UNSUPPORTED', details: { pointer: '/a/0' } }],
   ['\nconst = 1;', { code: 'CODE_INVALID', line: 2 }],
-  ["await import('node:fs');", { code: 'CODE_THREW' }],
+  ["\nawait import('node:fs');", { code: 'CODE_INVALID', line: 2, column: 7 }],
+  ['async () => { await tools.erase(); }', { code: 'CODE_INVALID' }],
+  ['```ts\nconst a: any = null;\na.b;\n```\n', { code: 'CODE_THREW', line: 3, column: 3 }],
+  ["throw new Error('a'.repeat(9000));", { code: 'CODE_THREW', line: 1, column: 7 }],
+  ['return process.env.HOME;', { message: expect.stringContaining('has only `tools`') }],
+  [
+    "\nawait fetch('https://a.invalid');",
+    { line: 2, message: expect.stringContaining('`grants`') },
+  ],
+  ['\nawait tools.erase({ a: Symbol() });', { code: 'VALUE_UNSUPPORTED', line: 2 }],
+  [
+    "\nawait tools.search({ q: 'a'.repeat(1.5e6) });",
+    { line: 2, message: expect.stringContaining('search succeeded, but its result') },
+  ],
   ['for (;;);', { code: 'SKILL_CPU_EXCEEDED' }],
 ])('reports the error of %j', async (source, error) => {
   const outcome = await node.runCode(source, { tools: { search, failing, erase: record } });
@@ -118,10 +131,49 @@ it.each([
   ['', { tools: { internal: () => 1 } }, 'ARGUMENT_INVALID'],
   ['', { skills: ['sleep'] }, 'ARGUMENT_INVALID'],
   ['', { skills: ['helo'] }, 'SKILL_NOT_FOUND'],
-  ['', { grants: { network: true } }, 'ARGUMENT_INVALID'],
   ['', { input: { a: Symbol() } }, 'VALUE_UNSUPPORTED'],
 ])('refuses the arguments %j, %j', async (source, options, code) => {
   expect(await node.runCode(source, options)).toMatchObject({ error: { code }, logs: [] });
+});
+
+it.each([
+  [{ grants: { network: true } }, 'grants'],
+  [{ budget: { wallMs: '5s' } }, 'budget'],
+  [{ limits: { memoryMiB: 1e6 } }, 'limits'],
+  [{ signal: new AbortController() }, 'signal'],
+  [null, 'options'],
+])('names the invalid option in %j', async (options, argument) => {
+  const error = { code: 'ARGUMENT_INVALID', details: { argument } };
+  expect(await node.runCode('', options)).toMatchObject({ error });
+});
+
+it('passes a missing argument as undefined, and ignores further ones', async () => {
+  const tools = {
+    page: ({ size = 10 } = {}) => size,
+    list: { input: z.object({ q: z.string().default('all') }), run: ({ q }) => q },
+    echo: (input: unknown) => input,
+  };
+  const source = 'return Promise.all([tools.page(), tools.list(), ...[null, 5].map(tools.echo)]);';
+  expect(await node.runCode(source, { tools })).toMatchObject({ value: [10, 'all', null, 5] });
+});
+
+it('shows the code no credentials that a tool attaches to its error', async () => {
+  const config = { headers: { Authorization: 'Bearer key' } };
+  const get = () => Promise.reject(Object.assign(new TypeError('no'), { status: 404, config }));
+  const source = 'return tools.get().catch((e) => [e instanceof TypeError, e.status, e.config]);';
+  expect(await node.runCode(source, { tools: { get } })).toMatchObject({
+    value: [true, 404, { headers: { Authorization: '[secret]' } }],
+  });
+});
+
+it('logs placeholders, assertions and the values that JSON lacks', async () => {
+  const { logs } = await node.runCode(
+    "console.log('%s is %d%', 'a', 1, { b: NaN, c: undefined }); console.assert(0, 'd');",
+  );
+  expect(logs).toEqual([
+    { level: 'info', message: 'a is 1% {"b":"NaN","c":"undefined"}' },
+    { level: 'error', message: 'Assertion failed: d' },
+  ]);
 });
 
 it('limits calls on the node, even for code that reaches the context of its workflow', async () => {

@@ -28,9 +28,9 @@ const DIRECT_IMPORTS = new Set([
   'api/client/http-error.ts > contracts/stringify-json.ts',
   'api/console/app/session.ts > contracts/parse-json.ts',
   // The workflow runtime and run_code run in the sandbox, which lacks Node too.
-  'skills/run_code/index.ts > contracts/causes.ts',
   'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
+  'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
   'skills/workflow-runtime/instance.ts > contracts/rich-values.ts',
   // No node loads guest source text, so the layer's index leaves it out.
   'chaos/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',

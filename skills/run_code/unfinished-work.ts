@@ -1,0 +1,72 @@
+/**
+ * Lets the work that submitted code has started without `await` finish, as a Node.js script would.
+ * Otherwise `main();` or `forEach(async …)` would succeed with only some of its calls made.
+ */
+import { CODE_AWAITED } from '../../contracts/code-protocol.ts';
+import type { WorkflowContext } from '../../workflow.ts';
+import { peek, Task } from '../workflow-runtime/tasks.ts';
+
+/** The microtasks in which the code can react to a result with its next call. */
+const REACTION_TICKS = 64;
+const AsyncFunction = (async () => undefined).constructor;
+
+type Callback = (...values: unknown[]) => unknown;
+
+export class UnfinishedWork {
+  /** The promises that the code has dropped, and whose failures are its own. */
+  readonly #dropped: unknown[] = [];
+  readonly #calls = new Set<Promise<unknown>>();
+  /** Set while nothing is known of the code that waits for the open calls. */
+  #onSettled: (() => void) | undefined;
+
+  install({ http }: WorkflowContext): void {
+    const dropped = this.#dropped;
+    Object.defineProperty(Promise.prototype, CODE_AWAITED, {
+      get(this: unknown) {
+        return void dropped.push(this);
+      },
+    });
+    for (const { prototype } of [Array, Map, Set]) {
+      const native = prototype.forEach as Callback;
+      function forEach(this: unknown, callback: Callback, self?: unknown): unknown {
+        const kept: Callback = (...values) => dropped.push(Reflect.apply(callback, self, values));
+        return native.call(this, callback instanceof AsyncFunction ? kept : callback, self);
+      }
+      Object.assign(prototype, { forEach });
+    }
+    const { request } = http;
+    const watched: typeof request = (...values) => this.watch('fetch', request(...values));
+    Object.assign(http, { request: watched });
+  }
+
+  watch<Value>(name: string, call: Promise<Value>): Promise<Value> {
+    const settled = (): void => {
+      this.#calls.delete(call);
+      this.#onSettled?.();
+    };
+    const failed = (thrown: unknown): void => {
+      if (this.#onSettled) console.warn(`${name} failed after the code had returned:`, thrown);
+      settled();
+    };
+    this.#calls.add(call);
+    void peek(call, settled, failed);
+    return call;
+  }
+
+  /** Settles when only timers, and calls that have lost a race, are left. */
+  async finish(): Promise<void> {
+    for (;;) {
+      for (let tick = 0; tick < REACTION_TICKS; tick++) await undefined;
+      if (this.#dropped.length > 0) await Promise.all(this.#dropped.splice(0));
+      else if (this.#calls.values().some((call) => Task.of(call)?.isWanted)) await this.#next();
+      else return;
+    }
+  }
+
+  async #next(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#onSettled = resolve;
+    });
+    this.#onSettled = undefined;
+  }
+}
