@@ -38,7 +38,7 @@ import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
 import { signalCommandLine } from './signal-hint.ts';
-import { commandLines, workflowFields } from './workflow-lines.ts';
+import { commandLines, sourceLines, workflowFields } from './workflow-lines.ts';
 
 export interface RunsOptions
   extends GlobalOptions,
@@ -297,6 +297,7 @@ function reportLines(report: RunReport): readonly string[] {
           2,
         ),
       ),
+    ...sourceLines(report),
     '',
     ...table(usageRows(report), { widths: [9] }),
     ...nextLines(report),
@@ -358,6 +359,8 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
     return ['', dim(`skein fork ${runId} --from ${steps[0]?.step}   # run it again`)];
   if (code === 'WORKFLOW_THREW')
     return ['', dim(`skein runs retry ${runId} --new-skills   # continue with fixed code`)];
+  // A retry would execute the same source with the same results.
+  if (code === 'CODE_THREW') return [];
   if (code === 'ANSWER_REVOKED')
     return ['', dim(`skein fork ${runId}   # re-execute from the revoked result`)];
   if (code === 'UNDO_FAILED')

@@ -1,5 +1,5 @@
 /** The lines of `skein runs show` that are different for a run of workflow code. */
-import { printable } from '../../contracts/index.ts';
+import { CODE_LABEL, printable } from '../../contracts/index.ts';
 import type { RunReport } from '../../runs/index.ts';
 import { COLUMNS, dim, formatDuration } from '../shared/output.ts';
 import { type Row, table, truncate } from '../shared/table.ts';
@@ -18,6 +18,23 @@ export function workflowFields({ workflow, signals }: RunReport): string[][] {
     ...(firstRun ? [['first run', firstRun]] : []),
     ...(continuedAs ? [['continued', `as ${continuedAs}`]] : []),
   ];
+}
+
+const SOURCE_LINES_MAX = 200;
+
+/** Returns the numbered lines of the code that a run was submitted with, if it was. */
+export function sourceLines({ labels, input }: RunReport): readonly string[] {
+  if (!labels.includes(`${CODE_LABEL}=true`)) return [];
+  const lines = String(Object(input).source)
+    .trimEnd()
+    .split(/\r\n|[\n\r\u2028\u2029]/);
+  const numbered = lines
+    .slice(0, SOURCE_LINES_MAX)
+    .map(
+      (line, at) => `${dim(String(at + 1).padStart(3))}  ${printable(line.replaceAll('\t', '  '))}`,
+    );
+  const more = lines.length - numbered.length;
+  return ['', dim('SOURCE'), ...numbered, ...(more > 0 ? [dim(`… ${more} more in --json`)] : [])];
 }
 
 /** A step ID ends with the sequence number of its command. */

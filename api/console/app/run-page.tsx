@@ -5,6 +5,7 @@ import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
 import { failedStepOf, Rerun } from './rerun.tsx';
+import { RunInput } from './run-input.tsx';
 import { durationOf, State } from './run-state.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
 import { Detail } from './step-detail.tsx';
@@ -326,10 +327,7 @@ export function RunPage({
           <pre>{json(run.output)}</pre>
         </section>
       )}
-      <section class="card">
-        <h2>Input</h2>
-        <pre>{json(run.input)}</pre>
-      </section>
+      <RunInput run={run} />
       {trace && trace.path.length > 0 && (
         <section class="card">
           <div class="row">
