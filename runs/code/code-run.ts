@@ -87,6 +87,18 @@ export async function prepareCode(
 
 const packages = new Map<string, SkillPackage>();
 
+/**
+ * Returns the package that executes the activations of a run. Those make no host calls, so code with
+ * different grants can share a sandbox host.
+ */
+export function activatedPackage(skill: SkillPackage): SkillPackage {
+  if (!skill.manifest.workflow?.sealed) return skill;
+  const manifest = { ...skill.manifest, capabilities: {} };
+  const shared = packages.get(skill.contentHash) ?? packageOf(manifest, skill.source);
+  keepNewest(packages, skill.contentHash, shared, PACKAGES_MAX);
+  return shared;
+}
+
 /** The manifest requests exactly what was granted, so a policy file cannot give the code more. */
 async function runnerFor(
   grants: CapabilityGrants,

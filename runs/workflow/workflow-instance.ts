@@ -25,6 +25,7 @@ import {
 } from '../../contracts/index.ts';
 import { callSiteOf, seedWords } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
+import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { InputRecord, WorkflowRecord } from '../history/workflow-record.ts';
@@ -108,8 +109,9 @@ export class WorkflowInstance {
     if (this.#isClosed) return failure('RUN_CANCELLED', { reason: 'the run has stopped' });
     if (this.#session) return success(this.#session);
     const { sandbox, definition, terms } = this.#parts;
-    const skill = codeOf(definition);
-    const contract = contractOf(skill.manifest, terms);
+    const code = codeOf(definition);
+    const skill = activatedPackage(code);
+    const contract = contractOf(code.manifest, terms);
     if (!contract.ok) return contract;
     this.#batchBytes = batchBytesOf(contract.value);
     this.#session = sandbox.open({ skill, tenant: definition.tenant, contract: contract.value });

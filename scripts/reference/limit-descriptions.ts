@@ -110,6 +110,7 @@ export const DESCRIBED_LIMITS: Readonly<
       'SKILL_INPUT_TOO_LARGE',
       '`limits.inputBytes` of the workflow',
     ],
+    workflowWallMs: ['Active time of a run', 'BUDGET_EXCEEDED'],
     workflowDepth: ['Levels of child workflows', 'WORKFLOW_LIMIT_EXCEEDED'],
     workflowCallsInFlight: ['Concurrent calls of a run', 'further calls wait'],
     workflowCpuMs: [

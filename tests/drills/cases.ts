@@ -180,6 +180,8 @@ async function runCase(each: Case): Promise<CaseResult> {
   const escaped = outcomes.some((outcome) => JSON.stringify(outcome).includes('ESCAPE!'));
   if (escaped) escapes++;
   const allowed = new Set([each.expected, ...(each.accept ?? [])]);
+  // Code encodes its own result inside the sandbox, where a hostile value may finish or hit a limit.
+  if (isCode && each.expected === 'contained') allowed.add('harmless').add('terminated');
   const note = checkProblem(each, outcomes) ?? (escaped ? 'ESCAPE! in the outcome' : '');
   const got = [...new Set(verdicts)].join(',');
   const slowest = Math.max(...outcomes.map((outcome) => outcome.elapsedMs));

@@ -1,6 +1,8 @@
 /** Every kind of infinite computation is stopped at the CPU limit and reported as such. */
 import { describe } from 'vitest';
-import { type Attack, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const endless = (name: string, source: string, module = false): Attack => ({
   name,
@@ -11,7 +13,7 @@ const endless = (name: string, source: string, module = false): Attack => ({
 });
 
 describe('the CPU limit ends', () => {
-  testAttacks(sandboxHarness(), [
+  testAsSkillAndCode(sandboxHarness(), FULL, [
     endless('a loop in the handler', 'let n = 0; do { n++ } while (true);'),
     endless(
       'a loop at the top level of the module',

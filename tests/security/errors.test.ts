@@ -1,7 +1,9 @@
 /** A skill's error keeps its name and message. Everything else about it is untrusted. */
 import { describe, expect, test } from 'vitest';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
 import { LOGGED, THROWN } from '../support/awkward-values.ts';
-import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const thrown = (name: string, source: string, module = false): Attack => ({
   name,
@@ -14,7 +16,7 @@ const thrown = (name: string, source: string, module = false): Attack => ({
 describe('a skill that throws', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     thrown(
       'a proxy whose traps never return',
       'throw new Proxy({}, { get() { for (;;); }, getPrototypeOf() { for (;;); }, ownKeys() { for (;;); } });',

@@ -5,7 +5,9 @@
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../contracts/index.ts';
-import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const within = (name: string, source: string, module = false): Attack => ({
   name,
@@ -37,7 +39,7 @@ const walk = (
 describe('a skill cannot escape through', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     within(
       'the constructor of any reachable object',
       walk(

@@ -3,7 +3,8 @@
  * the skill.
  */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
 import { FULL } from '../support/tiers.ts';
 
 /** Allows enough time for memory to be the first limit hit. */
@@ -19,7 +20,7 @@ const exhausts = (name: string, source: string): Attack => ({
 describe('the memory limit ends', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     {
       ...exhausts(
         'a growing map',
@@ -63,7 +64,7 @@ describe('the memory limit ends', () => {
   ]);
 
   describe('after seconds of garbage collection', FULL, () => {
-    testAttacks(world, [
+    testAsSkillAndCode(world, FULL, [
       exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
       exhausts(
         'accumulating pending promises',

@@ -3,13 +3,9 @@
  * process and nothing else.
  */
 import { describe, expect, test } from 'vitest';
-import {
-  type Attack,
-  handlerOf,
-  runRequest,
-  sandboxHarness,
-  testAttacks,
-} from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const stuck = (name: string, source: string): Attack => ({
   name,
@@ -20,7 +16,7 @@ const stuck = (name: string, source: string): Attack => ({
 describe('only an external kill stops', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     stuck(
       'a search through 2^53 slots',
       'return Array.prototype.indexOf.call({ length: 2 ** 53 - 1 }, 1);',

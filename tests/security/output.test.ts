@@ -3,7 +3,9 @@
  * with its location.
  */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const refused = (name: string, source: string, code = 'SKILL_OUTPUT_INVALID'): Attack => ({
   name,
@@ -18,7 +20,7 @@ const tooLarge = (name: string, source: string) => refused(name, source, 'SKILL_
 describe('the output', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     tooLarge('a string over the byte limit', "return 'A'.repeat(1 << 27);"),
     tooLarge(
       'a string that exceeds the limit in bytes but not in characters',

@@ -3,13 +3,9 @@
  * with its run.
  */
 import { describe, expect, test } from 'vitest';
-import {
-  type Attack,
-  handlerOf,
-  runRequest,
-  sandboxHarness,
-  testAttacks,
-} from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const poisoned = (name: string, source: string): Attack => ({
   name,
@@ -24,7 +20,7 @@ const unharmed = (name: string, source: string): Attack => ({
 describe('a skill that poisons', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     unharmed(
       'toJSON still returns its own data',
       "for (const p of [Object, Array, String, Number]) p.prototype.toJSON = () => 'ESCAPE!'; return { a: [1, 'b'] };",

@@ -2,7 +2,9 @@
  * A run that can never settle is distinguished from a slow one, and neither waits beyond its limit.
  */
 import { describe, expect, test } from 'vitest';
-import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
+import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
+import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const never = (name: string, source: string, module = false): Attack => ({
   name,
@@ -15,7 +17,7 @@ const never = (name: string, source: string, module = false): Attack => ({
 describe('a run that waits', () => {
   const world = sandboxHarness();
 
-  testAttacks(world, [
+  testAsSkillAndCode(world, FULL, [
     never('for a promise that never resolves', 'await new Promise(() => {});'),
     never('for a thenable that never calls back', 'return { then() {} };'),
     never('at its top level', 'await new Promise(() => {});\nexport default () => 1;', true),

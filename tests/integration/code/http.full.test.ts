@@ -146,3 +146,14 @@ it('offers search and code as MCP tools, and turns code that waits into a task',
   });
   await client.close();
 });
+
+it('takes a budget, and shows the logs of code that waits', async () => {
+  const source =
+    "console.log('resting'); await new Promise((resolve) => setTimeout(resolve, 600e3));";
+  const logs = [{ message: 'resting' }];
+  const refused = await run({ source, budget: { wallMs: 300_000 } });
+  expect(refused).toMatchObject({ error: { code: 'BUDGET_EXCEEDED' }, logs });
+  const { id } = await ask('/v1/code', { source, typeCheck: false });
+  await until('the code waits', async () => (await ask(`/v1/code/${id}`)).state === 'waiting');
+  expect(await ask(`/v1/code/${id}`)).toMatchObject({ error: null, logs });
+});

@@ -63,14 +63,16 @@ it('runs TypeScript with tools, skills and input, and returns its value and logs
   ]);
 }, 180_000);
 
-it('gives new code a fresh context in the same sandbox process', async () => {
+it('gives new code a fresh context in the same sandbox process, whatever its grants', async () => {
   const children = () =>
     globSync('/proc/self/task/*/children').flatMap(
       (file) => readFileSync(file, 'utf8').match(/\d+/g) ?? [],
     );
   await node.runCode('globalThis.left = Object.prototype.left = 1;');
   const before = children();
-  expect(await node.runCode('return typeof left;')).toMatchObject({ value: 'undefined' });
+  expect(await node.runCode('return typeof left;', { grants: { kv: true } })).toMatchObject({
+    value: 'undefined',
+  });
   expect(before).not.toEqual([]);
   expect(before).toEqual(expect.arrayContaining(children()));
 });
@@ -101,10 +103,6 @@ it.each([
   ['```ts\nconst a: any = null;\na.b;\n```\n', { code: 'CODE_THREW', line: 3, column: 3 }],
   ["throw new Error('a'.repeat(9000));", { code: 'CODE_THREW', line: 1, column: 7 }],
   ['return process.env.HOME;', { message: expect.stringContaining('has only `tools`') }],
-  [
-    "\nawait fetch('https://a.invalid');",
-    { line: 2, message: expect.stringContaining('`grants`') },
-  ],
   ['\nawait tools.erase({ a: Symbol() });', { code: 'VALUE_UNSUPPORTED', line: 2 }],
   [
     "\nawait tools.search({ q: 'a'.repeat(1.5e6) });",
@@ -200,7 +198,9 @@ it('has the platform globals, and fetches only from granted hosts', async () => 
     return [await (await fetch(url)).text(), structuredClone(size), Buffer.from('a').toString('hex')];`;
   const input = `http://${host}/`;
   try {
-    expect(await node.runCode(source, { input })).toMatchObject({ ok: false });
+    expect(await node.runCode(source, { input })).toMatchObject({
+      error: { line: 4, message: expect.stringContaining('`grants`') },
+    });
     const grants = { http: { hosts: [host], privateAddresses: true } };
     const outcome = await node.runCode(source, { input, grants });
     expect(outcome).toMatchObject({ value: ['1 /?a=Yg%3D%3D', 36, '61'] });

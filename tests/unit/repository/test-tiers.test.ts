@@ -120,7 +120,7 @@ describe("the runner's arguments", () => {
   it.each([
     ['--nightly sweep', 'no part "sweep". Choose from install,'],
     ['tests/security/cpu tests/nothing', 'matches tests/nothing.'],
-    ['--full tests/security/cpu', 'matches tests/security/cpu.'],
+    ['--full tests/security/terminal', 'matches tests/security/terminal.'],
     ['cpu', 'A file filter starts with tests/.'],
     ['--nats=2.8', 'takes one of 2.9, 2.10, newest, supported, but got "2.8"'],
     ['--node=latest', 'takes a major version'],
