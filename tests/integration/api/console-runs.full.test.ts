@@ -227,6 +227,16 @@ withChromium('the console', () => {
     await listed(page, [(await api.clientOf('cron').schedules())[0]?.last?.run]);
   });
 
+  it('shows the source of submitted code, and the line of each call', async () => {
+    const source = 'const name = input.name;\nreturn tools.hello({ name });';
+    const options = { skills: ['hello'], input: { name: 'Ada' }, tenant: 'code' };
+    const { runId } = await node.runCode(source, options);
+    const page = await open(api.keyOf('code'), `#/runs/${runId}`);
+    await page.getByText('code.ts:2').waitFor();
+    const shown = await page.locator('section:has(h2:text("Source")) pre').textContent();
+    expect(shown).toBe('  1  const name = input.name;\n  2  return tools.hello({ name });');
+  });
+
   it('fits a phone and has no serious accessibility violation, in light and dark mode', async () => {
     const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
     await greet(api.clientOf('cron'), '', { team: 'a' });
