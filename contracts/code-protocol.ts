@@ -4,7 +4,7 @@
 export const CODE_LABEL = 'skein/code';
 /** Precedes the code on its first line, so that stack traces have the code's own line numbers. */
 export const CODE_PREFIX = "(async function (tools, input) {'use strict';";
-/** Reading this property of a promise makes the run wait for it. The compiler adds it to the code's last call. */
+/** Reading this property of a promise makes the run wait for it. The compiler adds it where the code drops one. */
 export const CODE_AWAITED = '$awaited';
 /** The query that returns the logs of submitted code. */
 export const CODE_LOGS_QUERY = 'logs';

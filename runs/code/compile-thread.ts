@@ -1,10 +1,12 @@
 /**
  * The worker thread of `compileCode`. It replaces the types in a function body with spaces, which
- * keeps every position, and checks the syntax and the shape of what remains.
+ * keeps every position, and checks the syntax and the shape of what remains. It marks the promises
+ * that the code drops, so that the run waits for them.
  */
 import { type FunctionDeclaration, type Node, Parser, type Statement } from 'acorn';
 import { CODE_AWAITED, type CodeProblem } from '../../contracts/index.ts';
 import { withoutTypes } from '../../skills/without-types.ts';
+import { droppedPromises } from './dropped-promises.ts';
 
 export type Compiled = { readonly body: string } | { readonly problem: CodeProblem };
 
@@ -47,16 +49,13 @@ const isFunction = (statement: Statement): boolean =>
   (statement.type === 'ExpressionStatement' &&
     /FunctionExpression$/.test(statement.expression.type));
 
-/** If the code ends with a call such as `main();`, its run waits for the promise that this returns. */
 function bodyOf(text: string, { body }: FunctionDeclaration): Compiled {
   const statements = body.body.slice(1).filter(({ type }) => type !== 'EmptyStatement');
-  const last = statements.findLast((statement) => !isFunction(statement));
-  if (statements.length > 0 && !last) return { problem: { message: ONLY_FUNCTIONS } };
-  const between = (start: number, end = -SUFFIX.length): string => text.slice(start, end);
-  const call = last?.type === 'ExpressionStatement' ? last.expression : undefined;
-  if (call?.type !== 'CallExpression' || text.startsWith('console.', call.start))
-    return { body: between(PREFIX.length) };
-  return { body: `${between(PREFIX.length, call.end)}?.${CODE_AWAITED}${between(call.end)}` };
+  if (statements.length > 0 && statements.every(isFunction))
+    return { problem: { message: ONLY_FUNCTIONS } };
+  const cuts = [PREFIX.length, ...droppedPromises(statements).map(({ end }) => end)];
+  const parts = cuts.map((start, at) => text.slice(start, cuts[at + 1] ?? -SUFFIX.length));
+  return { body: parts.join(`?.${CODE_AWAITED}`) };
 }
 
 function problemOf(error: SyntaxError, source: string): CodeProblem {

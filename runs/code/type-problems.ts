@@ -125,7 +125,9 @@ class Judge {
     const certain = exact?.find((each) => this.#isCertain(each));
     if (certain) return certain;
     const [shown] = exact ?? wide ?? [];
-    if (!shown || this.#involvesRetyped(shown)) return undefined;
+    if (!shown) return undefined;
+    if (this.#involvesRetyped(shown) && !EXCESS_FIELD.test(shown.reasons.at(-1) ?? ''))
+      return undefined;
     if (results) return exact?.find((each) => this.#misusesResult(each, untyped !== undefined));
     if (!this.#isWrongInput(wide?.[0] ?? shown)) return undefined;
     return wide || isWrongLiteral(shown) ? shown : undefined;

@@ -3,7 +3,7 @@
  * issued a step, followed by the later results of the steps before that one. From there its code runs on.
  */
 import { hasSideEffects } from '../../actors/index.ts';
-import { failure, NO_USAGE, type Result, success } from '../../contracts/index.ts';
+import { CODE_LABEL, failure, NO_USAGE, type Result, success } from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
 import type { WorkflowParts } from '../engine/run-args.ts';
 import { mergeInput } from '../plan/plan-file.ts';
@@ -84,7 +84,9 @@ export async function forkWorkflow(
   const labels = Object.fromEntries(
     Object.entries(record.started.labels).filter(
       ([name]) =>
-        name === FLOW_LABEL || !(ENGINE_LABELS.includes(name) || name === 'skein/request'),
+        name === FLOW_LABEL ||
+        name === CODE_LABEL ||
+        !(ENGINE_LABELS.includes(name) || name === 'skein/request'),
     ),
   );
   const { plan, input, runId: run } = original.definition;

@@ -143,7 +143,7 @@ export class CallTargets {
     return found.ok ? this.#skill(found.value, target, given, options) : found;
   }
 
-  /** Fails a call of submitted code whose result is too large for its sandbox, so that the code can handle it. */
+  /** Fails a call of submitted code whose result is too large for its sandbox, so that the error names the call. */
   deliverable({ target }: Command, result: Result<Json>): Result<Json> {
     const { manifest } = this.#code;
     if (!result.ok || !manifest.workflow?.sealed) return result;

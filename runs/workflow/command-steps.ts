@@ -128,20 +128,21 @@ export class CommandSteps {
   }
 
   /** Ends the waits of steps whose results the code no longer wants. An attempt in flight finishes. */
-  cancel(seqs: readonly number[]): void {
+  cancel(seqs: readonly number[], { aborts = true } = {}): void {
     for (const seq of seqs) {
       if (this.#cancelled.has(seq)) continue;
       this.#cancelled.add(seq);
       const { live } = this.#open.get(seq) ?? {};
       if (!live) continue;
       live.cancellation = CANCELLED;
-      this.#targets.abort(live.step.id);
+      if (aborts) this.#targets.abort(live.step.id);
       live.interruptWait?.();
     }
   }
 
-  cancelAll(): void {
-    this.cancel([...this.#open.keys()]);
+  /** With `aborts`, the signals of the tools that are executing are aborted too. */
+  cancelAll(options: { readonly aborts: boolean }): void {
+    this.cancel([...this.#open.keys()], options);
   }
 
   /** Fires the timers that are due, and starts as many calls as may be in flight. */

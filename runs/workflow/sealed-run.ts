@@ -1,7 +1,7 @@
 /**
  * The rules for a run of submitted code, which is not trusted to end or to handle a doubtful effect. The
- * run ends without consulting the code when it is cancelled, when a call may or may not have taken effect,
- * and when it cannot finish.
+ * run ends without consulting the code when it is cancelled, when a call exceeds a limit or may have taken
+ * effect, and when it cannot finish.
  */
 import { skeinError } from '../../contracts/index.ts';
 import { atCall } from '../code/code-error.ts';
@@ -9,6 +9,13 @@ import type { RunContext } from '../engine/run-context.ts';
 import type { RunFailure } from '../history/events.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import type { CommandSteps } from './command-steps.ts';
+
+/** Code that caught one of these failures might well repeat an effect, or loop in vain. */
+const UNCATCHABLE: readonly string[] = [
+  'EFFECT_UNKNOWN',
+  'SKILL_INPUT_TOO_LARGE',
+  'BUDGET_EXCEEDED',
+];
 
 export class SealedRun {
   readonly #run: RunContext;
@@ -31,8 +38,7 @@ export class SealedRun {
     for (; !this.#stop && this.#checked < inputs.length; this.#checked++) {
       const { cause } = inputs[this.#checked] ?? {};
       if (cause?.type === 'run.cancelling') this.#stop = { error: cause.error };
-      // Code that caught this error might well make the call again.
-      if (cause?.type === 'step.failed' && cause.error.code === 'EFFECT_UNKNOWN') {
+      if (cause?.type === 'step.failed' && UNCATCHABLE.includes(cause.error.code)) {
         const { step, error } = cause;
         this.#stop = { step, error: atCall(error, { at: commands.get(step)?.at }) };
       }
@@ -40,8 +46,9 @@ export class SealedRun {
     return this.#stop !== undefined;
   }
 
+  /** After a failure, calls that are executing finish, so that a retry does not make them again. */
   cancelIfStopped(): void {
-    if (this.isStopped) this.#steps.cancelAll();
+    if (this.isStopped) this.#steps.cancelAll({ aborts: this.#stop?.step === undefined });
   }
 
   /** Returns why the run ends now, if it does. The code must have handled its inputs, or be stopped. */

@@ -127,10 +127,12 @@ export class NodeCode {
       },
     };
     const endLoan = valueIn(this.#lend(runId, given.functions, key !== undefined));
-    const outcome = await this.#execute(runId, request, options).finally(endLoan);
+    const { outcome, hasRun } = await this.#execute(runId, request, options).finally(endLoan);
     const { correlationId, attempts, usage, elapsedMs } = outcome;
     const facts = { runId: outcome.runId, correlationId, attempts, usage, elapsedMs };
-    const queryLogs = () => this.#parts.node.runs.query(outcome.runId, CODE_LOGS_QUERY);
+    // A refused request may have the ID of another request's run.
+    const queryLogs = async () =>
+      hasRun ? this.#parts.node.runs.query(outcome.runId, CODE_LOGS_QUERY) : success([]);
     return {
       ...(await codeResultOf(outcome, queryLogs)),
       isTypeChecked: checked.isTypeChecked,
@@ -142,11 +144,13 @@ export class NodeCode {
     runId: RunId,
     request: ExecuteRequest,
     { signal, onEvent, tools = {} }: RunCodeOptions,
-  ): Promise<StructuredOutcome> {
+  ): Promise<{ readonly outcome: StructuredOutcome; readonly hasRun: boolean }> {
     const { node } = this.#parts;
     if (signal?.aborted) valueIn(failure('RUN_CANCELLED', { reason: 'its signal was aborted' }));
     const started = Promise.withResolvers<void>();
+    let hasRun = false;
     const outcome = node.execute(request, (event: RunEvent) => {
+      hasRun = true;
       if (event.type === 'run.started') started.resolve();
       const missing = event.type === 'run.paused' ? event.spent : undefined;
       if (missing?.code === 'TOOL_MISSING' && Object.hasOwn(tools, Object(missing.details).tool))
@@ -160,7 +164,7 @@ export class NodeCode {
       if ((await within(node.system.timers, CANCEL_GRACE_MS, outcome)) === 'late')
         await node.runs.cancel(runId, 'its caller');
     };
-    return onAbortDuring(outcome, signal, () => void cancel());
+    return { outcome: await onAbortDuring(outcome, signal, () => void cancel()), hasRun };
   }
 
   /** A repeat also receives old events, and must not end a later pause that has another reason. */

@@ -16,8 +16,8 @@ const isAllocationFailure = (thrown) => {
   for (let i = 0; i < REFUSALS.length; i++) if (message.value === REFUSALS[i]) return true;
   return false;
 };
-const note = (thrown) => { if (isAllocationFailure(thrown)) limitTouched = true; };
-
+let wasRefusedMemory = false;
+const note = (thrown) => { if (isAllocationFailure(thrown)) limitTouched = wasRefusedMemory = true; };
 const wrapConstructor = (owner, name, told) => {
   const Real = owner[name];
   const Watched = new Proxy(Real, freeze({

@@ -86,7 +86,7 @@ return (operation, first, second) => {
   } else {
     traces = 0;
     /* The code may have caught a refused allocation, which another run in the isolate may have caused. */
-    if (limitTouched) $0('limit', '');
+    if (wasRefusedMemory) $0('limit', '');
     post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
   }
 };

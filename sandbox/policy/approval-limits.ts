@@ -2,7 +2,7 @@
 import { type ApprovalFacts, type ApprovalState, requesterOf } from './approval.ts';
 import type { ActionFacts } from './policy-check.ts';
 
-const PER_NODE_MAX = 10_000;
+export const PER_NODE_MAX = 10_000;
 const PER_TENANT_MAX = 1_000;
 const PER_RUN_MAX = 100;
 /** The limit for the actions that belong to no run, such as those of actors. */

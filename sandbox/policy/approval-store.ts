@@ -32,7 +32,7 @@ import {
   type Vote,
   validateVote,
 } from './approval.ts';
-import { listedApprovals, whyTooMany } from './approval-limits.ts';
+import { listedApprovals, PER_NODE_MAX, whyTooMany } from './approval-limits.ts';
 import type { ActionFacts } from './policy-check.ts';
 
 export const APPROVAL_STREAM = 'approvals';
@@ -262,10 +262,16 @@ export class ApprovalStore {
     const after = afterEvent(this.#approvals.get(approval), event);
     if (!after) return void this.#approvals.delete(approval);
     this.#approvals.set(approval, after);
-    if (this.#approvals.size <= RETAINED_MAX) return;
+    if (this.#approvals.size > RETAINED_MAX) this.#dropOldest();
+  }
+
+  /** A used or denied approval stays while there is room, because its call may still ask for it. */
+  #dropOldest(): void {
     const nowMs = this.#parts.nowMs();
-    const expired = [...this.#approvals].find(([, { facts }]) => facts.expiresAtMs < nowMs);
-    if (expired) this.#approvals.delete(expired[0]);
+    const isFull = this.#approvals.size > RETAINED_MAX + PER_NODE_MAX;
+    for (const [id, { facts, usedBy, denied }] of this.#approvals)
+      if (facts.expiresAtMs < nowMs || (isFull && (usedBy ?? denied)))
+        return void this.#approvals.delete(id);
   }
 
   #enqueue<T>(work: (terms: ApprovalTerms) => Promise<Result<T>>): Promise<Result<T>> {

@@ -24,8 +24,8 @@ workflow('run_code', async (ctx, { source, tools, input }: CodeInput) => {
   const logs = new Logs();
   logs.capture();
   ctx.query(CODE_LOGS_QUERY, () => logs.newest());
-  const unfinished = new UnfinishedWork();
-  unfinished.install(ctx);
+  const unfinished = new UnfinishedWork(ctx);
+  unfinished.install();
   defineGlobals();
   try {
     // biome-ignore lint/security/noGlobalEval: This file runs only inside the sandbox.

@@ -61,9 +61,14 @@ const shortened = (text: string, length: number): string =>
 
 /** Joins the arguments of a `console` method. Placeholders such as `%s` in the first take the next ones. */
 function formatted([first, ...rest]: readonly unknown[]): string {
-  const filled = (placeholder: string): string =>
-    rest.length > 0 ? shown(rest.shift()) : placeholder;
-  const start = typeof first === 'string' ? first.replace(/%[sdifoOj]/g, filled) : shown(first);
+  const filled = (placeholder: string): string => {
+    if (placeholder === '%%') return '%';
+    return rest.length > 0 ? shown(rest.shift()) : placeholder;
+  };
+  const start =
+    typeof first === 'string' && rest.length > 0
+      ? first.replace(/%[sdifoOj%]/g, filled)
+      : shown(first);
   return [start, ...rest.map(shown)].join(' ');
 }
 

@@ -6,7 +6,7 @@ import { CODE_AWAITED } from '../../contracts/code-protocol.ts';
 import type { WorkflowContext } from '../../workflow.ts';
 import { peek, Task } from '../workflow-runtime/tasks.ts';
 
-/** The microtasks in which the code can react to a result with its next call. */
+/** The microtasks in which other functions can make their first call after the code has returned. */
 const REACTION_TICKS = 64;
 const AsyncFunction = (async () => undefined).constructor;
 
@@ -16,10 +16,16 @@ export class UnfinishedWork {
   /** The promises that the code has dropped, and whose failures are its own. */
   readonly #dropped: unknown[] = [];
   readonly #calls = new Set<Promise<unknown>>();
+  readonly #ctx: WorkflowContext;
   /** Set while nothing is known of the code that waits for the open calls. */
   #onSettled: (() => void) | undefined;
 
-  install({ http }: WorkflowContext): void {
+  constructor(ctx: WorkflowContext) {
+    this.#ctx = ctx;
+  }
+
+  install(): void {
+    const { http } = this.#ctx;
     const dropped = this.#dropped;
     Object.defineProperty(Promise.prototype, CODE_AWAITED, {
       get(this: unknown) {
@@ -67,6 +73,8 @@ export class UnfinishedWork {
     await new Promise<void>((resolve) => {
       this.#onSettled = resolve;
     });
+    // A timer fires only after all the microtasks that the result has caused.
+    if (this.#calls.size === 0) await this.#ctx.sleep(0);
     this.#onSettled = undefined;
   }
 }

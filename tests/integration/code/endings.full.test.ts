@@ -46,6 +46,8 @@ it.each([
   '(async () => { await tools.note(1); await tools.note(2); })().catch(console.error)',
   `${SLEEP} [1].forEach(async (n) => { await sleep(5); await tools.note(n); await tools.note(2); }); return;`,
   'tools.note(1).then(async () => { await null; await tools.note(2); }); return;',
+  `${SLEEP} const main = async () => { await sleep(5); await tools.note(1); await tools.note(2); }; void main(); return;`,
+  '[1].map(async (n) => { await tools.note(n); for (let i = 0; i < 500; i++) await i; await tools.note(2); });',
 ])('finishes the work that %j does not await', async (source) => {
   expect(await run(source)).toMatchObject({ ok: true, value: undefined, logs: [] });
   expect(calls).toEqual([1, 2]);
@@ -91,23 +93,59 @@ it.each([
 });
 
 it('makes no more calls than its budget allows', async () => {
-  const outcome = await run('for (;;) await tools.note(1);', { budget: { attempts: 3 } });
+  const outcome = await run('for (;;) try { await tools.note(1); } catch {}', {
+    budget: { attempts: 3 },
+  });
   expect(outcome).toMatchObject({ error: { code: 'BUDGET_EXCEEDED', line: 1 } });
   expect(calls).toHaveLength(3);
 });
 
 it('does not count the wait for an approval against the time limit', async () => {
-  const { outcome, runId } = await begin('return tools.pay(1);');
+  const wallMs = 8_000;
+  const { outcome, runId } = await begin('return tools.pay(1);', { budget: { wallMs } });
   const [{ approval }] = await pendingApprovals(node);
   await untilState(node, runId, 'waiting');
-  const waitedMs = 1_000;
   const sinceMs = performance.now();
-  await until('time has passed', () => performance.now() - sinceMs > waitedMs);
+  await until('the limit has passed', () => performance.now() - sinceMs > wallMs);
   await decide(node, approval, 'approve');
-  const { elapsedMs, value } = await outcome;
-  const { run: summary } = valueIn(await node.query({ kind: 'run', run: runId }));
-  expect(value).toBe(1);
-  expect(elapsedMs).toBeLessThan(Date.now() - summary.startedAtMs - waitedMs + 100);
+  expect(await outcome).toMatchObject({ value: 1 });
+});
+
+it('lets the calls that are executing finish when another ends the run', async () => {
+  const large = Promise.withResolvers<string>();
+  const slow = async (_: unknown, { runId, signal }) => {
+    large.resolve('a'.repeat(3e6));
+    await until('the other call has failed', async () => {
+      const { steps } = valueIn(await node.query({ kind: 'run', run: runId }));
+      return steps.some(({ state }) => state === 'failed');
+    });
+    return note(signal.aborted);
+  };
+  const source = 'return Promise.allSettled([tools.large(), tools.slow()]);';
+  const outcome = await run(source, { tools: { slow, large: () => large.promise } });
+  expect(outcome).toMatchObject({ error: { code: 'SKILL_INPUT_TOO_LARGE', line: 1 } });
+  expect(calls).toEqual([false]);
+});
+
+it('lets code catch a RangeError that no limit has caused', async () => {
+  const source = 'try { new ArrayBuffer(1, { maxByteLength: 4 }).resize(8); } catch { return 1; }';
+  expect(await run(source)).toMatchObject({ value: 1 });
+});
+
+it('keeps a fork a run of submitted code', async () => {
+  const { runId } = await run('return tools.hello({ name: "a" });', { skills: ['hello'] });
+  const fork = valueIn(await node.runs.fork(runId, { from: 'hello-1', skills: true }));
+  await untilState(node, fork.runId, 'succeeded');
+  const { labels } = valueIn(await node.query({ kind: 'run', run: fork.runId }));
+  expect(labels).toContain('skein/code=true');
+});
+
+it('gives a repeat the logs of its run, and a request that reuses its key none', async () => {
+  const [source, options] = ['console.log(1); throw 1;', { idempotencyKey: 'logs' }];
+  for (const _ of [1, 2])
+    expect(await run(source, options)).toMatchObject({ logs: [{ message: '1' }] });
+  const error = { code: 'IDEMPOTENCY_KEY_REUSED' };
+  expect(await run('return 2;', options)).toMatchObject({ error, logs: [] });
 });
 
 it.each([

@@ -166,7 +166,7 @@ it('shows the code no credentials that a tool attaches to its error', async () =
 
 it('logs placeholders, assertions and the values that JSON lacks', async () => {
   const { logs } = await node.runCode(
-    "console.log('%s is %d%', 'a', 1, { b: NaN, c: undefined }); console.assert(0, 'd');",
+    "console.log('%s is %d%%', 'a', 1, { b: NaN, c: undefined }); console.assert(0, 'd');",
   );
   expect(logs).toEqual([
     { level: 'info', message: 'a is 1% {"b":"NaN","c":"undefined"}' },
