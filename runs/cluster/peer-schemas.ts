@@ -8,7 +8,12 @@ import {
   type NodeId,
   type Result,
 } from '../../contracts/index.ts';
-import { PlanSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
+import {
+  BudgetSchema,
+  CodeBudgetSchema,
+  PlanSchema,
+  TraceHeadersSchema,
+} from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
 import type { ControlOperation } from './owned-runs.ts';
 
@@ -101,7 +106,8 @@ const ForwardedRunSchema = Type.Object({
     plan: Type.Object({
       plan: text,
       steps: Type.Array(PreparedStepSchema, { minItems: 1 }),
-      budget,
+      // Submitted code may have more time than a plan.
+      budget: Type.Optional(Type.Union([BudgetSchema, CodeBudgetSchema])),
       labels: Type.Optional(Type.Record(Type.String(), Type.String())),
     }),
     input: Type.Unknown(),

@@ -1,5 +1,6 @@
 /** The operations on runs of workflow code that read their histories: queries, upgrades and the checks of callbacks. */
 import {
+  CODE_LABEL,
   checkedCanonicalJson,
   type Failure,
   failure,
@@ -44,15 +45,21 @@ function changeOf(before: RunDefinition, after: RunDefinition): Upgraded {
   return { code: `${name}@${version}`, isChanged };
 }
 
+const SANDBOX_LIMIT = /^SKILL_\w+_(EXCEEDED|TOO_LARGE)$/;
+/** These errors can end submitted code while it computes. */
+const INTERRUPTION = /^(RUN_CANCELLED|BUDGET_EXCEEDED)$/;
+
 /**
- * Returns how many inputs a query replays. If the code has exceeded a limit of the sandbox, it would do
- * so again, so the query sees it as it was at its last call. Without one, the query fails as the run did.
+ * Returns how many inputs a query replays. If the last activation may never finish, the query sees the
+ * code as it was at its last call. Without one, the query fails as the run did.
  */
-function queriedLength({ workflow, outcome }: RunRecord): Result<number> {
+function queriedLength({ workflow, outcome, started }: RunRecord): Result<number> {
   const history = workflow as WorkflowRecord;
   if (!outcome) return success(history.inputs.length);
-  if (outcome.ok || outcome.step || !/^SKILL_\w+_(EXCEEDED|TOO_LARGE)$/.test(outcome.error.code))
-    return success(Math.max(1, history.activated));
+  const code = outcome.ok || outcome.step ? '' : outcome.error.code;
+  const mayHang =
+    SANDBOX_LIMIT.test(code) || (CODE_LABEL in started.labels && INTERRUPTION.test(code));
+  if (outcome.ok || !mayHang) return success(Math.max(1, history.activated));
   const length = actedLength(history);
   return length > 0 ? success(length) : { ok: false, error: outcome.error };
 }

@@ -113,7 +113,8 @@ export class WorkflowDriver implements RunDriver {
     this.#sealed?.cancelIfStopped();
     if (run.isResting) return;
     if (!this.#isBusy && this.#hasWork) this.#activate();
-    const failed = !this.#isBusy && this.#sealed?.failure();
+    // A cancellation does not wait for code that is computing.
+    const failed = (!this.#isBusy || this.#history.cancellation) && this.#sealed?.failure();
     if (failed) return run.end(failed);
     this.#watchNextTimer();
     const lingerMs = this.#lingersUntilMs - run.system.clock.monotonicMs();

@@ -4,6 +4,7 @@
  */
 import { CODE_AWAITED } from '../../contracts/code-protocol.ts';
 import type { WorkflowContext } from '../../workflow.ts';
+import { runOf } from '../platform/context.ts';
 import { peek, Task } from '../workflow-runtime/tasks.ts';
 
 /** The microtasks in which other functions can make their first call after the code has returned. */
@@ -11,6 +12,14 @@ const REACTION_TICKS = 64;
 const AsyncFunction = (async () => undefined).constructor;
 
 type Callback = (...values: unknown[]) => unknown;
+
+/** An interval that makes calls would otherwise keep the run going for ever. */
+function neverFires(): Promise<never> {
+  console.warn(
+    'a timer was dropped, because the code had returned; await the function that uses it',
+  );
+  return new Promise(() => undefined);
+}
 
 export class UnfinishedWork {
   /** The promises that the code has dropped, and whose failures are its own. */
@@ -27,11 +36,12 @@ export class UnfinishedWork {
   install(): void {
     const { http } = this.#ctx;
     const dropped = this.#dropped;
-    Object.defineProperty(Promise.prototype, CODE_AWAITED, {
-      get(this: unknown) {
-        return void dropped.push(this);
-      },
-    });
+    for (const { prototype } of [Promise, Array])
+      Object.defineProperty(prototype, CODE_AWAITED, {
+        get(this: unknown) {
+          return void dropped.push(Array.isArray(this) ? Promise.all(this) : this);
+        },
+      });
     for (const { prototype } of [Array, Map, Set]) {
       const native = prototype.forEach as Callback;
       function forEach(this: unknown, callback: Callback, self?: unknown): unknown {
@@ -43,6 +53,9 @@ export class UnfinishedWork {
     const { request } = http;
     const watched: typeof request = (...values) => this.watch('fetch', request(...values));
     Object.assign(http, { request: watched });
+    const platform = runOf('a timer');
+    const { wait } = platform;
+    Object.assign(platform, { wait: (ms: number) => (this.#onSettled ? neverFires() : wait(ms)) });
   }
 
   watch<Value>(name: string, call: Promise<Value>): Promise<Value> {

@@ -47,7 +47,9 @@ it.each([
   `${SLEEP} [1].forEach(async (n) => { await sleep(5); await tools.note(n); await tools.note(2); }); return;`,
   'tools.note(1).then(async () => { await null; await tools.note(2); }); return;',
   `${SLEEP} const main = async () => { await sleep(5); await tools.note(1); await tools.note(2); }; void main(); return;`,
-  '[1].map(async (n) => { await tools.note(n); for (let i = 0; i < 500; i++) await i; await tools.note(2); });',
+  'const p = (async () => { await tools.note(1); for (let i = 0; i < 500; i++) await i; await tools.note(2); })();',
+  `${SLEEP} async function main() { await sleep(5); await tools.note(1); await tools.note(2); } try { main(); } catch {}`,
+  `${SLEEP} [1].map(async (n) => { await sleep(5); await tools.note(n); await tools.note(2); });`,
 ])('finishes the work that %j does not await', async (source) => {
   expect(await run(source)).toMatchObject({ ok: true, value: undefined, logs: [] });
   expect(calls).toEqual([1, 2]);
@@ -63,10 +65,33 @@ it.each([
 });
 
 it('warns of a call that fails after the code has returned', async () => {
-  expect(await run('[1].map(async () => { await tools.fail(); }); return 1;')).toMatchObject({
+  expect(await run('const p = (async () => { await tools.fail(); })(); return 1;')).toMatchObject({
     value: 1,
     logs: [{ level: 'warn', message: 'fail failed after the code had returned: Error: no' }],
   });
+});
+
+it('drops the timers that start after the code has returned, with a warning', async () => {
+  const source = `${SLEEP} const p = (async () => { for (;;) { await tools.note(1); await sleep(1); } })();`;
+  const logs = [{ level: 'warn', message: expect.stringContaining('a timer was dropped') }];
+  expect(await run(source)).toMatchObject({ ok: true, logs });
+  expect(calls).toEqual([1]);
+});
+
+it('ends although an interval keeps making calls', async () => {
+  const source = `${SLEEP} setInterval(() => tools.note(1)); await sleep(20); tools.note(2); return 1;`;
+  expect(await run(source)).toMatchObject({ value: 1 });
+});
+
+it('does not wait for code that computes when it is cancelled', async () => {
+  const stop = new AbortController();
+  const onEvent = ({ type }) => type === 'workflow.activated' && stop.abort();
+  const outcome = await run('for (;;);', {
+    signal: stop.signal,
+    onEvent,
+    limits: { cpuMs: 5_000 },
+  });
+  expect(outcome).toMatchObject({ error: { code: 'RUN_CANCELLED' }, logs: [] });
 });
 
 it('does not wait for the approval of a call that has lost a race', async () => {
