@@ -27,10 +27,12 @@ import {
   readKeys,
   readRevokedKeys,
 } from '../../runtime/index.ts';
-import { writeFileDurably } from '../../store/index.ts';
+import { tryLock, writeFileDurably } from '../../store/index.ts';
 
 export { API_KEYS_FILE, type ApiKey, hasRole, ROLES, type Role } from '../../runtime/index.ts';
 
+const LOCK_FILE = 'api-keys.lock';
+const LOCK_WAIT_MS = 10_000;
 const SECRET_BYTES = 32;
 
 /** Returns the name of a key's item in the cluster's configuration. `key` is the key or its ID. */
@@ -103,6 +105,27 @@ export class ApiKeys {
    * FILE_UNWRITABLE, or as `list` does.
    */
   create(options: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'expiresAtMs'>): Result<string> {
+    return this.#exclusively(() => this.#create(options));
+  }
+
+  /** Revokes a key by ID or name. Fails with ARGUMENT_INVALID, or as `list` does. */
+  revoke(wanted: string): Result<ApiKey> {
+    return this.#exclusively(() => this.#revoke(wanted));
+  }
+
+  /** Another process that changed the file at the same time would undo the change. */
+  #exclusively<T>(change: () => Result<T>): Result<T> {
+    try {
+      makeFolder(this.#dataDir);
+      using lock = tryLock(join(this.#dataDir, LOCK_FILE), LOCK_WAIT_MS);
+      const reason = 'another process is changing it';
+      return lock ? change() : failure('FILE_UNWRITABLE', { file: this.#file, reason });
+    } catch (thrown) {
+      return failure('FILE_UNWRITABLE', { file: this.#file, reason: reasonOf(thrown) });
+    }
+  }
+
+  #create(options: Parameters<ApiKeys['create']>[0]): Result<string> {
     const before = this.#listNow();
     if (!before.ok) return before;
     const { clock, random } = this.#ports;
@@ -120,8 +143,7 @@ export class ApiKeys {
     return written.ok ? success(key) : written;
   }
 
-  /** Revokes a key by ID or name. Fails with ARGUMENT_INVALID, or as `list` does. */
-  revoke(wanted: string): Result<ApiKey> {
+  #revoke(wanted: string): Result<ApiKey> {
     const before = this.#listNow();
     if (!before.ok) return before;
     const revoked = before.value.filter(({ id, name }) => id === wanted || name === wanted);
@@ -190,7 +212,6 @@ export class ApiKeys {
   #write(keys: readonly ApiKey[]): Result<void> {
     this.#checkedMs = Number.NEGATIVE_INFINITY;
     try {
-      makeFolder(join(this.#file, '..'));
       writeFileDurably(this.#file, `${JSON.stringify({ keys }, null, 2)}\n`);
       return success(undefined);
     } catch (thrown) {

@@ -31,7 +31,7 @@ export interface NodeBackup {
 
 /** Excludes derived files, process state, the side files of databases, and what an earlier backup added. */
 const EXCLUDED =
-  /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+  /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys|api-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 const OWNER_ONLY = 0o600;
 const DATABASE = /\.db$/;
 /** A file of the server that is this old is copied ahead. Any later write then changes its time. */

@@ -119,7 +119,7 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   folder(/^format-\d+$/, 'data format', () => ORIGINALS),
   file(/^peer\.key(\.partial)?$/, 'peers'),
   file(/^api-keys\.json(\.partial)?$/, 'API keys'),
-  file(/^revoked-keys$/, 'API keys'),
+  file(/^(revoked-keys|api-keys\.lock)$/, 'API keys'),
   file(/^cluster-config\.json(\.partial)?$/, 'configuration'),
   file(/^cluster\.json(\..+)?$/, 'cluster'),
   file(/^admission\.json(\.partial)?$/, 'cluster'),
