@@ -1,5 +1,5 @@
 /** The operations that run code as text, and describe the tools that it may call. */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
 import { CodeBudgetSchema, GrantSchema, PlanSchema } from '../../contracts/schemas.ts';
 import { declarationsOf, searchTools } from '../../runs/code/index.ts';
@@ -45,6 +45,15 @@ const RunCode = Type.Object(
   },
   closed,
 );
+const CodeRunQuery = Type.Object(
+  {
+    ...WaitSchema.properties,
+    logs: Type.Optional(
+      Type.Literal('true', { description: 'Also returns the logs of an unfinished run.' }),
+    ),
+  },
+  closed,
+);
 const ToolSearch = Type.Object(
   {
     query: Type.Optional(Type.String({ maxLength: 1_000, description: 'Keywords. Default: all.' })),
@@ -58,7 +67,11 @@ const ToolSchema = Type.Object(
   closed,
 );
 
-async function codeRun(session: Session, run: string, waitMs = 0): Promise<Result<CodeRunView>> {
+async function codeRun(
+  session: Session,
+  run: string,
+  { waitMs = 0, logs }: Static<typeof CodeRunQuery> = {},
+): Promise<Result<CodeRunView>> {
   const found = await tenantRun(session, run);
   if (!found.ok) return found;
   if (!isCodeRun(found.value)) {
@@ -66,9 +79,9 @@ async function codeRun(session: Session, run: string, waitMs = 0): Promise<Resul
     return failure('ARGUMENT_INVALID', { argument: 'id', ...problem });
   }
   const { runId, elapsedMs } = found.value.run;
-  if (waitMs === 0 || elapsedMs !== null) return codeViewOf(session, found.value);
+  if (waitMs === 0 || elapsedMs !== null) return codeViewOf(session, found.value, logs === 'true');
   await waitForRun(session, runId, waitMs);
-  return codeRun(session, runId);
+  return codeRun(session, runId, { logs });
 }
 
 export const CODE_OPERATIONS: readonly Operation[] = [
@@ -101,9 +114,9 @@ export const CODE_OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     summary: 'Returns a run of submitted code, with its value, logs and error.',
-    query: WaitSchema,
+    query: CodeRunQuery,
     answer: CodeRunSchema,
-    handle: (request) => codeRun(request, request.name, request.query.waitMs),
+    handle: (request) => codeRun(request, request.name, request.query),
   }),
   operation('searchTools', {
     method: 'GET',

@@ -46,7 +46,7 @@ export const CodeRunSchema = Type.Object(
   },
   closed,
 );
-/** A run of submitted code. It has logs unless it is running. */
+/** A run of submitted code. It has its value and logs once it has finished. */
 export type CodeRunView = Static<typeof CodeRunSchema>;
 
 /** Lists the tools that the tenant's code may call. Fails with CAPABILITY_DENIED if it may run none. */
@@ -111,17 +111,20 @@ export async function codeTargetOf(
 /** Whether a run executes submitted code. */
 export const isCodeRun = ({ labels }: RunReport): boolean => labels.includes(`${CODE_LABEL}=true`);
 
-/** Returns the public form of a run of submitted code. Fails if the node cannot be reached. */
+/**
+ * Returns the public form of a run of submitted code. The logs of an unfinished run cost a replay, so it has
+ * them only `withLogs`. Fails if the node cannot be reached.
+ */
 export async function codeViewOf(
   { node, signal }: Session,
   report: RunReport,
+  withLogs = false,
 ): Promise<Result<CodeRunView>> {
   const { id, state, correlationId, waitsFor, error } = viewOf(report);
   const view = { id, state, correlationId, waitsFor, error, logs: [] };
   const queryLogs = () => node.post<unknown>(`/v1/runs/${id}/query`, { name: CODE_LOGS_QUERY });
-  if (state === 'waiting' || state === 'paused')
-    return success({ ...view, logs: [...logsInAnswer(await queryLogs())] });
-  if (state !== 'succeeded' && state !== 'failed') return success(view);
+  if (state !== 'succeeded' && state !== 'failed')
+    return success(withLogs ? { ...view, logs: [...logsInAnswer(await queryLogs())] } : view);
   // A report has only the message of an error, and the position and the logs are in its details.
   const followed = await node.follow(id, () => undefined, signal);
   if (!followed.ok) return followed;

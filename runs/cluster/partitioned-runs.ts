@@ -469,6 +469,7 @@ export class PartitionedRuns {
         restorer.request('recent');
       }
       identity = now.value;
+      const hasMoved = due.hasAcquired || due.hasReleased;
       if (due.hasAcquired) {
         due.hasAcquired = false;
         engine.onAcquired();
@@ -476,8 +477,9 @@ export class PartitionedRuns {
       if (due.hasReleased) {
         due.hasReleased = false;
         restorer.request('unfinished');
-        await ownership.reconcileApprovals();
       }
+      // A node that returns may have requests on its disk that were decided while it was away.
+      if (hasMoved) await ownership.reconcileApprovals();
       ownership.evictOne();
       if (keep && partitions.isSettled && partitions.isWritable())
         await ownership.deleteExpired(periodsOf(keep), storageLevelOf(storage.usage) !== 'ok');

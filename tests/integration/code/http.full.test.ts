@@ -155,5 +155,6 @@ it('takes a budget, and shows the logs of code that waits', async () => {
   expect(refused).toMatchObject({ error: { code: 'BUDGET_EXCEEDED' }, logs });
   const { id } = await ask('/v1/code', { source, typeCheck: false });
   await until('the code waits', async () => (await ask(`/v1/code/${id}`)).state === 'waiting');
-  expect(await ask(`/v1/code/${id}`)).toMatchObject({ error: null, logs });
+  expect(await ask(`/v1/code/${id}`)).toMatchObject({ error: null, logs: [] });
+  expect(await ask(`/v1/code/${id}?logs=true`)).toMatchObject({ error: null, logs });
 });
