@@ -90,7 +90,7 @@ describe('the limit on an input applies to each value, and not to those that tra
 });
 
 it('a result over the limit is reported as such', async () => {
-  expect(await node.runCode("return 'x'.repeat(1.5e6)")).toMatchObject({
+  expect(await node.runCode("return 'x'.repeat(2.5e6)")).toMatchObject({
     error: { code: 'SKILL_OUTPUT_TOO_LARGE' },
   });
 });
