@@ -207,7 +207,7 @@ function trackActiveTime(record: RunRecord, event: RunEvent, atMs: number): void
   record.atMs = atMs;
   const isAsleep =
     event.type === 'run.parked' &&
-    CODE_LABEL in record.started.labels &&
+    CODE_LABEL in Object(record.started.labels) &&
     waitsIn(record).every(({ kind }) => kind === 'time');
   record.sleepsUntilMs = isAsleep ? (event.wakeAtMs ?? undefined) : undefined;
 }

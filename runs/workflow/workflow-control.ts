@@ -58,7 +58,7 @@ function queriedLength({ workflow, outcome, started }: RunRecord): Result<number
   if (!outcome) return success(history.inputs.length);
   const code = outcome.ok || outcome.step ? '' : outcome.error.code;
   const mayHang =
-    SANDBOX_LIMIT.test(code) || (CODE_LABEL in started.labels && INTERRUPTION.test(code));
+    SANDBOX_LIMIT.test(code) || (CODE_LABEL in Object(started.labels) && INTERRUPTION.test(code));
   if (outcome.ok || !mayHang) return success(Math.max(1, history.activated));
   const length = actedLength(history);
   return length > 0 ? success(length) : { ok: false, error: outcome.error };
