@@ -100,10 +100,11 @@ function rowsOf(entry: AuditEntry): readonly Row[] {
   const tier = risk === 'low' ? '' : ` ${risk} risk`;
   const approved = approval === undefined ? '' : ` approval ${approval}`;
   const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}`;
+  const on = record.targets ? Object.keys(record.targets).join(', ') : correlationId;
   return [
     [at, `${end}  ${printable(what)}`],
     ['', printable(who)],
-    ['', dim(`decision ${decision}, ${printable(correlationId)}`)],
+    ['', dim(`decision ${decision}, ${printable(on)}`)],
   ];
 }
 

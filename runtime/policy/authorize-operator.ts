@@ -25,7 +25,12 @@ export async function authorizeOperator(
   {
     policyGeneration = 0,
     toldOf,
-  }: { readonly policyGeneration?: number; readonly toldOf?: string } = {},
+    isListable,
+  }: {
+    readonly policyGeneration?: number;
+    readonly toldOf?: string;
+    readonly isListable?: boolean;
+  } = {},
 ): Promise<Result<Decision>> {
   const policy = await runPolicyOf(system, refs, { grants: {}, policyGeneration });
   const principal = { name: by, version: '', contentHash: '', tenant };
@@ -40,7 +45,14 @@ export async function authorizeOperator(
     const audited = { ...decision, allowed: isAllowed };
     // The target takes the place of the correlation ID that a skill's decision has.
     const correlationId = toldOf as CorrelationId;
-    policy?.audit?.({ decision: audited, request, correlationId, isEffect: true, ...code });
+    policy?.audit?.({
+      decision: audited,
+      request,
+      correlationId,
+      isEffect: true,
+      isListable,
+      ...code,
+    });
     // The request goes ahead even if this fails, because an operator must be able to halt a node without NATS.
     if (isAllowed) await policy?.confirmAudit?.();
   }

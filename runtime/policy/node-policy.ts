@@ -258,7 +258,8 @@ export class NodePolicy {
       tenant,
       attributes,
     };
-    const options = { policyGeneration: this.#generation, toldOf: on };
+    const isListable = operation === 'askActor';
+    const options = { policyGeneration: this.#generation, toldOf: on, isListable };
     return authorizeOperator(this.#system, this.refs, request, options);
   }
 

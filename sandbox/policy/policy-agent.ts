@@ -76,6 +76,7 @@ export class PolicyAgent {
   readonly #approvals: RefOf<typeof approvalActor>;
   readonly #engine = new PolicyEngine();
   readonly #window = new AuditWindow();
+  #confirmation: { readonly upTo: number; readonly isConfirmed: Promise<boolean> } | undefined;
   #isFlushing = false;
   #inForce: PolicyInForce | undefined;
   #isFollowing = false;
@@ -138,8 +139,23 @@ export class PolicyAgent {
     });
   }
 
-  /** Returns whether the decisions reported so far were replicated within a second. */
-  async confirmAudit(): Promise<boolean> {
+  /**
+   * Returns whether the first record of each decision so far was replicated within a second. Nothing
+   * waits for the records of repeats.
+   */
+  confirmAudit(): Promise<boolean> {
+    const upTo = this.#window.firstRecords;
+    if (this.#confirmation?.upTo !== upTo) {
+      const confirmation = { upTo, isConfirmed: this.#confirm() };
+      this.#confirmation = confirmation;
+      void confirmation.isConfirmed.then((isConfirmed) => {
+        if (!isConfirmed && this.#confirmation === confirmation) this.#confirmation = undefined;
+      });
+    }
+    return this.#confirmation.isConfirmed;
+  }
+
+  async #confirm(): Promise<boolean> {
     const options = { timeoutMs: CONFIRM_MS + FETCH_MS };
     const answer = await this.#system.ask(this.#audit, 'confirm', CONFIRM_MS, options);
     return answer.kind === 'answered' && answer.value.ok;

@@ -39,6 +39,8 @@ export interface AuditFact {
   readonly correlationId: CorrelationId;
   /** Whether the action has external effects. */
   readonly isEffect: boolean;
+  /** Whether many permitted calls may share a record, which lists their correlation IDs as targets. */
+  readonly isListable?: boolean;
   /** The approval that the call consumed. */
   readonly approval?: string;
   /** The error code that the skill received. */
