@@ -67,7 +67,7 @@ const STAND_IN_MS = 10_000;
  * Must not fail with NODE_UNREACHABLE once sent: the caller would retry, and the actor would get
  * the message twice.
  */
-const ACTOR_MESSAGE = 'POST /v1/actors';
+const ACTOR_MESSAGES: ReadonlySet<string> = new Set(['POST /v1/actors', 'POST /v1/actor-calls']);
 const CLOSED_EARLY = 'the node closed the connection before responding';
 
 /**
@@ -153,7 +153,7 @@ export class ControlClient {
     }
     const answer = await channel.post(path, body);
     if (answer) return answer as Result<T>;
-    return `POST ${path}` === ACTOR_MESSAGE ? this.#lost() : this.#unreachable(CLOSED_EARLY);
+    return ACTOR_MESSAGES.has(`POST ${path}`) ? this.#lost() : this.#unreachable(CLOSED_EARLY);
   }
 
   async #openChannel(): Promise<Channel | undefined> {
@@ -185,7 +185,7 @@ export class ControlClient {
     };
     const sent = await this.#send(method, path, body, onText, { onSent });
     if (sent.ok) return parsed<T>(text);
-    if (!isSent || !isDisconnection(sent.error) || `${method} ${path}` !== ACTOR_MESSAGE)
+    if (!isSent || !isDisconnection(sent.error) || !ACTOR_MESSAGES.has(`${method} ${path}`))
       return sent;
     return this.#lost();
   }

@@ -6,7 +6,12 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { type Failure, failure, type StructuredOutcome } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type SkeinError,
+  type StructuredOutcome,
+} from '../../contracts/index.ts';
 import { isPrivateFolder, userId } from '../../host/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
@@ -34,6 +39,19 @@ export const WORKING_DIR_HEADER = 'skein-working-dir';
  * can keep a node busy for long.
  */
 export const RELEASE_GRACE_MS = 8_000;
+
+const KNOWN_ROUTE = 'a route of the control socket';
+
+export const unknownRoute = (method: string | undefined, path: string): Failure =>
+  failure('ARGUMENT_INVALID', {
+    argument: 'path',
+    found: `${method} ${path.slice(0, 100)}`,
+    expected: KNOWN_ROUTE,
+  });
+
+/** Returns whether a request was refused unread, because the node's release lacks its route. */
+export const isUnknownRoute = ({ code, details }: SkeinError): boolean =>
+  code === 'ARGUMENT_INVALID' && Object(details).expected === KNOWN_ROUTE;
 
 /** One line of the response to starting or following a run. */
 export type RunLine = { readonly event: RunEvent } | { readonly outcome: StructuredOutcome };

@@ -1,9 +1,6 @@
 /**
  * The route table of the control socket: each route's body schema, its handler on a node, and its
  * handler on a group. A group forwards to its nodes unless only the supervisor knows the answer.
- *
- * The table is matched here and not by Hono. Every node opens this socket at startup and would pay
- * for the import, and commands also call the table in process.
  */
 
 import { resolve } from 'node:path';
@@ -114,6 +111,14 @@ const viewer = {
   tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
   isOperator: Type.Boolean(),
 };
+const ApiCall = closed({
+  operation: Type.String(),
+  on: Type.String(),
+  by: Type.String(),
+  key: Type.String(),
+  role: Type.String(),
+  tenant: Type.String(),
+});
 const ActorSearch = closed({
   ...viewer,
   kind: text(),
@@ -456,6 +461,13 @@ export const ROUTES: readonly Route[] = [
   get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),
   post('/v1/actors', Type.Unknown(), {
     node: (node, { body }) => node.askExposed(body as ActorMessage),
+    group: oneNode,
+  }),
+  post('/v1/actor-calls', closed({ call: ApiCall, message: Type.Unknown() }), {
+    node: async (node, { body: { call, message } }) => {
+      const permitted = await node.query({ kind: 'permit', ...call });
+      return permitted.ok ? node.askExposed(message as ActorMessage) : permitted;
+    },
     group: oneNode,
   }),
   post('/v1/actor-events', EventPoll, {

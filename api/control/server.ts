@@ -10,7 +10,7 @@ import type { ChannelHandler } from './channel.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
-import { controlSocket, WORKING_DIR_HEADER } from './protocol.ts';
+import { controlSocket, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
@@ -120,12 +120,6 @@ function channelHandler(
     const call = { path, name: '', body: body.value, write: () => undefined, signal };
     return (await answer(route, { ...call, isFrequent: true })) ?? unknownRoute('POST', path);
   };
-}
-
-function unknownRoute(method: string | undefined, path: string): Result<never> {
-  const found = `${method} ${path.slice(0, 100)}`;
-  const expected = 'a route of the control socket';
-  return failure('ARGUMENT_INVALID', { argument: 'path', found, expected });
 }
 
 /** Shared, because `abort()` without a reason captures a stack trace each time. */

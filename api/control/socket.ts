@@ -159,15 +159,20 @@ export async function readBytes(
   // A declared length over the limit is rejected at once. Only bytes that have arrived are counted
   // by `take`.
   if (Number(request.headers['content-length'] ?? 0) > mostBytes) return tooLarge();
-  let receivedBytes = 0;
-  for await (const chunk of request) {
-    const { length } = chunk as Buffer;
-    receivedBytes += length;
-    const refused = receivedBytes > mostBytes ? tooLarge() : take(length);
-    if (refused) return refused;
-    chunks.push(chunk as Buffer);
-  }
-  return success(Buffer.concat(chunks));
+  if (request.destroyed) throw request.errored ?? new Error('the request was aborted');
+  return new Promise((resolve, reject) => {
+    let receivedBytes = 0;
+    const onData = (chunk: Buffer): void => {
+      receivedBytes += chunk.length;
+      const refused = receivedBytes > mostBytes ? tooLarge() : take(chunk.length);
+      if (!refused) return void chunks.push(chunk);
+      request.off('data', onData).pause();
+      resolve(refused);
+    };
+    request.on('data', onData);
+    request.on('error', reject);
+    request.on('end', () => resolve(success(Buffer.concat(chunks))));
+  });
 }
 
 async function readBody(request: IncomingMessage, limit: BodyLimit): Promise<Result<unknown>> {

@@ -3,7 +3,7 @@
  * once, when it is created.
  */
 
-import { hash, timingSafeEqual } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -171,7 +171,8 @@ export class ApiKeys {
     this.#lastReported = problem?.message ?? '';
     const found = this.#keys.get(id);
     if (!found) return undefined;
-    const isSame = timingSafeEqual(hash('sha256', key, 'buffer'), Buffer.from(found.hash, 'hex'));
+    // The time of this comparison can reveal a part of the hash, but nothing of the key.
+    const isSame = hash('sha256', key) === found.hash;
     const isExpired = found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs();
     if (!isSame || isExpired) return undefined;
     return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };

@@ -5,9 +5,11 @@
 import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
+import type { ActorMessage } from '../../actors/index.ts';
 import { failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
 import { WEBSOCKET_PROTOCOL } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
+import { isUnknownRoute } from '../control/protocol.ts';
 import { type ActorTokens, isActorToken } from './actor-tokens.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 import { LOOPBACK } from './listen-address.ts';
@@ -21,6 +23,12 @@ export interface AuthSettings {
   readonly behindProxy?: boolean;
 }
 
+const nameIn = (url: string): string | undefined =>
+  URL.parse(url)?.hostname.replace(/^\[|\]$/g, '');
+
+/** Nearly every request has the same `Host` as the one before it. */
+let lastHost: { readonly header?: string; readonly name?: string | undefined } = {};
+
 /** Rejects an unknown `Host` or `Origin`, which prevents DNS rebinding and cross-site requests. */
 export function checkHostAndOrigin(
   { host = '', origin }: IncomingMessage['headers'],
@@ -29,8 +37,8 @@ export function checkHostAndOrigin(
   const known = (name: string | undefined): boolean =>
     name !== undefined &&
     (LOOPBACK.has(name) || name === own || names.includes(name) || isInCertificate(tls, name));
-  const nameIn = (url: string) => URL.parse(url)?.hostname.replace(/^\[|\]$/g, '');
-  const hostName = nameIn(`http://${host}`);
+  if (host !== lastHost.header) lastHost = { header: host, name: nameIn(`http://${host}`) };
+  const hostName = lastHost.name;
   // Proxies and probes address a node by its IP address, which DNS rebinding cannot produce.
   const isByAddress = behindProxy === true && isIP(hostName ?? '') !== 0;
   if (!isByAddress && !known(hostName))
@@ -97,24 +105,46 @@ export function authenticate(
   return failure('API_KEY_REFUSED', { reason });
 }
 
+interface Asker {
+  readonly node: ControlClient;
+  readonly caller: Caller;
+}
+
+/** The longest target that the audit log records. */
+const TARGET_LENGTH_MAX = 600;
+
+const apiCallOf = ({ id, name, role, tenant }: Caller, operation: string, on: string) => ({
+  operation,
+  on,
+  by: name,
+  key: id,
+  role,
+  tenant,
+});
+
 /**
  * Checks a change against the node's policy and records it in the audit log. Fails with
  * POLICY_DENIED.
  */
 export const permit = (
-  {
-    node,
-    caller: { id, name, role, tenant },
-  }: { readonly node: ControlClient; readonly caller: Caller },
+  { node, caller }: Asker,
   operation: string,
   on: string,
 ): Promise<Result<unknown>> =>
-  node.postFrequent('/v1/queries', {
-    kind: 'permit',
-    operation,
-    on,
-    by: name,
-    key: id,
-    role,
-    tenant,
-  });
+  node.postFrequent('/v1/queries', { kind: 'permit', ...apiCallOf(caller, operation, on) });
+
+/** Checks a message to an actor like `permit` and sends it, in one request to the node. */
+export async function askPermitted(
+  asker: Asker,
+  operation: string,
+  message: ActorMessage,
+): Promise<Result<unknown>> {
+  const { node, caller } = asker;
+  const on = `${message.skill}/${message.key}`.slice(0, TARGET_LENGTH_MAX);
+  const call = apiCallOf(caller, operation, on);
+  const reply = await node.postFrequent('/v1/actor-calls', { call, message });
+  if (reply.ok || !isUnknownRoute(reply.error)) return reply;
+  // The node is of an earlier release.
+  const permitted = await permit(asker, operation, on);
+  return permitted.ok ? node.postFrequent('/v1/actors', message) : permitted;
+}

@@ -1,6 +1,7 @@
 /** Operations of the HTTP API for approvals, the policy, the audit log and skill actors. */
 
 import Type, { type Static } from 'typebox';
+import type { ActorMessage } from '../../actors/index.ts';
 import { closed, failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import type { ActorTypes } from '../../runtime/index.ts';
 import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
@@ -133,6 +134,11 @@ const AuditSchema = Type.Object(
       description: 'Identical events within one second are counted in one record.',
     }),
     correlationId: textOrNull,
+    targets: Type.Optional(
+      Type.Record(Type.String(), Type.Integer(), {
+        description: 'The number of calls of each actor, in a record that covers several actors.',
+      }),
+    ),
   },
   closed,
 );
@@ -153,6 +159,7 @@ function auditOf(entry: AuditEntry): Static<typeof AuditSchema> {
     code: textOf(facts.code),
     count: record?.count ?? 1,
     correlationId: textOf(facts.correlationId),
+    ...(record?.targets && { targets: record.targets }),
   };
 }
 
@@ -340,23 +347,17 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
       name: skill,
       body,
       idempotencyKey,
-      permit,
+      askPermitted,
       callerTrace,
     }) => {
       const { tenant } = caller;
+      const { key, type, payload, timeoutMs } = body;
       const refused =
-        checkScope(caller, { kind: skill, key: body.key, method: body.type }) ??
+        checkScope(caller, { kind: skill, key, method: type }) ??
         (await quotas.checkRate(tenant, node));
       if (refused) return refused;
-      const permitted = await permit(`${skill}/${body.key}`.slice(0, 600));
-      if (!permitted.ok) return permitted;
-      const reply = await node.postFrequent('/v1/actors', {
-        skill,
-        tenant,
-        ...body,
-        idempotencyKey,
-        callerTrace,
-      });
+      const message = { skill, tenant, key, type, payload, timeoutMs, idempotencyKey, callerTrace };
+      const reply = await askPermitted(message as ActorMessage);
       return reply.ok ? success({ reply: reply.value ?? null }) : reply;
     },
   }),

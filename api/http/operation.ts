@@ -1,5 +1,6 @@
 /** Defines an operation of the HTTP API: its route, schemas, required role and handler. */
 import type { Static, TObject, TSchema } from 'typebox';
+import type { ActorMessage } from '../../actors/index.ts';
 import type { Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
@@ -35,6 +36,8 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
    * POLICY_DENIED.
    */
   readonly permit: (on?: string) => Promise<Result<unknown>>;
+  /** Like `permit` on an actor, and then sends it the message and returns its reply. */
+  readonly askPermitted: (message: ActorMessage) => Promise<Result<unknown>>;
 }
 
 /** One operation of the HTTP API. */

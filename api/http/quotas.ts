@@ -19,6 +19,9 @@ import type { RunSummary } from '../../runs/index.ts';
 import { CachedConfig, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
+/** How long the calls of actors go by one look at the files, which costs more than such a call. */
+const RECHECK_MS = 50;
+
 /** Admission control for the runs of tenants. */
 export class Quotas {
   readonly #terms: TenantLimits;
@@ -27,6 +30,8 @@ export class Quotas {
   readonly #windows: RateWindows;
   /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
   readonly #mutex = new KeyedMutex();
+  readonly #clock: Ports['clock'];
+  #recent = { sinceMs: Number.NEGATIVE_INFINITY, terms: new Map<TenantId, Result<Tenant>>() };
 
   /** `onBroken` is called when the file becomes invalid. The last valid version stays in effect. */
   constructor(
@@ -37,6 +42,7 @@ export class Quotas {
     const cluster = new CachedConfig(dataDir);
     this.#terms = new TenantLimits(dataDir, onBroken, () => cluster.current().get('tenants'));
     this.#dataDir = dataDir;
+    this.#clock = ports.clock;
     this.#windows = new RateWindows(ports.clock);
   }
 
@@ -59,7 +65,7 @@ export class Quotas {
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
     const profile = this.#terms.ceilingOf(tenant);
-    const limited = await this.checkRate(tenant, node);
+    const limited = await this.checkRate(tenant, node, terms);
     if (limited) return limited;
     if (runsAtOnce === undefined) return start(profile);
     return this.#mutex.take(tenant, async () => {
@@ -73,8 +79,11 @@ export class Quotas {
   }
 
   /** Counts one start against the rate limit, which holds for the whole cluster. Fails with QUOTA_EXCEEDED. */
-  async checkRate(tenant: TenantId, node: ControlClient): Promise<Failure | undefined> {
-    const terms = this.termsOf(tenant);
+  async checkRate(
+    tenant: TenantId,
+    node: ControlClient,
+    terms = this.#recentTermsOf(tenant),
+  ): Promise<Failure | undefined> {
     const limit = terms.ok ? terms.value.runsPerSecond : undefined;
     if (limit === undefined) return undefined;
     const shared = isInCluster(this.#dataDir)
@@ -84,5 +93,14 @@ export class Quotas {
     return isAllowed
       ? undefined
       : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
+  }
+
+  #recentTermsOf(tenant: TenantId): Result<Tenant> {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#recent.sinceMs >= RECHECK_MS)
+      this.#recent = { sinceMs: nowMs, terms: new Map() };
+    const terms = this.#recent.terms.get(tenant) ?? this.termsOf(tenant);
+    this.#recent.terms.set(tenant, terms);
+    return terms;
   }
 }

@@ -2,14 +2,10 @@
  * Routes the requests of the HTTP API. Each passes the `Host` and `Origin` checks, the public
  * routes, authentication, the per-tenant request limit and the role or scope check, in that order.
  *
- * Handlers write to Node's response instead of returning a `Response`. The limits and event streams
- * depend on its `close` and `drain` events, and a standard `Response` is slow to send unless the
- * adapter replaces the global class, which a library must not do.
+ * Handlers write to Node's response, because the limits and event streams depend on its `close` and
+ * `drain` events.
  */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
-import { getRequestListener, type HttpBindings } from '@hono/node-server';
-import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
-import { type Context, Hono } from 'hono';
 import {
   errorOf,
   type Failure,
@@ -17,7 +13,6 @@ import {
   invariant,
   KeyedMutex,
   type Ports,
-  type Result,
   readTraceHeaders,
   type SkeinError,
 } from '../../contracts/index.ts';
@@ -28,6 +23,7 @@ import { ActorTokens, outOfScope } from './actor-tokens.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import {
   type AuthSettings,
+  askPermitted,
   authenticate,
   checkHostAndOrigin,
   hasActorToken,
@@ -38,36 +34,54 @@ import { CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import { EventStreams } from './event-stream.ts';
-import type { HttpContext, HttpExtension, MountedExtension } from './extension.ts';
+import type {
+  HttpContext,
+  HttpExtension,
+  MountedExtension,
+  PublicRoute,
+  RawRoute,
+} from './extension.ts';
 import { healthOf } from './health.ts';
 import { RequestLimits } from './limits.ts';
 import { openApi } from './openapi.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
+import { pathOf, RouteTable } from './route-table.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
 import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
-import { acceptAny, lastEventIdOf, readBoundedBody, validatorFor } from './validation.ts';
+import {
+  acceptAny,
+  lastEventIdOf,
+  readBoundedBody,
+  type Validated,
+  validatorFor,
+} from './validation.ts';
 
 /** The body limit of an operation that sets none. */
 const DEFAULT_BODY_BYTES = 64 * 1024;
-/** The limit on `{id}` in a path, in characters before decoding. */
-const ID_MAX = 200;
 /** Shared, because `abort()` without a reason captures a stack trace each time. */
 const DISCONNECTED = new Error('the client disconnected');
 
-interface Env {
-  Bindings: HttpBindings;
-  Variables: {
-    session: Session;
-    /** The methods of the routes that matched the path but not the method. */
-    allowed: string[];
-  };
+/** A handler writes the response, or returns a failure to be sent as a problem document. */
+type Handled = Promise<Failure | void> | Failure | void;
+
+/** A route that needs no credential. */
+interface OpenRoute {
+  readonly method: string;
+  readonly path: string;
+  readonly handle: (request: IncomingMessage, response: ServerResponse) => Handled;
 }
 
-/** Writes the response, or returns a failure to be sent as a problem document. */
-type Handler = (context: Context<Env>) => Promise<Failure | void> | Failure | void;
+interface GuardedRoute extends Pick<Operation, 'method' | 'path' | 'role' | 'takesToken'> {
+  readonly handle: (response: ServerResponse, session: Session, id: string) => Handled;
+}
+
+const OPENAPI_PATH = '/v1/openapi.json';
+const SUBSCRIPTIONS = new RouteTable([SUBSCRIBE_TO_ACTOR]);
+/** A target that `URL` would leave as it is. */
+const NORMAL_TARGET = /^(?:\/[\w-]+)+$/;
 
 interface RouterOptions {
   readonly context: HttpContext;
@@ -86,7 +100,10 @@ export interface Router {
 
 /** Other requests to upgrade, such as to HTTP/2, are served as plain requests. */
 export const isWebSocketSubscription = (request: IncomingMessage): boolean =>
-  request.headers.upgrade?.toLowerCase() === 'websocket' && matches(SUBSCRIBE_TO_ACTOR, request);
+  request.headers.upgrade?.toLowerCase() === 'websocket' && isSubscription(request);
+
+const isSubscription = (request: IncomingMessage): boolean =>
+  SUBSCRIPTIONS.find(request.method, pathOf(request)) !== undefined;
 
 export function createRouter(options: RouterOptions): Router {
   const { context, auth, ports, subscriptions, extensions, mounted } = options;
@@ -95,49 +112,17 @@ export function createRouter(options: RouterOptions): Router {
   const operations = operationsWith(extensions);
   const events = new EventStreams(node, timers);
   const tokens = new ActorTokens(node, ports.clock);
-  const tokenOperations = operations.filter(({ takesToken }) => takesToken);
+  const tokenOperations = new RouteTable(operations.filter(({ takesToken }) => takesToken));
   const limits = new RequestLimits();
   const callbacks = new CallbackRoutes(node, limits);
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
-  // The default decodes the path, which would give every route several spellings.
-  const app = new Hono<Env>({ getPath: (_, given) => pathOf(given?.env?.incoming) });
 
-  function reject(response: ServerResponse, error: SkeinError): Response {
+  function reject(response: ServerResponse, error: SkeinError): void {
     const path = pathOf(response.req);
     sendProblem(response, error, (problem) =>
       Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path, error))),
     );
-    return RESPONSE_ALREADY_SENT;
-  }
-
-  async function respond(c: Context<Env>, handler: Handler): Promise<Response> {
-    const failed = await handler(c);
-    return failed ? reject(c.env.outgoing, failed.error) : RESPONSE_ALREADY_SENT;
-  }
-
-  /** Compares the method itself, because Hono would run a GET handler for HEAD. */
-  function route(method: string, path: string, handler: Handler): void {
-    app.all(path, (c, next) => (c.req.method === method ? respond(c, handler) : next()));
-  }
-
-  function guardedRoute(
-    { method, path, role, takesToken }: Pick<Operation, 'method' | 'path' | 'role' | 'takesToken'>,
-    handler: Handler,
-  ): void {
-    const idIndex = path.split('/').indexOf('{id}');
-    app.all(path.replace('{id}', ':id'), async (c, next) => {
-      if ((c.req.path.split('/')[idIndex]?.length ?? 0) > ID_MAX) return next();
-      if (c.req.method !== method) {
-        c.get('allowed').push(method);
-        return next();
-      }
-      const { role: has, scope } = c.get('session').caller;
-      if (scope && !takesToken)
-        return reject(c.env.outgoing, outOfScope(scope, `${method} ${path}`).error);
-      if (hasRole(has, role)) return respond(c, handler);
-      return reject(c.env.outgoing, failure('ROLE_MISSING', { role, has }).error);
-    });
   }
 
   /** A token needs no second check, because its subscription ends when it expires. */
@@ -148,11 +133,41 @@ export function createRouter(options: RouterOptions): Router {
       return caller?.ok === false ? caller : undefined;
     };
 
-  function operationHandler(operation: Operation): Handler {
+  function requestOf(
+    { id }: Operation,
+    session: Session,
+    name: string,
+    { query, body, idempotencyKey }: Validated,
+    onPolicyCheck: () => void = () => undefined,
+  ): ApiRequest {
+    const { caller, signal, callerTrace } = session;
+    return {
+      caller,
+      node,
+      quotas,
+      dataDir,
+      signal,
+      callerTrace,
+      query,
+      body,
+      idempotencyKey,
+      name,
+      tokens,
+      permit: (on = '') => {
+        onPolicyCheck();
+        return permit(session, id, on);
+      },
+      askPermitted: (message) => {
+        onPolicyCheck();
+        return askPermitted(session, id, message);
+      },
+    };
+  }
+
+  function operationHandler(operation: Operation): GuardedRoute['handle'] {
     const validate = validatorFor(operation);
-    return async (c) => {
-      const { incoming, outgoing } = c.env;
-      const session = c.get('session');
+    return async (outgoing, session, name) => {
+      const incoming = outgoing.req;
       const { caller } = session;
       const bound = limits.bodyLimit(
         caller,
@@ -162,16 +177,9 @@ export function createRouter(options: RouterOptions): Router {
       const validated = await validate(incoming, bound);
       if (!validated.ok) return validated;
       let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
-      const request: ApiRequest = {
-        ...session,
-        ...validated.value,
-        name: c.req.param('id') ?? '',
-        tokens,
-        permit: (on = ''): Promise<Result<unknown>> => {
-          isPolicyChecked = true;
-          return permit(session, operation.id, on);
-        },
-      };
+      const request = requestOf(operation, session, name, validated.value, () => {
+        isPolicyChecked = true;
+      });
       const run = () => operation.handle(request as ApiRequest<never, never>);
       const result = await (operation.isCostly ? costly.take(caller.tenant, run) : run());
       if (!result.ok) return result;
@@ -196,106 +204,128 @@ export function createRouter(options: RouterOptions): Router {
     };
   }
 
-  for (const method of ['GET', 'HEAD'])
-    route(method, '/v1/health', async ({ env }) => {
-      const health = await healthOf(node);
-      sendJson(env.outgoing, health.ready ? 200 : 503, { ...health, version });
-    });
-  for (const { method, path, handle } of mounted.flatMap((each) => each.publicRoutes ?? []))
-    route(method, path, async ({ env: { incoming, outgoing } }) => {
-      const result = await handle({
-        request: incoming,
-        signal: disconnectSignal(outgoing),
-        readBody: async (caller, maxBytes) =>
-          limits.enter(caller, outgoing) ??
-          readChecked(
-            incoming,
-            { method, check: acceptAny },
-            limits.bodyLimit(caller, outgoing, maxBytes),
-          ),
-      });
-      return result.ok ? sendJson(outgoing, 200, result.value) : result;
-    });
-  // The console's files contain no data. The page asks its user for an API key.
-  for (const path of CONSOLE_PATHS)
-    route('GET', path, async ({ env }) => sendConsoleFile(env.outgoing, await consoleFile(path)));
-  route('GET', CLIENT_MODULE_PATH, ({ env }) => sendClientModule(env.outgoing));
+  const open = new RouteTable<OpenRoute>([
+    ...['GET', 'HEAD'].map(
+      (method): OpenRoute => ({
+        method,
+        path: '/v1/health',
+        handle: async (_, response) => {
+          const health = await healthOf(node);
+          sendJson(response, health.ready ? 200 : 503, { ...health, version });
+        },
+      }),
+    ),
+    ...mounted.flatMap((each) => each.publicRoutes ?? []).map(publicRoute),
+    // The console's files contain no data. The page asks its user for an API key.
+    ...CONSOLE_PATHS.map(
+      (path): OpenRoute => ({
+        method: 'GET',
+        path,
+        handle: async (_, response) => sendConsoleFile(response, await consoleFile(path)),
+      }),
+    ),
+    {
+      method: 'GET',
+      path: CLIENT_MODULE_PATH,
+      handle: (_, response) => sendClientModule(response),
+    },
+  ]);
+  const guarded = new RouteTable<GuardedRoute>([
+    ...mounted.flatMap((each) => each.routes ?? []).map(rawRoute),
+    ...operations.map((operation) => ({ ...operation, handle: operationHandler(operation) })),
+  ]);
 
-  app.use(async (c, next) => {
-    const signal = disconnectSignal(c.env.outgoing);
-    const caller = await identify(c.env.incoming, auth, tokens);
-    if (!caller.ok) return reject(c.env.outgoing, caller.error);
-    // The limits release a request when its response closes, which may have happened by now.
-    if (signal.aborted) return RESPONSE_ALREADY_SENT;
-    const callerTrace = readTraceHeaders(c.env.incoming.headers);
-    c.set('session', { caller: caller.value, node, quotas, dataDir, signal, callerTrace });
-    c.set('allowed', []);
-    return next();
-  });
-  route('GET', '/v1/openapi.json', (c) => {
-    const { scope } = c.get('session').caller;
-    if (scope) return outOfScope(scope, 'GET /v1/openapi.json');
-    return sendJson(c.env.outgoing, 200, openApi(version, operations));
-  });
+  function publicRoute({ method, path, handle }: PublicRoute): OpenRoute {
+    return {
+      method,
+      path,
+      handle: async (request, response) => {
+        const result = await handle({
+          request,
+          signal: disconnectSignal(response),
+          readBody: async (caller, maxBytes) =>
+            limits.enter(caller, response) ??
+            readChecked(
+              request,
+              { method, check: acceptAny },
+              limits.bodyLimit(caller, response, maxBytes),
+            ),
+        });
+        return result.ok ? sendJson(response, 200, result.value) : result;
+      },
+    };
+  }
 
-  app.use(async (c, next) => {
-    // Subscriptions have a limit of their own.
-    if (matches(SUBSCRIBE_TO_ACTOR, c.env.incoming)) return next();
-    const full = limits.enter(c.get('session').caller, c.env.outgoing);
-    return full ? reject(c.env.outgoing, full.error) : next();
-  });
-  for (const raw of mounted.flatMap((each) => each.routes ?? []))
-    guardedRoute(raw, async (c) => {
-      const { incoming: request, outgoing: response } = c.env;
-      const session = c.get('session');
-      const bound = limits.bodyLimit(session.caller, response, raw.maxBodyBytes);
-      const body = await readBoundedBody(request, raw.method, acceptAny, bound);
-      return body.ok ? raw.handle({ request, response, session, body: body.value }) : body;
-    });
-  for (const operation of operations) guardedRoute(operation, operationHandler(operation));
+  function rawRoute(raw: RawRoute): GuardedRoute {
+    return {
+      ...raw,
+      handle: async (response, session) => {
+        const request = response.req;
+        const bound = limits.bodyLimit(session.caller, response, raw.maxBodyBytes);
+        const body = await readBoundedBody(request, raw.method, acceptAny, bound);
+        return body.ok ? raw.handle({ request, response, session, body: body.value }) : body;
+      },
+    };
+  }
 
-  app.notFound((c) => {
-    const found = `${c.req.method} ${c.req.path.slice(0, 100)}`;
-    const allowed = c.get('allowed');
-    if (allowed.length === 0) {
-      const expected = 'a path listed in /v1/openapi.json';
-      return reject(c.env.outgoing, failure('PATH_UNKNOWN', { found, expected }).error);
-    }
-    c.env.outgoing.setHeader('allow', allowed.join(', '));
-    const expected = allowed.join(' or ');
-    return reject(c.env.outgoing, failure('METHOD_REFUSED', { found, expected }).error);
-  });
-  app.onError((thrown, c) => reject(c.env.outgoing, errorOf(thrown)));
-
-  const listener = getRequestListener(app.fetch, {
-    overrideGlobalObjects: false,
-    autoCleanupIncoming: false,
-  });
-  // These steps come first because the adapter rejects an odd host or target with a bare 400.
-  const onRequest: RequestListener = (request, response) => {
-    // The limits, the adapter and a stream pipeline together exceed the default of 10 `close` listeners.
+  async function serve(
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<Failure | void> {
+    // The limits and a stream pipeline together exceed the default of 10 `close` listeners.
     response.setMaxListeners(20);
+    const url = NORMAL_TARGET.test(request.url ?? '')
+      ? undefined
+      : URL.parse(request.url ?? '/', 'http://skein');
+    if (url) request.url = `${url.pathname}${url.search}`;
+    // A callback relies on no ambient credential, so any host name and origin may reach it.
+    if (isCallbackRequest(request)) return callbacks.serve(request, response);
+    const { headers } = request;
+    const path = pathOf(request);
+    const isPreflight = request.method === 'OPTIONS';
+    const method = isPreflight ? headers['access-control-request-method'] : request.method;
+    const tokenOperation = tokenOperations.find(method, path)?.route;
+    const isClientModule = path === CLIENT_MODULE_PATH;
+    if (tokenOperation || isClientModule) allowAnyOrigin(response);
+    const isForAnyOrigin = tokenOperation ? isPreflight || hasActorToken(request) : isClientModule;
+    const foreign = checkHostAndOrigin(isForAnyOrigin ? { host: headers.host } : headers, auth);
+    if (foreign) return { ok: false, error: foreign };
+    if (tokenOperation && isPreflight) return sendPreflight(response, tokenOperation.method);
+    const openRoute = open.find(request.method, path)?.route;
+    if (openRoute) return openRoute.handle(request, response);
+
+    const signal = disconnectSignal(response);
+    const caller = await identify(request, auth, tokens);
+    if (!caller.ok) return caller;
+    // The limits release a request when its response closes, which may have happened by now.
+    if (signal.aborted) return;
+    const callerTrace = readTraceHeaders(headers);
+    const session = { caller: caller.value, node, quotas, dataDir, signal, callerTrace };
+    return serveAuthenticated(response, session, path);
+  }
+
+  function serveAuthenticated(response: ServerResponse, session: Session, path: string): Handled {
+    const { method } = response.req;
+    const { role: has, scope } = session.caller;
+    if (method === 'GET' && path === OPENAPI_PATH)
+      return scope
+        ? outOfScope(scope, `GET ${OPENAPI_PATH}`)
+        : sendJson(response, 200, openApi(version, operations));
+    // Subscriptions have a limit of their own.
+    const full = isSubscription(response.req) ? undefined : limits.enter(session.caller, response);
+    if (full) return full;
+    const found = guarded.find(method, path);
+    if (!found) return noRoute(response, path, guarded.methodsOf(path));
+    const { role, takesToken, handle } = found.route;
+    if (scope && !takesToken) return outOfScope(scope, `${method} ${found.route.path}`);
+    if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
+    return handle(response, session, found.id);
+  }
+
+  const onRequest: RequestListener = async (request, response) => {
     try {
-      const url = URL.parse(request.url ?? '/', 'http://skein');
-      if (url) request.url = `${url.pathname}${url.search}`;
-      // A callback relies on no ambient credential, so any host name and origin may reach it.
-      if (isCallbackRequest(request))
-        return void callbacks
-          .serve(request, response)
-          .catch((thrown) => reject(response, errorOf(thrown)));
-      const { headers } = request;
-      const isPreflight = request.method === 'OPTIONS';
-      const method = isPreflight ? headers['access-control-request-method'] : request.method;
-      const tokenOperation = tokenOperations.find((each) => matches(each, request, method));
-      const isClientModule = pathOf(request) === CLIENT_MODULE_PATH;
-      if (tokenOperation || isClientModule) allowAnyOrigin(response);
-      const isForAnyOrigin = tokenOperation
-        ? isPreflight || hasActorToken(request)
-        : isClientModule;
-      const foreign = checkHostAndOrigin(isForAnyOrigin ? { host: headers.host } : headers, auth);
-      if (foreign) return void reject(response, foreign);
-      if (tokenOperation && isPreflight) return sendPreflight(response, tokenOperation.method);
-      void listener(request, response);
+      const failed = await serve(request, response);
+      if (failed) reject(response, failed.error);
     } catch (thrown) {
       reject(response, errorOf(thrown));
     }
@@ -315,13 +345,8 @@ export function createRouter(options: RouterOptions): Router {
     if (!validated.ok) return validated;
     const caller = identified.value;
     const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
-    const checked: ApiRequest = {
-      ...session,
-      ...validated.value,
-      name: pathOf(request).split('/').at(-2) ?? '',
-      tokens,
-      permit: (on = '') => permit(session, SUBSCRIBE_TO_ACTOR.id, on),
-    };
+    const kind = SUBSCRIPTIONS.find(request.method, pathOf(request))?.id ?? '';
+    const checked = requestOf(SUBSCRIBE_TO_ACTOR, session, kind, validated.value);
     const allowed = await SUBSCRIBE_TO_ACTOR.handle(checked as ApiRequest<never, never>);
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;
@@ -331,18 +356,13 @@ export function createRouter(options: RouterOptions): Router {
   return { onRequest, onWebSocket };
 }
 
-/** Returns whether a request has the method and path of an operation. */
-function matches(operation: Operation, request: IncomingMessage, method = request.method): boolean {
-  if (method !== operation.method) return false;
-  const [wanted, given] = [operation.path.split('/'), pathOf(request).split('/')];
-  return (
-    wanted.length === given.length &&
-    wanted.every((part, at) => part === '{id}' || part === given[at])
-  );
+function noRoute(response: ServerResponse, path: string, allowed: readonly string[]): Failure {
+  const found = `${response.req.method} ${path.slice(0, 100)}`;
+  if (allowed.length === 0)
+    return failure('PATH_UNKNOWN', { found, expected: `a path listed in ${OPENAPI_PATH}` });
+  response.setHeader('allow', allowed.join(', '));
+  return failure('METHOD_REFUSED', { found, expected: allowed.join(' or ') });
 }
-
-const pathOf = (request: IncomingMessage | undefined): string =>
-  request?.url?.split('?', 1)[0] ?? '/';
 
 function disconnectSignal(response: ServerResponse): AbortSignal {
   const controller = new AbortController();

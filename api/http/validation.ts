@@ -14,7 +14,7 @@ import { type BodyLimit, readChecked } from '../control/socket.ts';
 import { refuseTooComplex } from './limits.ts';
 import type { ApiRequest, Operation } from './operation.ts';
 
-type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey'>;
+export type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey'>;
 type Check = ReturnType<typeof checker>;
 
 export const acceptAny: Check = (value) => ({ ok: true, value });
@@ -26,20 +26,28 @@ const invalid = (argument: string, mismatch: { found: string; expected: string }
 export function validatorFor(
   operation: Operation,
 ): (request: IncomingMessage, bound: BodyLimit) => Promise<Result<Validated>> {
-  const checkQuery = checker(operation.query ?? Type.Object({}, { additionalProperties: false }));
+  const readQuery = queryReader(operation);
   const checkBody: Check = operation.body
     ? checker(operation.body)
     : () => ({ ok: true, value: undefined });
-  const properties = operation.query?.properties ?? {};
   return async (request, bound) => {
     const idempotencyKey = request.headers['idempotency-key']?.toString();
-    const invalidKey = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key');
-    if (invalidKey) return invalidKey;
-    const search = /\?.*/.exec(request.url ?? '')?.[0] ?? '';
+    const query = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key') ?? readQuery(request);
+    if (!query.ok) return query;
+    const body = await readBoundedBody(request, operation.method, checkBody, bound);
+    return body.ok ? success({ query: query.value, body: body.value, idempotencyKey }) : body;
+  };
+}
+
+function queryReader({ query: schema }: Operation): (request: IncomingMessage) => Result<unknown> {
+  const check = checker(schema ?? Type.Object({}, { additionalProperties: false }));
+  const typeOf = (name: string): unknown => Object(schema?.properties[name]).type;
+  return ({ url = '' }) => {
+    if (!schema && !url.includes('?')) return success({});
+    const search = /\?.*/.exec(url)?.[0] ?? '';
     const undecodable = refuseUndecodable(search.slice(1), 'query');
     if (undecodable) return undecodable;
     const parameters = new URLSearchParams(search);
-    const typeOf = (name: string): unknown => Object(properties[name]).type;
     const repeated = [...parameters.keys()].find(
       (name, at, all) => all.indexOf(name) < at && typeOf(name) !== 'array',
     );
@@ -51,13 +59,10 @@ export function validatorFor(
         return [name, typeOf(name) === 'integer' && /^\d+$/.test(text) ? Number(text) : text];
       }),
     );
-    const checked = checkQuery(query);
-    if (!checked.ok) {
-      const { pointer, ...mismatch } = checked.mismatch;
-      return invalid(`query${pointer}`, mismatch);
-    }
-    const body = await readBoundedBody(request, operation.method, checkBody, bound);
-    return body.ok ? success({ query, body: body.value, idempotencyKey }) : body;
+    const checked = check(query);
+    if (checked.ok) return success(query);
+    const { pointer, ...mismatch } = checked.mismatch;
+    return invalid(`query${pointer}`, mismatch);
   };
 }
 

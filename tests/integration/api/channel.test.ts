@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ChannelHandler } from '../../../api/control/channel.ts';
+import { unknownRoute } from '../../../api/control/protocol.ts';
 import { listenForControl, sendResult } from '../../../api/control/socket.ts';
+import { askPermitted } from '../../../api/http/auth.ts';
 import { ControlClient } from '../../../api/index.ts';
-import { failure, success, valueIn } from '../../../contracts/index.ts';
+import { DEFAULT_TENANT, failure, success, valueIn } from '../../../contracts/index.ts';
 import { codeIn } from '../../conformance/journal-suite.ts';
 
 function dataDirectory(): string {
@@ -54,10 +56,16 @@ it('reports an unanswered actor message as lost, and reaches the next process', 
   });
   const client = new ControlClient(dataDir);
   await client.isAnswering();
-  const open = ['/v1/actors', '/v1/queries'].map((path) => client.postFrequent(path, {}));
+  const open = ['/v1/actors', '/v1/actor-calls', '/v1/queries'].map((path) =>
+    client.postFrequent(path, {}),
+  );
   await arrived.promise;
   await server.close();
-  expect((await Promise.all(open)).map(codeIn)).toEqual(['PEER_LOST', 'NODE_UNREACHABLE']);
+  expect((await Promise.all(open)).map(codeIn)).toEqual([
+    'PEER_LOST',
+    'PEER_LOST',
+    'NODE_UNREACHABLE',
+  ]);
   await listen(dataDir, async () => success('by channel'));
   expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by HTTP'));
   expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by channel'));
@@ -68,4 +76,23 @@ it('uses HTTP with a process that serves no channel', async () => {
   await listen(dataDir);
   const client = new ControlClient(dataDir);
   expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by HTTP'));
+});
+
+it('checks the policy and then sends the message, if the node cannot do both in one request', async () => {
+  const dataDir = dataDirectory();
+  const paths: string[] = [];
+  await listen(dataDir, async (path, body) => {
+    paths.push(path);
+    if (path === '/v1/actor-calls') return unknownRoute('POST', path);
+    return Object(body).on === 'room/closed'
+      ? failure('POLICY_DENIED', { action: 'api.call', resource: '', reason: '', decision: '' })
+      : success(body);
+  });
+  const caller = { id: '1', name: 'shop', role: 'runner', tenant: DEFAULT_TENANT } as const;
+  const asker = { node: new ControlClient(dataDir), caller };
+  const message = { skill: 'room', key: 'open', type: 'say' };
+  expect(await askPermitted(asker, 'askActor', message)).toEqual(success(message));
+  const denied = await askPermitted(asker, 'askActor', { ...message, key: 'closed' });
+  expect(codeIn(denied)).toBe('POLICY_DENIED');
+  expect(paths.filter((path) => path === '/v1/actors')).toHaveLength(1);
 });

@@ -1,0 +1,62 @@
+/** Finds the routes of a path. Paths are compared undecoded, so that each route has one spelling. */
+import type { IncomingMessage } from 'node:http';
+import { unescape as decodeLeniently } from 'node:querystring';
+
+const ID = '{id}';
+/** The limit on `{id}` in a path, in characters before decoding. */
+const ID_MAX = 200;
+
+/** A route that has a request's path. */
+export interface Match<Route> {
+  readonly route: Route;
+  /** The decoded value of `{id}`, or an empty string if the route has none. */
+  readonly id: string;
+}
+
+interface Entry<Route> {
+  readonly route: Route;
+  readonly before: string;
+  /** Undefined if the path has no `{id}`. */
+  readonly after: string | undefined;
+}
+
+/** Routes whose paths may have one `{id}`, which matches one segment. The first route that matches wins. */
+export class RouteTable<Route extends { readonly method: string; readonly path: string }> {
+  readonly #entries: readonly Entry<Route>[];
+
+  constructor(routes: readonly Route[]) {
+    this.#entries = routes.map((route) => {
+      const [before = '', after] = route.path.split(ID);
+      return { route, before, after };
+    });
+  }
+
+  find(method: string | undefined, path: string): Match<Route> | undefined {
+    for (const entry of this.#entries) {
+      const id = entry.route.method === method ? idIn(path, entry) : undefined;
+      if (id !== undefined) return { route: entry.route, id: decodeLeniently(id) };
+    }
+    return undefined;
+  }
+
+  /** Returns the methods of the routes that have this path. */
+  methodsOf(path: string): readonly string[] {
+    return this.#entries.flatMap((entry) =>
+      idIn(path, entry) === undefined ? [] : [entry.route.method],
+    );
+  }
+}
+
+/** Returns undefined if the path does not match. */
+function idIn(path: string, { before, after }: Entry<unknown>): string | undefined {
+  if (after === undefined) return path === before ? '' : undefined;
+  if (!path.startsWith(before) || !path.endsWith(after)) return undefined;
+  const id = path.slice(before.length, path.length - after.length);
+  return id !== '' && id.length <= ID_MAX && !id.includes('/') ? id : undefined;
+}
+
+/** Returns the path of a request, without its query. */
+export function pathOf({ url = '/' }: IncomingMessage): string {
+  const queryAt = url.indexOf('?');
+  return queryAt < 0 ? url : url.slice(0, queryAt);
+}
