@@ -11,6 +11,7 @@ import {
   sleep,
   type Timers,
   type TraceContext,
+  valueIn,
 } from '../../contracts/index.ts';
 import type { AskResult } from '../../kernel/index.ts';
 import type { Row } from '../../store/index.ts';
@@ -115,6 +116,8 @@ export class Outbox {
     const sendFirst = async () => {
       const [field, text] = (!partition.failure && this.#first(from, to)) || [];
       if (field === undefined || text === undefined) return undefined;
+      // A message must not leave before its turn is durable.
+      valueIn(await partition.synced());
       const number = Number(field.slice(-NUMBER_LENGTH));
       return {
         field,
@@ -149,7 +152,6 @@ export class Outbox {
       await sleep(timers, Math.min(leftMs, 1_000));
   }
 
-  /** Reads only durable rows: a message must not leave before its turn is committed. */
   #first(from: string, to: string): readonly [field: string, text: string] | undefined {
     const [first] = this.#parts.partition.rows.range(OUTBOX_KEY, { from, to });
     return first;

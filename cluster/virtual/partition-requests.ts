@@ -65,6 +65,7 @@ export class PartitionRequests {
   async serve(type: keyof Requests, key: string, payload: unknown): Promise<VirtualAnswer> {
     try {
       const value = await this.#serve(type, key, payload as never);
+      valueIn(await this.#home.partition.synced());
       return value === undefined
         ? notHere('the request must be repeated')
         : { kind: 'answered', value };
@@ -89,8 +90,8 @@ export class PartitionRequests {
     return type === '$list' ? this.#list(payload) : this.#store(key, payload);
   }
 
-  /** Only durable rows are shown. */
-  #durable(key: string): RowView {
+  /** Leaves out the changes that are not written yet. */
+  #written(key: string): RowView {
     const { rows } = this.#home.partition;
     return { get: (field) => rows.get(key, field), range: (range) => rows.range(key, range) };
   }
@@ -100,7 +101,7 @@ export class PartitionRequests {
     { after, waitMs }: Requests['$events'][0],
   ): Promise<ActorEventPage | undefined> {
     const actor = formatVirtualAddress({ kind: this.#type.definition.kind, key });
-    const page = valueIn(readEvents(actor, this.#durable(key), after));
+    const page = valueIn(readEvents(actor, this.#written(key), after));
     if (page.events.length > 0 || !(waitMs > 0)) return page;
     const { promise, resolve } = Promise.withResolvers<void>();
     const waiters = this.#waiting.get(key) ?? new Set();
@@ -109,11 +110,11 @@ export class PartitionRequests {
     waiters.delete(resolve);
     if (waiters.size === 0) this.#waiting.delete(key);
     if (!this.#home.partition.isHeld) return undefined;
-    return valueIn(readEvents(actor, this.#durable(key), after));
+    return valueIn(readEvents(actor, this.#written(key), after));
   }
 
   #inspect(key: string): ActorInspection {
-    const view = this.#durable(key);
+    const view = this.#written(key);
     const valuesOf = <T>(prefix: string): T[] =>
       Array.from(Iterator.from(view.range(withPrefix(prefix))).take(LIST_MAX), ([, text]) =>
         JSON.parse(text),

@@ -22,6 +22,7 @@ import {
   removeUnfinished,
   replaceDamaged,
 } from '../sqlite/quarantine.ts';
+import { writeAheadLog } from '../sqlite/write-ahead-log.ts';
 import { ActorTable } from './actor-table.ts';
 import { checksumOf } from './partition-rows.ts';
 
@@ -74,7 +75,9 @@ export function openActorTable({ file, mode, onRecovered }: ActorFileOptions): R
     const database = openForWriting(file);
     database.exec(`PRAGMA cache_size = -${CACHE_KIB}`);
     if (mode === 'cache') database.exec('PRAGMA synchronous = NORMAL');
-    return success(new ActorTable(database, file));
+    return success(
+      new ActorTable(database, file, mode === 'cache' ? undefined : writeAheadLog(file)),
+    );
   } catch (thrown) {
     return openFailure(thrown);
   }

@@ -13,7 +13,6 @@
  * Beside SQLite's own files are `<file>-head` (head-file.ts) and, after a recovery,
  * `<file>.damaged-<sequence>` (quarantine.ts).
  */
-import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import {
   type Clock,
@@ -23,11 +22,11 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
-import { injectSlowDisk } from '../../host/index.ts';
-import { openForWriting, syncFolder } from '../sqlite/database-file.ts';
+import { openForWriting } from '../sqlite/database-file.ts';
 import { openFailure } from '../sqlite/errors.ts';
 import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
 import { sqliteTransactions } from '../sqlite/transactions.ts';
+import { writeAheadLog } from '../sqlite/write-ahead-log.ts';
 import type { Damage } from './chain-verifier.ts';
 import { durableJournal } from './durable-journal.ts';
 import type { EventStore } from './event-store.ts';
@@ -135,7 +134,7 @@ function startJournal(
 function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFile): EventStore {
   const rows = rowWriter(database);
   const { begin, commit, rollback } = sqliteTransactions(database);
-  const log = logFile(file);
+  const log = writeAheadLog(file);
   // Commits only write to the log. `flush` fsyncs it.
   database.exec('PRAGMA synchronous = NORMAL');
   const writeHead = database.prepare(WRITE_HEAD);
@@ -170,35 +169,6 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
       database.close();
       headFile.close();
       log.close();
-    },
-  };
-}
-
-/**
- * Fsyncs the write-ahead log, which exists from the first commit and stays the same file while the
- * database is open.
- */
-function logFile(file: string): {
-  readonly flush: () => Promise<void>;
-  readonly close: () => void;
-} {
-  let descriptor: number | undefined;
-  return {
-    flush: async () => {
-      await injectSlowDisk();
-      if (descriptor === undefined) {
-        // An empty commit creates no log.
-        if (!fs.existsSync(`${file}-wal`)) return;
-        descriptor = fs.openSync(`${file}-wal`, 'r');
-        syncFolder(file);
-      }
-      const log = descriptor;
-      await new Promise<void>((resolve, reject) =>
-        fs.fdatasync(log, (error) => (error ? reject(error) : resolve())),
-      );
-    },
-    close: () => {
-      if (descriptor !== undefined) fs.closeSync(descriptor);
     },
   };
 }

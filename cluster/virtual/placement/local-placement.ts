@@ -33,8 +33,11 @@ export function localPartition(
       rows,
       positions,
       channel: `${kind}@${node}`,
-      commit: async (changed) =>
-        rows.write(changed, { position: positions.nextStored(), wholeAt: 0 }),
+      commit: (changed) =>
+        table.writeInBackground(() =>
+          rows.write(changed, { position: positions.nextStored(), wholeAt: 0 }),
+        ),
+      synced: () => table.synced(),
       isHeld: () => true,
     },
     ports.timers,

@@ -16,12 +16,13 @@ import { type Changes, overlaid, type RowView } from './row-view.ts';
 
 /** Where a partition's changes become durable. */
 export interface PartitionStorage {
-  /** The durable rows. */
   readonly rows: PartitionRows;
+  /** Settles once what `rows` has now is durable. Without it, that always holds. */
+  readonly synced?: () => Promise<Result<void>>;
   readonly positions: Positions;
   /** Names the sender of this partition's durable messages, whose numbers only increase. */
   readonly channel: string;
-  /** Stores rows atomically, and then applies them to `rows`. After a failure they may be stored. */
+  /** Stores rows atomically, and applies them to `rows`. After a failure they may be stored. */
   readonly commit: (rows: readonly Row[]) => Promise<Result<void>>;
   /** Returns whether no other node can own the partition at this moment. */
   readonly isHeld: () => boolean;
@@ -39,7 +40,7 @@ const DURABLE = Promise.resolve(success(undefined));
 
 export class ActorPartition {
   readonly number: number;
-  /** The durable rows, without the changes that are being committed. */
+  /** The written rows. Nothing that was read from them may leave the node before `synced` has succeeded. */
   readonly rows: PartitionRows;
   readonly channel: string;
   /** Called with the rows of each commit once they are durable. */
@@ -96,6 +97,11 @@ export class ActorPartition {
       return view;
     };
     return { get: (field) => current().get(field), range: (range) => current().range(range) };
+  }
+
+  /** Settles once what has been read from `rows` is durable. */
+  synced(): Promise<Result<void>> {
+    return this.#storage.synced?.() ?? DURABLE;
   }
 
   /** Settles when an actor's changes so far are durable, or cannot be confirmed any more. */

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join as pathOf } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { defineVirtualActor, type VirtualActors } from '../../../cluster/index.ts';
 import { type Result, valueIn } from '../../../contracts/index.ts';
@@ -288,6 +288,15 @@ describe('a partition in a cluster', () => {
 });
 
 describe('the file of a standalone node', () => {
+  // Virtual time does not wait for the thread pool.
+  beforeEach(() => {
+    const fsync = vi.spyOn(fs, 'fdatasync').mockImplementation((file, done) => {
+      fs.fdatasyncSync(file);
+      done(null);
+    });
+    return () => fsync.mockRestore();
+  });
+
   async function stored() {
     const dataDir = newDirectory();
     const made = await boxes({ isStandalone: true, dataDir });
