@@ -10,11 +10,11 @@ import {
   type Json,
   type Result,
   success,
-  type TimerHandle,
   type Timers,
   type TraceContext,
   type TurnCause,
   type TurnInput,
+  within,
 } from '../../contracts/index.ts';
 import type { Executed } from './pool-call.ts';
 
@@ -24,8 +24,8 @@ export const BATCH_TURNS = 32;
 export const QUALIFYING_TURNS = 32;
 /** A longer turn gains little from a batch, and would delay the others in it. */
 const TURN_CPU_MS_MAX = 4;
-/** How long turns wait for the call before them, which may be stuck, before they go to another host. */
-const HOLD_MS = 5;
+/** How long a call holds back the turns after it. It may be stuck, so they then go to another host. */
+const HOLD_MS = 50;
 /** The weight of a call in the average CPU time. One garbage collection must not end batching. */
 const SMOOTHING = 1 / 8;
 
@@ -69,7 +69,6 @@ export class TurnLane {
   #waitingTurns = 0;
   #calls = 0;
   #isFlushDue = false;
-  #hold: TimerHandle | undefined;
 
   /** `execute` runs one batch. It succeeds with undefined if the batch was refused. */
   constructor(
@@ -112,7 +111,6 @@ export class TurnLane {
       this.#waiting.push({ ...chain, settle });
       this.#waitingTurns += chain.turns.length;
       if (this.#calls === 0 || this.#waitingTurns >= BATCH_TURNS) this.#flushSoon();
-      else this.#hold ??= this.#timers.after(HOLD_MS, () => this.#flush());
     });
   }
 
@@ -123,14 +121,14 @@ export class TurnLane {
   }
 
   /** Turns that arrive during a short call wait for it, and so form the next batch. */
-  async #asCall<T>(call: Promise<T>): Promise<T> {
+  #asCall<T>(call: Promise<T>): Promise<T> {
     this.#calls++;
-    try {
-      return await call;
-    } finally {
+    const release = (): void => {
       this.#calls--;
       if (this.#waiting.length > 0) this.#flushSoon();
-    }
+    };
+    void within(this.#timers, HOLD_MS, call).then(release, release);
+    return call;
   }
 
   #flushSoon(): void {
@@ -143,8 +141,6 @@ export class TurnLane {
   }
 
   #flush(): void {
-    this.#hold?.cancel();
-    this.#hold = undefined;
     this.#waitingTurns = 0;
     let [batch, turns]: [Waiting[], number] = [[], 0];
     for (const chain of this.#waiting.splice(0)) {
