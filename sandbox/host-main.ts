@@ -141,14 +141,7 @@ function receive(frame: NodeFrame): void {
   else if (frame.run === current?.run) current.guest.deliver(frame);
 }
 
-/**
- * Runs a frame in the resident realm if there is one for it, and otherwise in a fresh realm.
- *
- * An actor makes host calls only from fresh realms, because a run that waits may be re-executed and must
- * then repeat its calls, whatever module variables other turns have left. A turn that attempts one
- * in the resident realm has had no effect yet, so it starts over with the rest of its CPU time. So does
- * a turn with an unhandled rejection, because the promise may belong to an earlier turn.
- */
+/** Runs a frame in the resident realm if there is one for it, and otherwise in a fresh realm. */
 async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
   if (frame.entry === 'workflow') {
@@ -166,28 +159,36 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   }
   // The node then sends the turns one by one, and the first of them leaves a resident realm.
   if (frame.batch && !resident) return send(doneJson(run, NO_TURNS, false));
-  if (resident && frame.entry === 'skill')
-    return finish(frame, resident, await runIn(resident, frame, { isResident: true, onLog: log }));
-  let spentMs = 0;
-  let hadUnhandled = false;
-  if (resident) {
-    // The lines are held back, so that a turn that starts over does not write them twice.
-    const lines: string[] = [];
-    const onLog = (lineJson: string): void => void lines.push(lineJson);
-    const end = await runIn(resident, frame, { isResident: true, onLog });
-    hadUnhandled = end.hasUnhandled === true;
-    if (end.ending && (!hadUnhandled || frame.batch)) {
-      for (const line of lines) log(line);
-      return finish(frame, resident, end);
-    }
-    spentMs = end.cpuMs;
-    release(resident, end);
-  }
-  const realm = await realms.take(resources.memoryMiB, frame);
-  const rest = { ...resources, cpuMs: Math.max(0, resources.cpuMs - spentMs) };
-  const end = await runIn(realm, { ...frame, resources: rest }, { isResident: false, onLog: log });
-  if (hadUnhandled && end.ending?.kind === 'value' && frame.log) log(STRAY_REJECTION);
-  finish(frame, realm, { ...end, cpuMs: end.cpuMs + spentMs });
+  if (resident && frame.entry === 'actor') return runResidentTurn(resident, frame, log);
+  const realm = resident ?? (await realms.take(resources.memoryMiB, frame));
+  const end = await runIn(realm, frame, { isResident: resident !== undefined, onLog: log });
+  if (run === rejectedRun && end.ending?.kind === 'value' && frame.log) log(STRAY_REJECTION);
+  finish(frame, realm, end);
+}
+
+/** The latest run that restarted because of an unhandled rejection. */
+let rejectedRun: number | undefined;
+
+/** Log lines are held back until the first host call, so that a turn that restarts before it writes only its new ones. */
+async function runResidentTurn(
+  realm: Realm,
+  frame: RunFrame & Skill,
+  log: (lineJson: string) => void,
+): Promise<void> {
+  const { run } = frame;
+  let lines: string[] | undefined = [];
+  const writeLines = (): void => {
+    for (const line of lines ?? []) log(line);
+    lines = undefined;
+  };
+  const onLog = (lineJson: string): void => void (lines ? lines.push(lineJson) : log(lineJson));
+  const end = await runIn(realm, frame, { isResident: true, onLog, beforeCall: writeLines });
+  const { restart, cpuMs } = end;
+  if (restart) {
+    if (end.hasUnhandled) rejectedRun = run;
+    send(JSON.stringify({ kind: 'restart', run, cpuMs, ...restart }, wellFormed));
+  } else writeLines();
+  finish(frame, realm, end);
 }
 
 const STRAY_REJECTION = JSON.stringify({
@@ -211,10 +212,14 @@ interface HostRunEnd extends RunEnd {
   readonly isNearDataLimit: boolean;
 }
 
+interface RunHooks extends Pick<GuestRunOptions, 'isResident' | 'onLog'> {
+  readonly beforeCall?: () => void;
+}
+
 async function runIn(
   realm: Realm,
   frame: RunFrame & Skill,
-  { isResident, onLog }: Pick<GuestRunOptions, 'isResident' | 'onLog'>,
+  { isResident, onLog, beforeCall }: RunHooks,
 ): Promise<HostRunEnd> {
   const { run } = frame;
   const isBroken = hasGrownTooFar();
@@ -226,10 +231,12 @@ async function runIn(
       if (frame.webAssembly) peakDataBytes = Math.max(peakDataBytes, memory.dataBytes());
       return memory.residentBytes();
     },
-    onCall: ({ name, argsJson, seq }) =>
+    onCall: ({ name, argsJson, seq }) => {
+      beforeCall?.();
       send(
         `${headOf('call', run)},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`,
-      ),
+      );
+    },
     onLog,
     onWaits: (answered) => send(`${headOf('waits', run)},"answered":${answered}}`),
   });
@@ -242,7 +249,7 @@ async function runIn(
   return { ...end, isBroken, isNearDataLimit };
 }
 
-/** Reports the end of a run, unless it was suspended, and prepares for the next one. */
+/** Reports the end of a run, unless it was suspended or restarts, and prepares for the next one. */
 function finish({ run, resident }: RunFrame, realm: Realm, end: HostRunEnd): void {
   const { ending } = end;
   const limitTouched = end.limitTouched || end.isNearDataLimit;

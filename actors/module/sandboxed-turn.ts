@@ -1,6 +1,6 @@
 /**
  * Completes a sandboxed turn: supplies the storage that it reads, and authorizes the messages that it
- * sends. A host call costs a resident actor its context. A turn without side effects therefore stops
+ * sends. A turn that makes a host call cannot be batched. A turn without side effects therefore stops
  * at a read and is executed again with the answer, which is cheaper unless it happens many times.
  */
 import { type Result, success, type TurnOutput } from '../../contracts/index.ts';

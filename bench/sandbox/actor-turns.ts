@@ -16,24 +16,47 @@ import type { Measured } from '../harness/statistics.ts';
 const IN_FLIGHT = 32;
 const WARM_UP_MS = 4_000;
 const MEASURE_MS = 4_000;
-const SOURCE = `var actor = {
+
+interface Workload {
+  readonly keys: number;
+  /** The source of the method. */
+  readonly add: string;
+  readonly capabilities?: { readonly kv: true };
+}
+
+const ADD = '(state, by) => (state.count += by)';
+const READ_AND_ADD = "async (state, by, ctx) => (state.count += (await ctx.kv.get('step')) ?? by)";
+
+const sourceOf = (add: string): string => `var actor = {
   initial: () => ({ count: 0 }),
-  receive: { add: (state, by) => (state.count += by) },
+  receive: { add: ${add} },
 };
 export {
   actor
 };
 `;
 
-async function callsPerSecond(keys: number, resident: boolean): Promise<Measured> {
+async function callsPerSecond(workload: Workload, resident: boolean): Promise<Measured> {
+  const { keys, add, capabilities } = workload;
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-bench-'));
-  const started = await startNode({ dataDir, log: { level: 'error', format: 'json' } });
+  const log = { level: 'error', format: 'json' } as const;
+  const started = await startNode({
+    dataDir,
+    log,
+    ...(capabilities && { actorGrants: capabilities }),
+  });
   if (!started.ok) throw new Error(started.error.message);
   const node = started.value;
   const messages = { add: { input: { type: 'integer' }, output: { type: 'integer' } } };
   const about = { name: 'counter', version: '1.0.0', description: 'Counts.' };
-  const manifest = { ...about, input: false, output: false, actor: { messages, resident } };
-  const registered = await node.register(packageOf(manifest, SOURCE));
+  const manifest = {
+    ...about,
+    input: false,
+    output: false,
+    actor: { messages, resident },
+    ...(capabilities && { capabilities }),
+  };
+  const registered = await node.register(packageOf(manifest, sourceOf(add)));
   if (!registered.ok) throw new Error(registered.error.message);
   let sent = 0;
   const callFor = async (ms: number): Promise<Measured> => {
@@ -56,18 +79,23 @@ async function callsPerSecond(keys: number, resident: boolean): Promise<Measured
   return measured;
 }
 
-const benchmark = (metric: string, keys: number): Benchmark => ({
+const benchmark = (metric: string, workload: Workload): Benchmark => ({
   suite: 'sandbox',
   metric,
   unit: 'calls/s',
   limitMs: 120_000,
   contestants: {
-    Skein: () => callsPerSecond(keys, true),
-    'a fresh context for each turn': () => callsPerSecond(keys, false),
+    Skein: () => callsPerSecond(workload, true),
+    'a fresh context for each turn': () => callsPerSecond(workload, false),
   },
 });
 
 await contest(import.meta.filename, [
-  benchmark('resident actor, 100 keys', 100),
-  benchmark('resident actor, one hot key', 1),
+  benchmark('resident actor, 100 keys', { keys: 100, add: ADD }),
+  benchmark('resident actor, one hot key', { keys: 1, add: ADD }),
+  benchmark('resident actor, 100 keys, one host call', {
+    keys: 100,
+    add: READ_AND_ADD,
+    capabilities: { kv: true },
+  }),
 ]);

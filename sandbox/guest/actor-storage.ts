@@ -3,8 +3,12 @@
  * Reads that are not in the buffer go to `fetchAnswers`, batched. A request and its answer are both JSON
  * text, as `StorageRead` describes. The text is put on one line, so it must not contain line comments.
  */
-/** Copies of two entries of `LIMITS`, which a host process cannot import in its confinement. */
-export const GUEST_LIMITS = { skillOutputDepth: 64, actorReadBatch: 500 } as const;
+/** Copies of entries of `LIMITS`, which a host process cannot import in its confinement. */
+export const GUEST_LIMITS = {
+  skillOutputDepth: 64,
+  actorReadBatch: 500,
+  actorStorageKeyBytes: 1_024,
+} as const;
 
 export const ACTOR_STORAGE = `
 class InvalidValue extends TypeError {
@@ -34,9 +38,13 @@ const copyOf = (value, pointer, depth = 0) => {
   return copy;
 };
 
-const textOf = (value, pointer) => {
-  if (typeof value === 'string' && value !== '') return copyOf(value, pointer);
-  throw new InvalidValue(pointer, value === '' ? 'an empty string' : typeof value, 'a string that is not empty');
+const textOf = (value, pointer, bytesMax = ${GUEST_LIMITS.actorStorageKeyBytes}) => {
+  if (typeof value !== 'string' || value === '')
+    throw new InvalidValue(pointer, value === '' ? 'an empty string' : typeof value, 'a string that is not empty');
+  const text = copyOf(value, pointer);
+  const fits = 3 * text.length <= bytesMax || (text.length <= bytesMax && encodeURIComponent(text).replace(/%../g, '.').length <= bytesMax);
+  if (fits) return text;
+  throw new InvalidValue(pointer, 'a longer string', 'at most ' + bytesMax + ' bytes in UTF-8');
 };
 
 /* Code points have the order of UTF-8 bytes, which UTF-16 code units do not. */
@@ -96,13 +104,15 @@ const rangeOf = async (read, { prefix, start, end, limit, reverse }, writes) => 
 };
 
 const rangeOptionsOf = (given) => {
+  if (typeof given !== 'object' || given === null) throw new InvalidValue('/storage/range', String(given), 'an object of options');
   const { prefix, start, end, limit = 1000, reverse = false, ...others } = given;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) throw new InvalidValue('/storage/range', unknown, 'prefix, start, end, limit or reverse');
   if (!Number.isInteger(limit) || limit < 1 || limit > 10000)
     throw new InvalidValue('/storage/range/limit', String(limit), 'an integer from 1 to 10000');
-  const bound = (value, name) => (value === undefined || value === '' ? value : textOf(value, '/storage/range/' + name));
-  return { prefix: bound(prefix, 'prefix'), start: bound(start, 'start'), end: bound(end, 'end'), limit, reverse: Boolean(reverse) };
+  if (typeof reverse !== 'boolean') throw new InvalidValue('/storage/range/reverse', String(reverse), 'true or false');
+  const bound = (value, name) => (value === undefined || value === '' ? value : textOf(value, '/storage/range/' + name, ${2 * GUEST_LIMITS.actorStorageKeyBytes}));
+  return { prefix: bound(prefix, 'prefix'), start: bound(start, 'start'), end: bound(end, 'end'), limit, reverse };
 };
 
 /* Invalid arguments throw at once, so that a write that is not awaited still fails its turn. */

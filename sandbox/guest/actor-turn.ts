@@ -134,32 +134,38 @@ const execute = async (actor, schemas, input, ctx, reader) => {
   const state = await stateOf(actor, input, stateVersion);
   const wanted = { reminders: [], passivate: false, erase: false };
   const writes = new Map();
+  /* Only a sandbox passes assertCurrent, which refuses a ctx that was kept for a later turn. */
+  const { assertCurrent = () => undefined, ...capabilities } = ctx;
   let isOpen = true;
   const checkOpen = () => {
+    assertCurrent();
     if (!isOpen) throw new Error('the turn has ended: await the work that changes storage, publishes or sends');
   };
   /* A read that outlives its turn never settles, so that the code after it cannot fail unobserved. */
   let reading = 0;
-  const track = (read) => new Promise((resolve, reject) => {
+  const read = (request) => { assertCurrent(); return reader.read(request); };
+  const track = (answer) => new Promise((resolve, reject) => {
+    assertCurrent();
     const settle = (act) => (value) => { reading--; if (isOpen) act(value); };
     reading++;
-    read.then(settle(resolve), settle(reject));
+    answer.then(settle(resolve), settle(reject));
   });
   const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
   const context = Object.freeze({
-    ...ctx,
+    ...capabilities,
     ...(input.reads && { log: withoutRepeats(ctx.log, reader) }),
     key,
     remind: (name, time, payload = null) => {
+      assertCurrent();
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
       const when = reminderTime(time);
       if (schemas) checkReminder(name, when);
       wanted.reminders.push({ name, ...when, payload: unshared(payload) });
     },
-    cancelReminder: (name) => { wanted.reminders.push({ name, cancel: true }); },
-    passivate: () => { wanted.passivate = true; },
-    erase: () => { wanted.erase = true; },
-    storage: storageOf(reader.read, writes, checkOpen, track),
+    cancelReminder: (name) => { assertCurrent(); wanted.reminders.push({ name, cancel: true }); },
+    passivate: () => { assertCurrent(); wanted.passivate = true; },
+    erase: () => { assertCurrent(); wanted.erase = true; },
+    storage: storageOf(read, writes, checkOpen, track),
     publish: (type, payload) => {
       checkOpen();
       if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
@@ -167,7 +173,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     },
     lastEvent: () => {
       const published = wanted.events?.length ?? 0;
-      return track(reader.read({ lastEvent: true }).then((last) => last + published));
+      return track(read({ lastEvent: true }).then((last) => last + published));
     },
     send: (to, key, type, payload) => {
       checkOpen();

@@ -6,6 +6,7 @@
  *     call   name, arguments (JSON), sequence      log     line (JSON)
  *     value  output (JSON), limitTouched           failed  failure (JSON), limitTouched
  *     loaded (if requested)                        assembly (a WebAssembly instance or memory exists)
+ *     stale  (the `ctx` of an earlier turn was used)
  *
  * The first settlement wins. After it, every `ctx` call is refused here and ignored by the host and
  * the node. Thrown values leave as bounded strings, and a thrown proxy is never inspected.
@@ -17,6 +18,7 @@ import { CALLS, STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
 import { spanning } from './diagnostics.ts';
 import { GUEST_REPORTING } from './reporting.ts';
 import { GUEST_NEXT_TURN } from './turn-batch.ts';
+import { GUEST_TURN_CONTEXT } from './turn-context.ts';
 
 export const GUEST_CONTEXT = `
 const post = $0;
@@ -147,7 +149,7 @@ const deliver = (json) => {
 
 ${spanning(78, GUEST_REPORTING)}
 /* The run ends once nothing is in flight, including calls that the skill did not await. */
-let ended = null, loadedHandler = null;
+let ended = null, loadedHandler = null, sharedCtx = null;
 const settle = (kind, text) => post(kind, text, limitTouched ? '1' : '0');
 const fail = (thrown) => { settled = true; settle('failed', stringify(failureOf(thrown))); };
 const succeed = (value) => {
@@ -170,7 +172,7 @@ const run = async (load, input) => {
       settled = true;
       return settle('failed', stringify({ __proto__: null, kind: 'refused', reason: config.missing }));
     }
-    if (config.saysLoaded) post('loaded');
+    if (config.saysLoaded) post('loaded'); if (config.isActor) ctx = turnContext();
     hide(globalThis, PLATFORM, freeze({ __proto__: null, ctx, wait, startMs: config.startWallMs }));
     value = await (config.isActor ? handler(parse(input), ctx, (reads) => call('storage', '${STORAGE_READ}', [reads])) : handler(parse(input), ctx));
   } catch (thrown) { ended = { __proto__: null, finish: fail, value: thrown }; return; }
@@ -212,7 +214,7 @@ return {
   /* Entered when the guest is idle. A run that hit a limit might diverge if re-executed, so it is never suspended. */
   status: () => {
     if (!settled && ended !== null && issued === answered + waits) ended.finish(ended.value);
-    if (settled) return 'settled';
+    if (settled) { issued = answered = argumentUnits = 0; return 'settled'; }
     if (issued === answered) return 'stuck';
     return limitTouched ? 'waits here' : 'waits';
   },
@@ -230,4 +232,5 @@ return {
   },
   nextTurn: ${GUEST_NEXT_TURN},
 };
+${GUEST_TURN_CONTEXT}
 `;

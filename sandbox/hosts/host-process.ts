@@ -25,7 +25,7 @@ import {
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
-import type { CallUnderWay, HostJob } from '../run/host-job.ts';
+import type { CallUnderWay, HostJob, HostSlot } from '../run/host-job.ts';
 import { HostedRun } from '../run/hosted-run.ts';
 import { refuseInput } from '../run/refuse-input.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest } from '../run/run-request.ts';
@@ -74,7 +74,7 @@ export interface LeasedHost {
   /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
   /** Starts or resumes a job in this host, suspending any run that is waiting here. */
-  readonly execute: (job: HostJob) => void;
+  readonly execute: (job: HostJob, terms?: Pick<HostSlot, 'isSpare'>) => void;
   /** Calls back once when the process has exited, or immediately if it already has. */
   readonly onExit: (exited: (exit: SandboxExit) => void) => void;
   /** Kills the process. Its current run fails with SANDBOX_DIED. */
@@ -161,7 +161,7 @@ export class HostProcess {
         this.#execute(run);
         return run.report;
       },
-      execute: (job) => this.#execute(job),
+      execute: (job, terms) => this.#execute(job, terms?.isSpare),
       onExit: (exited) => void this.gone.then(exited),
       dispose: () => this.kill(),
     };
@@ -202,7 +202,7 @@ export class HostProcess {
     this.kill();
   }
 
-  #execute(job: HostJob): void {
+  #execute(job: HostJob, isSpare = false): void {
     const { request } = job;
     const refusal = this.#refuse(request);
     if (refusal) return job.refuse(refusal, this.#exit);
@@ -219,6 +219,7 @@ export class HostProcess {
       for (const run of job.runs) this.#strays.add(this.#runs, run.strayLog());
     void job.enter({
       run: this.#runs,
+      isSpare,
       send: (frame, sent) => {
         if (module !== undefined && frame.kind === 'run') {
           this.#source = source;
@@ -245,7 +246,7 @@ export class HostProcess {
     if (halted) return { ok: false, error: halted };
     if (this.#exit)
       return unavailable(`the host process exited: ${describeSandboxExit(this.#exit)}`);
-    if (this.#current?.isComputing)
+    if (this.#current?.isComputing || this.#current?.isHolding)
       return unavailable('the host process is busy with another call');
     if (tenant !== this.#tenant) return unavailable('the host process belongs to another tenant');
     if (memoryClassOf(resources) > this.memoryClassMiB) {
@@ -308,6 +309,8 @@ export class HostProcess {
       ? this.#current.receive(frame, body.length)
       : 'a frame while no run is active';
     if (violation) this.#protocol(violation);
+    // A run restarts at most once, and then sends its frames again.
+    else if (frame.kind === 'restart') this.#frames = 0;
   }
 
   #protocol(reason: string): void {

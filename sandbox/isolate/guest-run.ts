@@ -12,20 +12,27 @@
  * A waiting run can be suspended in favour of another. It is re-executed from its effect log when
  * its answer arrives.
  *
- * In a resident realm the module is already loaded. An actor's turn is suspended at its first host
- * call, which is not passed on. A skill makes its calls and is never suspended, because a
- * re-execution would lack the module variables that it has seen.
+ * In a resident realm the module is already loaded. A run there is never suspended, because a
+ * re-execution would lack the module variables that it has seen. An actor's turn restarts in a fresh
+ * realm if it makes a host call without holding its host, uses the `ctx` of an earlier turn, or leaves a
+ * rejection unhandled, whose promise may belong to an earlier turn. Nothing is passed on after that.
  */
-import type { AnswerFrame, Ending, RunFrame, TurnBatch } from '../protocol/frames.ts';
+import { capabilityOf } from '../capabilities/call-table.ts';
+import { STALE_CONTEXT } from '../guest/turn-context.ts';
+import type { AnswerFrame, Ending, RestartFrame, RunFrame, TurnBatch } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import type { Skill } from './module-as-script.ts';
 import { type GuestEntry, guestConfig, loadSkill, type Realm } from './realm.ts';
 import { cpuMeter, type HostMeters, type LimitWatch, watchLimits } from './run-limits.ts';
 import { runBatch } from './turn-batch.ts';
 
+/** Why a turn must restart in a fresh realm. A host call that it may not make needs no ending. */
+export type Restart = Pick<RestartFrame, 'ending'>;
+
 export interface RunEnd {
-  /** Undefined if the run was suspended. */
+  /** Undefined if the run was suspended or must restart. */
   readonly ending: Ending | undefined;
+  readonly restart?: Restart | undefined;
   /** The output JSON exactly as the guest wrote it. Set when the ending is `value`. */
   readonly outputJson?: string;
   readonly cpuMs: number;
@@ -47,7 +54,7 @@ export interface GuestRunOptions extends HostMeters {
   readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
   readonly onLog: (lineJson: string) => void;
   /**
-   * Called when the run has waited long enough to be worth suspending. It does nothing until its
+   * Called when the run has waited long enough for other runs to go ahead. It does nothing until its
    * next answer.
    */
   readonly onWaits: (answered: number) => void;
@@ -60,6 +67,13 @@ const WAITS_MS = 5;
  * costs CPU. Suspending is cheaper once the wait exceeds this multiple of the run's CPU time.
  */
 const HOSTS_PER_CPU = 4;
+
+/**
+ * The node answers these calls itself. If they are slow, it is usually short of CPU, and other turns would
+ * only add to that by running in a spare host. A turn that holds its host reports such a wait late.
+ */
+const LOCAL: ReadonlySet<string> = new Set(['kv', 'storage', 'fs', 'clock', 'random', 'secret']);
+const LOCAL_WAITS_MS = 250;
 
 const BOUNDARY = '\n    at (<isolated-vm boundary>)';
 
@@ -88,8 +102,11 @@ export class GuestRun {
   #answered = 0;
   #settled = false;
   #isSuspended = false;
+  #restart: Restart | undefined;
   #hasAssembly = false;
   #calls = 0;
+  /** The sequence numbers of the unanswered calls that are not local. */
+  readonly #remoteCalls = new Set<number>();
   #hasReadSecret = false;
   #hasWaitedLong = false;
   #hasTouchedLimit = false;
@@ -109,14 +126,17 @@ export class GuestRun {
       // idle.
       if (kind === 'assembly') this.#hasAssembly = true;
       // The guest ends a batch at its first host call or log line, so neither is passed on.
-      if (this.#settled || kind === 'assembly' || frame.batch) return;
+      if (this.#settled || this.#restart || kind === 'assembly' || frame.batch) return;
       if (kind === 'call') {
         this.#calls++;
+        if (!LOCAL.has(capabilityOf(first))) this.#remoteCalls.add(Number(third));
         this.#hasReadSecret ||= first === 'secret.get';
-        if (options.isResident && frame.entry === 'actor') this.suspend();
+        if (this.#isResidentTurn && !frame.holdsHost) this.#restartFor({});
         else options.onCall({ name: first, argsJson: second, seq: Number(third) });
       } else if (kind === 'log') {
         options.onLog(first);
+      } else if (kind === 'stale') {
+        this.#restartFor({ ending: { kind: 'threw', name: 'Error', message: STALE_CONTEXT } });
       } else if (kind === 'loaded') {
         this.#loadMs = Math.min(this.#loadMs, this.#usedMs());
       } else {
@@ -150,6 +170,15 @@ export class GuestRun {
     this.#answerArrived.resolve();
   }
 
+  get #isResidentTurn(): boolean {
+    return this.#options.isResident && this.#frame.entry === 'actor';
+  }
+
+  #restartFor(reason: Restart): void {
+    this.#restart ??= reason;
+    this.suspend();
+  }
+
   async #run(): Promise<RunEnd> {
     const early = await Promise.race([this.#drive(), this.#limit.promise]);
     if (early) {
@@ -160,7 +189,7 @@ export class GuestRun {
     const settlement = this.#isSuspended ? undefined : await this.#settlement.promise;
     this.#realm.firstRunMs ??= this.#usedMs();
     return {
-      ...(settlement ? this.#outcomeOf(settlement) : { ending: undefined }),
+      ...(settlement ? this.#outcomeOf(settlement) : { ending: undefined, restart: this.#restart }),
       cpuMs: this.#cpuMsAtMost(),
       heapBytes: heap.total_heap_size + heap.externally_allocated_size,
       limitTouched: this.#hasTouchedLimit,
@@ -172,11 +201,13 @@ export class GuestRun {
 
   /**
    * A kept realm holds no pending call or timer, and no secret. A skill that waits long is better off
-   * in fresh realms, where it yields its host.
+   * in fresh realms, where it yields its host. An actor might cache the promise of a call that failed,
+   * and one that calls without holding its host would only restart in its next turn.
    */
   #mayKeepRealm(): boolean {
-    if (this.#frame.entry === 'actor') return this.#calls === 0;
-    return this.#calls === this.#answered && !this.#hasReadSecret && !this.#hasWaitedLong;
+    if (this.#calls !== this.#answered || this.#hasReadSecret) return false;
+    if (this.#frame.entry !== 'actor') return !this.#hasWaitedLong;
+    return this.#calls === 0 || (this.#frame.holdsHost === true && this.#failedCalls.size === 0);
   }
 
   #outcomeOf({ kind, json }: Settlement): Pick<RunEnd, 'ending' | 'outputJson'> {
@@ -193,12 +224,13 @@ export class GuestRun {
     if (this.#frame.batch) return this.#driveBatch(this.#frame.batch);
     const started = judgeInput(this.#frame) ?? (await this.#start());
     if ('kind' in started) return started;
-    for (let { status } = started; !this.#settled; ) {
+    for (let { status } = started; !this.#settled && !this.#restart; ) {
       if (status === 'settled') break;
       if (status === 'stuck') return { kind: 'never-settled' };
       if (status === 'waits here') this.#hasTouchedLimit = true;
       const answer = await this.#nextAnswer(status === 'waits' && !this.#options.isResident);
       if (!answer) break;
+      this.#remoteCalls.delete(answer.seq);
       if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
       status = await this.#step('deliver', JSON.stringify(answer));
     }
@@ -248,7 +280,10 @@ export class GuestRun {
       return await this.#realm.guest[entry].apply(undefined, args as never[]);
     } catch (thrown) {
       if (this.#realm.isolate.isDisposed) this.#hit('heap');
-      else this.#unhandled ??= thrown;
+      else {
+        this.#unhandled ??= thrown;
+        if (this.#isResidentTurn) this.#restartFor({ ending: this.#endingOf(thrown) });
+      }
       return undefined;
     }
   }
@@ -274,11 +309,11 @@ export class GuestRun {
   /** Returns undefined if the run was suspended. */
   async #nextAnswer(maySuspend: boolean): Promise<AnswerFrame | undefined> {
     const { timers, onWaits } = this.#options;
+    const { holdsHost } = this.#frame;
     while (this.#answers.length === 0 && !this.#isSuspended) {
-      const repeatMs = this.#cpuMsAtMost() + (this.#realm.firstRunMs ?? 0);
-      const notice = timers.after(Math.max(WAITS_MS, HOSTS_PER_CPU * repeatMs), () => {
+      const notice = timers.after(this.#noticeMs(), () => {
         this.#hasWaitedLong = true;
-        if (maySuspend) onWaits(this.#answered);
+        if (maySuspend || holdsHost) onWaits(this.#answered);
       });
       await this.#watch.waiting(this.#answerArrived.promise);
       notice.cancel();
@@ -286,6 +321,13 @@ export class GuestRun {
     }
     this.#answered++;
     return this.#answers.shift();
+  }
+
+  /** Returns how long the run waits before other runs may go ahead. */
+  #noticeMs(): number {
+    if (this.#frame.holdsHost) return this.#remoteCalls.size > 0 ? WAITS_MS : LOCAL_WAITS_MS;
+    const repeatMs = this.#cpuMsAtMost() + (this.#realm.firstRunMs ?? 0);
+    return Math.max(WAITS_MS, HOSTS_PER_CPU * repeatMs);
   }
 
   #hit(limit: 'cpu' | 'wall' | 'heap'): void {

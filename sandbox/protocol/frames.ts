@@ -51,6 +51,11 @@ export interface RunFrame {
    */
   readonly resident?: string;
   /**
+   * Set if the node will not suspend this turn. Only then may it make host calls in a resident realm,
+   * because a re-execution would lack the module variables that it has seen.
+   */
+  readonly holdsHost?: true;
+  /**
    * Seeds the module's top level separately, so that the handler draws the same random numbers in a
    * fresh realm as in a resident one.
    */
@@ -195,6 +200,19 @@ const HostFrameSchema = Type.Union([
   ),
   /** The run is idle until its next answer. `answered` counts the answers that it has received. */
   Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),
+  /**
+   * A turn has left its resident realm, and must be sent again for a fresh one. `ending` is the reason,
+   * with which the turn fails if it does not repeat the calls that it has made.
+   */
+  Type.Object(
+    {
+      kind: Type.Literal('restart'),
+      run: count,
+      cpuMs: amount,
+      ending: Type.Optional(EndingSchema),
+    },
+    closed,
+  ),
   Type.Object({ kind: Type.Literal('log'), run: count, ...LOG_LINE }, closed),
   /** An unsandboxed run that has ended left an error behind. */
   Type.Object({ kind: Type.Literal('stray'), run: count, message: text(STRAY_LENGTH_MAX) }, closed),
@@ -218,6 +236,7 @@ export type HostFrame = Static<typeof HostFrameSchema>;
 export type CallFrame = Extract<HostFrame, { kind: 'call' }>;
 export type LogFrame = Extract<HostFrame, { kind: 'log' }>;
 export type DoneFrame = Extract<HostFrame, { kind: 'done' }>;
+export type RestartFrame = Extract<HostFrame, { kind: 'restart' }>;
 export type ReadyFrame = Extract<HostFrame, { kind: 'ready' }>;
 
 const isHostFrame = fits(HostFrameSchema);

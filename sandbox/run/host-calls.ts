@@ -21,6 +21,7 @@ import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts'
 import { principalOf } from '../policy/policy-request.ts';
 import { printable, printableFailure } from '../printable.ts';
 import { ANSWER_BYTES_TOTAL, type CallFrame } from '../protocol/frames.ts';
+import { callKeysOf } from './call-keys.ts';
 import { explainDenial } from './explain-denial.ts';
 import type { RunRequest } from './run-request.ts';
 
@@ -38,6 +39,7 @@ export class HostCalls {
   readonly #abort = new AbortController();
   /** Descriptions of the calls in flight, by sequence number. */
   readonly #open = new Map<number, string>();
+  readonly #keyOf: ReturnType<typeof callKeysOf>;
   #mayCall: Promise<Result<null>> | undefined;
   #answerBytes = 0;
 
@@ -48,6 +50,7 @@ export class HostCalls {
     const { skill, tenant, policy, correlationId } = request;
     this.#request = request;
     this.#ports = { clock, timers };
+    this.#keyOf = callKeysOf(request);
     for (const { answer } of request.resumes?.effects ?? [])
       this.#answerBytes += answer?.ok ? jsonBytes(answer.value) : 0;
     this.gate = { policy, principal: principalOf(skill, tenant), correlationId, clock, timers };
@@ -71,7 +74,8 @@ export class HostCalls {
     readonly result: Result<Json>;
     readonly endWallMs: number;
   }> {
-    const { skill, tenant, grants, effects, task, readStorage } = this.#request;
+    const { skill, tenant, grants, effects, readStorage } = this.#request;
+    const idempotencyKey = this.#keyOf({ seq, name, args });
     const startWallMs = this.#ports.clock.wallMs();
     const call = {
       name,
@@ -79,7 +83,7 @@ export class HostCalls {
       tenant,
       skill: skill.manifest.name,
       identity: identityOf(skill),
-      ...(task === undefined ? {} : { idempotencyKey: `${task}/${seq}` }),
+      ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
       signal: this.#abort.signal,
       onEgress: (bytes: number) => {
         this.egressBytes += bytes;

@@ -24,6 +24,8 @@ export interface HostSlot {
   readonly processorTimes: () => ProcessorTimes | undefined;
   /** Extra CPU time for loading the module. */
   readonly loadMs?: number;
+  /** The host is a queue's spare, which no turn may hold. */
+  readonly isSpare?: boolean | undefined;
   /** Kills the host process. The job is notified through `hostEnded`. */
   readonly endHost: (exit: SandboxExit) => void;
 }
@@ -61,6 +63,8 @@ export interface HostJob {
   readonly report: Promise<unknown>;
   /** Whether the job is executing, so that its host cannot be given to another. */
   readonly isComputing: boolean;
+  /** Whether the job waits and cannot be suspended. */
+  readonly isHolding?: boolean;
   readonly enter: (slot: HostSlot) => Promise<void>;
   /** Returns the protocol violation, if any, for which the host must be killed. */
   readonly receive: (frame: HostFrame, frameBytes: number) => string | undefined;

@@ -5,6 +5,9 @@
  * A run can outlive its host process: it may be suspended while it waits for an answer, or its host
  * may be killed. It then resumes in another host by re-executing against its own effect log, so no
  * host call is performed twice. A run that was held for approval resumes in the same way.
+ *
+ * A resident turn is not suspended, because its calls may depend on module variables that a
+ * re-execution would lack. It holds its host instead, unless that is a queue's spare.
  */
 
 import { hash } from 'node:crypto';
@@ -31,6 +34,7 @@ import {
   type DoneFrame,
   type HostFrame,
   type LogFrame,
+  type RestartFrame,
 } from '../protocol/frames.ts';
 import { ApprovalHold } from './approval-hold.ts';
 import { callsWithin } from './call-rate.ts';
@@ -44,7 +48,7 @@ import {
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
 import { type CallUnderWay, type HostJob, type HostSlot, KILLED } from './host-job.ts';
 import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
-import { initialStateOf, runFrameOf } from './run-frame.ts';
+import { initialStateOf, isResidentTurn, runFrameOf } from './run-frame.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
 import { exitFailure, type RunFacts, resultOf } from './run-result.ts';
 import type { BatchedTurn } from './schema-rules.ts';
@@ -111,6 +115,11 @@ export class HostedRun implements HostJob {
   #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
   #phase: Phase;
   #watchdog: HostWatchdog | undefined;
+  #mayLog = false;
+  /** Set once the turn has left a resident realm. */
+  #restart: RestartFrame | undefined;
+  /** Whether the current execution is not to be suspended. */
+  #holdsHost = false;
   /**
    * Counters for the execution in the current host: calls made, answers delivered and log bytes
    * written.
@@ -200,21 +209,31 @@ export class HostedRun implements HostJob {
     const entering: Phase = { kind: 'entering', slot };
     this.#phase = entering;
     notifyListener(this.request, ({ onHostWaited }) => onHostWaited?.(sinceMs));
-    [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
     this.#begun ??= this.#begin();
     const begun = await this.#begun;
     if (!begun || this.#phase !== entering) return;
+    this.#mayLog = begun.log;
+    this.#execute(slot);
+  }
+
+  /** Starts an execution from the beginning. */
+  #execute(slot: HostSlot): void {
+    const { request, isRepeated } = this;
+    const { resources: contract } = request;
+    const { run, loadMs = 0, isSpare } = slot;
+    const holdsHost = isResidentTurn(request) && !request.tape && !isRepeated && !isSpare;
     this.#phase = { kind: 'computing', slot };
-    const { resources: contract } = this.request;
-    const { run, loadMs = 0 } = slot;
+    this.#holdsHost = holdsHost;
+    [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
-    const resources = { ...contract, wallMs };
-    const terms = { run, resources, loadMs, log: begun.log, hasCalled: this.#calls > 0 };
-    const frame = runFrameOf(this.request, terms);
+    const cpuMs = Math.max(0, contract.cpuMs - (this.#restart?.cpuMs ?? 0));
+    const resources = { ...contract, wallMs, cpuMs };
+    const terms = { run, resources, loadMs, log: this.#mayLog, isRepeated, holdsHost };
     // The watchdog starts once the frame is written, because a slow write of a large input is not
     // the host's fault.
-    const cpuMs = contract.cpuMs + loadMs;
-    slot.send(frame, () => this.#watch(slot, { ...resources, cpuMs }));
+    slot.send(runFrameOf(request, terms), () =>
+      this.#watch(slot, { ...resources, cpuMs: cpuMs + loadMs }),
+    );
   }
 
   async #begin(): Promise<{ readonly log: boolean } | undefined> {
@@ -234,6 +253,7 @@ export class HostedRun implements HostJob {
       slot.endHost(kind === 'machine' ? KILLED : { kind });
     const { clock, timers } = this.#ports;
     const { processorTimes } = slot;
+    this.#watchdog?.stop();
     this.#watchdog = new HostWatchdog({ clock, timers, processorTimes, resources, onEnd });
     // The node cannot see what an unsandboxed skill is waiting for, so it always counts as waiting.
     if (this.#isPlain || this.#callsInHost > this.#answersInHost) this.#watchdog.callsAreOpen(true);
@@ -241,6 +261,20 @@ export class HostedRun implements HostJob {
 
   get isComputing(): boolean {
     return this.#phase.kind === 'entering' || this.#phase.kind === 'computing';
+  }
+
+  get isHolding(): boolean {
+    return this.#holdsHost && this.#phase.kind === 'waiting';
+  }
+
+  /** Whether the run's next execution repeats an earlier one, and so needs a fresh realm. */
+  get isRepeated(): boolean {
+    return this.#calls > 0 || this.#restart !== undefined;
+  }
+
+  /** Whether the run waits for the reply of an actor. */
+  get isAsking(): boolean {
+    return this.#recorder.open.some(({ name }) => name === 'actor.ask');
   }
 
   /** Whether the run needs a host now. */
@@ -313,6 +347,8 @@ export class HostedRun implements HostJob {
             expected: 'the end of the run',
           });
         return undefined;
+      case 'restart':
+        return this.#receiveRestart(frame, this.#slot);
       case 'done':
         this.#receiveDone(frame);
         return undefined;
@@ -358,7 +394,10 @@ export class HostedRun implements HostJob {
     if (this.#settled) return;
     const isLost = exit.kind === 'killed' && this.#ports.changed && !this.#isPlain;
     if (!isLost) return this.refuse(exitFailure(exit, this.#facts), exit);
-    if (this.#phase.kind === 'waiting') return this.suspend();
+    if (this.#phase.kind === 'waiting') {
+      this.suspend();
+      return this.#ports.changed?.();
+    }
     const { length } = this.#recorder.answers;
     this.#hostsLost = length > this.#answersAtLastLoss ? 1 : this.#hostsLost + 1;
     this.#answersAtLastLoss = length;
@@ -391,6 +430,15 @@ export class HostedRun implements HostJob {
     phase.deadline.cancel();
     this.#phase = { kind: 'runnable', sinceMs: clock.wallMs() };
     changed?.();
+  }
+
+  #receiveRestart(frame: RestartFrame, slot: HostSlot): string | undefined {
+    if (this.#restart || !isResidentTurn(this.request) || this.#phase.kind !== 'computing')
+      return 'a restart that is not allowed';
+    this.#restart = frame;
+    this.#watchdog?.stop();
+    this.#execute(slot);
+    return undefined;
   }
 
   #receiveCall(frame: CallFrame, frameBytes: number): string | undefined {
@@ -430,8 +478,10 @@ export class HostedRun implements HostJob {
     if (divergence) return this.#diverged(divergence);
     if (this.#recorder.hasInherited(frame.seq) || this.#recorder.knows(frame))
       return this.#deliverAnswers();
-    // The re-execution diverged, so the run counts as lost with its previous host.
-    this.refuse(exitFailure(KILLED, this.#facts), KILLED);
+    // The re-execution diverged, so the run fails for the reason that ended its previous execution.
+    const { ending } = this.#restart ?? {};
+    const reason = ending && resultOf(redactedEnding(ending, this.#secrets), this.#facts);
+    this.refuse(reason?.ok === false ? reason : exitFailure(KILLED, this.#facts), KILLED);
     this.#slot?.endHost(KILLED);
   }
 
@@ -532,7 +582,8 @@ export class HostedRun implements HostJob {
     const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);
     const exit = ending.kind === 'limit' ? { exit: { kind: ending.limit } } : {};
-    this.#finish(result, { ...exit, cpuMs, heapBytes, limitTouched });
+    const spentMs = cpuMs + (this.#restart?.cpuMs ?? 0);
+    this.#finish(result, { ...exit, cpuMs: spentMs, heapBytes, limitTouched });
     if (isBroken) this.#slot?.endHost(KILLED);
     if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });
   }

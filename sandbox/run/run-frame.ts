@@ -12,8 +12,9 @@ export interface ExecutionTerms {
   readonly resources: ResourceContract;
   readonly loadMs: number;
   readonly log: boolean;
-  /** The run has made host calls in an earlier host. */
-  readonly hasCalled: boolean;
+  /** The run has made host calls or left a resident realm before, so it needs a fresh realm. */
+  readonly isRepeated: boolean;
+  readonly holdsHost: boolean;
 }
 
 /** Returns the seed and the start time of a run. Those of an effect log take precedence. */
@@ -23,7 +24,7 @@ export const initialStateOf = (request: RunRequest): Pick<RunRequest, 'seed' | '
 export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame {
   const { skill, input, entry = { kind: 'skill' }, task = '' } = request;
   const { manifest } = skill;
-  const { run, resources, loadMs, log, hasCalled } = terms;
+  const { run, resources, loadMs, log, isRepeated, holdsHost } = terms;
   const { seed, startWallMs } = initialStateOf(request);
   return {
     kind: 'run',
@@ -38,8 +39,11 @@ export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame
     seed: seedWords(seed),
     startWallMs: Math.floor(startWallMs),
     webAssembly: manifest.webAssembly === true,
-    ...(!hasCalled && mayBeResident(request) ? { resident: packageKeyOf(skill) } : {}),
-    ...(reusesContext(request) ? { loadSeed: seedWords(`${seed}/load`) } : {}),
+    ...(!isRepeated && mayBeResident(request) ? { resident: packageKeyOf(skill) } : {}),
+    ...(holdsHost ? { holdsHost } : {}),
+    ...(reusesContext(request) || isResidentTurn(request)
+      ? { loadSeed: seedWords(`${seed}/load`) }
+      : {}),
     ...(entry.kind === 'actor' && entry.batch ? { batch: batchOf(skill, entry.batch) } : {}),
     ...(manifest.sandbox === false ? { callId: task } : {}),
   };
@@ -56,6 +60,13 @@ function mayBeResident(request: RunRequest): boolean {
     ? skill.manifest.actor?.resident === true
     : reusesContext(request) && mayReuseContext === true && !resumes;
 }
+
+/** Whether the request is a single sandboxed turn of a resident actor. */
+export const isResidentTurn = ({ skill: { manifest }, entry }: RunRequest): boolean =>
+  entry?.kind === 'actor' &&
+  !entry.batch &&
+  manifest.actor?.resident === true &&
+  manifest.sandbox !== false;
 
 const reusesContext = ({ skill, entry = { kind: 'skill' } }: RunRequest): boolean =>
   entry.kind === 'skill' && skill.manifest.reuseContext === true;

@@ -2,6 +2,8 @@
  * Schedules the calls of one skill and tenant on one thread. They share a host process as threads
  * share a CPU: one executes, and it yields the host while it waits for an answer. Ten slow requests
  * therefore do not need ten processes. Short calls that were offered go to the host in batches.
+ *
+ * A resident turn holds the host while it waits. The other calls then share a spare host.
  */
 import {
   failure,
@@ -16,6 +18,7 @@ import { type CallUnderWay, type HostJob, KILLED } from './host-job.ts';
 import { BATCH_CALLS, fitsBatch, HostedBatch } from './hosted-batch.ts';
 import { HostedRun } from './hosted-run.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest } from './run-request.ts';
+import { SpareHost } from './spare-host.ts';
 
 export interface RunQueueOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
@@ -34,6 +37,7 @@ export class RunQueue {
   /** The unfinished runs, in arrival order. */
   readonly #runs = new Set<HostedRun>();
   #host: LeasedHost | undefined;
+  readonly #spare: SpareHost;
   #opening: Promise<void> | undefined;
   /** The offered runs that have not started alone, and whether each fits a batch. */
   readonly #offered = new Map<HostedRun, boolean>();
@@ -44,10 +48,20 @@ export class RunQueue {
 
   constructor(options: RunQueueOptions) {
     this.#options = options;
+    this.#spare = new SpareHost({
+      timers: options.ports.timers,
+      lease: () => this.#tryLease(),
+      changed: () => this.#schedule(),
+    });
   }
 
   get pid(): number | undefined {
     return this.#host?.pid;
+  }
+
+  /** Whether a call waits for the reply of an actor. */
+  get isAsking(): boolean {
+    return this.#runs.values().some((run) => run.isAsking);
   }
 
   /** Runs a skill. Never throws or rejects. */
@@ -102,10 +116,14 @@ export class RunQueue {
     return this.#opening;
   }
 
-  async #lease(): Promise<void> {
-    const leased = await this.#options
+  #tryLease(): Promise<Result<LeasedHost>> {
+    return this.#options
       .lease()
       .catch((thrown) => failure('SANDBOX_UNAVAILABLE', { reason: reasonOf(thrown) }));
+  }
+
+  async #lease(): Promise<void> {
+    const leased = await this.#tryLease();
     this.#opening = undefined;
     if (leased.ok) this.#host = leased.value;
     else this.#firstRunnable()?.refuse(leased);
@@ -139,11 +157,12 @@ export class RunQueue {
     return this.#withoutHost().map((run) => run.underWay);
   }
 
-  /** Ends all calls and kills the host process. */
+  /** Ends all calls and kills the host processes. */
   close(): void {
     this.#isClosed = true;
     for (const run of this.#runs) run.endAs(KILLED);
     this.#host?.dispose();
+    this.#spare.close();
     this.#options.onClose();
   }
 
@@ -151,22 +170,38 @@ export class RunQueue {
     return [...this.#runs].filter((run) => !run.isInHost);
   }
 
+  /** A re-execution is left to the spare host if there is one, because it would displace a resident realm. */
   #firstRunnable(): HostedRun | undefined {
-    return this.#runs.values().find((run) => run.isRunnable);
+    const hasSpare = this.#spare.isAlive;
+    return this.#runs.values().find((run) => run.isRunnable && !(hasSpare && run.isRepeated));
+  }
+
+  #scheduleSpare(isHeld: boolean): void {
+    const spare = this.#spare;
+    if (spare.isComputing || !(isHeld || spare.isAlive)) return;
+    const next = this.#runs.values().find((run) => run.isRunnable && (isHeld || run.isRepeated));
+    if (next) spare.execute(next);
+    else if (isHeld) this.#announceCapacity();
+  }
+
+  #announceCapacity(): void {
+    for (const resolve of this.#capacityWaiters.splice(0)) resolve();
   }
 
   /** Gives the host to the first runnable call, unless it is in use. */
   #schedule(): void {
     const latest = this.#latest;
+    const isHeld = latest?.isHolding === true;
+    this.#scheduleSpare(isHeld);
+    if (isHeld) return;
     // A batch keeps the host until the calls that it left unfinished have been declined.
     if (latest instanceof HostedBatch) return;
     if (latest?.isComputing) return this.#limitOffers();
     this.#offerDeadline?.cancel();
     this.#offerDeadline = undefined;
     const next = this.#firstRunnable();
-    if (!next) {
-      for (const resolve of this.#capacityWaiters.splice(0)) resolve();
-    } else if (this.#host?.isAlive()) this.#execute(next, this.#host);
+    if (!next) this.#announceCapacity();
+    else if (this.#host?.isAlive()) this.#execute(next, this.#host);
     else void this.open();
   }
 

@@ -3,9 +3,10 @@
  * seed, and a context that is in doubt serves no further turn.
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type Json, success, type TenantId } from '../../contracts/index.ts';
+import { type Json, skeinError, success, type TenantId } from '../../contracts/index.ts';
 import { grantsPolicy, type RunReport, type RunRequest } from '../../sandbox/index.ts';
-import { type AttackOptions, runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { type AttackOptions, isRunning, runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { until } from '../support/until.ts';
 
 const world = sandboxHarness();
 
@@ -84,7 +85,8 @@ describe('a resident context', () => {
       ['state.bad = () => 1; 1', 'SKILL_OUTPUT_INVALID'],
       ['try { new ArrayBuffer(2 ** 30); } catch {} 1', [2, 1]],
       ['kept = new Uint8Array(2 ** 24); 1', [2, 1]],
-      [`${WAIT}(50_000); 1`, [1, 1]],
+      [`${WAIT}(50_000); 1`, [2, 1]],
+      ['ctx.kv.get("denied").catch(() => 1)', [2, 1]],
     ];
     for (const [code, reply] of turns) {
       expect(await go(code), code).toEqual(reply);
@@ -96,6 +98,7 @@ describe('a resident context', () => {
     ['for (;;);', 'SKILL_CPU_EXCEEDED', 200],
     ['(async () => { for (;;) await 0; })(); 1', 'SKILL_CPU_EXCEEDED', 200],
     ['ctx.clock.now(); for (;;);', 'SKILL_CPU_EXCEEDED', 200],
+    [`${WAIT}(1).then(() => { for (;;); })`, 'SKILL_CPU_EXCEEDED', 200],
     ['for (kept = []; ; ) kept.push(new Array(131_072).fill(0.5));', 'SKILL_HEAP_EXCEEDED', 10_000],
   ])('ends with its host after %s', async (code, error, cpuMs) => {
     const { host, go } = await warmed();
@@ -134,8 +137,64 @@ describe('a resident context', () => {
   });
 });
 
+/** A key-value store that lists its reads, and answers each with its key. A read of `slow…` waits for `release`. */
+function store() {
+  const reads: string[] = [];
+  const gate = Promise.withResolvers<void>();
+  const get = async (_space: string, key: string) => {
+    reads.push(key);
+    if (key.startsWith('slow')) await gate.promise;
+    return success({ value: key, version: 1 });
+  };
+  const options: AttackOptions = { grants: { kv: true }, effects: { kv: { get } as never } };
+  return { reads, options, release: gate.resolve };
+}
+
+/** Fills a cache on a miss, and then reads a key that is named after the cached value. */
+const cachedRead = (key: string): string =>
+  `(async () => ctx.kv.get('${key} ' + (kept ??= await ctx.kv.get('token'))))()`;
+
 describe('a resident turn with a host call', () => {
-  test('starts over in a fresh context, calls and logs once, and leaves no secret behind', async () => {
+  test('stays in its context, also for the batch that follows', async () => {
+    const { reads, options } = store();
+    const { host, go } = await warmed(options);
+    expect(await go(cachedRead('a'))).toEqual([2, 'a token']);
+    expect(await go(cachedRead('b'))).toEqual([3, 'b token']);
+    expect(await go(`${WAIT}(20).then(() => kept)`)).toEqual([4, 'token']);
+    expect(reads).toEqual(['token', 'a token', 'b token']);
+    const turn = turnOf('kept', options);
+    const batch = [{ message: 'go', seed: 'seed', follows: false }];
+    const batched = { ...turn, input: [turn.input], entry: { kind: 'actor', batch } } as const;
+    expect((await host.run(batched)).result).toMatchObject({ value: [{ reply: [5, 'token'] }] });
+  });
+
+  test('has its own limits and grants', async () => {
+    const options = { ...store().options, resources: { hostCalls: 2 } };
+    const { host, go } = await warmed(options);
+    const reading = (count: number) =>
+      `Promise.all(Array.from({ length: ${count} }, () => ctx.kv.get('a'))).then(() => 1)`;
+    expect(await go(reading(2))).toEqual([2, 1]);
+    expect(await go(reading(2))).toEqual([3, 1]);
+    expect(await go(reading(3))).toBe('HOST_CALLS_EXCEEDED');
+    expect(await go(reading(1))).toEqual([1, 1]);
+    expect(await go(reading(1), { ...options, grants: {} })).toBe('CAPABILITY_DENIED');
+    expect(await go(reading(1))).toEqual([1, 1]);
+    expect(await go(`${WAIT}(50_000)`, { resources: { wallMs: 20 } })).toBe('SKILL_WALL_EXCEEDED');
+    expect(host.isAlive()).toBe(false);
+  });
+
+  test('finishes the calls that it does not await before it ends', async () => {
+    const { reads, options } = store();
+    const { go } = await warmed(options);
+    const chain = "ctx.kv.get('a').then(() => ctx.kv.get('b')).then((b) => { kept = b; }); 1";
+    expect([await go(chain), reads]).toEqual([
+      [2, 1],
+      ['a', 'b'],
+    ]);
+    expect(await go('kept')).toEqual([3, 'b']);
+  });
+
+  test('leaves no secret behind', async () => {
     const seen: string[] = [];
     const grants = { log: true, secret: { names: ['token'], reveal: true } } as const;
     const { go } = await warmed({
@@ -148,28 +207,134 @@ describe('a resident turn with a host call', () => {
       onHostCall: ({ name }) => void seen.push(name),
     });
     const code = "ctx.log.info('turn ' + turns); ctx.secret.get('token').then((s) => (kept = s))";
-    expect(await go(code)).toEqual([1, 'hush']);
-    expect(seen).toEqual(['turn 1', 'secret.get']);
+    expect(await go(code)).toEqual([2, 'hush']);
+    expect(seen).toEqual(['turn 2', 'secret.get']);
     expect(await go('kept')).toEqual([1, null]);
   });
 
-  test('is re-executed without the module variables of the turns that ran while it waited', async () => {
+  test('has the same random numbers and idempotency keys whether or not it fills a cache', async () => {
+    const sent: string[] = [];
+    const send = async ({ id, text }: { id: string; text: string }) => {
+      sent.push(`${id} ${text}`);
+      return success(null);
+    };
+    const host = await world.lease();
+    onTestFinished(() => host.dispose());
+    const turn = turnOf(
+      `(async () => {
+        kept ??= await ctx.kv.get('token');
+        for (const _ of [1, 2]) await ctx.notify.send({ channel: 'ops', subject: 's', text: '' + Math.random() });
+      })()`,
+      {
+        grants: { kv: true, notify: { channels: ['ops'] } },
+        effects: { ...store().options.effects, notify: { send } as never },
+      },
+    );
+    const skill = { ...turn.skill, source: `Math.random();\n${SOURCE}` };
+    for (const turns of [1, 2])
+      expect(replyOf(await host.run({ ...turn, skill, task: 'task' }))).toEqual([turns, null]);
+    expect(sent.slice(2)).toEqual(sent.slice(0, 2));
+    expect(new Set(sent.map((each) => each.split(' ')[0])).size).toBe(2);
+  });
+});
+
+describe('a ctx that was kept from an earlier turn', () => {
+  test('can do nothing, and the turn starts over without it', async () => {
+    const { reads, options } = store();
+    const { go } = await warmed(options);
+    const uses = [
+      "kv.get('stale')",
+      "storage.get('a')",
+      "storage.put('a', 1)",
+      'storage.range()',
+      'lastEvent()',
+      "publish('a')",
+      "send('a', 'b', 'c')",
+      "remind('a', { afterMs: 1 })",
+      "cancelReminder('a')",
+      'passivate()',
+      'erase()',
+    ];
+    for (const use of uses) {
+      await go('kept = ctx; 1');
+      const code = `try { kept?.${use}; } catch {} ctx.kv.get(typeof kept)`;
+      expect(await go(code), use).toEqual([1, 'undefined']);
+    }
+    expect(reads).toEqual(uses.map(() => 'undefined'));
+  });
+
+  test('repeats none of the calls that the turn has made', async () => {
+    const { reads, options } = store();
+    const { go } = await warmed(options);
+    await go('kept = ctx; 1');
+    const code = "ctx.kv.get('a').then((a) => (kept ?? ctx).kv.get(a + 'b'))";
+    expect([await go(code), reads]).toEqual([
+      [1, 'ab'],
+      ['a', 'ab'],
+    ]);
+  });
+
+  test('fails the turn if those calls depended on the context', async () => {
+    const { reads, options } = store();
+    const { host, go } = await warmed(options);
+    await go('kept = ctx; 1');
+    const code = "ctx.kv.get(typeof kept).then(() => kept?.kv.get('stale'))";
+    const { result } = await host.run(turnOf(code, options));
+    expect(result).toMatchObject({
+      error: { code: 'SKILL_THREW', message: expect.stringContaining('ctx of an earlier turn') },
+    });
+    expect(reads).toEqual(['object']);
+  });
+});
+
+describe('a resident turn that waits', () => {
+  /** Starts a turn whose call depends on a cache that an earlier turn has filled. */
+  async function waiting() {
     const queue = world.sandbox().queue('mallory' as TenantId);
     onTestFinished(() => queue.close());
-    const [called, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-    const waiting = queue.run(
-      turnOf(`kept ?? ${WAIT}(0).then(() => ctx.clock.now()).catch(() => 'answered')`, {
-        beforeCalls: async () => {
-          called.resolve();
-          await answer.promise;
-          return success(null);
-        },
-      }),
-    );
-    await called.promise;
-    expect(replyOf(await queue.run(turnOf("kept = 'stale'")))).toEqual([1, 'stale']);
-    expect(replyOf(await queue.run(turnOf('kept')))).toEqual([2, 'stale']);
-    answer.resolve();
-    expect(replyOf(await waiting)).toEqual([1, 'answered']);
+    const { reads, options, release } = store();
+    const go = async (code: string, own: AttackOptions = {}) =>
+      replyOf(await queue.run(turnOf(code, { ...options, ...own })));
+    expect(await go("kept = 'cached'")).toEqual([1, 'cached']);
+    const reply = go(cachedRead('slow'));
+    await until('the turn has called', () => reads.length > 0);
+    return { queue, go, reads, release, reply };
+  }
+
+  test('keeps its context, while other turns run and wait in a spare host', async () => {
+    const { go, reads, release, reply } = await waiting();
+    expect([await go("kept = 'other'"), await go('kept')]).toEqual([
+      [1, 'other'],
+      [2, 'other'],
+    ]);
+    const second = go(cachedRead('slower'));
+    expect(await go("kept = 'third'")).toEqual([1, 'third']);
+    expect(await go('for (;;);', { resources: { cpuMs: 50 } })).toBe('SKILL_CPU_EXCEEDED');
+    await until('the second turn has called', () => reads.length === 3);
+    release();
+    expect([await reply, await second]).toEqual([
+      [2, 'slow cached'],
+      [1, 'slower token'],
+    ]);
+    expect(reads).toEqual(['slow cached', 'token', 'slower token']);
+  });
+
+  test('fails without repeating a call if its host is killed and its calls depended on the context', async () => {
+    const { queue, reads, release, reply } = await waiting();
+    const pid = Number(queue.pid);
+    process.kill(pid, 'SIGKILL');
+    await until('the host has exited', () => !isRunning(pid));
+    release();
+    expect([await reply, reads]).toEqual(['SANDBOX_DIED', ['slow cached']]);
+  });
+
+  test('is stopped by the kill switch, as are the turns in the spare host', async () => {
+    const { go, reads, reply } = await waiting();
+    const second = go("ctx.kv.get('slower')");
+    await until('the second turn has called', () => reads.length === 2);
+    const error = skeinError('RUN_CANCELLED', { reason: 'halted' });
+    onTestFinished(async () => void (await world.sandbox().halt(() => undefined)));
+    await world.sandbox().halt(({ skill }) => (skill === 'attack' ? error : undefined));
+    expect([await reply, await second]).toEqual([error.code, error.code]);
   });
 });

@@ -4,6 +4,7 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type Json, skeinError, type TenantId } from '../../../contracts/index.ts';
 import { HostProcess } from '../../../sandbox/hosts/host-process.ts';
 import { RunQueue } from '../../../sandbox/run/run-queue.ts';
+import { SPARE_IDLE_MS, SPARE_RETRY_MS } from '../../../sandbox/run/spare-host.ts';
 import { type AttackOptions, runRequest } from '../../support/sandbox.ts';
 import { type FakeHost, fakeProcesses } from '../../support/sandbox-fakes.ts';
 
@@ -11,6 +12,7 @@ const GRANTS = { kv: true, log: true };
 const KILLED = { exitCode: null, signal: 'SIGKILL' };
 
 function world() {
+  const leases = { areRefused: false };
   const time = simulatedTime();
   const { clock, timers } = time;
   const { processes, hosts } = fakeProcesses();
@@ -18,6 +20,7 @@ function world() {
     ports: time,
     onClose: () => undefined,
     lease: async () => {
+      if (leases.areRefused) throw new Error('no more processes');
       const spec = { file: 'node', args: [], env: {} };
       const options = { processes, clock, timers, spec, memoryClassMiB: 64, startMs: 1_000 };
       const host = new HostProcess(options);
@@ -59,7 +62,7 @@ function world() {
     host(index).say(frame);
     await time.settle();
   };
-  return { time, queue, run, offer, hosts, host, runsOf, say, asked, lines };
+  return { time, queue, run, offer, hosts, host, runsOf, say, asked, lines, leases };
 }
 
 const call = (run: number, seq: number, key: string) =>
@@ -364,5 +367,46 @@ describe('offered calls', () => {
     const reports = [offer('a'), offer('b')];
     await time.advance(5_000);
     expect(await Promise.all(reports)).toEqual([undefined, undefined]);
+  });
+});
+
+describe('a resident turn', () => {
+  const manifest = { actor: { resident: true, messages: { go: { input: true } } } };
+  const turnOf = (input: string) => ({
+    ...runRequest('source', { input, manifest }),
+    entry: { kind: 'actor', message: 'go' } as const,
+  });
+  const sleeps = { kind: 'call', run: 1, seq: 1, name: 'timer.wait', args: [29_000] };
+
+  it('holds its host, and the others get a spare one as soon as possible and until it is idle', async () => {
+    const { time, queue, hosts, runsOf, say, leases } = world();
+    const [one, two] = [queue.run(turnOf('one')), queue.run(turnOf('two'))];
+    await time.settle();
+    leases.areRefused = true;
+    await say(sleeps);
+    await say(waits(1));
+    leases.areRefused = false;
+    expect(hosts).toHaveLength(1);
+    await time.advance(SPARE_RETRY_MS);
+    expect([runsOf(0), runsOf(1)]).toEqual([['1:one'], ['1:two']]);
+    await say(done(1, 2), 1);
+    await time.advance(2 * SPARE_IDLE_MS);
+    await say(done(1, 1));
+    expect([(await one).result.ok, (await two).result.ok]).toEqual([true, true]);
+    expect(hosts.map((each) => each.killed())).toEqual([false, true]);
+  });
+
+  it('restarts once, with the rest of its CPU time', async () => {
+    const { time, queue, host, say } = world();
+    const turn = turnOf('one');
+    const report = queue.run(turn);
+    await time.settle();
+    const restart = { kind: 'restart', run: 1, cpuMs: 100 };
+    await say(restart);
+    const { resident, holdsHost, resources } = host().received.at(-1);
+    const cpuMs = turn.resources.cpuMs - 100;
+    expect([resident, holdsHost, resources.cpuMs]).toEqual([undefined, undefined, cpuMs]);
+    await say(restart);
+    expect((await report).exit).toMatchObject({ kind: 'protocol' });
   });
 });
