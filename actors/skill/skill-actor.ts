@@ -1,6 +1,6 @@
 /**
  * Runs one skill for one tenant on one thread, in a dedicated sandbox host. One call computes at a
- * time, while others may be waiting for host calls.
+ * time, while others may be waiting for host calls. A resident turn that waits adds a spare host.
  */
 import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
@@ -110,9 +110,16 @@ export const skillActor = defineActor({
     /** Starts the sandbox host ahead of the first call. */
     open: (state, _none: undefined, ctx) =>
       ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.open() : undefined))),
-    /** Replies when another call could start immediately, that is, when no call is computing. */
+    /**
+     * Replies when another call could start immediately, that is, when no call is computing. The reply
+     * is whether a call waits for an actor.
+     */
     room: (state, _none: undefined, ctx) =>
-      ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.room() : undefined))),
+      ctx.replyLater(
+        state.calls.then(
+          (calls) => calls.ok && calls.value.room().then(() => calls.value.isAsking),
+        ),
+      ),
   },
   signals: {
     restarting: (state) => close(state),

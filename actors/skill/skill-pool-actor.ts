@@ -41,7 +41,7 @@ import {
   unavailable,
 } from './pool-state.ts';
 import { isCausedBySkill, recordCrash } from './quarantine.ts';
-import { assign, countFailedStart } from './slot-assignment.ts';
+import { assign, countFailedStart, keepForAsks } from './slot-assignment.ts';
 
 /** The wait reason that a trace shows for a call that is queued for a slot. */
 export const SLOT_WAIT = 'for a free slot';
@@ -53,6 +53,14 @@ interface CallOver {
   readonly slot: Slot;
   /** Undefined if the slot did not answer. */
   readonly execution: Execution | undefined;
+}
+
+interface SlotFree {
+  readonly slot: Slot;
+  /** The number of calls that the slot had been assigned when it was asked. */
+  readonly given: number;
+  /** One of its calls waits for an actor. */
+  readonly isAsking: boolean;
 }
 
 /** Routes each call to a free skill actor. */
@@ -165,7 +173,8 @@ export const skillPoolActor = defineActor({
      * The slot's host has started, or its calls are blocked on I/O. The report is stale if the slot
      * has been assigned a call since.
      */
-    slotFree: (state, { slot, given }: { readonly slot: Slot; readonly given: number }, ctx) => {
+    slotFree: (state, { slot, given, isAsking }: SlotFree, ctx) => {
+      if (isAsking) keepForAsks(state, slot, ctx);
       if (slot.isOpening) slot.readyAtMs = ctx.clock.monotonicMs();
       slot.isOpening = false;
       slot.isAskedForCapacity = false;

@@ -108,6 +108,20 @@ export function countFailedStart(state: PoolState, { key }: Slot, why: ExitReaso
   );
 }
 
+/**
+ * Gives a new time slice to a draining slot in which a call waits for an actor, once a turn has waited
+ * long for that slot. The call may be waiting for that very turn, and the slot would then never drain.
+ */
+export function keepForAsks(state: PoolState, slot: Slot, { clock }: ActorContext): void {
+  if (!slot.isRetiring || inFlightIn(slot) === 0) return;
+  const nowMs = clock.monotonicMs();
+  const isStarved = ({ key, invocation, sinceMs }: QueuedCall): boolean =>
+    key === slot.key && invocation.entry?.kind === 'actor' && nowMs - sinceMs >= STARVATION_MS;
+  if (!state.waiting.some(isStarved)) return;
+  slot.isRetiring = false;
+  slot.readyAtMs = nowMs;
+}
+
 /** A slot holds one batch that is executing and one that is forming. */
 const takesBatches = (slot: Slot): boolean =>
   slot.quickCalls.allowBatches && !slot.isRetiring && inFlightIn(slot) < 2 * BATCH_CALLS;
@@ -220,6 +234,7 @@ function askForCapacity(
     ctx.pipeToSelf(answer, 'slotFree', (room) => ({
       slot,
       given: room.kind === 'answered' ? given : Number.NaN,
+      isAsking: room.kind === 'answered' && room.value,
     }));
   }
 }
@@ -262,7 +277,7 @@ function openSlot(
   };
   state.slots.add(slot);
   const opened = ctx.detached().ask(ref, 'open', undefined, { timeoutMs: GRACE_MS });
-  ctx.pipeToSelf(opened, 'slotFree', () => ({ slot, given: 0 }));
+  ctx.pipeToSelf(opened, 'slotFree', () => ({ slot, given: 0, isAsking: false }));
 }
 
 /**
