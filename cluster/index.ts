@@ -135,4 +135,8 @@ export {
   VirtualActors,
   type VirtualActorsOptions,
 } from './virtual/virtual-actors.ts';
-export { formatVirtualAddress, parseVirtualAddress } from './virtual/virtual-address.ts';
+export {
+  formatVirtualAddress,
+  KEY_BYTES_MAX,
+  parseVirtualAddress,
+} from './virtual/virtual-address.ts';

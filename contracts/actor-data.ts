@@ -75,6 +75,8 @@ export interface ActorInspection extends ActorListing {
     readonly retryAtMs: number;
     readonly reason: string;
   }[];
+  /** Set if it has more reminders or failed messages than are listed. */
+  readonly isTruncated?: true;
   /** The size of its storage and reminders. */
   readonly storageBytes: number;
   /** The sequence of its latest event, or 0. */

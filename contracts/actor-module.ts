@@ -87,7 +87,7 @@ export interface TurnInput {
   readonly canRead?: true;
 }
 
-const bound = Type.Optional(Type.String({ maxLength: LIMITS.actorStorageKeyBytes }));
+const bound = Type.Optional(Type.String());
 
 /**
  * A request to read an actor's storage. A key is answered with `[value]` or `[]`, and a range with

@@ -314,7 +314,7 @@ const SETTINGS = {
     'node',
     '--slots <n>',
     wholeNumber(1, 64),
-    'maximum number of sandbox hosts in use per thread; default 4',
+    'maximum number of sandbox hosts in use per thread, apart from spare hosts; default 4',
   ),
   warmHosts: setting(
     'node',
@@ -398,7 +398,7 @@ const SETTINGS = {
     'node',
     '--label <key=value...>',
     labels,
-    'label of this node, which plans use to place steps, such as zone=a',
+    'label of this node, by which plans place steps and programs place actors, such as zone=a',
   ),
   directHost: setting(
     'node',

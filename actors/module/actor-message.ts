@@ -1,5 +1,6 @@
 /** Copies a caller's message for a package's actor as plain data, and validates it. */
 import Type from 'typebox';
+import { KEY_BYTES_MAX } from '../../cluster/index.ts';
 import {
   checkedCanonicalJson,
   checker,
@@ -87,6 +88,11 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
   const encodable = checkedCanonicalJson(payload ?? null, 'payload');
   if (!encodable.ok) return encodable;
   const tenantId = (tenant ?? DEFAULT_TENANT) as TenantId;
+  const [bytes, bytesMax] = [Buffer.byteLength(key), KEY_BYTES_MAX - tenantId.length - 1];
+  if (bytes > bytesMax) {
+    const mismatch = { found: `${bytes} bytes`, expected: `at most ${bytesMax} bytes in UTF-8` };
+    return failure('ARGUMENT_INVALID', { argument: 'key', ...mismatch });
+  }
   return success({
     skill,
     key,

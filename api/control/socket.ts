@@ -149,7 +149,7 @@ const DEFAULT_LIMIT: BodyLimit = { mostBytes: LIMITS.httpBodyBytes, take: () => 
 export async function readBytes(
   request: IncomingMessage,
   { mostBytes, take }: BodyLimit,
-  expected = 'a smaller body; a plan can read a large file in chunks with `forEach` and `chunkBytes`',
+  expected = 'a smaller body: send large data in parts, or let a plan read a file with `forEach` and `chunkBytes`',
 ): Promise<Result<Buffer>> {
   const tooLarge = (): Failure => {
     const found = `more than ${mostBytes} bytes in one request`;

@@ -88,6 +88,9 @@ const ActorDetailSchema = Type.Object(
       ),
       { description: 'The first 1,000 durable messages that failed and are being retried.' },
     ),
+    isTruncated: Type.Optional(
+      Type.Boolean({ description: 'There are more reminders or failed messages than are listed.' }),
+    ),
     storageBytes: count,
     lastEvent: Type.Integer({ minimum: 0, description: 'The sequence of its latest event, or 0.' }),
     queued: Type.Integer({ minimum: 0, description: 'The messages in its mailbox.' }),
@@ -122,6 +125,7 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
     retryAt: new Date(retryAtMs).toISOString(),
     reason,
   })),
+  ...(actor.isTruncated && { isTruncated: true }),
   storageBytes: actor.storageBytes,
   lastEvent: actor.lastEvent,
   queued: actor.queued,

@@ -23,6 +23,8 @@ export interface Problem {
   readonly column?: number;
 }
 
+const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
+
 const TITLES: Readonly<Record<number, string>> = {
   400: 'Bad request',
   401: 'Unauthorized',
@@ -93,10 +95,20 @@ export function sendProblem(
   };
   const waitS = Math.ceil(retryAfterMs / 1_000);
   if (retryable) response.setHeader('retry-after', String(Math.max(1, waitS)));
-  // Closing the connection avoids reading the rest of a rejected body.
-  if (response.req.method === 'POST' && !response.req.complete)
-    response.setHeader('connection', 'close');
+  if (response.req.method === 'POST' && !response.req.complete) skipBody(response, error);
   sendJson(response, status, problem, 'application/problem+json');
+}
+
+/**
+ * Closing the connection avoids reading the rest of a rejected body, but a client that is still sending
+ * may then miss the response. So the body of an invalid request is discarded instead, unless it is huge.
+ */
+function skipBody(response: ServerResponse, { code }: SkeinError): void {
+  const { req: request } = response;
+  const isDiscarded =
+    code === 'ARGUMENT_INVALID' && Number(request.headers['content-length']) <= DISCARDED_BYTES_MAX;
+  if (isDiscarded) request.resume();
+  else response.setHeader('connection', 'close');
 }
 
 /** Sends each string as one server-sent event, with backpressure. */

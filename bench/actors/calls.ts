@@ -1,12 +1,13 @@
 /**
  * Measures durable calls per second with 32 calls in flight, for a sandboxed actor, a trusted actor
  * and Restate's virtual objects. One client calls all three by HTTP, first on a single node and then
- * across the nodes of a cluster of three. Every reply and the final counts are checked.
+ * across the nodes of a cluster of three. Every reply and the final counts are checked. Each round starts
+ * both systems anew, one after the other, and the table has the medians.
  *
- *     node bench/actors/calls.ts [--seconds=5] [--on=node|cluster] [--only=Skein]
+ *     node bench/actors/calls.ts [--rounds=3] [--seconds=5] [--on=node|cluster] [--only=Skein]
  */
 import { parseArgs } from 'node:util';
-import { lineOf, type Measured } from '../harness/statistics.ts';
+import { lineOf, type Measured, median } from '../harness/statistics.ts';
 import { type Deployment, measure, type Workload } from './parts/load.ts';
 import { startRestate } from './parts/restate.ts';
 import { startSkein } from './parts/skein.ts';
@@ -30,20 +31,22 @@ const { values: options } = parseArgs({
     seconds: { type: 'string', default: '5' },
     on: { type: 'string' },
     only: { type: 'string' },
-    // `npm run bench` passes this to every benchmark. This one is long enough for a single round.
-    rounds: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
   },
 });
 const measureMs = 1_000 * Number(options.seconds);
+const rounds = Number(options.rounds);
 const setups = SETUPS.filter(({ id }) => (options.on ?? id) === id);
 const print = (text: string): boolean => process.stderr.write(`${text}\n`);
-if (!(measureMs > 0) || setups.length === 0) {
-  print('--seconds must be a positive number, and --on must be node or cluster');
+if (!(measureMs > 0 && rounds >= 1) || setups.length === 0) {
+  print('--seconds and --rounds must be positive numbers, and --on must be node or cluster');
   process.exit(2);
 }
 const hasRestate = options.only?.split(',').includes('Restate') ?? true;
 
+/** The measurements of all rounds, by counter and workload. */
 type Results = Map<string, readonly Measured[]>;
+const keyOf = (counter: string, workload: string): string => `${counter}, ${workload}`;
 
 /** Measures each workload on each of the deployment's counters, and then stops it. */
 async function measureAll(deployment: Deployment, results: Results): Promise<void> {
@@ -51,13 +54,12 @@ async function measureAll(deployment: Deployment, results: Results): Promise<voi
     for (const counter of deployment.counters) {
       print(`  ${counter.name}: warming up`);
       await measure(counter, WARM_UP, WARM_UP_ROUNDS * measureMs);
-      const found: Measured[] = [];
       for (const workload of WORKLOADS) {
         const measured = await measure(counter, workload, measureMs);
-        print(`  ${counter.name}, ${workload.name}: ${Math.round(measured.value)} calls/s`);
-        found.push(measured);
+        const key = keyOf(counter.name, workload.name);
+        print(`  ${key}: ${Math.round(measured.value)} calls/s`);
+        results.set(key, [...(results.get(key) ?? []), measured]);
       }
-      results.set(counter.name, found);
     }
   } finally {
     await deployment.end();
@@ -66,8 +68,11 @@ async function measureAll(deployment: Deployment, results: Results): Promise<voi
 
 function tableOf(setup: string, results: Results): string {
   const header = [`calls/s on ${setup}`, 'Restate', 'sandboxed', 'trusted', 'sandboxed / Restate'];
-  const rows = WORKLOADS.map(({ name, goal }, at) => {
-    const rates = header.slice(1, 4).map((each) => results.get(each)?.[at]?.value);
+  const rows = WORKLOADS.map(({ name, goal }) => {
+    const rates = header.slice(1, 4).map((counter) => {
+      const all = results.get(keyOf(counter, name));
+      return all && median(all.map(({ value }) => value));
+    });
     const [restate, sandboxed = 0] = rates;
     const ratio = restate === undefined ? undefined : sandboxed / restate;
     const verdict =
@@ -82,11 +87,11 @@ function tableOf(setup: string, results: Results): string {
 
 function writeLines(setup: string, results: Results): void {
   for (const kind of ['sandboxed', 'trusted'])
-    for (const [at, { name }] of WORKLOADS.entries()) {
-      const [own, other] = [results.get(kind)?.[at], results.get('Restate')?.[at]];
+    for (const { name } of WORKLOADS) {
+      const [own, other] = [results.get(keyOf(kind, name)), results.get(keyOf('Restate', name))];
       if (!own || !other) continue;
       const about = { suite: 'actors', metric: `${kind}, ${name}, ${setup}`, unit: 'calls/s' };
-      const line = lineOf({ ...about, own: [own], baseline: 'Restate', other: [other] });
+      const line = lineOf({ ...about, own, baseline: 'Restate', other });
       process.stdout.write(`${JSON.stringify(line)}\n`);
     }
 }
@@ -94,12 +99,14 @@ function writeLines(setup: string, results: Results): void {
 const tables: string[] = [];
 for (const { name, nodes } of setups) {
   const results: Results = new Map();
-  if (hasRestate) {
-    print(`Starting Restate on ${name}`);
-    await measureAll(await startRestate(nodes), results);
+  for (let round = 1; round <= rounds; round++) {
+    if (hasRestate) {
+      print(`Round ${round} of ${rounds}: starting Restate on ${name}`);
+      await measureAll(await startRestate(nodes), results);
+    }
+    print(`Round ${round} of ${rounds}: starting Skein on ${name}`);
+    await measureAll(await startSkein(nodes), results);
   }
-  print(`Starting Skein on ${name}`);
-  await measureAll(await startSkein(nodes), results);
   writeLines(name, results);
   tables.push(tableOf(name, results));
 }

@@ -106,5 +106,8 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
         `  ${reason}`,
       ]),
     ),
+    ...(actor.isTruncated
+      ? ['Only the first 1,000 reminders and failed messages are listed.']
+      : []),
   ];
 }

@@ -5,7 +5,10 @@
  * agree without communicating. Nodes with different candidates may disagree, which is safe:
  * placement only suggests an owner, and the lease decides.
  */
+
 import { hash } from 'node:crypto';
+import { inspect } from 'node:util';
+import { type Failure, failure } from '../../contracts/index.ts';
 
 /** A node that may own keys. */
 export interface Candidate {
@@ -21,6 +24,17 @@ export interface Candidate {
 export interface PlacementRules {
   /** Restricts placement to nodes with all of these labels. By default any node qualifies. */
   readonly requiredLabels?: Readonly<Record<string, string>>;
+}
+
+/** Fails with ARGUMENT_INVALID. A label without a value would match every node that lacks it. */
+export function checkRequiredLabels(labels: unknown): Failure | undefined {
+  const invalid = (argument: string, found: unknown, expected: string): Failure =>
+    failure('ARGUMENT_INVALID', { argument, found: inspect(found).slice(0, 100), expected });
+  if (Object.prototype.toString.call(labels) !== '[object Object]')
+    return invalid('requiredLabels', labels, "an object such as { zone: 'eu' }");
+  const [name, value] =
+    Object.entries(labels as object).find(([, each]) => typeof each !== 'string') ?? [];
+  return name === undefined ? undefined : invalid(`requiredLabels/${name}`, value, 'a string');
 }
 
 /**

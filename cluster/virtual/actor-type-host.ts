@@ -126,7 +126,9 @@ export class ActorTypeHost {
     const hosted = this.#partitions.get(partition);
     if (!hosted?.isOpen)
       return notHere(
-        this.#placed.problemOf(partition)?.message ?? "the actor's partition is not on this node",
+        this.#placed.problemOf(partition)?.message ??
+          this.#labelProblem() ??
+          "the actor's partition is not on this node",
       );
     // A query must not report an actor as empty whose rows have yet to arrive.
     if (isRequest(type) && type !== '$import' && !placement.isComplete(kind))
@@ -189,17 +191,27 @@ export class ActorTypeHost {
     this.#waiting.release((each) => each === number);
   }
 
-  #weight(): number {
-    const { candidates, system, halted } = this.#dependencies;
-    const own = candidates().find(({ node }) => node === system.node);
+  #self(): Candidate | undefined {
+    const { candidates, system } = this.#dependencies;
+    return candidates().find(({ node }) => node === system.node);
+  }
+
+  /** Returns why this node's labels do not fit the type, if they do not. */
+  #labelProblem(own = this.#self()): string | undefined {
     const required = Object.entries(this.#type.definition.requiredLabels ?? {});
-    const isEligible =
-      own && !halted?.() && required.every(([name, value]) => own.labels[name] === value);
+    const missing = own && required.find(([name, value]) => own.labels[name] !== value);
+    return missing && `this node lacks the label ${missing.join('=')}, which the type requires`;
+  }
+
+  #weight(): number {
+    const own = this.#self();
+    const isEligible = own && !this.#dependencies.halted?.() && !this.#labelProblem(own);
     return isEligible && own.weight > 0 ? Math.min(own.weight, Number.MAX_SAFE_INTEGER) : 0;
   }
 
   #objection(): string | undefined {
-    if (this.#weight() === 0) return 'this node is not a placement candidate';
+    if (this.#weight() === 0)
+      return this.#labelProblem() ?? 'this node is not a placement candidate';
     const isComplete = this.#dependencies.placement.isComplete(this.#type.definition.kind);
     return isComplete ? undefined : STILL_MOVING;
   }

@@ -50,6 +50,7 @@ export class Backlog {
 
   /** Returns the oldest messages. */
   first(max: number): readonly Pick<Ticket, 'type' | 'payload'>[] {
+    if (this.#tickets.size === 0) return [];
     const oldest = this.#tickets.values().take(max);
     return Array.from(oldest, ({ type, payload }) => ({ type, payload }));
   }

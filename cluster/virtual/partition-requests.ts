@@ -115,10 +115,12 @@ export class PartitionRequests {
 
   #inspect(key: string): ActorInspection {
     const view = this.#written(key);
-    const valuesOf = <T>(prefix: string): T[] =>
-      Array.from(Iterator.from(view.range(withPrefix(prefix))).take(LIST_MAX), ([, text]) =>
-        JSON.parse(text),
-      );
+    let isTruncated: true | undefined;
+    const valuesOf = <T>(prefix: string): T[] => {
+      const rows = [...Iterator.from(view.range(withPrefix(prefix))).take(LIST_MAX + 1)];
+      if (rows.length > LIST_MAX) isTruncated = true;
+      return rows.slice(0, LIST_MAX).map(([, text]) => JSON.parse(text));
+    };
     const reminders = valuesOf<Reminder>(FIELD.reminder).map(
       ({ name, dueAtMs, everyMs, payload, retry }) => ({
         name,
@@ -133,6 +135,7 @@ export class PartitionRequests {
       ...readField<StoredState>(view, FIELD.state),
       reminders,
       failedMessages: valuesOf<FailedMessage>(FIELD.failedMessage),
+      isTruncated,
       storageBytes: readField<number>(view, FIELD.size) ?? 0,
       lastEvent: lastEventIn(view),
       queued: this.#home.queuedFor(key),

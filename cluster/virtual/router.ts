@@ -128,7 +128,7 @@ export class Router {
   #whyNoOwner(kind: string): string {
     const { placement } = this.#parts;
     if (!placement.isKnown() || placement.hosts().has(kind))
-      return 'no reachable node owns its partition';
+      return 'no reachable node owns its partition, or has the labels that its type requires';
     return placement.wasHostedElsewhere(kind)
       ? 'the nodes that hosted its type have stopped'
       : NO_HOST;

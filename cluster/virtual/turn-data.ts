@@ -139,13 +139,25 @@ export class TurnData {
 
 export const invalid = (argument: string, found: string, expected: string): SkeinException =>
   new SkeinException(
-    skeinError('ARGUMENT_INVALID', { argument, found: found.slice(0, 100), expected }),
+    skeinError('ARGUMENT_INVALID', {
+      argument,
+      found: found.slice(0, 100).toWellFormed(),
+      expected,
+    }),
   );
 
-function storageField(argument: string, key: unknown, bytesMin = 1): string {
+/** A bound of a range may be empty, or a key with a suffix. */
+const BOUND_BYTES = [0, 2 * LIMITS.actorStorageKeyBytes] as const;
+const KEY_BYTES = [1, LIMITS.actorStorageKeyBytes] as const;
+
+function storageField(
+  argument: string,
+  key: unknown,
+  [bytesMin, bytesMax]: readonly [number, number] = KEY_BYTES,
+): string {
   const bytes = typeof key === 'string' && key.isWellFormed() ? Buffer.byteLength(key) : -1;
-  if (bytes >= bytesMin && bytes <= LIMITS.actorStorageKeyBytes) return FIELD.storage + key;
-  const expected = `a string of ${bytesMin} to ${LIMITS.actorStorageKeyBytes} bytes of well-formed Unicode`;
+  if (bytes >= bytesMin && bytes <= bytesMax) return FIELD.storage + key;
+  const expected = `a string of ${bytesMin} to ${bytesMax} bytes of well-formed Unicode`;
   throw invalid(argument, typeof key === 'string' ? JSON.stringify(key) : typeof key, expected);
 }
 
@@ -154,15 +166,16 @@ function checkRange(range: StorageRange): StorageRange {
     throw invalid('range', String(range), 'an object');
   const unknown = Object.keys(range).find((name) => !RANGE_OPTIONS.has(name));
   if (unknown) throw invalid('range', `the option ${unknown}`, [...RANGE_OPTIONS].join(', '));
-  const { limit = RANGE_DEFAULT } = range;
+  const { limit = RANGE_DEFAULT, reverse = false } = range;
+  if (typeof reverse !== 'boolean') throw invalid('reverse', String(reverse), 'true or false');
   if (Number.isInteger(limit) && limit >= 1 && limit <= RANGE_MAX) return range;
   throw invalid('limit', String(limit), `an integer from 1 to ${RANGE_MAX}`);
 }
 
 function fieldsIn({ prefix = '', start = '', end, reverse }: StorageRange): FieldRange {
-  const { from, to } = withPrefix(storageField('prefix', prefix, 0));
-  const first = storageField('start', start, 0);
-  const last = end === undefined ? to : storageField('end', end, 0);
+  const { from, to } = withPrefix(storageField('prefix', prefix, BOUND_BYTES));
+  const first = storageField('start', start, BOUND_BYTES);
+  const last = end === undefined ? to : storageField('end', end, BOUND_BYTES);
   return {
     from: compareTexts(first, from) > 0 ? first : from,
     to: compareTexts(last, to) < 0 ? last : to,

@@ -27,7 +27,7 @@ import { treeOf } from '../../supervisor/index.ts';
 import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
 import { claimDelaysOf } from '../ownership/ownership.ts';
-import type { Candidate } from '../ownership/placement.ts';
+import { type Candidate, checkRequiredLabels } from '../ownership/placement.ts';
 import { ActivationBudget } from './activations.ts';
 import { type ActorQueries, actorQueries } from './actor-queries.ts';
 import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
@@ -444,7 +444,8 @@ export class VirtualActors {
     return success(router);
   }
 
-  #checkRegistration({ kind, receive }: AnyVirtualDefinition): Result<never> | undefined {
+  #checkRegistration(definition: AnyVirtualDefinition): Result<never> | undefined {
+    const { kind, receive, requiredLabels } = definition;
     const { system } = this.#options;
     const reserved = Object.keys(receive).find((type) => type.startsWith('$'));
     if (this.#isClosed) return failure('SYSTEM_STOPPING', { thread: system.thread });
@@ -456,6 +457,8 @@ export class VirtualActors {
       );
     if (reserved !== undefined)
       return invalid('receive', reserved, 'message types that do not start with $');
+    const invalidLabels = checkRequiredLabels(requiredLabels ?? {});
+    if (invalidLabels) return invalidLabels;
     if (this.#kinds.has(kind)) return failure('NAME_TAKEN', { actor: `skein://${kind}` });
     if (this.#kinds.size >= LIMITS.virtualKinds)
       return failure('OVERLOADED', {

@@ -11,7 +11,8 @@ export interface VirtualAddress {
 
 const SCHEME = 'skein://';
 const KIND = /^[A-Za-z][A-Za-z0-9_-]{0,63}$/;
-const KEY_BYTES_MAX = 1_024;
+/** The size limit of a key, which for a durable actor includes its tenant. */
+export const KEY_BYTES_MAX = 1_024;
 
 /** Formats the address of a virtual actor. */
 export const formatVirtualAddress = ({ kind, key }: VirtualAddress): string =>
@@ -44,7 +45,7 @@ export function checkAddress(kind: unknown, key: unknown): Failure | undefined {
   const invalid = (argument: string, found: unknown, expected: string) =>
     failure('ARGUMENT_INVALID', {
       argument,
-      found: String(JSON.stringify(found)).slice(0, 100),
+      found: String(JSON.stringify(found)).slice(0, 100).toWellFormed(),
       expected,
     });
   if (typeof kind !== 'string' || !isKind(kind))

@@ -126,12 +126,15 @@ export const DESCRIBED_LIMITS: Readonly<
   },
   'Durable and virtual actors': {
     actorStorageBytes: ['Storage and reminders of an actor', 'ACTOR_STORAGE_FULL'],
-    actorStorageKeyBytes: ['A storage key', 'ARGUMENT_INVALID'],
+    actorStorageKeyBytes: ['A storage key', 'the turn fails'],
     actorValueBytes: [
       'A stored value, or the payload of a reminder, event or durable message',
       'ACTOR_STORAGE_FULL',
     ],
-    actorTurnBytes: ['The writes of a turn, or the entries of one `range`', 'ACTOR_STORAGE_FULL'],
+    actorTurnBytes: [
+      'The writes of a turn, or the entries of one `range` of a virtual actor',
+      'ACTOR_STORAGE_FULL',
+    ],
     virtualTurnMs: ['Duration of a turn', 'the turn fails'],
     actorEvents: ['Events kept per actor', 'the oldest expire'],
     actorEventsMs: ['Retention of events', 'the oldest expire'],

@@ -7,6 +7,7 @@ import { withNats } from '../support/with-nats.ts';
 const DRILLS = [
   'ten-nodes',
   'durability',
+  'transfers',
   'crashes',
   'replays',
   'egress',

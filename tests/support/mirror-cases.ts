@@ -20,6 +20,17 @@ export const MIRROR_CASES: readonly (readonly [string, (call: Calls) => Promise<
     },
   ],
   [
+    'pages past the longest storage key, and refuses a longer one and invalid options',
+    async (call) => {
+      const longest = 'é'.repeat(512);
+      await Promise.all([call.put(longest), call.put('ü')]);
+      expect(await call.range({ start: `${longest}\0` })).toEqual(['ü']);
+      await expectError(call.put(`${longest}e`), 'SKILL_OUTPUT_INVALID', 'at most 1024 bytes');
+      await expectError(call.range({ reverse: 'yes' }), 'SKILL_OUTPUT_INVALID', 'true or false');
+      await expectError(call.range('a'), 'SKILL_OUTPUT_INVALID', 'an object of options');
+    },
+  ],
+  [
     'lets a method call another through `this`',
     async (call) => expect(await call.viaThis()).toBe('1'),
   ],

@@ -88,6 +88,9 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
         <Payload value={actor.state} />
       </section>
       <Reminders reminders={actor.reminders} />
+      {actor.isTruncated && (
+        <p class="dim">Only the first 1,000 reminders and failed messages are listed.</p>
+      )}
     </>
   );
 }

@@ -68,6 +68,21 @@ it('names every called actor in the audit log, also when calls share a record', 
   expect(new Set(await audited())).toEqual(new Set(names.map((name) => `mirror/${name}`)));
 });
 
+it('says how long a key may be', async () => {
+  await expect(mirrorAt('😀'.repeat(256)).call.see()).rejects.toThrow('at most 1016 bytes');
+});
+
+it('answers a client that sends the whole of an oversized body before it reads', async () => {
+  const socket = connect(Number(new URL(url).port), '127.0.0.1').pause();
+  onTestFinished(() => void socket.destroy());
+  const body = 'x'.repeat(20 * 1024 * 1024);
+  const head = `POST /v1/actors/mirror HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer ${key}`;
+  socket.on('error', () => undefined);
+  const request = `${head}\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+  expect(await new Promise((sent) => socket.write(request, sent))).toBeFalsy();
+  expect(String(await once(socket.resume(), 'data'))).toContain('ARGUMENT_INVALID');
+});
+
 it('suggests the nearest method, and counts the turn as failed', async () => {
   const failedTurns = () => gateway.node.virtual.statistics()[0]?.failedTurns ?? 0;
   const before = failedTurns();

@@ -309,9 +309,19 @@ describe('a virtual actor', () => {
     const placed = { ...account, kind: 'placed', requiredLabels: { zone: 'a' } };
     valueIn(await run(actors.register(placed)));
     const handle = actors.get(placed, 'k');
-    expect(errorOf(await ask(handle.ask('read')))).toBe('not-delivered VIRTUAL_UNREACHABLE');
+    const refused = await ask(handle.ask('read'));
+    expect(errorOf(refused)).toBe('not-delivered VIRTUAL_UNREACHABLE');
+    expect(() => answer(refused)).toThrow('lacks the label zone=a');
     only[0] = { node: 'n-1', labels: { zone: 'a' }, weight: 1 };
     expect(answer(await ask(handle.ask('read'))).balance).toBe(0);
+  });
+
+  it.each(
+    ['eu', ['a'], { zone: 5 }, { zone: undefined }, new Map([['zone', 'a']])].map((each) => [each]),
+  )('rejects the required labels %o', async (requiredLabels) => {
+    const { actors, run } = await world();
+    const placed = { ...account, kind: 'placed', requiredLabels };
+    expect(codeIn(await run(actors.register(placed as never)))).toBe('ARGUMENT_INVALID');
   });
 
   it('rejects a duplicate, invalid or unknown type, and an oversized key', async () => {
@@ -393,6 +403,12 @@ describe('a reminder', () => {
     valueIn(await run(actors.register(alarm)));
     answer(await ask(actors.get(alarm, 'busy').ask('set', 1_200)));
     answer(await ask(actors.get(alarm, 'quiet').ask('set', 1)));
+    const inspect = async (key: string) => valueIn(await actors.queries.inspect('alarm', key));
+    expect(await inspect('busy')).toMatchObject({
+      reminders: { length: 1_000 },
+      isTruncated: true,
+    });
+    expect(await inspect('quiet')).not.toHaveProperty('isTruncated');
     await time.advance(300);
     expect([fired.get('quiet'), (fired.get('busy') ?? 0) < 1_000]).toEqual([1, true]);
     await time.advance(60_000);
