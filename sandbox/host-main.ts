@@ -275,11 +275,16 @@ function hasGrownTooFar(): boolean {
   return nowBytes > freshBytes + retainedBytesMax() + GROWTH_BYTES_MAX;
 }
 
-const mayStayResident = (end: RunEnd, { memoryMiB }: Realm): boolean =>
-  end.ending?.kind === 'value' &&
-  end.mayKeepRealm === true &&
-  isReusable(end, memoryMiB) &&
-  !hasGrownTooFar();
+/**
+ * Only the used part of the heap counts. Its total size passes the threshold with the first collection
+ * of short-lived objects, which every busy realm reaches.
+ */
+function mayStayResident(end: RunEnd, { isolate, memoryMiB }: Realm): boolean {
+  if (end.ending?.kind !== 'value' || end.mayKeepRealm !== true || isolate.isDisposed) return false;
+  const heap = isolate.getHeapStatisticsSync();
+  const heapBytes = heap.used_heap_size + heap.externally_allocated_size;
+  return isReusable({ ...end, heapBytes }, memoryMiB) && !hasGrownTooFar();
+}
 
 /**
  * An isolate that retains more than this is discarded, which is cheaper than collecting its

@@ -125,7 +125,7 @@ export class TurnLane {
     this.#calls++;
     const release = (): void => {
       this.#calls--;
-      if (this.#waiting.length > 0) this.#flushSoon();
+      if (this.#calls === 0 && this.#waiting.length > 0) this.#flushSoon();
     };
     void within(this.#timers, HOLD_MS, call).then(release, release);
     return call;

@@ -76,6 +76,16 @@ describe('a resident context', () => {
     }
   });
 
+  test('outlives the garbage of its turns, but not what they accumulate', async () => {
+    const { go } = await warmed();
+    const garbage = 'for (let at = 0; at < 1_000; at++) kept = new Array(250).fill(0.5); null';
+    for (let turn = 2; turn <= 30; turn++) expect(await go(garbage)).toEqual([turn, null]);
+    const leak = '(globalThis.all ??= []).push(new Array(131_072).fill(0.5))';
+    const leakedMiB: number[] = [];
+    for (let turn = 0; turn < 30; turn++) leakedMiB.push(((await go(leak)) as number[])[1] ?? 0);
+    expect(Math.max(...leakedMiB)).toBeLessThanOrEqual(12);
+  });
+
   test('is discarded after a turn that fails, touches a limit, leaves work or holds much memory', async () => {
     const { go } = await warmed();
     const turns: [string, Json][] = [
