@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { type Result, success } from '../contracts/index.ts';
 import type { NodeEndpoints, NodeOptions, SkeinNode } from '../runtime/index.ts';
-import { startControlServer } from './control/server.ts';
+import { directRequests, startControlServer } from './control/server.ts';
 import type { HttpExtension } from './http/extension.ts';
 
 /**
@@ -34,6 +34,7 @@ export async function serveEmbedded(
     names: http.names,
     tls: http.tls,
     behindProxy: http.behindProxy,
+    direct: directRequests(node),
     extensions: await loadExtensions(),
     warn: (message) => log.warn(message),
   });

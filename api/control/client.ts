@@ -22,10 +22,12 @@ import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 import { Channel } from './channel.ts';
 import {
+  ACTOR_CALLS_PATH,
   ALIVE_PATH,
   CHANNEL_PATH,
   type ControlSocket,
   controlSocket,
+  type DirectRequest,
   folderProblem,
   type RedeployLine,
   type RunLine,
@@ -67,7 +69,10 @@ const STAND_IN_MS = 10_000;
  * Must not fail with NODE_UNREACHABLE once sent: the caller would retry, and the actor would get
  * the message twice.
  */
-const ACTOR_MESSAGES: ReadonlySet<string> = new Set(['POST /v1/actors', 'POST /v1/actor-calls']);
+const ACTOR_MESSAGES: ReadonlySet<string> = new Set([
+  'POST /v1/actors',
+  `POST ${ACTOR_CALLS_PATH}`,
+]);
 const CLOSED_EARLY = 'the node closed the connection before responding';
 
 /**
@@ -95,6 +100,7 @@ export class ControlClient {
   #socket: ControlSocket;
   /** Replaces the socket. */
   #remote: RemoteApi | undefined;
+  #direct: DirectRequest | undefined;
   #aliveMs = Number.NEGATIVE_INFINITY;
   /** The liveness probe in progress, which concurrent requests share. */
   #probe: Promise<Result<void>> | undefined;
@@ -120,6 +126,13 @@ export class ControlClient {
     return client;
   }
 
+  /** Returns a client for a node in this process, which gets the messages for actors without the socket. */
+  static beside(dataDir: string, direct: DirectRequest): ControlClient {
+    const client = new ControlClient(dataDir);
+    client.#direct = direct;
+    return client;
+  }
+
   /** Returns whether a process answers on the socket. `isFresh` bypasses the cached probe. */
   async isAnswering(isFresh = false): Promise<boolean> {
     if (isFresh) this.#aliveMs = Number.NEGATIVE_INFINITY;
@@ -139,6 +152,8 @@ export class ControlClient {
    * have no parameters and must not depend on the working directory.
    */
   async postFrequent<T>(path: string, body: object): Promise<Result<T>> {
+    if (this.#direct && path === ACTOR_CALLS_PATH)
+      return this.#direct(path, body) as Promise<Result<T>>;
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#remote || this.#standIn !== undefined) return this.post(path, body);

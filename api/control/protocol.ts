@@ -9,6 +9,7 @@ import { join, resolve } from 'node:path';
 import {
   type Failure,
   failure,
+  type Result,
   type SkeinError,
   type StructuredOutcome,
 } from '../../contracts/index.ts';
@@ -27,6 +28,12 @@ export const SUPERVISE_PATH = '/v1/supervisor';
 
 /** A client upgrades a request to this path into a channel for many requests; see `channel.ts`. */
 export const CHANNEL_PATH = '/v1/channel';
+
+/** Checks the policy for a client of the HTTP API, and then sends its message to an actor. */
+export const ACTOR_CALLS_PATH = '/v1/actor-calls';
+
+/** Answers a POST request in the node's own process. */
+export type DirectRequest = (path: string, body: object) => Promise<Result<unknown>>;
 
 /** The route of the HTTP API that carries control requests from another machine. */
 export const REMOTE_CONTROL_PATH = '/v1/control';

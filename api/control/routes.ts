@@ -60,6 +60,7 @@ import {
   queryGroup,
   traceOfGroup,
 } from './group-queries.ts';
+import { ACTOR_CALLS_PATH } from './protocol.ts';
 
 type Answer = Result<unknown> | Promise<Result<unknown>>;
 
@@ -463,7 +464,7 @@ export const ROUTES: readonly Route[] = [
     node: (node, { body }) => node.askExposed(body as ActorMessage),
     group: oneNode,
   }),
-  post('/v1/actor-calls', closed({ call: ApiCall, message: Type.Unknown() }), {
+  post(ACTOR_CALLS_PATH, closed({ call: ApiCall, message: Type.Unknown() }), {
     node: async (node, { body: { call, message } }) => {
       const permitted = await node.query({ kind: 'permit', ...call });
       return permitted.ok ? node.askExposed(message as ActorMessage) : permitted;

@@ -10,7 +10,7 @@ import type { ChannelHandler } from './channel.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
-import { controlSocket, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
+import { controlSocket, type DirectRequest, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
@@ -104,6 +104,13 @@ export function startGroupServer(
   };
   const onChannelRequest = channelHandler((route, call) => route.group(group, call));
   return listenForControl(dataDir, answer, undefined, onChannelRequest);
+}
+
+/** Returns the function that serves a node's frequent requests without a socket. */
+export function directRequests(node: SkeinNode): DirectRequest {
+  const handle = channelHandler((route, call) => route.node?.(node, call));
+  const { signal } = new AbortController();
+  return (path, body) => handle(path, body, signal);
 }
 
 /** Serves the POST routes that have no parameters and do not stream. */

@@ -3,7 +3,7 @@
  * once, when it is created.
  */
 
-import { hash } from 'node:crypto';
+import { hash, timingSafeEqual } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -70,6 +70,8 @@ export class ApiKeys {
   /** The keys in effect, by ID, and the values from which they were computed. */
   #keys: ReadonlyMap<string, ApiKey> = new Map();
   #sources: readonly unknown[] = [];
+  /** The keys that have matched their hash since the keys in effect last changed. */
+  readonly #verified = new Map<string, ApiKey>();
   #checkedMs = Number.NEGATIVE_INFINITY;
   readonly #onBroken: (error: SkeinError) => void;
   #lastReported = '';
@@ -163,19 +165,24 @@ export class ApiKeys {
 
   /** Returns the caller that a key identifies, or undefined if the key is unknown or expired. */
   callerOf(key: string): Caller | undefined {
-    const [, id] = /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key) ?? [];
+    const id = this.#verified.get(key)?.id ?? /^skein_([0-9a-f]{8})_[0-9a-f]{64}$/.exec(key)?.[1];
     if (id === undefined) return undefined;
     this.#refresh();
     const problem = this.#problem;
     if (problem && problem.message !== this.#lastReported) this.#onBroken(problem);
     this.#lastReported = problem?.message ?? '';
     const found = this.#keys.get(id);
-    if (!found) return undefined;
-    // The time of this comparison can reveal a part of the hash, but nothing of the key.
-    const isSame = hash('sha256', key) === found.hash;
-    const isExpired = found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs();
-    if (!isSame || isExpired) return undefined;
+    if (!found || !this.#isKeyOf(key, found)) return undefined;
+    if (found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs())
+      return undefined;
     return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };
+  }
+
+  #isKeyOf(key: string, found: ApiKey): boolean {
+    if (this.#verified.get(key) === found) return true;
+    const isSame = timingSafeEqual(hash('sha256', key, 'buffer'), Buffer.from(found.hash, 'hex'));
+    if (isSame) this.#verified.set(key, found);
+    return isSame;
   }
 
   #refresh(): void {
@@ -188,8 +195,10 @@ export class ApiKeys {
     if (own.ok) this.#own = own.value;
     this.#problem = own.ok ? (revoked.ok ? undefined : revoked.error) : own.error;
     const sources = [this.#own, this.#cluster.current(), revoked.ok ? revoked.value : []] as const;
-    if (sources.some((source, at) => source !== this.#sources[at]))
+    if (sources.some((source, at) => source !== this.#sources[at])) {
       this.#keys = keysInEffect(...sources);
+      this.#verified.clear();
+    }
     this.#sources = sources;
   }
 

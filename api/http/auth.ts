@@ -9,7 +9,7 @@ import type { ActorMessage } from '../../actors/index.ts';
 import { failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
 import { WEBSOCKET_PROTOCOL } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
-import { isUnknownRoute } from '../control/protocol.ts';
+import { ACTOR_CALLS_PATH, isUnknownRoute } from '../control/protocol.ts';
 import { type ActorTokens, isActorToken } from './actor-tokens.ts';
 import type { ApiKeys, Caller } from './api-keys.ts';
 import { LOOPBACK } from './listen-address.ts';
@@ -142,7 +142,7 @@ export async function askPermitted(
   const { node, caller } = asker;
   const on = `${message.skill}/${message.key}`.slice(0, TARGET_LENGTH_MAX);
   const call = apiCallOf(caller, operation, on);
-  const reply = await node.postFrequent('/v1/actor-calls', { call, message });
+  const reply = await node.postFrequent(ACTOR_CALLS_PATH, { call, message });
   if (reply.ok || !isUnknownRoute(reply.error)) return reply;
   // The node is of an earlier release.
   const permitted = await permit(asker, operation, on);

@@ -7,7 +7,7 @@ import { type HttpServer, type HttpServerOptions, startHttpServer } from './serv
 export interface GatewayOptions
   extends Pick<
     HttpServerOptions,
-    'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'behindProxy' | 'extensions'
+    'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'behindProxy' | 'extensions' | 'direct'
   > {
   /** Reports a problem that the operator must fix. The server keeps running. */
   readonly warn: (message: string) => void;

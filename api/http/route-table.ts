@@ -34,7 +34,8 @@ export class RouteTable<Route extends { readonly method: string; readonly path: 
   find(method: string | undefined, path: string): Match<Route> | undefined {
     for (const entry of this.#entries) {
       const id = entry.route.method === method ? idIn(path, entry) : undefined;
-      if (id !== undefined) return { route: entry.route, id: decodeLeniently(id) };
+      if (id !== undefined)
+        return { route: entry.route, id: id.includes('%') ? decodeLeniently(id) : id };
     }
     return undefined;
   }
@@ -50,9 +51,10 @@ export class RouteTable<Route extends { readonly method: string; readonly path: 
 /** Returns undefined if the path does not match. */
 function idIn(path: string, { before, after }: Entry<unknown>): string | undefined {
   if (after === undefined) return path === before ? '' : undefined;
+  if (path.length <= before.length + after.length) return undefined;
   if (!path.startsWith(before) || !path.endsWith(after)) return undefined;
   const id = path.slice(before.length, path.length - after.length);
-  return id !== '' && id.length <= ID_MAX && !id.includes('/') ? id : undefined;
+  return id.length <= ID_MAX && !id.includes('/') ? id : undefined;
 }
 
 /** Returns the path of a request, without its query. */

@@ -286,7 +286,8 @@ export function createRouter(options: RouterOptions): Router {
     const method = isPreflight ? headers['access-control-request-method'] : request.method;
     const tokenOperation = tokenOperations.find(method, path)?.route;
     const isClientModule = path === CLIENT_MODULE_PATH;
-    if (tokenOperation || isClientModule) allowAnyOrigin(response);
+    if (isClientModule || (tokenOperation && headers.origin !== undefined))
+      allowAnyOrigin(response);
     const isForAnyOrigin = tokenOperation ? isPreflight || hasActorToken(request) : isClientModule;
     const foreign = checkHostAndOrigin(isForAnyOrigin ? { host: headers.host } : headers, auth);
     if (foreign) return { ok: false, error: foreign };

@@ -15,6 +15,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { ControlClient } from '../control/client.ts';
+import type { DirectRequest } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
@@ -47,6 +48,8 @@ export interface HttpServerOptions {
   readonly names?: readonly string[];
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly version: string;
+  /** @internal Set if the node runs in this process. */
+  readonly direct?: DirectRequest;
   /** The routes of optional features. */
   readonly extensions?: readonly HttpExtension[];
   readonly subscriptions?: Partial<SubscriptionSettings>;
@@ -85,7 +88,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const behindProxy = options.behindProxy === true;
   const allowed = checkListenAddress({ host, hasTls: Boolean(tls), behindProxy });
   if (!allowed.ok) return allowed;
-  const node = new ControlClient(dataDir, () => undefined);
+  const node = options.direct
+    ? ControlClient.beside(dataDir, options.direct)
+    : new ControlClient(dataDir, () => undefined);
   const quotas = new Quotas(dataDir, ports, onTrouble);
   // Reports an invalid tenants.yaml now. The server still starts, so that tenants can read their runs.
   quotas.termsOf('');

@@ -1,5 +1,5 @@
 /** API keys follow changes that another process makes to their file. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -40,4 +40,12 @@ it('accepts no key after the file is deleted, even in quick succession', () => {
   rmSync(file);
   time.nowMs = 1_000;
   expect([keys.callerOf(key), keys.callerOf(key)]).toEqual([undefined, undefined]);
+});
+
+it('refuses a key that it has accepted once the file has another hash for its ID', () => {
+  const { keys, key, time, file } = setUp();
+  expect(keys.callerOf(key.replace(/.$/, (last) => (last === '0' ? '1' : '0')))).toBeUndefined();
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/[0-9a-f]{64}/, '0'.repeat(64)));
+  time.nowMs = 1_000;
+  expect(keys.callerOf(key)).toBeUndefined();
 });
