@@ -92,6 +92,7 @@ export class NodeLifecycle {
     await parts.traces.settle();
     await this.#endExport();
     await parts.virtual?.close();
+    rules.flushAudit();
     await parts.names.close();
     await halts.close();
     await parts.partitioned?.close();

@@ -105,6 +105,7 @@ export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { grantsPolicy } from './policy/grants-policy.ts';
 export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';
 export {
+  flushAudit,
   type PolicyRefs,
   runPolicyOf,
   type SkillPolicy,

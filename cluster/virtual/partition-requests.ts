@@ -63,15 +63,17 @@ export class PartitionRequests {
 
   /** Never rejects. */
   async serve(type: keyof Requests, key: string, payload: unknown): Promise<VirtualAnswer> {
+    let answer: VirtualAnswer;
     try {
       const value = await this.#serve(type, key, payload as never);
-      valueIn(await this.#home.partition.synced());
-      return value === undefined
-        ? notHere('the request must be repeated')
-        : { kind: 'answered', value };
+      answer =
+        value === undefined ? notHere('the request must be repeated') : { kind: 'answered', value };
     } catch (thrown) {
-      return { kind: 'refused', error: errorOf(thrown) };
+      answer = { kind: 'refused', error: errorOf(thrown) };
     }
+    // An error can reveal the rows too.
+    const synced = await this.#home.partition.synced();
+    return synced.ok ? answer : { kind: 'refused', error: synced.error };
   }
 
   committed(rows: readonly Row[]): void {

@@ -25,6 +25,7 @@ import {
   approversIn,
   auditActor,
   type Decision,
+  flushAudit,
   type NamedPolicy,
   POLICY_FILE,
   type PolicyInForce,
@@ -320,6 +321,11 @@ export class NodePolicy {
     }
     if (!isWritten && !this.#isClosed)
       this.#system.timers.after(POLL_MS, () => this.#record('audit.resumed', null));
+  }
+
+  /** Must be called before the audit actor stops. */
+  flushAudit(): void {
+    flushAudit(this.#system, this.refs);
   }
 
   close(): void {

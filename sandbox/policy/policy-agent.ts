@@ -63,6 +63,10 @@ export async function runPolicyOf(
   };
 }
 
+/** Sends the records that this thread still holds back to the audit log. */
+export const flushAudit = (system: ActorSystem, refs: PolicyRefs): void =>
+  agentOf(system, refs).flush();
+
 const agentOf = (system: ActorSystem, refs: PolicyRefs): PolicyAgent =>
   system.extension('policy', () => {
     const agent = new PolicyAgent(system, refs);

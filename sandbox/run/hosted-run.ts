@@ -478,7 +478,11 @@ export class HostedRun implements HostJob {
     if (divergence) return this.#diverged(divergence);
     if (this.#recorder.hasInherited(frame.seq) || this.#recorder.knows(frame))
       return this.#deliverAnswers();
-    // The re-execution diverged, so the run fails for the reason that ended its previous execution.
+    this.#failRepetition();
+  }
+
+  /** The re-execution diverged, so the run fails for the reason that ended its previous execution. */
+  #failRepetition(): void {
     const { ending } = this.#restart ?? {};
     const reason = ending && resultOf(redactedEnding(ending, this.#secrets), this.#facts);
     this.refuse(reason?.ok === false ? reason : exitFailure(KILLED, this.#facts), KILLED);
@@ -581,6 +585,9 @@ export class HostedRun implements HostJob {
     const result = resultOf(redactedEnding(ending, this.#secrets), this.#facts);
     const missing = ending.kind === 'limit' ? undefined : this.#replayer?.missing();
     if (missing) return this.#diverged(missing);
+    // Its state would not reflect a call that a module variable had caused.
+    const hasSkippedCalls = isResidentTurn(this.request) && this.#callsInHost < this.#calls;
+    if (result.ok && hasSkippedCalls) return this.#failRepetition();
     const exit = ending.kind === 'limit' ? { exit: { kind: ending.limit } } : {};
     const spentMs = cpuMs + (this.#restart?.cpuMs ?? 0);
     this.#finish(result, { ...exit, cpuMs: spentMs, heapBytes, limitTouched });

@@ -180,8 +180,10 @@ export class RunQueue {
     const spare = this.#spare;
     if (spare.isComputing || !(isHeld || spare.isAlive)) return;
     const next = this.#runs.values().find((run) => run.isRunnable && (isHeld || run.isRepeated));
-    if (next) spare.execute(next);
-    else if (isHeld) this.#announceCapacity();
+    if (!next) return isHeld ? this.#announceCapacity() : undefined;
+    // A call that may have started must not be declined, because it would be sent again.
+    this.#offered.delete(next);
+    spare.execute(next);
   }
 
   #announceCapacity(): void {

@@ -295,6 +295,16 @@ describe('a ctx that was kept from an earlier turn', () => {
     });
     expect(reads).toEqual(['object']);
   });
+
+  test('fails a turn that then leaves out a call', async () => {
+    const { reads, options } = store();
+    const { go } = await warmed(options);
+    await go('kept = ctx; 1');
+    expect(await go("kept ? ctx.kv.get('a').then(() => kept.kv.get('stale')) : 1")).toBe(
+      'SKILL_THREW',
+    );
+    expect(reads).toEqual(['a']);
+  });
 });
 
 describe('a resident turn that waits', () => {

@@ -136,10 +136,12 @@ async function openOwnTable(options: PlacementOptions): Promise<ActorTable> {
     }),
   );
   const earlier = dataDir && join(dataDir, EARLIER_FILE);
-  if (!earlier || !fs.existsSync(earlier)) return table;
-  const imported = await resultOf(() => importEarlierFile(earlier, table, options));
-  if (!imported.ok) table.close();
-  valueIn(imported);
+  const prepared = await resultOf(async () => {
+    valueIn(await table.synced());
+    if (earlier && fs.existsSync(earlier)) await importEarlierFile(earlier, table, options);
+  });
+  if (!prepared.ok) table.close();
+  valueIn(prepared);
   return table;
 }
 

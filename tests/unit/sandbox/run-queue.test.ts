@@ -396,6 +396,19 @@ describe('a resident turn', () => {
     expect(hosts.map((each) => each.killed())).toEqual([false, true]);
   });
 
+  it('does not get an offered call declined that runs in the spare host', async () => {
+    const { time, queue, offer, runsOf, say } = world();
+    void queue.run(turnOf('one'));
+    await time.settle();
+    const offered = offer('two');
+    await say(sleeps);
+    await say(waits(1));
+    await time.advance(100);
+    expect(runsOf(1)).toEqual(['1:two']);
+    await say(done(1, 2), 1);
+    expect(await offered).toMatchObject({ result: { value: 2 } });
+  });
+
   it('restarts once, with the rest of its CPU time', async () => {
     const { time, queue, host, say } = world();
     const turn = turnOf('one');
