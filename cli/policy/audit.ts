@@ -100,12 +100,20 @@ function rowsOf(entry: AuditEntry): readonly Row[] {
   const tier = risk === 'low' ? '' : ` ${risk} risk`;
   const approved = approval === undefined ? '' : ` approval ${approval}`;
   const who = `${version ? `${name}@${version}` : name} of ${tenant}${by}${tier}${approved}${times}`;
-  const on = record.targets ? Object.keys(record.targets).join(', ') : correlationId;
+  const on = record.targets ? someOf(Object.keys(record.targets)) : correlationId;
   return [
     [at, `${end}  ${printable(what)}`],
     ['', printable(who)],
     ['', dim(`decision ${decision}, ${printable(on)}`)],
   ];
+}
+
+const TARGETS_SHOWN = 3;
+
+function someOf(targets: readonly string[]): string {
+  const shown = targets.slice(0, TARGETS_SHOWN).join(', ');
+  const more = targets.length - TARGETS_SHOWN;
+  return more > 0 ? `${shown} and ${more} more, which --json lists` : shown;
 }
 
 /** Fields that only `--json` shows. */
