@@ -148,7 +148,9 @@ describe.each<Mode>(['sandboxed', 'trusted'])('a %s definition', (mode) => {
       ['é'.repeat(600), 1],
     ];
     const refused = rack('large').edit({ changes, range: { prefix: 'none' } });
-    await expect(refused).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
+    await expect(refused).rejects.toMatchObject({ code: 'SKILL_OUTPUT_INVALID' });
+    const late = rack('large').deleteAndHurry('k1');
+    await expect(late).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
     expect(await rack('large').sum(2)).toBe(1);
   });
 
