@@ -15,12 +15,10 @@ import {
   type SkeinError,
   type TenantId,
 } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
 import { CachedConfig, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
-
-/** How long the calls of actors go by one look at the files, which costs more than such a call. */
-const RECHECK_MS = 50;
 
 /** Admission control for the runs of tenants. */
 export class Quotas {
@@ -30,8 +28,7 @@ export class Quotas {
   readonly #windows: RateWindows;
   /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
   readonly #mutex = new KeyedMutex();
-  readonly #clock: Ports['clock'];
-  #recent = { sinceMs: Number.NEGATIVE_INFINITY, terms: new Map<TenantId, Result<Tenant>>() };
+  readonly #recent = new Map<TenantId, Result<Tenant>>();
 
   /** `onBroken` is called when the file becomes invalid. The last valid version stays in effect. */
   constructor(
@@ -42,7 +39,6 @@ export class Quotas {
     const cluster = new CachedConfig(dataDir);
     this.#terms = new TenantLimits(dataDir, onBroken, () => cluster.current().get('tenants'));
     this.#dataDir = dataDir;
-    this.#clock = ports.clock;
     this.#windows = new RateWindows(ports.clock);
   }
 
@@ -95,12 +91,11 @@ export class Quotas {
       : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
   }
 
+  /** The calls of one turn of the event loop share a look at the files, which costs more than a call. */
   #recentTermsOf(tenant: TenantId): Result<Tenant> {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#recent.sinceMs >= RECHECK_MS)
-      this.#recent = { sinceMs: nowMs, terms: new Map() };
-    const terms = this.#recent.terms.get(tenant) ?? this.termsOf(tenant);
-    this.#recent.terms.set(tenant, terms);
+    if (this.#recent.size === 0) realPorts.timers.immediate(() => this.#recent.clear());
+    const terms = this.#recent.get(tenant) ?? this.termsOf(tenant);
+    this.#recent.set(tenant, terms);
     return terms;
   }
 }

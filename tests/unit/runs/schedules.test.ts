@@ -2,10 +2,10 @@
  * Schedules on virtual time: when they start runs, when they do not, and that each occurrence
  * starts one run.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   portsOf,
   SimulatedLife,
@@ -27,6 +27,15 @@ import type { SkeinNode } from '../../../runtime/skein-node.ts';
 import { memoryState } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { recordingLog } from '../../support/systems.ts';
+
+// Virtual time does not wait for the thread pool.
+beforeEach(() => {
+  const fsync = vi.spyOn(fs, 'fdatasync').mockImplementation((file, done) => {
+    fs.fdatasyncSync(file);
+    done(null);
+  });
+  return () => fsync.mockRestore();
+});
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-schedules-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
