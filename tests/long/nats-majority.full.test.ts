@@ -71,7 +71,7 @@ withNats.it(
       return error.code === 'STATE_UNAVAILABLE';
     });
 
-    await servers.restart(1);
+    await servers.rejoin(1);
     // A renewal that was in flight may be committed after the first read, so each try reads again.
     const takeOver = async () => {
       const found = await two.get('lease');

@@ -20,6 +20,11 @@ export interface NatsCluster {
   readonly kill: (at: number) => Promise<void>;
   /** Starts a server again on its ports and data, killing it first if it is running. */
   readonly restart: (at: number) => Promise<void>;
+  /**
+   * Restarts a server that the others need for a majority, and waits for a leader. On 2.10.27, about one
+   * start in 25 on a busy machine leaves the server's Raft messages undelivered, so that start is repeated.
+   */
+  readonly rejoin: (at: number) => Promise<void>;
   /** Partitions a server from the others, but not from its clients. Returns a function that heals it. */
   readonly isolate: (at: number) => () => void;
   /** Returns the server that leads a stream, waiting for an election. */
@@ -37,6 +42,8 @@ const SERVERS = 3;
 /** A new leader has heard from every follower after a few heartbeats. */
 const SETTLE_MS = 4_000;
 const FORM_TRIES = 5;
+/** Time for two elections, each of which may start after 9 s. */
+const ELECTIONS_MS = 20_000;
 
 export interface NatsClusterOptions {
   /** Added to each server's configuration. */
@@ -92,6 +99,10 @@ export async function startNatsCluster(
     running[at] = undefined;
     await exits[at];
   };
+  const restart = async (at: number): Promise<void> => {
+    await kill(at);
+    await start(at);
+  };
   for (let tries = 1; ; tries++) {
     await Promise.all(ports.map((_, at) => start(at)));
     if (servers === 1 || (await hasFormed(monitorPorts))) break;
@@ -115,9 +126,14 @@ export async function startNatsCluster(
   return {
     urls,
     kill,
-    restart: async (at) => {
-      await kill(at);
-      await start(at);
+    restart,
+    rejoin: async (at) => {
+      const hasLeader = async () => (await jszAt(monitorPorts[at] ?? 0)).meta_cluster?.leader;
+      for (let tries = 1; tries <= FORM_TRIES; tries++) {
+        await restart(at);
+        if (await until('a leader is elected', hasLeader, ELECTIONS_MS).catch(() => false)) return;
+      }
+      throw new Error(`server ${at} did not rejoin its cluster`);
     },
     isolate: (at) => {
       if (!proxies) throw new Error('isolate needs the option isPartitionable');
