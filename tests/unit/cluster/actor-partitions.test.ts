@@ -2,11 +2,12 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join as pathOf } from 'node:path';
-import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { defineVirtualActor, type VirtualActors } from '../../../cluster/index.ts';
 import { type Result, valueIn } from '../../../contracts/index.ts';
 import { codeIn } from '../../conformance/journal-suite.ts';
+import { blockOnFsync } from '../../support/blocking-fsync.ts';
 import {
   answer,
   errorOf,
@@ -288,14 +289,7 @@ describe('a partition in a cluster', () => {
 });
 
 describe('the file of a standalone node', () => {
-  // Virtual time does not wait for the thread pool.
-  beforeEach(() => {
-    const fsync = vi.spyOn(fs, 'fdatasync').mockImplementation((file, done) => {
-      fs.fdatasyncSync(file);
-      done(null);
-    });
-    return () => fsync.mockRestore();
-  });
+  beforeEach(blockOnFsync);
 
   async function stored() {
     const dataDir = newDirectory();

@@ -2,10 +2,10 @@
  * Schedules on virtual time: when they start runs, when they do not, and that each occurrence
  * starts one run.
  */
-import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   portsOf,
   SimulatedLife,
@@ -26,16 +26,10 @@ import { readSchedules, ScheduledRuns } from '../../../runs/schedules.ts';
 import type { SkeinNode } from '../../../runtime/skein-node.ts';
 import { memoryState } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { blockOnFsync } from '../../support/blocking-fsync.ts';
 import { recordingLog } from '../../support/systems.ts';
 
-// Virtual time does not wait for the thread pool.
-beforeEach(() => {
-  const fsync = vi.spyOn(fs, 'fdatasync').mockImplementation((file, done) => {
-    fs.fdatasyncSync(file);
-    done(null);
-  });
-  return () => fsync.mockRestore();
-});
+beforeEach(blockOnFsync);
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-schedules-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
