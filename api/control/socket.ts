@@ -140,16 +140,20 @@ export function checkBody(
 /** The size limit and the accounting for one request body. */
 export interface BodyLimit {
   readonly mostBytes: number;
+  /** What the error for a larger body suggests. */
+  readonly advice?: string | undefined;
   /** Called for each chunk. Returning a failure stops the read. */
   readonly take: (bytes: number) => Failure | undefined;
 }
 const DEFAULT_LIMIT: BodyLimit = { mostBytes: LIMITS.httpBodyBytes, take: () => undefined };
 
-/** Fails as `take` does, or with ARGUMENT_INVALID and `expected` if the body is too large. */
+const DEFAULT_ADVICE =
+  'a smaller body: send large data in parts, or let a plan read a file with `forEach` and `chunkBytes`';
+
+/** Fails as `take` does, or with ARGUMENT_INVALID if the body is too large. */
 export async function readBytes(
   request: IncomingMessage,
-  { mostBytes, take }: BodyLimit,
-  expected = 'a smaller body: send large data in parts, or let a plan read a file with `forEach` and `chunkBytes`',
+  { mostBytes, take, advice: expected = DEFAULT_ADVICE }: BodyLimit,
 ): Promise<Result<Buffer>> {
   const tooLarge = (): Failure => {
     const found = `more than ${mostBytes} bytes in one request`;

@@ -43,7 +43,7 @@ export async function readCallbackBody(
     const problem = { found: encoding.slice(0, 100), expected: 'an uncompressed body' };
     return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
   }
-  const bytes = await readBytes(request, limit, 'a smaller body');
+  const bytes = await readBytes(request, { ...limit, advice: 'a smaller body' });
   if (!bytes.ok) return bytes;
   const body = isRaw
     ? success(new Uint8Array(bytes.value))

@@ -9,7 +9,7 @@ import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
 import { viewerOf } from './actor-inspection.ts';
 import { checkScope } from './actor-tokens.ts';
-import { type ApiRequest, type Operation, operation } from './operation.ts';
+import { ACTOR_CALL_BYTES, type ApiRequest, type Operation, operation } from './operation.ts';
 import { refuseFile } from './tenant-runs.ts';
 import { timeRangeOf } from './time-range.ts';
 
@@ -174,9 +174,6 @@ const Audit = Type.Object(
   closed,
 );
 
-/** Room for the largest value that an actor can store, and for its escapes. */
-const MESSAGE_BYTES = 4 * 1024 * 1024;
-
 const Message = Type.Object(
   {
     key: Type.String({
@@ -335,7 +332,8 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
     role: 'runner',
     status: 200,
     body: Message,
-    maxBodyBytes: MESSAGE_BYTES,
+    maxBodyBytes: ACTOR_CALL_BYTES,
+    bodyAdvice: 'a smaller payload: send large data in several calls, and keep it in `ctx.storage`',
     takesIdempotencyKey: true,
     takesToken: true,
     summary: 'Sends a message to a skill actor on any node and returns its reply.',

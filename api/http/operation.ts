@@ -9,6 +9,8 @@ import type { Quotas } from './quotas.ts';
 
 /** The body limit of a request that carries a run's input. */
 export const INPUT_BYTES = 16 * 1024 * 1024;
+/** The body limit of a call of an actor: the largest value that it can store, and room for its escapes. */
+export const ACTOR_CALL_BYTES = 4 * 1024 * 1024;
 
 /** The authenticated caller of one request, and the services that its handler can use. */
 export interface Session {
@@ -53,6 +55,8 @@ export interface Operation {
   readonly body?: TSchema;
   /** The body limit. Defaults to 64 KiB. */
   readonly maxBodyBytes?: number;
+  /** What the error for a larger body suggests, if the advice for a run's input does not apply. */
+  readonly bodyAdvice?: string;
   readonly status: 200 | 201 | 202;
   /** The response schema, or null for an event stream. */
   readonly answer: TSchema | null;

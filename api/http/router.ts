@@ -174,7 +174,7 @@ export function createRouter(options: RouterOptions): Router {
         outgoing,
         operation.maxBodyBytes ?? DEFAULT_BODY_BYTES,
       );
-      const validated = await validate(incoming, bound);
+      const validated = await validate(incoming, { ...bound, advice: operation.bodyAdvice });
       if (!validated.ok) return validated;
       let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
       const request = requestOf(operation, session, name, validated.value, () => {

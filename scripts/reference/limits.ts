@@ -1,5 +1,5 @@
 /** Generates the reference page of limits from their values and descriptions. */
-import { INPUT_BYTES } from '../../api/http/operation.ts';
+import { ACTOR_CALL_BYTES, INPUT_BYTES } from '../../api/http/operation.ts';
 import { ERROR_TABLE, LIMITS } from '../../contracts/index.ts';
 import { DESCRIBED_LIMITS, type LimitName } from './limit-descriptions.ts';
 import { blocks, code, generatedPage, table } from './markdown.ts';
@@ -42,6 +42,12 @@ const OTHER_LIMITS = [
     'fixed',
   ],
   ['Body of an HTTP request with a signal', '1 MiB', '`ARGUMENT_INVALID`', 'fixed'],
+  [
+    'Body of an HTTP request that calls an actor',
+    inUnit(ACTOR_CALL_BYTES, UNITS.bytes),
+    '`ARGUMENT_INVALID`',
+    'fixed',
+  ],
   ['Open HTTP requests per tenant', '1,000', '`QUOTA_EXCEEDED`', 'fixed'],
   [
     'Objects and arrays in a request',

@@ -82,7 +82,9 @@ it('answers a client that sends the whole of an oversized body before it reads',
   socket.on('error', () => undefined);
   const request = `${head}\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
   expect(await new Promise((sent) => socket.write(request, sent))).toBeFalsy();
-  expect(String(await once(socket.resume(), 'data'))).toContain('ARGUMENT_INVALID');
+  const response = String(await once(socket.resume(), 'data'));
+  expect(response).toContain('ARGUMENT_INVALID');
+  expect(response).toContain('send large data in several calls');
 });
 
 it('suggests the nearest method, and counts the turn as failed', async () => {
