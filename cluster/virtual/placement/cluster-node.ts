@@ -6,6 +6,7 @@ import type {
   NodeId,
   Ports,
   SharedState,
+  Timers,
 } from '../../../contracts/index.ts';
 import type { ActorTable } from '../../../store/index.ts';
 import type { ClaimDelays } from '../../ownership/claim.ts';
@@ -52,6 +53,8 @@ export interface ClusterNode {
   readonly leases: NodeLeases<ActorLease>;
   readonly loading: Limit;
   readonly preloading: Limit;
+  /** Starts the commits of all partitions together. */
+  readonly commits: Pick<Timers, 'immediate'>;
   serial: number;
   readonly viewOf: (kind: string) => TypeView;
   readonly mayClaim: () => boolean;

@@ -7,6 +7,7 @@ import { limitConcurrency, type NodeId, type TimerHandle } from '../../../contra
 import { takeOverMs } from '../../ownership/lease-terms.ts';
 import { place } from '../../ownership/placement.ts';
 import { NodeLeases } from '../../partitions/node-leases.ts';
+import { sharedImmediate } from '../storage/shared-immediate.ts';
 import type { TypeAccess } from '../type-access.ts';
 import {
   ACTOR_LEASE_PREFIX,
@@ -32,6 +33,7 @@ export class ClusterPlacement implements Placement, ClusterNode {
   /** Bounds the memory that loading takes, and makes the first partitions available sooner. */
   readonly loading = limitConcurrency(LOAD_AT_ONCE);
   readonly preloading = limitConcurrency(1);
+  readonly commits: ClusterNode['commits'];
   /** Counts acquisitions, so that others can tell a delayed renewal from a release. */
   serial = 0;
   readonly #types = new Map<string, TypePartitions>();
@@ -51,6 +53,7 @@ export class ClusterPlacement implements Placement, ClusterNode {
     const isAlive = (other: NodeId): boolean => candidates().some((each) => each.node === other);
     this.count = parts.count;
     this.parts = parts;
+    this.commits = { immediate: sharedImmediate(ports.timers) };
     this.leases = new NodeLeases({
       node,
       state,

@@ -154,7 +154,7 @@ export class TypePartitions implements TypePlacement {
   async #acquire(number: number): Promise<void> {
     const placement = this.#placement;
     const { leases } = placement;
-    const { ports, log } = placement.parts;
+    const { log } = placement.parts;
     const kind = this.#kind;
     const { lapses } = leases;
     const slot: Slot = { number, lapses, phase: 'loading', doubts: 0, isVerifying: false };
@@ -188,7 +188,7 @@ export class TypePartitions implements TypePlacement {
         kind,
         partition: number,
       });
-    const partition = new ActorPartition(number, loaded.value, ports.timers);
+    const partition = new ActorPartition(number, loaded.value, placement.commits);
     slot.partition = partition;
     void partition.closed.then((error) => this.#fail(slot, error));
     const imported = await this.#earlier.importInto(partition);

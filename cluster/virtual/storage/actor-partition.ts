@@ -46,7 +46,7 @@ export class ActorPartition {
   /** Called with the rows of each commit once they are durable. */
   onCommitted: (rows: readonly Row[]) => void = () => undefined;
   readonly #storage: PartitionStorage;
-  readonly #timers: Timers;
+  readonly #timers: Pick<Timers, 'immediate'>;
   readonly #closed = Promise.withResolvers<SkeinError>();
   #failure: Failure | undefined;
   /** The batches that are not durable yet, oldest first. */
@@ -54,7 +54,7 @@ export class ActorPartition {
   /** The batch that still takes changes. */
   #open: Batch | undefined;
 
-  constructor(number: number, storage: PartitionStorage, timers: Timers) {
+  constructor(number: number, storage: PartitionStorage, timers: Pick<Timers, 'immediate'>) {
     this.number = number;
     this.rows = storage.rows;
     this.channel = storage.channel;
