@@ -56,7 +56,12 @@ export type { TurnDependencies } from './module/module-turn.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
 export { trustedTurns } from './module/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './module/turn-calls.ts';
-export { checkMessages, checkMethod, failureOfStopped } from './module/turn-output.ts';
+export {
+  checkMessages,
+  checkMethod,
+  failureOfStopped,
+  readTurnOutput,
+} from './module/turn-output.ts';
 export {
   type CallContract,
   type ContractTerms,

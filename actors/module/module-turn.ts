@@ -2,7 +2,6 @@
 import { gt } from 'semver';
 import type { MessageReceipt } from '../../cluster/index.ts';
 import {
-  checker,
   failure,
   type Json,
   type Result,
@@ -11,7 +10,6 @@ import {
   type TurnInput,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import { contractOf } from '../resources.ts';
 import {
   ASK_MS,
@@ -22,7 +20,7 @@ import {
 } from './pool-call.ts';
 import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
 import type { TurnLane } from './turn-lane.ts';
-import { checkMethod } from './turn-output.ts';
+import { checkMethod, readTurnOutput } from './turn-output.ts';
 import type { ModuleTurn } from './turn-request.ts';
 
 export type { TurnDependencies };
@@ -44,8 +42,6 @@ export interface ModuleState {
 const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
 export const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['manifest']): boolean =>
   sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
-
-const checkTurn = checker(TurnOutputSchema);
 
 /**
  * Executes a turn without changing the stored state. Fails with the errors of a skill call,
@@ -89,8 +85,8 @@ export async function runTurn(
     : runAlone(prepared, deps).then(outputOf));
   if (!ended.ok) return ended;
   // The sandbox host is not trusted.
-  const output = checkTurn(ended.value);
-  if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: turn.skill, ...output.mismatch });
+  const output = readTurnOutput(turn.skill, ended.value);
+  if (!output.ok) return output;
   if (output.value.stopped?.reads) lane?.noteRead(cause);
   return success({ ...output.value, version });
 }

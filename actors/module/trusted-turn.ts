@@ -1,7 +1,6 @@
 /** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
 import { gt } from 'semver';
 import {
-  checker,
   failure,
   type Json,
   type Log,
@@ -16,7 +15,6 @@ import {
   type TurnOutput,
   valueIn,
 } from '../../contracts/index.ts';
-import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import { contained, uncontained } from '../../host/index.ts';
 import {
   type ActorTurnHandler,
@@ -30,9 +28,7 @@ import {
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
-import { checkMessages, checkMethod } from './turn-output.ts';
-
-const checkOutput = checker(TurnOutputSchema);
+import { checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
 
 /** Returns the function that executes the turns of a definition. `skill` carries its manifest. */
 export function trustedTurns(
@@ -87,8 +83,9 @@ export function trustedTurns(
       calls?.end();
     }
     const copied = plainCopy(returned);
-    const output = copied.ok ? checkOutput(copied.value) : copied;
-    if (!output.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...output.mismatch });
+    if (!copied.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...copied.mismatch });
+    const output = readTurnOutput(name, copied.value);
+    if (!output.ok) return output;
     const refused = refuseUnportable(name, output.value) ?? checkMessages(manifest, output.value);
     return refused ?? success({ ...output.value, version });
   };

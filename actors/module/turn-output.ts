@@ -1,13 +1,24 @@
-/** The checks of a turn's output that its schema cannot express. The test kit applies them too. */
+/** The checks of a turn's output. The test kit applies them too. */
 import {
+  checker,
   type Failure,
   failure,
   nearest,
+  type Result,
   type SkillManifest,
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
+import { TurnOutputSchema } from '../../contracts/schemas.ts';
 import { printable } from '../../sandbox/index.ts';
+
+const checkShape = checker(TurnOutputSchema);
+
+/** Checks the shape of what a turn has returned. Fails with SKILL_OUTPUT_INVALID. */
+export function readTurnOutput(skill: string, returned: unknown): Result<TurnOutput> {
+  const output = checkShape(returned);
+  return output.ok ? output : failure('SKILL_OUTPUT_INVALID', { skill, ...output.mismatch });
+}
 
 /** Returns INPUT_INVALID or SKILL_OUTPUT_INVALID for a turn that stopped before its end. */
 export function failureOfStopped(

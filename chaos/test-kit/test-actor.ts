@@ -11,6 +11,7 @@ import {
   checkMethod,
   failureOfStopped,
   readActorMessage,
+  readTurnOutput,
 } from '../../actors/index.ts';
 import {
   earliest,
@@ -307,9 +308,8 @@ export class ActorTest {
       startWallMs: this.#nowMs,
     });
     this.#kv = kv;
-    const kept = result.ok
-      ? this.#commit(result.value as unknown as TurnOutput, cause, reminders)
-      : result;
+    const output = result.ok ? readTurnOutput(manifest.name, result.value) : result;
+    const kept = output.ok ? this.#commit(output.value, cause, reminders) : output;
     return { result: kept, calls, lines, thrown };
   }
 

@@ -609,11 +609,12 @@ export class HostedRun implements HostJob {
     // no calls.
     if (this.#calls > 0) this.#hostCalls.abort();
     const { seed, startWallMs } = initialStateOf(this.request);
-    // The canonical form has the same size as the output JSON; only key order differs.
-    const canonical = result.ok ? canonicalJson(result.value) : undefined;
+    // A batch of turns is neither verified nor replayed.
+    const isHashed = !this.#batch;
+    const json = result.ok ? (isHashed ? canonicalJson : JSON.stringify)(result.value) : '';
     this.#settle({
       result,
-      ...(canonical === undefined ? {} : { outputHash: hash('sha256', canonical) }),
+      ...(result.ok && isHashed && { outputHash: hash('sha256', json) }),
       limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
       ...(host.exit ? { exit: host.exit } : {}),
       tape: this.#recorder.tape(
@@ -631,7 +632,7 @@ export class HostedRun implements HostJob {
         hostCalls: this.#calls - this.#inheritedCalls,
         egressBytes: this.#hostCalls.egressBytes,
         tokens: 0,
-        outputBytes: Buffer.byteLength(canonical ?? ''),
+        outputBytes: Buffer.byteLength(json),
         logBytes: this.#logBytes,
       },
     });

@@ -4,7 +4,7 @@ import type { ResourceContract, SkillPackage } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { ARGUMENT_BOUNDS, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
 import type { RunRequest } from './run-request.ts';
-import { type BatchedTurn, batchRulesOf, rulesOf } from './schema-rules.ts';
+import { type BatchedTurn, rulesOf } from './schema-rules.ts';
 
 /** What a frame holds besides the request. It can differ from one host to the next. */
 export interface ExecutionTerms {
@@ -82,7 +82,7 @@ function batchOf({ manifest }: SkillPackage, turns: readonly BatchedTurn[]): Tur
       follows,
       rules: messages.indexOf(message),
     })),
-    rules: messages.map((message) => batchRulesOf(manifest, message)),
+    rules: messages.map((message) => rulesOf(manifest, { kind: 'actor', message })),
   };
 }
 

@@ -125,7 +125,7 @@ export interface RunReport {
   readonly result: Result<Json>;
   readonly usage: Usage;
   readonly tape: EffectTape;
-  /** The hex SHA-256 hash of the output's canonical bytes (RFC 8785). Set on success. */
+  /** The hex SHA-256 hash of the output's canonical bytes (RFC 8785). Set on success, except for a batch of turns. */
   readonly outputHash?: string;
   /**
    * Whether a limit was hit, even if the skill caught the error. The output may then depend on the

@@ -3,7 +3,6 @@
  * input and output.
  */
 import type { SkillManifest } from '../../contracts/index.ts';
-import { TurnOutputSchema } from '../../contracts/schemas.ts';
 
 /**
  * The entry point: the default export, or one turn of the exported `actor`. A reminder turn has no
@@ -13,7 +12,11 @@ export type RunEntry =
   | { readonly kind: 'skill' }
   /** The input is an `ActivationBatch`, and the output lists an `ActivationReport` for each activation. */
   | { readonly kind: 'workflow' }
-  | { readonly kind: 'actor'; readonly message?: string; readonly batch?: readonly BatchedTurn[] };
+  | {
+      readonly kind: 'actor';
+      readonly message?: string | undefined;
+      readonly batch?: readonly BatchedTurn[];
+    };
 
 /**
  * One of several turns of a resident actor that run together. The run's input and output are then
@@ -43,24 +46,16 @@ export interface RunRules {
 
 const whole = (schema: unknown): SchemaRule => ({ at: [], pointer: '', schema });
 
+/** Returns the author's rules. The shape of a turn's output is checked outside the sandbox host. */
 export function rulesOf({ input, output, actor }: SkillManifest, entry: RunEntry): RunRules {
   if (entry.kind === 'skill') return { input: [whole(input)], output: [whole(output)] };
   if (entry.kind === 'workflow' || entry.batch) return { input: [], output: [] };
   const message = entry.message === undefined ? undefined : actor?.messages[entry.message];
-  const { state = true } = actor ?? {};
+  const parts = { reply: message?.output, state: actor?.state };
   return {
     input: message ? [{ at: ['cause', 'payload'], pointer: '', schema: message.input }] : [],
-    output: [
-      whole(TurnOutputSchema),
-      { at: ['reply'], pointer: '/reply', schema: message?.output ?? true, unless: 'stopped' },
-      { at: ['state'], pointer: '/state', schema: state, unless: 'stopped' },
-    ],
+    output: Object.entries(parts).flatMap(([part, schema = true]) =>
+      schema === true ? [] : { at: [part], pointer: `/${part}`, schema, unless: 'stopped' },
+    ),
   };
-}
-
-/** Returns the author's rules for a turn in a batch. The node checks the shape of its output. */
-export function batchRulesOf(manifest: SkillManifest, message: string | undefined): RunRules {
-  const entry = { kind: 'actor', ...(message === undefined ? {} : { message }) } as const;
-  const { input, output } = rulesOf(manifest, entry);
-  return { input, output: output.filter(({ at, schema }) => at.length > 0 && schema !== true) };
 }
