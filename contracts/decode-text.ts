@@ -33,7 +33,7 @@ export function decodeText(bytes: Uint8Array, fileName = ''): DecodedText {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const encoding = encodingOf(buffer);
   if (encoding === 'UTF-8') {
-    const reason = whyNotUtf8(buffer, commentRuleFor(fileName));
+    const reason = isUtf8(buffer) ? undefined : whyNotUtf8(buffer, commentRuleFor(fileName));
     return reason === undefined ? withoutMark(buffer.toString('utf8')) : { ok: false, reason };
   }
   const text = encoding.startsWith('UTF-16') ? utf16(buffer, encoding) : utf32(buffer, encoding);

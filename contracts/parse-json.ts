@@ -22,8 +22,23 @@ export type ParsedJson =
 
 /** Parses JSON in linear time, and rejects a text whose value would differ from what it says. */
 export function parseJson(text: string): ParsedJson {
+  const value = text.length <= SHORT_LENGTH ? parseIfUnchanged(text) : undefined;
+  if (value !== undefined) return { ok: true, value };
   const error = new Scanner(text).firstError();
   return error ? { ok: false, error } : { ok: true, value: JSON.parse(text) as Json };
+}
+
+/** A text of this length is too shallow to overflow the stack of `JSON.stringify`. */
+const SHORT_LENGTH = 1_024;
+
+/** Most clients send what `JSON.stringify` would write. Such a text needs no scan, because it has lost nothing. */
+function parseIfUnchanged(text: string): Json | undefined {
+  try {
+    const value: Json = JSON.parse(text);
+    return JSON.stringify(value) === text ? value : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Words an error as the details of ARGUMENT_INVALID, for the JSON that was given as `argument`. */

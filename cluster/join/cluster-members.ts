@@ -83,6 +83,8 @@ export interface ClusterMembersOptions {
 /** Keeps a data directory's member lists up to date, and issues and redeems invitations. */
 export class ClusterMembers {
   readonly #options: ClusterMembersOptions;
+  /** The group's own public key. */
+  readonly #self: string;
   readonly #refused: RefusedPackets;
   /** The local group's list. */
   #own: readonly MemberLine[] = [];
@@ -128,6 +130,7 @@ export class ClusterMembers {
 
   private constructor(options: ClusterMembersOptions) {
     this.#options = options;
+    this.#self = keyText(nodeKeyOf(options.keySeed).publicKey);
     this.#ownChanges = new FileChanges(this.#ownFile);
     const { ports, log } = options;
     const what = 'unauthenticated member lists';
@@ -155,11 +158,10 @@ export class ClusterMembers {
    * and unexpired invitations.
    */
   allowed(): readonly MemberLine[] {
-    const { keySeed, cluster, ports } = this.#options;
-    const self = keyText(nodeKeyOf(keySeed).publicKey);
+    const { cluster, ports } = this.#options;
     const nowMs = ports.clock.wallMs();
     const lines: readonly MemberLine[] = [
-      { kind: 'group', key: self, name: cluster },
+      { kind: 'group', key: this.#self, name: cluster },
       ...this.#own,
       ...this.#joinListener.used(),
       ...this.#all,
@@ -265,9 +267,8 @@ export class ClusterMembers {
    * FILE_UNWRITABLE.
    */
   invite(name: string, nats: string): Result<string> {
-    const { dataDir, cluster, keySeed, ports, readGuard } = this.#options;
-    const by = keyText(nodeKeyOf(keySeed).publicKey);
-    return invite({ dataDir, cluster, by, nats, name, ports, readGuard });
+    const { dataDir, cluster, ports, readGuard } = this.#options;
+    return invite({ dataDir, cluster, by: this.#self, nats, name, ports, readGuard });
   }
 
   /**
@@ -315,10 +316,9 @@ export class ClusterMembers {
    * reason for rejecting them.
    */
   #logSeatShortage(): void {
-    const { keySeed, log } = this.#options;
-    const self = keyText(nodeKeyOf(keySeed).publicKey);
+    const { log } = this.#options;
     const nodes = this.#own.filter(({ kind }) => kind === 'node').length;
-    const { seats = nodes } = this.#all.find(({ key }) => key === self) ?? {};
+    const { seats = nodes } = this.#all.find(({ key }) => key === this.#self) ?? {};
     if (seats < nodes && seats !== this.#reportedSeats)
       log.error(
         'group has more nodes than seats in its cluster; the extra nodes are not admitted',

@@ -8,7 +8,7 @@ import { checkedCanonicalJson, equivalentHashes, reasonOf } from '../../contract
 import { ACTIONS, cedarSchema } from './actions.ts';
 import { cedar } from './cedar.ts';
 import { DecisionCache } from './decision-cache.ts';
-import { type Decision, decisionId, type PolicyRequest, requestText } from './policy-request.ts';
+import { type Decision, decisionId, type PolicyRequest } from './policy-request.ts';
 import type { NamedPolicy, PolicySource } from './policy-source.ts';
 import { highestRisk, type Risk } from './risk.ts';
 
@@ -51,18 +51,23 @@ export class PolicyEngine {
 
   /** Never throws. */
   decide(source: PolicySource, request: PolicyRequest): Decision {
-    const text = requestText(request);
-    const known = this.#cache.get(source.hash, text);
+    // Equal requests rarely differ in the order of their keys, and sorting those costs more than the lookup.
+    const key = JSON.stringify(request);
+    const known = this.#cache.get(source.hash, key);
     if (known) {
       this.#cached++;
       return known;
     }
     this.#decided++;
     const verdict = this.#evaluate(source, request);
-    const decision = { id: decisionId(source.hash, text), policyHash: source.hash, cached: false };
+    const decision = {
+      id: decisionId(source.hash, request),
+      policyHash: source.hash,
+      cached: false,
+    };
     const { isTransient = false, ...rest } = verdict;
     const result: Decision = { ...decision, ...rest };
-    if (!isTransient) this.#cache.set(source.hash, text, result);
+    if (!isTransient) this.#cache.set(source.hash, key, result);
     return result;
   }
 

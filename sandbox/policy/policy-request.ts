@@ -50,16 +50,16 @@ export interface Decision {
   readonly cached: boolean;
 }
 
-/** Returns the canonical form of a request, used for the cache key and the decision ID. */
-export const requestText = (request: PolicyRequest): string => canonicalJson(request);
-
-/** Hashes the policy and the request to 16 hex characters. */
-export const decisionId = (policyHash: string, text: string): string =>
-  createHash('sha256').update(`${policyHash}\n${text}`).digest('hex').slice(0, 16);
+/** Hashes the policy and the canonical form of the request to 16 hex characters. */
+export const decisionId = (policyHash: string, request: PolicyRequest): string =>
+  createHash('sha256')
+    .update(`${policyHash}\n${canonicalJson(request)}`)
+    .digest('hex')
+    .slice(0, 16);
 
 /** Creates a denial that no policy made, for when the engine fails, times out or is missing. */
 export const refusal = (request: PolicyRequest, reason: string, policyHash = ''): Decision => ({
-  id: decisionId(policyHash, requestText(request)),
+  id: decisionId(policyHash, request),
   allowed: false,
   risk: ACTIONS[request.action]?.risk ?? 'high',
   determining: [],

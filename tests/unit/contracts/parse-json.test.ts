@@ -111,6 +111,18 @@ describe('parseJson', () => {
     expect(errorOf(`"${'abcdefgh\\n'.repeat(1e6)}"`)).toBeUndefined();
   });
 
+  it('judges a short text as it judges the same text with padding', () => {
+    const number = fc.oneof(fc.bigInt(-(2n ** 70n), 2n ** 70n), fc.double()).map(String);
+    const key = fc.constantFrom('a', 'b', '1', '__proto__');
+    const member = fc.tuple(key, fc.oneof(number, fc.json({ maxDepth: 1 })));
+    fc.assert(
+      fc.property(fc.array(member, { maxLength: 3 }), (members) => {
+        const text = `{${members.map(([name, value]) => `"${name}":${value}`).join()}}`;
+        expect(JSON.stringify(parseJson(text))).toBe(JSON.stringify(parseJson(text.padEnd(2_000))));
+      }),
+    );
+  });
+
   it('agrees with JSON.parse about the syntax of damaged documents', () => {
     const piece = fc.constantFrom(...'{}[]",:\\ \n-+.eE01u', 'null', '');
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat(2), piece), { maxLength: 3 });
