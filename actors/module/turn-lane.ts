@@ -24,8 +24,11 @@ export const BATCH_TURNS = 32;
 export const QUALIFYING_TURNS = 32;
 /** A longer turn gains little from a batch, and would delay the others in it. */
 const TURN_CPU_MS_MAX = 4;
-/** How long a call holds back the turns after it. It may be stuck, so they then go to another host. */
-const HOLD_MS = 50;
+/**
+ * How long a call holds back the turns after it. It may be stuck, so they then go to another host. A shorter
+ * delay usually means that the machine is short of CPU, and starting that host would make it worse.
+ */
+const HOLD_MS = 250;
 /** The weight of a call in the average CPU time. One garbage collection must not end batching. */
 const SMOOTHING = 1 / 8;
 

@@ -25,7 +25,8 @@ it('collects turns during a call, and stops waiting for a call that is stuck', a
   expect(await submit(3, 1)).toEqual([2]);
   batches[0]?.end();
   expect(await submit(0, 1)).toEqual([2, 5]);
-  expect(await submit(4, 60)).toEqual([2, 5, 4]);
+  expect(await submit(4, 200)).toEqual([2, 5]);
+  expect(await submit(0, 60)).toEqual([2, 5, 4]);
   batches[2]?.end();
   expect(await submit(6, 1)).toEqual([2, 5, 4, 6]);
 });
