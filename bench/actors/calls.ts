@@ -18,12 +18,11 @@ const WORKLOADS: readonly (Workload & { readonly goal: number })[] = [
   { name: 'one hot key', keys: 1, goal: 10 },
   { name: 'a new key for each call', keys: Number.POSITIVE_INFINITY, goal: 3 },
 ];
+/** `warmUp` counts measurement periods. On two cores, the compilers of all processes need that long to finish. */
 const SETUPS = [
-  { id: 'node', name: 'one node', nodes: 1 },
-  { id: 'cluster', name: 'three nodes', nodes: 3 },
+  { id: 'node', name: 'one node', nodes: 1, warmUp: 3 },
+  { id: 'cluster', name: 'three nodes', nodes: 3, warmUp: 7 },
 ] as const;
-/** On two cores, the compilers of all processes need this long to finish. */
-const WARM_UP_ROUNDS = 3;
 const WARM_UP: Workload = { name: 'warm-up', keys: 100 };
 
 const { values: options } = parseArgs({
@@ -49,11 +48,11 @@ type Results = Map<string, readonly Measured[]>;
 const keyOf = (counter: string, workload: string): string => `${counter}, ${workload}`;
 
 /** Measures each workload on each of the deployment's counters, and then stops it. */
-async function measureAll(deployment: Deployment, results: Results): Promise<void> {
+async function measureAll(deployment: Deployment, warmUp: number, results: Results): Promise<void> {
   try {
     for (const counter of deployment.counters) {
       print(`  ${counter.name}: warming up`);
-      await measure(counter, WARM_UP, WARM_UP_ROUNDS * measureMs);
+      await measure(counter, WARM_UP, warmUp * measureMs);
       for (const workload of WORKLOADS) {
         const measured = await measure(counter, workload, measureMs);
         const key = keyOf(counter.name, workload.name);
@@ -97,15 +96,15 @@ function writeLines(setup: string, results: Results): void {
 }
 
 const tables: string[] = [];
-for (const { name, nodes } of setups) {
+for (const { name, nodes, warmUp } of setups) {
   const results: Results = new Map();
   for (let round = 1; round <= rounds; round++) {
     if (hasRestate) {
       print(`Round ${round} of ${rounds}: starting Restate on ${name}`);
-      await measureAll(await startRestate(nodes), results);
+      await measureAll(await startRestate(nodes), warmUp, results);
     }
     print(`Round ${round} of ${rounds}: starting Skein on ${name}`);
-    await measureAll(await startSkein(nodes), results);
+    await measureAll(await startSkein(nodes), warmUp, results);
   }
   writeLines(name, results);
   tables.push(tableOf(name, results));

@@ -12,7 +12,7 @@ const FOLDER = 'docs/internals';
 const SUITES: Readonly<Record<string, string>> = {
   runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. The rows "reused context" call a copy of `hello` that sets `reuseContext`. No baseline has a sandbox.',
   actors:
-    "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
+    "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. Both systems are warmed up for 19 s on one node, and for 44 s on three. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
     'The latency of single calls of a small skill in a confined host process that has just started (`bench/sandbox/first-call.ts`). [Under load](performance.md#the-cost-of-a-run) a call costs less. The isolated-vm baseline runs in the calling process, without confinement or checks.',
   messaging:
