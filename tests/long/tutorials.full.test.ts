@@ -1,7 +1,8 @@
 /** Runs the commands of every tutorial and of the README, and checks the output that they quote. */
+import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { root } from '../support/skein-command.ts';
 import { followPage } from '../support/tutorial.ts';
 import { withNats } from '../support/with-nats.ts';
@@ -9,6 +10,9 @@ import { withNats } from '../support/with-nats.ts';
 const NEED_NATS = ['chaos-test-a-skill.md', 'small-cluster.md'];
 /** tests/e2e/chat-room.full.test.ts follows this page, with browsers. */
 const TESTED_ELSEWHERE = 'chat-room.md';
+
+// The pages link this checkout as the package `skein`, whose type declarations are in `dist/`.
+beforeAll(() => void execFileSync(process.execPath, ['scripts/build.ts'], { cwd: root }), 600_000);
 
 for (const page of readdirSync(join(root, 'docs/tutorials'))) {
   if (page === TESTED_ELSEWHERE) continue;
