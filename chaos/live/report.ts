@@ -25,8 +25,9 @@ export function statsOf(
   what: Sample['what'],
   phase: Phase,
 ): PhaseStats {
-  const phaseOf = ({ atMs }: Sample): Phase =>
-    atMs < begunMs ? 'before' : atMs < healedMs ? 'during' : 'after';
+  // What is still in progress at the first fault may fail because of it.
+  const phaseOf = ({ atMs, elapsedMs }: Sample): Phase =>
+    atMs + elapsedMs <= begunMs ? 'before' : atMs < healedMs ? 'during' : 'after';
   const own = samples.filter((sample) => sample.what === what && phaseOf(sample) === phase);
   const count = (wanted: Answer): number => own.filter(({ answer }) => answer === wanted).length;
   const times = own
