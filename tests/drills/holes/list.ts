@@ -159,8 +159,8 @@ export const HOLES: readonly Hole[] = [
   {
     name: "a packaged actor's state is not validated",
     file: 'sandbox/run/schema-rules.ts',
-    from: "{ at: ['state'], pointer: '/state', schema: state, unless: 'stopped' },",
-    to: '',
+    from: 'const parts = { reply: message?.output, state: actor?.state };',
+    to: 'const parts = { reply: message?.output };',
     tests: ['security/module-actors.test.ts', 'integration/actors/module-actors.test.ts'],
   },
   {
