@@ -48,9 +48,12 @@ export interface LogStore {
   readonly last: (log: string) => Promise<Result<LogRecord | undefined>>;
   /** Returns the first record after a sequence, or undefined if there is none. */
   readonly next: (log: string, after: number) => Promise<Result<LogRecord | undefined>>;
-  /** Deletes the records before a sequence. The cost grows with the size of the store. */
+  /**
+   * Deletes the records before a sequence, although restored ones may stay until the next trim. The
+   * cost grows with the size of the store.
+   */
   readonly trim: (log: string, before: number) => Promise<Result<void>>;
-  /** Deletes one record. */
+  /** Deletes one record that this store has read or appended. */
   readonly remove: (log: string, sequence: number) => Promise<Result<void>>;
   readonly usage: () => Promise<Result<LogUsage>>;
 }

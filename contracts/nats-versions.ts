@@ -8,6 +8,8 @@ export const NATS_VERSIONS = {
   atomicWrites: '2.9.21',
   /** Has the setting `sync_interval`. */
   syncInterval: '2.10.0',
+  /** Can start a replicated stream at a given sequence, as a restore does. */
+  startSequence: '2.10.0',
   /** The oldest version on which replicated streams are tested. */
   supported: '2.10.27',
 } as const;

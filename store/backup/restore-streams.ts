@@ -1,7 +1,7 @@
 /** Restores all streams of a cluster into a NATS that has none of them. */
 import { jetstreamManager } from '@nats-io/jetstream';
-import { BUCKETS } from '../../contracts/index.ts';
-import type { Nats } from '../../transport/index.ts';
+import { BUCKETS, NATS_UPGRADE_ADVICE, NATS_VERSIONS } from '../../contracts/index.ts';
+import { type Nats, serversOlderThan } from '../../transport/index.ts';
 import { acceptLoss, changeStorageRecord } from '../loss/storage-record.ts';
 import { BULK_TIMEOUT_MS } from './copy-streams.ts';
 import { type RestoreTarget, restoreStream, type StreamSource } from './restore-stream.ts';
@@ -10,6 +10,7 @@ import { discoverStreams, shortNameOf } from './stream-messages.ts';
 /** The streams to restore, and how. */
 export interface RestoreStreamsOptions extends Omit<RestoreTarget, 'connection' | 'jsm'> {
   readonly nats: Nats;
+  readonly cluster: string;
   readonly streams: readonly StreamSource[];
   /** Deletes the streams of this cluster that NATS already has. */
   readonly replaces: boolean;
@@ -25,13 +26,18 @@ const UNFINISHED = 'a restore from a backup has not finished';
 export async function restoreStreams(options: RestoreStreamsOptions): Promise<void> {
   const { nats, cluster, streams, replicas, replaces, nowMs, onProgress, onNotice } = options;
   const { connection } = nats;
+  const [old] = await serversOlderThan(connection, NATS_VERSIONS.startSequence);
+  if (old && connection.info?.cluster)
+    throw new Error(
+      `nats-server ${old.version} cannot restore replicated streams. ${NATS_UPGRADE_ADVICE}`,
+    );
   const jsm = await jetstreamManager(connection, { timeout: BULK_TIMEOUT_MS });
   const existing = await discoverStreams(jsm, cluster);
   if (existing.length > 0 && !replaces)
     throw new Error(`NATS at ${nats.url} already has streams of it (${existing.join(', ')})`);
   for (const stream of existing) await jsm.streams.delete(stream);
 
-  const target = { connection, jsm, cluster, replicas, onProgress, onNotice };
+  const target = { connection, jsm, replicas, onProgress, onNotice };
   const { members = [], others = [] } = Object.groupBy(streams, ({ config }) =>
     shortNameOf(config.name, cluster) === BUCKETS.members ? 'members' : 'others',
   );

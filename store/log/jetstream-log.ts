@@ -8,6 +8,7 @@ import {
   type MsgRequest,
   RetentionPolicy,
   StorageType,
+  type StoredMsg,
 } from '@nats-io/jetstream';
 import {
   failure,
@@ -19,8 +20,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts';
-import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
+import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
 import { managerOf } from '../jetstream/replication.ts';
 import { ensureStream, findStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
@@ -92,7 +93,7 @@ async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptio
 function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogStore {
   const { nats, values } = options;
   const { stream, subjectPrefix } = logStreamOf(options.cluster, options.name);
-  const js = jsm.jetstream();
+  const records = new SequencedStream(jsm, stream);
 
   const call = async <T>(
     operation: string,
@@ -108,11 +109,10 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
       return unavailable(streamReasonOf(thrown), operation === 'append' && !isWriteRefused(thrown));
     }
   };
-  const read = async (subject: string, query: object): Promise<Result<LogRecord | undefined>> => {
-    const stored = await jsm.streams.getMessage(stream, query as MsgRequest);
+  const recordOf = (stored: StoredMsg | null): Result<LogRecord | undefined> => {
     if (stored === null) return success(undefined);
-    const bytes = values ? values.openBytes(subject, stored.data) : stored.data;
-    return success({ sequence: stored.seq, bytes });
+    const bytes = values ? values.openBytes(stored.subject, stored.data) : stored.data;
+    return success({ sequence: sequenceOf(stored), bytes });
   };
   const sequencesBefore = async (subject: string, before: number): Promise<readonly number[]> => {
     const sequences: number[] = [];
@@ -129,14 +129,14 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
     append: (log, bytes, expected) =>
       call('append', log, async (subject) => {
         const body = values ? values.seal(subject, bytes) : bytes;
-        const written = await writeIfLast(js, { subject, body, expected });
+        const written = await records.write({ subject, body, expected });
         return written.isStored
           ? success(written.sequence)
           : failure('JOURNAL_CONFLICT', { stream: log, expected, current: written.current });
       }),
-    last: (log) => call('read', log, (subject) => read(subject, { last_by_subj: subject })),
+    last: (log) => call('read', log, async (subject) => recordOf(await records.last(subject))),
     next: (log, after) =>
-      call('read', log, (subject) => read(subject, { seq: after + 1, next_by_subj: subject })),
+      call('read', log, async (subject) => recordOf(await records.next(subject, after))),
     trim: (log, before) =>
       call('trim', log, async (filter) => {
         // The server reads a sequence of 0 or 1 as "all records".
@@ -147,8 +147,8 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
         return success(undefined);
       }),
     remove: (log, sequence) =>
-      call('remove', log, async () => {
-        await jsm.streams.deleteMessage(stream, sequence, false);
+      call('remove', log, async (subject) => {
+        await records.remove(subject, sequence);
         return success(undefined);
       }),
     usage: () =>

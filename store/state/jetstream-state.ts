@@ -27,8 +27,8 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
-import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { watchingElections } from '../jetstream/elections.ts';
+import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
 import type { SealedValues } from './sealed-values.ts';
@@ -63,8 +63,9 @@ export async function openJetStreamState(
     if (!bucket.ok) return bucket;
     const reopen = () => openBucket(jsm, options);
     const feed = new BucketFeed({ nats, jsm, bucket: bucket.value, timers });
-    const watched = { nats, js, jsm, bucket: bucket.value, feed, timers, log, values, reopen };
-    return success(stateOver(watched));
+    const entries = new SequencedStream(jsm, bucket.value.stream);
+    const parts = { nats, js, jsm, entries, feed, timers, log, values, reopen };
+    return success(stateOver({ ...parts, bucket: bucket.value }));
   } catch (thrown) {
     return failure('NATS_FAILED', { reason: reasonOf(thrown) });
   }
@@ -134,17 +135,15 @@ interface LastWrite {
 }
 
 async function read(watched: WatchedBucket, key: string): Promise<LastWrite> {
-  const { jsm, bucket } = watched;
-  const subject = `${bucket.subjectPrefix}${key}`;
-  const stored = await jsm.streams.getMessage(bucket.stream, { last_by_subj: subject });
+  const stored = await watched.entries.last(`${watched.bucket.subjectPrefix}${key}`);
   if (stored === null) return { revision: 0, entry: undefined };
-  const { seq: revision, header } = stored;
-  if (isDelete(header)) return { revision, entry: undefined };
+  const revision = sequenceOf(stored);
+  if (isDelete(stored.header)) return { revision, entry: undefined };
   return { revision, entry: { key, value: decodeValue(watched, stored), revision } };
 }
 
 async function write(
-  { js, jsm, bucket, values }: WatchedBucket,
+  { js, entries, bucket, values }: WatchedBucket,
   { key, text = '', operation, expected }: WriteRequest,
 ): Promise<Result<StateWrite>> {
   const head = headers();
@@ -153,14 +152,14 @@ async function write(
   const body = values && operation !== 'delete' ? values.seal(subject, text) : text;
   let revision: number;
   if (typeof expected === 'number') {
-    const written = await writeIfLast(js, { subject, body, expected, headers: head });
+    const written = await entries.write({ subject, body, expected, headers: head });
     if (!written.isStored)
       return failure('JOURNAL_CONFLICT', { stream: key, expected, current: written.current });
     revision = written.sequence;
   } else revision = (await js.publish(subject, body, { headers: head })).seq;
   // If this fails, the delete marker only wastes a little space.
   if (operation === 'delete' && bucket.removesDeleteMarkers)
-    await jsm.streams.deleteMessage(bucket.stream, revision, false).catch(() => undefined);
+    await entries.remove(subject, revision).catch(() => undefined);
   return success({ revision });
 }
 

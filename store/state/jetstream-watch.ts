@@ -14,6 +14,7 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { type Bucket, isDelete } from '../jetstream/bucket.ts';
 import type { BucketFeed, BucketMessage } from '../jetstream/bucket-feed.ts';
+import { type SequencedStream, sequenceAt } from '../jetstream/renumbering.ts';
 import type { SealedValues } from './sealed-values.ts';
 
 export interface WatchedBucket {
@@ -21,6 +22,7 @@ export interface WatchedBucket {
   readonly js: JetStreamClient;
   readonly jsm: JetStreamManager;
   readonly bucket: Bucket;
+  readonly entries: SequencedStream;
   readonly feed: BucketFeed;
   readonly timers: Timers;
   readonly log: Log;
@@ -54,7 +56,8 @@ const RETRY_MS = 250;
 
 /** Converts a bucket message to a state change. */
 function changeIn(message: BucketMessage, watched: WatchedBucket): KeyChange {
-  const { seq: revision, subject, headers } = message;
+  const { seq, subject, headers } = message;
+  const revision = sequenceAt(seq, headers);
   const key = subject.slice(watched.bucket.subjectPrefix.length);
   if (isDelete(headers)) return { kind: 'deleted', key, revision };
   return { kind: 'entry', key, value: decodeValue(watched, message), revision };

@@ -16,7 +16,7 @@ import { dataDir } from '../../support/skein-command.ts';
 import { recordingLog } from '../../support/systems.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
-import { withNats } from '../../support/with-nats.ts';
+import { isNatsUnsafe, withNats } from '../../support/with-nats.ts';
 
 const root = dataDir();
 afterAll(() => root.remove());
@@ -131,6 +131,8 @@ withNats.describe('a backup of quiet streams', () => {
   beforeAll(async () => {
     source = await emptyNats();
     const [logs, added] = [await source.logs('LOG'), await source.bucket('ADDED-LATER')];
+    // Counting up to this sequence would take a day.
+    await source.jsm.streams.purge('SKEIN_shop_LOG', { seq: 5_000_000_000 });
     valueIn(await logs.append('idle', Buffer.from('first'), 0));
     for (let at = 0; at < 45_000; at++) source.nats.connection.publish('skein.shop.logs.LOG.busy');
     const last = await source.jsm
@@ -146,22 +148,31 @@ withNats.describe('a backup of quiet streams', () => {
   }, 120_000);
   afterAll(() => source[Symbol.asyncDispose]());
 
-  it('has every stream of its cluster and of no other, and restores them with their sequences on three servers', async () => {
-    const servers = await startNatsCluster();
-    onTestFinished(servers.close);
-    await servers.ready();
-    const url = servers.urls.join(',');
-    const restored = await skein('restore', backup, '--nats', url, '--json');
-    expect(JSON.parse(restored.stdout).streams).toEqual([
-      { name: 'SKEIN_shop_LOG', messages: 2 },
-      { name: 'KV_SKEIN_shop_ADDED-LATER', messages: 2 },
-    ]);
-    const client = await connect(url);
-    onTestFinished(client.nats.close);
-    expect((await client.jsm.streams.info('SKEIN_shop_LOG')).config.num_replicas).toBe(3);
-    expect(await contentsOf(client)).toEqual(expected);
-    expect(await readLoss(client.nats, 'shop')).toBeUndefined();
-  }, 180_000);
+  it.skipIf(isNatsUnsafe())(
+    'has every stream of its cluster and of no other, and restores them with their sequences on three servers',
+    async () => {
+      const servers = await startNatsCluster();
+      onTestFinished(servers.close);
+      await servers.ready();
+      const url = servers.urls.join(',');
+      const restored = await skein('restore', backup, '--nats', url, '--json');
+      expect(JSON.parse(restored.stdout).streams).toEqual([
+        { name: 'SKEIN_shop_LOG', messages: 2 },
+        { name: 'KV_SKEIN_shop_ADDED-LATER', messages: 2 },
+      ]);
+      const client = await connect(url);
+      onTestFinished(client.nats.close);
+      for (const server of [0, 1, 2]) await servers.kill(server);
+      for (const server of [0, 1]) await servers.restart(server);
+      await servers.rejoin(2);
+      await servers.ready();
+      for (const { name } of JSON.parse(restored.stdout).streams) await servers.leaderOf(name);
+      expect((await client.jsm.streams.info('SKEIN_shop_LOG')).config.num_replicas).toBe(3);
+      expect(await contentsOf(client)).toEqual(expected);
+      expect(await readLoss(client.nats, 'shop')).toBeUndefined();
+    },
+    180_000,
+  );
 
   it('replaces existing streams only when told to, and never with a damaged backup', async () => {
     await using target = await emptyNats();
