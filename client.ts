@@ -131,6 +131,8 @@ export interface FaultPlanView {
 /** A request for a chaos experiment. The seed and the targets are random unless they are given. */
 export interface ExperimentRequest {
   readonly plan: string;
+  /** Your own fault plan, with the content of a fault profile file. `plan` is then `custom`. */
+  readonly definition?: Readonly<Record<string, unknown>>;
   readonly seed?: number;
   readonly forMs?: number;
   /** The target of a single fault, such as `n2`. */

@@ -15,6 +15,7 @@ import {
 } from '../../chaos/index.ts';
 import {
   failure,
+  type Json,
   MAIN_THREAD,
   type Result,
   success,
@@ -51,6 +52,8 @@ export function faultProfiles(): Promise<readonly FaultProfile[]> {
 export interface ExperimentRequest {
   /** A file, the name of a built-in profile, or the name of a single fault. */
   readonly profile: string;
+  /** The content of a profile file that is on another machine. `profile` then only names it. */
+  readonly definition?: Json | undefined;
   readonly seed?: number | undefined;
   /** How long faults are injected. */
   readonly forMs: number;
@@ -81,13 +84,17 @@ export async function prepareExperiment(
   dataDir: string,
   {
     profile,
+    definition,
     forMs,
     seed = Math.floor(realPorts.random.next() * SEED_MAX),
     ...of
   }: ExperimentRequest,
   signal?: AbortSignal,
 ): Promise<Result<PreparedExperiment>> {
-  const loaded = await loadProfile(profile, forMs);
+  const loaded =
+    definition === undefined
+      ? await loadProfile(profile, forMs)
+      : readFaultPlan(JSON.stringify(definition), profile);
   if (!loaded.ok) return loaded;
   const found = await liveNodes(dataDir, signal);
   if (!found.ok) return found;

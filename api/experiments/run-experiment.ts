@@ -182,12 +182,12 @@ export interface StoredExperiment {
 /** Builds the commands that reproduce an experiment. `typed` holds the load's flags. */
 const reproduceCommands =
   (
-    { profile, target, figures }: ExperimentRequest,
+    { profile, definition, target, figures }: ExperimentRequest,
     { seed, forMs, nodes }: PreparedExperiment,
     typed = '',
   ) =>
   (planFile: string): readonly string[] => {
-    const plan = target === undefined && figures === undefined ? profile : planFile;
+    const plan = (definition ?? target ?? figures) === undefined ? profile : planFile;
     const threads = (nodes[0]?.threads.length ?? 1) - 1;
     const live = `npx skein chaos run ${plan} --seed ${seed} --for ${forMs}ms${typed}`;
     // The simulator spares no node, so it would choose other targets.

@@ -17,6 +17,7 @@ const msOrNull = Type.Union([ms, Type.Null()]);
 const operator = { role: 'operator', status: 200 } as const;
 const FOR_MS = 30_000;
 const RATE = 5;
+const CUSTOM_PLAN = 'custom';
 const GREETING = { skill: 'hello', input: { name: 'you' } } as const;
 const POLL_MS = 20;
 const START_TIMEOUT_MS = 5_000;
@@ -35,8 +36,15 @@ const ExperimentRequestSchema = Type.Object(
       maxLength: 100,
       pattern: '^[a-z][a-z0-9-]*$',
       examples: ['paused-nodes'],
-      description: 'The name of a listed fault plan, or of a single fault.',
+      description:
+        'The name of a listed fault plan, or of a single fault. With `definition`, it is `custom`.',
     }),
+    definition: Type.Optional(
+      Type.Unsafe<Readonly<Record<string, unknown>>>({
+        type: 'object',
+        description: 'Your own fault plan, with the content of a fault profile file.',
+      }),
+    ),
     seed: Type.Optional(Type.Integer({ minimum: 0, maximum: 2 ** 32 })),
     forMs: Type.Optional(
       Type.Integer({
@@ -244,17 +252,33 @@ async function viewOf(
 }
 
 type ExperimentBody = Static<typeof ExperimentRequestSchema>;
-const requestOf = ({ plan: profile, seed, forMs = FOR_MS, target, figures }: ExperimentBody) => ({
-  profile,
+const requestOf = ({
+  plan,
+  definition,
+  seed,
+  forMs = FOR_MS,
+  target,
+  figures,
+}: ExperimentBody) => ({
+  profile: plan,
+  definition: definition as Json | undefined,
   seed,
   forMs,
   target,
   figures: figures && Object.entries(figures).map(([name, value]) => `${name}=${value}`),
 });
 
-async function checked(request: Pick<ApiRequest<unknown, ExperimentBody>, 'dataDir' | 'body'>) {
+/** A definition cannot pass for a built-in plan, because the policy and the reports go by the name. */
+async function prepared(
+  { dataDir, body }: Pick<ApiRequest<unknown, ExperimentBody>, 'dataDir' | 'body'>,
+  signal: AbortSignal,
+) {
+  if (body.definition !== undefined && body.plan !== CUSTOM_PLAN) {
+    const expected = `"${CUSTOM_PLAN}", because the request has a definition`;
+    return failure('ARGUMENT_INVALID', { argument: 'plan', found: body.plan, expected });
+  }
   const { prepareExperiment } = await load();
-  return prepareExperiment(request.dataDir, requestOf(request.body), AbortSignal.abort());
+  return prepareExperiment(dataDir, requestOf(body), signal);
 }
 
 /**
@@ -265,7 +289,7 @@ async function startExperiment(
   request: ApiRequest<unknown, Static<typeof StartSchema>>,
 ): Promise<Result<{ readonly id: string }>> {
   const { dataDir, caller, body, permit } = request;
-  const { prepareExperiment, runExperiment, reportName, reportsIn } = await load();
+  const { runExperiment, reportName, reportsIn } = await load();
   const busy = () => failure('FAULTS_UNDER_WAY', { by: 'started through this server' });
   if (running.has(dataDir)) return busy();
   const { skill = GREETING.skill, input = body.skill ? undefined : GREETING.input } = body;
@@ -276,7 +300,7 @@ async function startExperiment(
     return failure('SKILL_NOT_FOUND', { skill });
   const stop = new AbortController();
   const ended = new AbortController();
-  const ready = await prepareExperiment(dataDir, requestOf(body), ended.signal);
+  const ready = await prepared(request, ended.signal);
   if (!ready.ok || ready.value.isBarred) {
     ended.abort();
     return ready.ok ? failure('FAULTS_BARRED', { by: 'an operator' }) : ready;
@@ -376,7 +400,7 @@ export const EXPERIMENT_OPERATIONS: readonly Operation[] = [
     answer: CheckSchema,
     isReadOnly: true,
     handle: async (request) => {
-      const ready = await checked(request);
+      const ready = await prepared(request, AbortSignal.abort());
       if (!ready.ok) return ready;
       const { liveSchedule, targetIn, attributesOf, plannedId } = await load();
       const { plan, seed, forMs, nodes, isBarred, notes } = ready.value;

@@ -1,5 +1,6 @@
 /** `skein chaos --url`: previews, runs and stops experiments through the HTTP API of a node. */
 import type { ExperimentCheckView, ExperimentView } from '../../api/index.ts';
+import { loadProfile } from '../../chaos/index.ts';
 import { failure, type Result, sleep, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { readInput } from '../shared/input.ts';
@@ -15,19 +16,12 @@ const POLL_MS = 500;
 /** A load balancer may send some requests to nodes that do not have the experiment's report. */
 const SILENT_MS = 60_000;
 
-const localOnly = (argument: string, found: string, expected: string): Result<never> =>
-  failure('ARGUMENT_INVALID', { argument, found: `${found} together with --url`, expected });
-
 const isFile = (name: string): boolean => /[/\\]|\.(ya?ml|json|[cm]?[jt]s)$/.test(name);
 
-/** Builds the request that describes an experiment. Fails with ARGUMENT_INVALID. */
-function requestOf(plan: string, options: ChaosOptions): Result<object> {
-  if (isFile(plan))
-    return localOnly(
-      'profile',
-      `the file ${plan}`,
-      'a built-in profile or a single fault; run a plan file on a node',
-    );
+/** Builds the request that describes an experiment. Fails with ARGUMENT_INVALID, or as `loadProfile` does. */
+async function requestOf(plan: string, options: ChaosOptions): Promise<Result<object>> {
+  const own = isFile(plan) ? await loadProfile(plan) : undefined;
+  if (own?.ok === false) return own;
   const figures = options.with?.map((each) => each.split('=', 2) as [string, string?]);
   const odd = figures?.find(([, value]) => !value || !Number.isFinite(Number(value)));
   if (odd) {
@@ -35,7 +29,7 @@ function requestOf(plan: string, options: ChaosOptions): Result<object> {
     return failure('ARGUMENT_INVALID', { argument: 'with', found: odd.join('='), expected });
   }
   return success({
-    plan,
+    ...(own ? { plan: 'custom', definition: own.value } : { plan }),
     seed: options.seed,
     forMs: options.for,
     target: options.target,
@@ -45,8 +39,11 @@ function requestOf(plan: string, options: ChaosOptions): Result<object> {
 
 /** Builds the fields that describe the load. Fails with ARGUMENT_INVALID or FILE_UNREADABLE. */
 async function loadOf({ run, rate, ...options }: ChaosOptions): Promise<Result<object>> {
-  if (isFile(run))
-    return localOnly('--run', `the path ${run}`, 'the name of a skill that the cluster has');
+  if (isFile(run)) {
+    const found = `the path ${run} together with --url`;
+    const expected = 'the name of a skill that the cluster has';
+    return failure('ARGUMENT_INVALID', { argument: '--run', found, expected });
+  }
   const input = await readInput(options.input, '--input');
   if (!input.ok) return input;
   const expected = await readInput(options.expect, '--expect');
@@ -73,7 +70,7 @@ export async function checkRemotely(
   profile: string,
   options: ChaosOptions,
 ): Promise<number> {
-  const request = requestOf(profile, options);
+  const request = await requestOf(profile, options);
   const checked = request.ok ? await check(remote, request.value) : request;
   if (!checked.ok) return reportError(checked.error, options.json);
   if (options.json) printJson(checked.value);
@@ -90,7 +87,7 @@ export async function runRemotely(
   options: ChaosOptions,
 ): Promise<number> {
   const { json } = options;
-  const request = requestOf(profile, options);
+  const request = await requestOf(profile, options);
   if (!request.ok) return reportError(request.error, json);
   const load = await loadOf(options);
   if (!load.ok) return reportError(load.error, json);

@@ -67,7 +67,7 @@ async function execute(machine: Machine, command: string, expected: string): Pro
   }
   const { isOk, output } = await machine.shell(command);
   const matched = matchOutput(output, expected);
-  if (machine === admin || /chaos/.test(command)) process.stdout.write(output);
+  if (machine === admin) process.stdout.write(output);
   const report = `${machine.name}$ ${command}\nexpected:\n${expected}\nfound:\n${output}`;
   assert.ok(matched && isOk !== command.endsWith('# fails'), report);
   Object.assign(words, matched);

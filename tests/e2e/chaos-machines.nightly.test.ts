@@ -264,8 +264,12 @@ withNats.describe('on three nodes with separate data directories', { timeout: 30
     expect((await chaos('check', ...crash)).stdout).toBe(
       (await on('alpha', 'chaos', 'check', ...crash)).stdout,
     );
-    for (const args of [['./plan.yaml'], ['noop', '--run', 'order.yaml']])
-      expect((await chaos('run', ...args, '--yes')).stderr).toContain('together with --url');
+    expect((await chaos('run', 'noop', '--run', 'order.yaml', '--yes')).stderr).toContain(
+      'together with --url',
+    );
+    const own = planFile(['{ fault: partition, target: { any: 1 }, forMs: 1000 }']);
+    const ranOwn = await chaos('run', own, '--for', '2s', '--rate', '2', '--yes');
+    expect(ranOwn).toMatchObject({ code: 0, stderr: expect.stringContaining('partition at 0 ms') });
     const exits = services.beta.signals.length;
     const ran = await chaos('run', ...crash, '--rate', '2', '--yes');
     expect(ran).toMatchObject({

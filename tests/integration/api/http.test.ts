@@ -34,7 +34,7 @@ const OPERATIONS = operationsWith(extensions);
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-http-'));
 const keys = new ApiKeys(dataDir, realPorts);
-const keyOf = (tenant: string, role: 'reader' | 'runner' = 'runner'): string =>
+const keyOf = (tenant: string, role: 'reader' | 'runner' | 'operator' = 'runner'): string =>
   valueIn(keys.create({ name: `${role} of ${tenant}`, tenant, role, expiresAtMs: null }));
 const [ada, eve, reader] = [keyOf('ada'), keyOf('eve'), keyOf('ada', 'reader')];
 
@@ -92,6 +92,19 @@ const skein = (...args: readonly string[]) => skeinInProcess(args, dataDir);
 const hello = (name: string) => ({ skill: 'hello', input: { name } });
 const done = async (body: object, sent: RequestOptions = {}) =>
   (await ask('/v1/runs?waitMs=60000', { ...sent, body })).answer;
+
+it('checks a fault profile that a remote command sends, but not under a built-in name', async () => {
+  const key = keyOf('ada', 'operator');
+  const definition = { version: 1, title: 'mine', faults: [{ fault: 'disk-slow', forMs: 700 }] };
+  const [file, keyFile] = [join(dataDir, 'mine.yaml'), join(dataDir, 'operator.key')];
+  writeFileSync(file, JSON.stringify(definition));
+  writeFileSync(keyFile, key);
+  const checked = await skein('chaos', 'check', file, '--url', server.url, '--key-file', keyFile);
+  expect(checked.stdout).toMatch(/mine.*disk-slow at 0 ms.*for 700 ms/s);
+  const codeOf = async (body: object) => (await ask('/v1/experiments/check', { key, body })).code;
+  expect(await codeOf({ plan: 'noop', definition })).toBe('ARGUMENT_INVALID');
+  expect(await codeOf({ plan: 'custom', definition: { version: 1 } })).toBe('FAULT_PLAN_INVALID');
+});
 
 it('runs a skill and a plan, and returns their output', async () => {
   expect(await done(hello('Ada'))).toMatchObject({
