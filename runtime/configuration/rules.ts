@@ -95,6 +95,8 @@ const mayPublish = ({ name, role, entry, origin }: ItemFacts): boolean =>
 function mayRemove(facts: ItemFacts): boolean {
   const { name, entry, origin, hasFile, isStarting, hasJoinSecret } = facts;
   if (hasFile) return true;
+  // Such nodes are replicas of each other, so one that lacks --schedules speaks for none of the others.
+  if (hasJoinSecret && sectionOf(name) === 'schedules') return false;
   // An editor may be about to write the file again, and meanwhile its limits must hold.
   return entry?.origin === origin && (!liftsLimits(name) || (isStarting && !hasJoinSecret));
 }

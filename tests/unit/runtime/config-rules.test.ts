@@ -60,6 +60,13 @@ describe('a member', () => {
     expect(decide('policy', { ...missing, isStarting: true }, { origin: 'here' })).toBe('publish');
   });
 
+  it('keeps the schedules when it starts with a join secret and without --schedules', () => {
+    const missing = { ...IN_SYNC, local: null, hasFile: false, isStarting: true };
+    const from = { origin: 'here' };
+    expect(decide('schedules/a', { ...missing, hasJoinSecret: true }, from)).toBe('cluster');
+    expect(decide('schedules/a', missing, from)).toBe('publish');
+  });
+
   it('never revives a revoked key', () => {
     const base = { version: 2, hash: null };
     expect(decide('keys/0', { base }, { hash: null, origin: null })).toBe('cluster');
