@@ -126,5 +126,8 @@ export async function loadChecks(): Promise<readonly ValidationCheck[]> {
   return modules.flatMap(({ checks }) => checks);
 }
 
+/** Loads direct access to blob stores, for `skein backup` and `skein restore`. */
+export const loadBlobBackends = () => import('./features/blob-store/backends.ts');
+
 /** Loads the planner behind `skein plan --model`. */
 export const loadModelPlanner = () => import('./features/ai/model-planner.ts');

@@ -85,11 +85,11 @@ export const STATE_ERRORS = {
   ),
   BACKUP_UNUSABLE: journal<{ source: string; reason: string }>(
     (d) => `the backup ${d.source} cannot be used: ${d.reason}`,
-    'Check the address and its credentials. If the backup is incomplete or damaged, use another one.',
+    'If the backup is incomplete or damaged, use another one. If it cannot be read, check the address and its credentials.',
   ),
   RESTORE_FAILED: journal<{ cluster: string; reason: string }>(
     (d) => `cluster ${d.cluster} was not restored: ${d.reason}`,
-    'Stop all nodes of the cluster, fix the cause, and run the command again. Add --replace to delete the streams of this cluster that NATS already has.',
+    'Stop all nodes of the cluster, fix the cause, and run the command again. Check that --nats names the right servers before you add --replace, which deletes the streams of this cluster that they have.',
   ),
   LEASE_HELD: writeConflict<{ key: string; reason: string }>(
     (d) => `the lease on ${d.key} cannot be acquired: ${d.reason}`,

@@ -3,6 +3,8 @@ import { exchange } from './http-exchange.ts';
 import { originOf, proxyFor } from './proxy-settings.ts';
 
 const ERROR_BYTES = 4_096;
+/** A page of a listing has at most 1,000 keys. */
+const PAGE_BYTES = 8 * 1024 * 1024;
 
 /** A response with an error status. */
 export class S3Error extends Error {
@@ -19,9 +21,16 @@ export class S3Error extends Error {
   }
 }
 
+const explained = (thrown: unknown): unknown =>
+  /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(Object(thrown).code)
+    ? new Error('the server does not use TLS; its address starts with s3+http://')
+    : thrown;
+
 interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE';
-  readonly name: string;
+  /** The path and the query. */
+  readonly target: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | undefined;
   /** Reading of the response stops once it exceeds this size. */
   readonly maxBytes: number;
@@ -43,13 +52,46 @@ export class S3Client {
   }
 
   async put(name: string, body: Uint8Array, signal: AbortSignal): Promise<void> {
-    await this.#send({ method: 'PUT', name, body, maxBytes: ERROR_BYTES, signal });
+    const target = this.#pathOf(name);
+    await this.#send({ method: 'PUT', target, body, maxBytes: ERROR_BYTES, signal });
+  }
+
+  /** Leaves an existing object as it is, if the server supports conditional writes. */
+  async create(name: string, body: Uint8Array, signal: AbortSignal): Promise<void> {
+    const [target, headers] = [this.#pathOf(name), { 'if-none-match': '*' }];
+    try {
+      await this.#send({ method: 'PUT', target, headers, body, maxBytes: ERROR_BYTES, signal });
+    } catch (thrown) {
+      const status = thrown instanceof S3Error ? thrown.status : undefined;
+      if (status === 501) return this.put(name, body, signal);
+      if (status !== 412) throw thrown;
+    }
+  }
+
+  /** Returns the names of all objects below a folder. Characters that XML escapes stay escaped. */
+  async list(folder: string, signal: AbortSignal): Promise<readonly string[]> {
+    const [, bucket, ...above] = this.#url.pathname.split('/');
+    const base = above.map((part) => `${part}/`).join('');
+    const keys: string[] = [];
+    for (let isTruncated = true; isTruncated; ) {
+      const query = new URLSearchParams({ 'list-type': '2', prefix: `${base}${folder}/` });
+      if (keys.length > 0) query.set('start-after', keys.at(-1) ?? '');
+      const target = `/${bucket}?${query}`;
+      const page = `${await this.#send({ method: 'GET', target, maxBytes: PAGE_BYTES, signal })}`;
+      if (!page.includes('</ListBucketResult>')) throw new Error('the listing is incomplete');
+      const found = Array.from(page.matchAll(/<Key>([^<]*)<\/Key>/g), ([, key = '']) => key);
+      isTruncated = page.includes('<IsTruncated>true');
+      if (isTruncated && (found.length === 0 || found.at(-1) === keys.at(-1)))
+        throw new Error('the listing does not advance');
+      keys.push(...found);
+    }
+    return keys.map((key) => key.slice(base.length));
   }
 
   /** Returns undefined for a missing object, and only the start of one that exceeds `maxBytes`. */
   async get(name: string, maxBytes: number, signal: AbortSignal): Promise<Buffer | undefined> {
     try {
-      return await this.#send({ method: 'GET', name, maxBytes, signal });
+      return await this.#send({ method: 'GET', target: this.#pathOf(name), maxBytes, signal });
     } catch (thrown) {
       if (thrown instanceof S3Error && thrown.code === 'NoSuchKey') return undefined;
       throw thrown;
@@ -58,17 +100,26 @@ export class S3Client {
 
   /** Succeeds even if the object does not exist. */
   async remove(name: string, signal: AbortSignal): Promise<void> {
-    await this.#send({ method: 'DELETE', name, maxBytes: ERROR_BYTES, signal });
+    await this.#send({
+      method: 'DELETE',
+      target: this.#pathOf(name),
+      maxBytes: ERROR_BYTES,
+      signal,
+    });
   }
 
-  async #send({ method, name, body, maxBytes, signal }: S3Request): Promise<Buffer> {
+  #pathOf(name: string): string {
+    return `${this.#url.pathname}/${name.split('/').map(encodeURIComponent).join('/')}`;
+  }
+
+  async #send(request: S3Request): Promise<Buffer> {
+    const { method, target, body, maxBytes, signal } = request;
     const { AwsV4Signer } = await import('aws4fetch');
-    const { origin, pathname } = this.#url;
-    const path = name.split('/').map(encodeURIComponent).join('/');
     const { url, headers } = await new AwsV4Signer({
       ...this.#credentials(),
       method,
-      url: `${origin}${pathname}/${path}`,
+      headers: { ...request.headers },
+      url: `${this.#url.origin}${target}`,
       service: 's3',
       // The signer reads the region from the host names of the large providers.
       region: this.#env.AWS_REGION || undefined,
@@ -93,7 +144,8 @@ export class S3Client {
   ): Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> | null }> {
     const origin = originOf(url);
     if (proxyFor(origin, [], this.#env)) {
-      const target = { ...origin, addresses: [], hostHeader: url.host, path: url.pathname };
+      const path = url.pathname + url.search;
+      const target = { ...origin, addresses: [], hostHeader: url.host, path };
       const request = { ...target, method, headers: Object.fromEntries(headers), body, signal };
       const response = await exchange(request, this.#env);
       return { status: response.statusCode ?? 0, body: response };
@@ -106,7 +158,7 @@ export class S3Client {
       // A redirect is reported with its S3 error code, and is never followed to another host.
       redirect: 'manual',
       body: (body as Uint8Array<ArrayBuffer> | undefined) ?? null,
-    }).catch((thrown: Error) => Promise.reject(thrown.cause ?? thrown));
+    }).catch((thrown: Error) => Promise.reject(explained(thrown.cause ?? thrown)));
   }
 
   #credentials(): { accessKeyId: string; secretAccessKey: string; sessionToken?: string } {

@@ -68,7 +68,7 @@ export { LogStream, type LogTransport, memoryLogStore } from './log/memory-logs.
 export { stateLogStore } from './log/state-log.ts';
 export { describeLoss, gatedLogs, gatedState, STATE_LOST } from './loss/loss-gate.ts';
 export { LossMonitor } from './loss/loss-monitor.ts';
-export { acceptStreams, readLoss } from './loss/storage-record.ts';
+export { acceptStreams, RESTORE_UNFINISHED, readLoss } from './loss/storage-record.ts';
 export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
 export { merkleNode, sha256 } from './merkle.ts';
 export { streamHead } from './node-log/batches.ts';

@@ -3,7 +3,7 @@
 import { failure, reasonOf, valueIn } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import { realClock } from '../../host/index.ts';
-import { acceptStreams, readLoss } from '../../store/index.ts';
+import { acceptStreams, RESTORE_UNFINISHED, readLoss } from '../../store/index.ts';
 import { askUser } from '../shared/confirm.ts';
 import { type GlobalOptions, printJson, printLine, reportError } from '../shared/output.ts';
 import { findRunning } from '../shared/running.ts';
@@ -33,6 +33,10 @@ export async function acceptLossCommand(options: AcceptLossOptions): Promise<num
     valueIn(failure('NATS_FAILED', { reason: reasonOf(thrown) }));
   try {
     const loss = await readLoss(nats, cluster).catch(natsFailed);
+    if (loss === RESTORE_UNFINISHED) {
+      const reason = `${loss}, so its streams do not fit together and cannot be accepted`;
+      return reportError(failure('RESTORE_FAILED', { cluster, reason }).error, json);
+    }
     const what = loss ?? 'whatever is missing, although no node has recorded a loss yet';
     if (!yes) await confirm(what);
     await acceptStreams(nats, cluster, realClock.wallMs()).catch(natsFailed);

@@ -17,12 +17,19 @@ export function progressPrinter(): (text: string) => void {
   };
 }
 
-export function describeContents({ files, bytes, cluster, streams }: BackupSummary): string {
+export function describeContents(summary: BackupSummary): string {
+  const { files, bytes, cluster, streams, blobs, atMs } = summary;
   const messages = streams.reduce((sum, each) => sum + each.messages, 0);
   const parts = [
     files > 0 && counted(files, 'file'),
     cluster !== null &&
       `${counted(streams.length, 'stream')} of cluster ${cluster} with ${counted(messages, 'message')}`,
+    blobs !== null && `${counted(blobs, 'object')} of the blob store`,
   ];
-  return `${parts.filter(Boolean).join(' and ') || 'no files'} (${roundedSize(bytes)})`;
+  const contents = parts.filter(Boolean).join(' and ') || 'no files';
+  return `${contents} (${roundedSize(bytes)}), as of ${new Date(atMs).toISOString()}`;
 }
+
+/** Quotes a path for a command that the user may copy. */
+export const shellWord = (text: string): string =>
+  /^[\w+./:=@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

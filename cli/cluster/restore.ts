@@ -1,4 +1,4 @@
-/** `skein restore`: checks a backup, and restores it into an empty NATS and a new data directory. */
+/** `skein restore`: checks a backup, and restores it into an empty NATS, a new data directory and a blob store. */
 
 import { resolve } from 'node:path';
 import { readClusterJson, writeClusterJson } from '../../cluster/index.ts';
@@ -8,11 +8,12 @@ import { archiveAt, Backup, type BackupSummary, refuseUsedFolder } from '../../o
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, withoutUserInfo } from '../../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote } from '../shared/output.ts';
-import { describeContents, progressPrinter } from './backup-report.ts';
+import { openBlobObjects } from './backup-blobs.ts';
+import { describeContents, progressPrinter, shellWord } from './backup-report.ts';
 
 export interface RestoreOptions
   extends GlobalOptions,
-    Pick<Settings, 'nats' | 'natsCreds' | 'natsCa' | 'replicas'> {
+    Pick<Settings, 'nats' | 'natsCreds' | 'natsCa' | 'replicas' | 'store'> {
   readonly into?: string;
   readonly replace?: boolean;
   readonly check?: boolean;
@@ -20,40 +21,47 @@ export interface RestoreOptions
 
 /** @throws SkeinException, which the command line reports. */
 export async function restoreCommand(source: string, options: RestoreOptions): Promise<number> {
-  const { into, json, check = false } = options;
+  const { into, store, json, check = false } = options;
   const onProgress = progressPrinter();
   const backup = valueIn(await Backup.open(valueIn(archiveAt(source))));
-  const { summary } = backup;
-  if (!check) valueIn(checkTargets(summary, options));
+  const chosen = check ? backup.summary : valueIn(chosenParts(backup.summary, options));
   // Nothing is changed, least of all by --replace, before the whole backup has proved readable.
   valueIn(await backup.check(onProgress));
-  if (!check && summary.cluster !== null) await restoreStreams(backup, options, onProgress);
-  if (!check && into !== undefined) {
-    valueIn(await backup.restoreFiles(resolve(into), onProgress));
-    if (summary.cluster !== null) valueIn(pointAtNats(into, options));
+  if (!check) {
+    if (chosen.blobs !== null && store !== undefined) {
+      await using objects = await openBlobObjects(store);
+      valueIn(await backup.restoreBlobs(objects, onProgress));
+    }
+    if (chosen.cluster !== null) await restoreStreams(backup, options, onProgress);
+    if (into !== undefined) valueIn(await backup.restoreFiles(resolve(into), onProgress));
+    if (into !== undefined && chosen.cluster !== null) valueIn(pointAtNats(into, options));
   }
-  if (json) printJson({ ...summary, isRestored: !check });
-  else describe(summary, options);
+  if (json) printJson({ ...backup.summary, isRestored: !check });
+  else if (check) printLine(`The backup is intact: ${describeContents(chosen)}`);
+  else describe(chosen, into);
+  if (!check) noteOmissions(backup.summary, chosen);
   return 0;
 }
 
-function checkTargets(
-  { cluster, files }: BackupSummary,
-  { nats, into }: RestoreOptions,
-): Result<void> {
+/** Returns the summary of those parts of the backup for which the flags name a target. */
+function chosenParts(
+  all: BackupSummary,
+  { nats, into, store }: RestoreOptions,
+): Result<BackupSummary> {
   const refuse = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
-  if (cluster !== null && nats === undefined)
-    return refuse('--nats', 'no URL', `the NATS into which cluster ${cluster} is restored`);
-  if (cluster === null && into === undefined)
-    return refuse(
-      '--into',
-      'no directory',
-      'a new data directory, because this backup has all its data in files',
-    );
-  if (into === undefined) return success(undefined);
-  if (files === 0) return refuse('--into', into, 'no directory, because this backup has no files');
-  return refuseUsedFolder(resolve(into));
+  const cluster = nats === undefined ? null : all.cluster;
+  const blobs = store === undefined ? null : all.blobs;
+  if (into !== undefined) {
+    if (all.files === 0)
+      return refuse('--into', into, 'no directory, because this backup has no files');
+    const accepted = refuseUsedFolder(resolve(into));
+    return accepted.ok ? success({ ...all, cluster, blobs }) : accepted;
+  }
+  if (cluster !== null || blobs !== null) return success({ ...all, cluster, blobs, files: 0 });
+  return all.cluster === null
+    ? refuse('--into', 'no directory', 'a new data directory, because this backup has no streams')
+    : refuse('--nats', 'no URL', `the NATS into which cluster ${all.cluster} is restored`);
 }
 
 async function restoreStreams(
@@ -85,16 +93,24 @@ function pointAtNats(
   });
 }
 
-function describe(summary: BackupSummary, { into, check }: RestoreOptions): void {
-  const moment = new Date(summary.atMs).toISOString();
-  const restored = into === undefined && !check ? { ...summary, files: 0 } : summary;
-  const contents = `${describeContents(restored)}, as of ${moment}`;
-  if (check) return printLine(`The backup is intact: ${contents}`);
-  printLine(`Restored and verified ${contents}`);
+function describe(restored: BackupSummary, into: string | undefined): void {
+  printLine(`Restored and verified ${describeContents(restored)}`);
+  if (restored.cluster === null && into === undefined) return;
   printLine('Steps that ran after that moment run again, with their external effects.');
   printLine(
     into === undefined
       ? 'Start the nodes with their join secret, or from their data directories.'
-      : `To start the node, run: skein up --data ${into}`,
+      : `To start the node, run: skein up --data ${shellWord(into)}`,
+  );
+}
+
+function noteOmissions(all: BackupSummary, restored: BackupSummary): void {
+  if (restored.cluster !== all.cluster)
+    printNote(`warning: the streams of cluster ${all.cluster} were not restored without --nats`);
+  if (all.blobStore === null || restored.blobs !== null) return;
+  printNote(
+    all.blobs === null
+      ? `warning: the backup refers to the blob store ${all.blobStore}, and does not contain its objects`
+      : `The blob store ${all.blobStore} was not restored. If it is lost, restore it with --store.`,
   );
 }

@@ -1,7 +1,7 @@
 /** The blob store backends: a folder, a JetStream object store, S3, and the files of an IPFS node. */
 import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
 import { type Log, lacksStoreCredentials, valueIn } from '../../contracts/index.ts';
 import { callKubo, S3Client } from '../../host/index.ts';
@@ -21,6 +21,8 @@ export interface Backend {
   ) => Promise<Uint8Array | undefined>;
   /** Succeeds even if the object does not exist. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<unknown>;
+  /** Returns the names of all objects below a folder. */
+  readonly list: (folder: string, signal: AbortSignal) => Promise<readonly string[]>;
   readonly close?: () => Promise<void>;
 }
 
@@ -35,7 +37,7 @@ export function backendAt(address: string, log: Log): Backend {
 function withoutCredentials(): Backend {
   const reason = 'the backup left out its credentials; pass them again in SKEIN_STORE or --store';
   const refuse = () => Promise.reject(new Error(reason));
-  return { put: refuse, get: refuse, remove: refuse };
+  return { put: refuse, get: refuse, remove: refuse, list: refuse };
 }
 
 const { O_CREAT, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants;
@@ -91,6 +93,12 @@ function folder(root: string): Backend {
     remove: async (name) => {
       for (const ending of ['', '.partial'])
         await fs.rm(`${await fileOf(name)}${ending}`, { force: true });
+    },
+    list: async (name) => {
+      const options = { recursive: true, withFileTypes: true } as const;
+      const entries = await fs.readdir(await fileOf(name), options).catch(ignoreCode('ENOENT'));
+      const files = entries?.filter((entry) => entry.isFile()) ?? [];
+      return files.map((entry) => relative(root, join(entry.parentPath, entry.name)));
     },
   };
 }
@@ -148,24 +156,46 @@ function objectStore(address: string, log: Log): Backend {
         return Buffer.concat(chunks);
       }),
     remove: (name, signal) => call(signal, (of) => of.delete(name)),
+    list: (name, signal) =>
+      call(signal, async (of) =>
+        (await of.list()).map((each) => each.name).filter((each) => each.startsWith(`${name}/`)),
+      ),
     close,
   };
 }
+
+type KuboEntry = { readonly Name: string; readonly Type: number };
+const KUBO_FOLDER = 1;
+const LISTING_BYTES = 256 * 1024 * 1024;
 
 /** Stores objects in a folder of the node's MFS, which protects them from garbage collection. */
 function ipfsFiles(api: URL): Backend {
   const arg = (name: string): string => `${api.pathname}/${name}`;
   const written = { create: 'true', parents: 'true', truncate: 'true', 'cid-version': '1' };
   const maxBytes = 0;
+  const ifExists = (request: Parameters<typeof callKubo>[1]): Promise<Buffer | undefined> =>
+    callKubo(api, request).catch((thrown) =>
+      `${thrown}`.endsWith('does not exist') ? undefined : Promise.reject(thrown),
+    );
+  const list: Backend['list'] = async (name, signal) => {
+    const args = { arg: arg(name), long: 'true' };
+    const answer = await ifExists({ command: 'files/ls', args, maxBytes: LISTING_BYTES, signal });
+    const entries: readonly KuboEntry[] = JSON.parse(`${answer ?? '{}'}`).Entries ?? [];
+    const found: (readonly string[])[] = [];
+    for (const { Name, Type } of entries)
+      found.push(
+        Type === KUBO_FOLDER ? await list(`${name}/${Name}`, signal) : [`${name}/${Name}`],
+      );
+    return found.flat();
+  };
   return {
+    list,
     put: (name, file, signal) => {
       const args = { arg: arg(name), ...written };
       return callKubo(api, { command: 'files/write', args, file, maxBytes, signal });
     },
     get: (name, maxBytes, signal) =>
-      callKubo(api, { command: 'files/read', args: { arg: arg(name) }, maxBytes, signal }).catch(
-        (thrown) => (`${thrown}`.endsWith('does not exist') ? undefined : Promise.reject(thrown)),
-      ),
+      ifExists({ command: 'files/read', args: { arg: arg(name) }, maxBytes, signal }),
     remove: (name, signal) => {
       const args = { arg: arg(name), force: 'true' };
       return callKubo(api, { command: 'files/rm', args, maxBytes, signal });

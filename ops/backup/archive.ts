@@ -11,10 +11,13 @@ export interface Archive {
   readonly shown: string;
   /** Undefined unless the archive is a folder. */
   readonly folder: string | undefined;
-  readonly put: (name: string, bytes: Uint8Array) => Promise<void>;
+  /** Stores an object where no concurrent backup writes, and returns its path. */
+  readonly put: (name: string, bytes: Uint8Array) => Promise<string>;
+  /** Stores the object that completes the backup. Returns false if another backup has done so first. */
+  readonly commit: (name: string, bytes: Buffer) => Promise<boolean>;
   /** Returns undefined if the object does not exist. */
   readonly get: (name: string) => Promise<Buffer | undefined>;
-  /** Deletes what this archive has written, as far as possible. */
+  /** Deletes what `put` has written, as far as possible. */
   readonly discard: () => Promise<void>;
 }
 
@@ -27,21 +30,26 @@ export function archiveAt(address: string): Result<Archive> {
   if (!address.includes('://')) return success(folderArchive(resolve(address)));
   if (new RegExp(`^${S3_URL}$`).test(address) && URL.canParse(address.slice('s3+'.length)))
     return success(s3Archive(address));
-  return failure('ARGUMENT_INVALID', {
-    argument: 'the backup location',
-    found: shownStore(address),
-    expected: 'a folder, or s3+https://HOST/BUCKET/PREFIX',
-  });
+  const found = shownStore(address);
+  const detail = found.startsWith('s3://')
+    ? `, such as s3+https://s3.REGION.amazonaws.com/${found.slice('s3://'.length)}`
+    : ' with only letters, digits and _ . : = - in the names';
+  const expected = `a folder, or s3+https://HOST/BUCKET/PREFIX${detail}`;
+  return failure('ARGUMENT_INVALID', { argument: 'location', found, expected });
 }
 
+/** Creating the folder excludes other backups. */
 function folderArchive(folder: string): Archive {
+  const put = async (name: string, bytes: Uint8Array): Promise<string> => {
+    makeFolder(dirname(join(folder, name)));
+    writeFileDurably(join(folder, name), bytes);
+    return name;
+  };
   return {
     shown: folder,
     folder,
-    put: async (name, bytes) => {
-      makeFolder(dirname(join(folder, name)));
-      writeFileDurably(join(folder, name), bytes);
-    },
+    put,
+    commit: (name, bytes) => put(name, bytes).then(() => true),
     get: (name) =>
       readFile(join(folder, name)).catch((thrown: NodeJS.ErrnoException) =>
         thrown.code === 'ENOENT' ? undefined : Promise.reject(thrown),
@@ -52,15 +60,29 @@ function folderArchive(folder: string): Archive {
 
 function s3Archive(address: string): Archive {
   const client = new S3Client(address);
+  const own = Buffer.from(realPorts.random.bytes(8)).toString('hex');
   const written: string[] = [];
+  const get = (name: string) => withRetries((signal) => client.get(name, OBJECT_BYTES_MAX, signal));
   return {
     shown: shownStore(address),
     folder: undefined,
-    put: (name, bytes) => {
-      written.push(name);
-      return withRetries((signal) => client.put(name, bytes, signal));
+    put: async (name, bytes) => {
+      const path = `${own}/${name}`;
+      written.push(path);
+      await withRetries((signal) => client.put(path, bytes, signal));
+      return path;
     },
-    get: (name) => withRetries((signal) => client.get(name, OBJECT_BYTES_MAX, signal)),
+    commit: async (name, bytes) => {
+      // Some servers ignore the condition of `create`.
+      if (await get(name)) return false;
+      // If the outcome stays unknown, the backup may be complete, and must keep its objects.
+      const parts = written.splice(0);
+      await withRetries((signal) => client.create(name, bytes, signal));
+      if ((await get(name))?.equals(bytes)) return true;
+      for (const path of parts) written.push(path);
+      return false;
+    },
+    get,
     discard: async () => {
       try {
         for (const name of written) await client.remove(name, AbortSignal.timeout(REQUEST_MS));
@@ -71,7 +93,7 @@ function s3Archive(address: string): Archive {
   };
 }
 
-/** Retries a request after a network error, a timeout, throttling or a server error. */
+/** Retries a request after a network error, a timeout, throttling, a conflict or a server error. */
 async function withRetries<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T> {
   for (const waitMs of RETRY_WAITS_MS) {
     try {
@@ -79,7 +101,7 @@ async function withRetries<T>(request: (signal: AbortSignal) => Promise<T>): Pro
     } catch (thrown) {
       const isTransient =
         thrown instanceof S3Error
-          ? thrown.status >= 500 || thrown.status === 429
+          ? thrown.status >= 500 || thrown.status === 429 || thrown.status === 409
           : (thrown as { readonly code?: unknown }).code !== undefined;
       if (!isTransient) throw thrown;
     }

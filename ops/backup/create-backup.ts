@@ -1,15 +1,18 @@
-/** Writes a backup: a copy of a data directory, the streams of an external NATS, or both. */
+/** Writes a backup: a copy of a data directory, the streams of an external NATS, and the objects of a blob store. */
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder, realClock, VERSION } from '../../host/index.ts';
 import { copyStreams, readLoss } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import type { Archive } from './archive.ts';
+import { type BlobObjects, storeBlobs } from './blobs.ts';
 import {
   BACKUP_FORMAT,
   type BackupSummary,
+  causeOf,
   MANIFEST_FILE,
   type Manifest,
   summaryOf,
@@ -23,20 +26,25 @@ export interface BackupRequest {
   readonly copyDirectory: ((folder: string) => Promise<Result<unknown>>) | undefined;
   /** The cluster whose streams are copied. */
   readonly source: { readonly nats: Nats; readonly cluster: string } | undefined;
+  /** The blob store that the nodes use, without credentials, and its objects if they are to be copied. */
+  readonly blobStore?: { readonly address: string; readonly objects?: BlobObjects | undefined };
+  /** Throws to cancel the backup. */
   readonly onProgress: (text: string) => void;
 }
 
 /**
- * The directory is copied first, so that the streams have everything that its journals have. Fails
- * with BACKUP_FAILED, FILE_UNWRITABLE or as `copyDirectory` does, and then leaves no backup.
+ * The directory, the streams and the blob store are copied in that order, so that each has everything
+ * that the earlier ones refer to. Fails with BACKUP_FAILED, FILE_UNWRITABLE or as `copyDirectory`
+ * does, and then leaves no backup.
  */
 export async function createBackup(request: BackupRequest): Promise<Result<BackupSummary>> {
-  const { archive, copyDirectory, source, onProgress } = request;
+  const { archive, copyDirectory, source, blobStore, onProgress } = request;
   const startedAtMs = realClock.wallMs();
-  const exists = failure('FILE_UNWRITABLE', {
-    file: archive.shown,
-    reason: 'the target already exists',
-  });
+  const exists = (detail = '') =>
+    failure('FILE_UNWRITABLE', {
+      file: archive.shown,
+      reason: `the target already exists${detail}`,
+    });
   let staging: string | undefined;
   let isOurs = false;
   try {
@@ -44,26 +52,36 @@ export async function createBackup(request: BackupRequest): Promise<Result<Backu
     if (loss !== undefined)
       throw new Error(`the cluster has lost data (${loss}); restore it or accept the loss first`);
     if (archive.folder === undefined) {
-      if (await archive.get(MANIFEST_FILE)) return exists;
+      if (await archive.get(MANIFEST_FILE)) return exists();
       if (copyDirectory) staging = await mkdtemp(join(tmpdir(), 'skein-backup-'));
-    } else if (!copyDirectory && !makeFolder(archive.folder)) return exists;
+    } else if (copyDirectory ? existsSync(archive.folder) : !makeFolder(archive.folder)) {
+      const isComplete = existsSync(join(archive.folder, MANIFEST_FILE));
+      return exists(isComplete ? '' : ', and is not a complete backup; name a new folder');
+    }
     const copy = archive.folder ?? join(staging ?? '', 'data');
     const copied = await copyDirectory?.(copy);
     if (copied?.ok === false) return copied;
     isOurs = true;
     const files = copied ? await storeFiles(copy, archive, onProgress) : [];
+    const streams = source && (await storeStreams(source, request));
+    const parts = blobStore?.objects && (await storeBlobs(blobStore.objects, archive, onProgress));
     const manifest: Manifest = {
       format: BACKUP_FORMAT,
       release: VERSION,
       atMs: startedAtMs,
       files,
-      ...(source && (await storeStreams(source, request))),
+      ...streams,
+      ...(blobStore && { blobStore: { address: blobStore.address, ...(parts && { parts }) } }),
     };
-    await archive.put(MANIFEST_FILE, Buffer.from(`${JSON.stringify(manifest)}\n`));
+    onProgress(`writing ${MANIFEST_FILE}`);
+    if (!(await archive.commit(MANIFEST_FILE, Buffer.from(`${JSON.stringify(manifest)}\n`)))) {
+      await archive.discard();
+      return exists(', because another backup to it has finished first');
+    }
     return success(summaryOf(manifest, archive));
   } catch (thrown) {
     if (isOurs) await archive.discard();
-    return failure('BACKUP_FAILED', { target: archive.shown, reason: reasonOf(thrown) });
+    return failure('BACKUP_FAILED', { target: archive.shown, reason: causeOf(thrown) });
   } finally {
     if (staging !== undefined) await rm(staging, { recursive: true, force: true });
   }

@@ -32,6 +32,8 @@ export interface NodeBackup {
 /** Excludes derived files, process state, the side files of databases, and what an earlier backup added. */
 const EXCLUDED =
   /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys|api-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+/** A folder of the data directory, through which a node hands its copy to a command. It is excluded too. */
+export const STAGING_FOLDER = /^backup-[\w-]+\.partial$/;
 const OWNER_ONLY = 0o600;
 const DATABASE = /\.db$/;
 /** A file of the server that is this old is copied ahead. Any later write then changes its time. */
@@ -49,8 +51,8 @@ export async function backUp(
   // A newer format may have files that this release would copy wrongly, or leave out.
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
-  if (!relative(dataDir, folder).startsWith('..'))
-    return unwritable(folder, 'the target is inside the data directory');
+  const outside = refuseInside(dataDir, folder);
+  if (!outside.ok && !STAGING_FOLDER.test(relative(dataDir, folder))) return outside;
   try {
     if (!makeFolder(folder)) return unwritable(folder, 'the target already exists');
   } catch (thrown) {
@@ -60,6 +62,12 @@ export async function backUp(
   if (!copied.ok) await rm(folder, { recursive: true, force: true });
   return copied;
 }
+
+/** Fails with FILE_UNWRITABLE if the copy would contain itself. */
+export const refuseInside = (dataDir: string, folder: string): Result<void> =>
+  relative(dataDir, folder).startsWith('..')
+    ? success(undefined)
+    : unwritable(folder, 'the target is inside the data directory');
 
 async function copyAll(
   dataDir: string,

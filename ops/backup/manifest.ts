@@ -1,10 +1,10 @@
 /** `backup.json` lists everything in a backup with its checksum. It is written last, so a backup without it is incomplete. */
 import Type, { type Static } from 'typebox';
-import { checker } from '../../contracts/index.ts';
+import { checker, reasonOf } from '../../contracts/index.ts';
 import type { Archive } from './archive.ts';
 
 export const MANIFEST_FILE = 'backup.json';
-/** The folder of a backup that holds the messages of its streams. */
+/** The folder of a backup that holds the messages of its streams, and the objects of its blob store. */
 export const STREAMS_FOLDER = 'streams';
 export const BACKUP_FORMAT = 1;
 
@@ -15,6 +15,15 @@ const path = Type.String({ minLength: 1, pattern: '^(?!/)(?!(?:[^]*/)?\\.\\.(?:/
 const PartSchema = Type.Object({ name: path, bytes: count, sha256: Type.String() });
 /** One object of the archive. */
 export type Part = Static<typeof PartSchema>;
+
+/** The names of the objects that Skein keeps in a blob store. */
+export const BLOB_NAME = /^(packages|values\/[\w-]+)\/[0-9a-f]+$/;
+const BlobPartSchema = Type.Object({
+  ...PartSchema.properties,
+  object: Type.String({ pattern: BLOB_NAME.source }),
+});
+/** One object of the blob store. */
+export type BlobPart = Static<typeof BlobPartSchema>;
 
 const FileSchema = Type.Object({
   path,
@@ -45,6 +54,10 @@ const ManifestSchema = Type.Object({
   jetStream: Type.Optional(
     Type.Object({ cluster: Type.String(), streams: Type.Array(StreamSchema) }),
   ),
+  /** The blob store that the nodes use, without credentials, and its objects if they were copied. */
+  blobStore: Type.Optional(
+    Type.Object({ address: Type.String(), parts: Type.Optional(Type.Array(BlobPartSchema)) }),
+  ),
 });
 export type Manifest = Static<typeof ManifestSchema>;
 const check = checker(ManifestSchema);
@@ -71,6 +84,9 @@ function parse(bytes: Buffer): { readonly format?: unknown } | undefined {
   }
 }
 
+/** Describes what a backup or a restore has thrown. */
+export const causeOf = (thrown: unknown): string => reasonOf(thrown).replace(/^Error: /, '');
+
 export const sizeOf = (items: readonly { readonly bytes: number }[]): number =>
   items.reduce((sum, { bytes }) => sum + bytes, 0);
 
@@ -85,16 +101,29 @@ export interface BackupSummary {
   /** Null unless the backup has the streams of an external NATS. */
   readonly cluster: string | null;
   readonly streams: readonly { readonly name: string; readonly messages: number }[];
+  /** The blob store that the nodes use. Null if they have none, or if the command did not know of it. */
+  readonly blobStore: string | null;
+  /** The number of its objects. Null if they were not copied. */
+  readonly blobs: number | null;
 }
 
-export function summaryOf({ atMs, files, jetStream }: Manifest, archive: Archive): BackupSummary {
+/** Returns the parts of the streams and of the blob store. */
+export const partsOf = ({ jetStream, blobStore }: Manifest): readonly Part[] => [
+  ...(jetStream?.streams.flatMap(({ parts }) => parts) ?? []),
+  ...(blobStore?.parts ?? []),
+];
+
+export function summaryOf(manifest: Manifest, archive: Archive): BackupSummary {
+  const { atMs, files, jetStream, blobStore } = manifest;
   const streams = jetStream?.streams ?? [];
   return {
     location: archive.shown,
     atMs,
     files: files.length,
-    bytes: sizeOf(files) + sizeOf(streams.flatMap(({ parts }) => parts)),
+    bytes: sizeOf(files) + sizeOf(partsOf(manifest)),
     cluster: jetStream?.cluster ?? null,
     streams: streams.map(({ config, messages }) => ({ name: config.name, messages })),
+    blobStore: blobStore?.address ?? null,
+    blobs: blobStore?.parts?.length ?? null,
   };
 }

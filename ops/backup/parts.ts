@@ -1,7 +1,7 @@
 /** Splits the messages of streams and the files of a data directory into objects with checksums. Functions throw on failure. */
 import { createHash, hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { readdir, stat } from 'node:fs/promises';
+import { open, readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { Packr } from 'msgpackr';
 import type { StreamMessage } from '../../store/index.ts';
@@ -11,9 +11,9 @@ import { type BackedUpFile, type Part, STREAMS_FOLDER } from './manifest.ts';
 const PART_BYTES = 8 * 1024 * 1024;
 const packr = new Packr({ useRecords: false });
 
-async function writePart(archive: Archive, name: string, bytes: Uint8Array): Promise<Part> {
-  await archive.put(name, bytes);
-  return { name, bytes: bytes.byteLength, sha256: hash('sha256', bytes) };
+export async function writePart(archive: Archive, name: string, bytes: Uint8Array): Promise<Part> {
+  const path = await archive.put(name, bytes);
+  return { name: path, bytes: bytes.byteLength, sha256: hash('sha256', bytes) };
 }
 
 export async function readPart(archive: Archive, { name, sha256 }: Part): Promise<Buffer> {
@@ -79,7 +79,9 @@ export async function storeFiles(
       if (archive.folder === undefined)
         parts.push(await writePart(archive, `files/${files.length}/${parts.length}`, chunk));
     }
-    const { mode, size: bytes } = await stat(file);
+    await using opened = await open(file);
+    if (archive.folder !== undefined) await opened.sync();
+    const { mode, size: bytes } = await opened.stat();
     const stored = archive.folder === undefined ? { parts } : {};
     files.push({ path, mode: mode & 0o777, bytes, sha256: digest.digest('hex'), ...stored });
   }

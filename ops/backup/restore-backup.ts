@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
+import { failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder, realClock } from '../../host/index.ts';
 import {
   type RestoreStreamsOptions,
@@ -10,7 +10,16 @@ import {
   type StreamSource,
 } from '../../store/index.ts';
 import type { Archive } from './archive.ts';
-import { type BackupSummary, type Manifest, readManifest, sizeOf, summaryOf } from './manifest.ts';
+import { type BlobObjects, restoreBlobs } from './blobs.ts';
+import {
+  type BackupSummary,
+  causeOf,
+  type Manifest,
+  partsOf,
+  readManifest,
+  sizeOf,
+  summaryOf,
+} from './manifest.ts';
 import { contentOf, messagesIn, readPart } from './parts.ts';
 
 type OnProgress = (text: string) => void;
@@ -26,7 +35,7 @@ export class Backup {
     try {
       return success(new Backup(archive, await readManifest(archive)));
     } catch (thrown) {
-      return failure('BACKUP_UNUSABLE', { source: archive.shown, reason: reasonOf(thrown) });
+      return failure('BACKUP_UNUSABLE', { source: archive.shown, reason: causeOf(thrown) });
     }
   }
 
@@ -38,17 +47,16 @@ export class Backup {
 
   /** Reads everything and compares it with its checksum. Fails with BACKUP_UNUSABLE. */
   async check(onProgress: OnProgress): Promise<Result<void>> {
-    const { files, jetStream } = this.#manifest;
     try {
-      for (const file of files)
+      for (const file of this.#manifest.files)
         for await (const _ of contentOf(this.#archive, file)) onProgress(`checking ${file.path}`);
-      for (const part of jetStream?.streams.flatMap(({ parts }) => parts) ?? []) {
+      for (const part of partsOf(this.#manifest)) {
         onProgress(`checking ${part.name}`);
         await readPart(this.#archive, part);
       }
       return success(undefined);
     } catch (thrown) {
-      return failure('BACKUP_UNUSABLE', { source: this.#archive.shown, reason: reasonOf(thrown) });
+      return failure('BACKUP_UNUSABLE', { source: this.#archive.shown, reason: causeOf(thrown) });
     }
   }
 
@@ -70,7 +78,17 @@ export class Backup {
       await restoreStreams({ ...options, cluster, streams, nowMs: realClock.wallMs() });
       return success(undefined);
     } catch (thrown) {
-      return failure('RESTORE_FAILED', { cluster, reason: reasonOf(thrown) });
+      return failure('RESTORE_FAILED', { cluster, reason: causeOf(thrown) });
+    }
+  }
+
+  /** Writes the objects of the blob store, and reads each back. Fails with STORE_UNAVAILABLE. */
+  async restoreBlobs(store: BlobObjects, onProgress: OnProgress): Promise<Result<void>> {
+    const parts = this.#manifest.blobStore?.parts ?? [];
+    try {
+      return success(await restoreBlobs(parts, { archive: this.#archive, store }, onProgress));
+    } catch (thrown) {
+      return failure('STORE_UNAVAILABLE', { store: store.shown, reason: causeOf(thrown) });
     }
   }
 
@@ -90,7 +108,7 @@ export class Backup {
     } catch (thrown) {
       for (const name of existsSync(dataDir) ? readdirSync(dataDir) : [])
         await rm(join(dataDir, name), { recursive: true, force: true });
-      return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
+      return failure('FILE_UNWRITABLE', { file: dataDir, reason: causeOf(thrown) });
     }
   }
 }
@@ -104,6 +122,6 @@ export function refuseUsedFolder(folder: string): Result<void> {
       reason: 'the target already exists and is not empty',
     });
   } catch (thrown) {
-    return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
+    return failure('FILE_UNWRITABLE', { file: folder, reason: causeOf(thrown) });
   }
 }

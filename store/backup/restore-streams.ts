@@ -1,8 +1,10 @@
 /** Restores all streams of a cluster into a NATS that has none of them. */
-import { jetstreamManager } from '@nats-io/jetstream';
+import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
+import { delay } from '@nats-io/transport-node';
 import { BUCKETS, NATS_UPGRADE_ADVICE, NATS_VERSIONS } from '../../contracts/index.ts';
 import { type Nats, serversOlderThan } from '../../transport/index.ts';
-import { acceptLoss, changeStorageRecord } from '../loss/storage-record.ts';
+import { ensureStream } from '../jetstream/streams.ts';
+import { acceptLoss, changeStorageRecord, RESTORE_UNFINISHED } from '../loss/storage-record.ts';
 import { BULK_TIMEOUT_MS } from './copy-streams.ts';
 import { type RestoreTarget, restoreStream, type StreamSource } from './restore-stream.ts';
 import { discoverStreams, shortNameOf } from './stream-messages.ts';
@@ -17,7 +19,8 @@ export interface RestoreStreamsOptions extends Omit<RestoreTarget, 'connection' 
   readonly nowMs: number;
 }
 
-const UNFINISHED = 'a restore from a backup has not finished';
+/** A running node renews its lease every second. */
+const LEASE_WATCH_MS = 2_500;
 
 /**
  * Nodes refuse to serve the streams until all are restored and verified.
@@ -33,9 +36,18 @@ export async function restoreStreams(options: RestoreStreamsOptions): Promise<vo
     );
   const jsm = await jetstreamManager(connection, { timeout: BULK_TIMEOUT_MS });
   const existing = await discoverStreams(jsm, cluster);
+  if (await hasRunningNodes(jsm, cluster, existing))
+    throw new Error(`its nodes are running on the NATS at ${nats.url}, which was not changed`);
   if (existing.length > 0 && !replaces)
     throw new Error(`NATS at ${nats.url} already has streams of it (${existing.join(', ')})`);
-  for (const stream of existing) await jsm.streams.delete(stream);
+  if (existing.length > 0) {
+    // Nothing is deleted unless NATS can hold the replicas.
+    const bucket = `SKEIN_${cluster}_${BUCKETS.probe}`;
+    const probe = { name: `KV_${bucket}`, subjects: [`$KV.${bucket}.>`], max_bytes: 1_024 };
+    if (replicas !== undefined) await ensureStream(jsm, probe, replicas);
+    for (const stream of await discoverStreams(jsm, cluster)) await jsm.streams.delete(stream);
+    onNotice(`Deleted the streams that NATS had of cluster ${cluster}.`);
+  }
 
   const target = { connection, jsm, replicas, onProgress, onNotice };
   const { members = [], others = [] } = Object.groupBy(streams, ({ config }) =>
@@ -43,9 +55,22 @@ export async function restoreStreams(options: RestoreStreamsOptions): Promise<vo
   );
   for (const stream of members) await restoreStream(stream, target);
   const place = { jsm, cluster, replicas };
-  await changeStorageRecord(place, (record) => ({ ...record, loss: UNFINISHED }));
+  await changeStorageRecord(place, (record) => ({ ...record, loss: RESTORE_UNFINISHED }));
   // The largest limit comes last, because it adapts to the storage that is left.
   for (const stream of others.toSorted((a, b) => a.config.max_bytes - b.config.max_bytes))
     await restoreStream(stream, target);
   await acceptLoss(place, nowMs);
+}
+
+async function hasRunningNodes(
+  jsm: JetStreamManager,
+  cluster: string,
+  streams: readonly string[],
+): Promise<boolean> {
+  const leases = streams.find((stream) => shortNameOf(stream, cluster) === BUCKETS.runs);
+  if (leases === undefined) return false;
+  const renewals = async (): Promise<number> => (await jsm.streams.info(leases)).state.last_seq;
+  const before = await renewals();
+  await delay(LEASE_WATCH_MS);
+  return (await renewals()) > before;
 }

@@ -12,6 +12,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { LossMonitor } from './loss-monitor.ts';
+import { RESTORE_UNFINISHED } from './storage-record.ts';
 
 /** One stream, and the monitor that decides whether it may be used. */
 export interface LossGate {
@@ -27,7 +28,9 @@ export const STATE_LOST = 'the cluster state in JetStream is missing or was roll
 
 /** Returns the reason why a node refuses to use its cluster's streams, with the next step. */
 export const describeLoss = (loss: string): string =>
-  `${STATE_LOST}: ${loss}. Run skein restore, or skein accept-loss to continue with what is left`;
+  loss === RESTORE_UNFINISHED
+    ? `${STATE_LOST}: ${loss}. If it was interrupted, stop the nodes and repeat it with --replace`
+    : `${STATE_LOST}: ${loss}. Run skein restore, or skein accept-loss to continue with what is left`;
 
 /** Makes a request if the stream is intact. After a reconnection it first waits for the check. */
 async function pass<T>(

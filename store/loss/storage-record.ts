@@ -31,6 +31,9 @@ export interface RecordPlace {
   readonly replicas: number | undefined;
 }
 
+/** The loss that a restore records until it has verified every stream. */
+export const RESTORE_UNFINISHED = 'a restore from a backup has not finished';
+
 const NO_RECORD: StorageRecord = { generation: 0, used: [] };
 
 const bucketOf = (cluster: string): string => `SKEIN_${cluster}_${BUCKETS.members}`;

@@ -2,12 +2,15 @@
  * Every blob store backend returns what was put or a typed failure, and recovers after an outage.
  */
 
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { sleep } from '../../contracts/index.ts';
+import { writeLastStart } from '../../data-directory/index.ts';
 import { backendAt } from '../../features/blob-store/backends.ts';
 import { ContentStore } from '../../features/blob-store/content-store.ts';
 import { blobStoreObjects, memoryObjects } from '../../store/index.ts';
+import { skeinInProcess } from '../support/in-process-command.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';
@@ -70,6 +73,26 @@ for (const { kind, isThere, make } of STORES)
       await raw.put(content.name, change(await read(content.name), await read(other.name)), signal);
       expect(await store.get(content, 9)).toMatchObject(failed('CONTENT_DAMAGED', /modified/));
       valueIn(await store.put(content, Buffer.from('the first')));
+    });
+
+    it('is copied into a backup, and back after it has lost its objects', async () => {
+      const at = (name: string) => join(folder.path, `skein-${name}`);
+      const skein = (...args: string[]) => skeinInProcess(args, at('data'));
+      const names = ['packages/0a', 'values/n-a/0b', 'values/n-b/0c'];
+      for (const name of names) valueIn(await store.put({ name, secret }, Buffer.from(name)));
+      valueIn(writeLastStart(at('data'), { store: server.address }));
+      expect((await skein('backup', at('without'))).stderr).toContain('add --with-blobs');
+      const backedUp = await skein('backup', at('with'), '--with-blobs');
+      expect(backedUp.stdout).toContain('3 objects of the blob store');
+      for (const name of names) valueIn(await store.remove(name));
+
+      const restored = await skein('restore', at('with'), '--store', server.address);
+      expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining('3 objects') });
+      for (const name of names)
+        expect(`${valueIn(await store.get({ name, secret }, 99))}`).toBe(name);
+      const lacking = await skein('restore', at('without'), '--into', at('back'));
+      expect(lacking.stderr.replace(/\s+/g, ' ')).toContain('does not contain its objects');
+      expect(JSON.stringify([backedUp, restored, lacking])).not.toContain('hunter2');
     });
 
     it('is unavailable while stopped, hides the password, and keeps its data across a restart', async () => {

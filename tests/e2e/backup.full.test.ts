@@ -2,11 +2,20 @@
  * `skein backup` of a data directory in use. A waiting run resumes from the copy, and actors keep
  * their state, reminders and receipts, on other ports and without the original.
  */
-import { globSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { globSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { processesWith } from '../support/processes.ts';
-import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
+import {
+  dataDir,
+  finished as exitOf,
+  skein,
+  startSkein,
+  startSkeinUp,
+} from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -98,5 +107,53 @@ it('restores a node from a backup', () => backUpAndRestore('one', []), TEST_MS);
 withNats.it(
   'restores a group from a backup',
   () => backUpAndRestore('group', ['--nodes', '2', '--threads', '1']),
+  TEST_MS,
+);
+
+const WITH_OWN_MOUNTS = ['--map-root-user', '--mount'];
+
+it.skipIf(spawnSync('unshare', [...WITH_OWN_MOUNTS, 'true']).status !== 0)(
+  'backs up a node that cannot see the target, as under its systemd unit',
+  async () => {
+    const [data, target] = [join(root.path, 'confined'), join(root.path, 'private')];
+    mkdirSync(target);
+    const node = await startSkeinUp(data, ['--threads', '1']);
+    const script = 'mount -t tmpfs none "$0" && "$@" backup "$0/b" && "$@" restore "$0/b" --check';
+    const command = [process.execPath, join(import.meta.dirname, '../../bin/skein.js')];
+    const args = [...WITH_OWN_MOUNTS, 'sh', '-c', `${script} && ls "$0/b"`, target, ...command];
+    const ended = await exitOf(
+      spawn('unshare', args, { env: { ...process.env, SKEIN_DATA_DIR: data } }),
+    );
+    node.up.kill('SIGINT');
+    await node.ended;
+    expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/intact.*journal\.db/s) });
+    expect([readdirSync(target), globSync(join(data, 'backup-*'))]).toEqual([[], []]);
+  },
+  TEST_MS,
+);
+
+it(
+  'leaves neither objects nor a copy of the keys behind when it is interrupted',
+  async () => {
+    const [data, temporary] = [join(root.path, 'interrupted'), join(root.path, 'temporary')];
+    for (const folder of [data, temporary]) mkdirSync(folder);
+    for (let at = 0; at < 100; at++) writeFileSync(join(data, `file-${at}`), 'secret');
+    const objects = new Set<string>();
+    let puts = 0;
+    const s3 = createServer(({ method, url }, response) => {
+      if (method === 'PUT' && ++puts === 2) child.kill('SIGTERM');
+      if (method === 'PUT') objects.add(url);
+      if (method === 'DELETE') objects.delete(url);
+      response.writeHead(method === 'GET' ? 404 : 200).end('<Code>NoSuchKey</Code>');
+    });
+    await once(s3.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void s3.close());
+    vi.stubEnv('TMPDIR', temporary);
+    const address = `s3+http://key:secret@127.0.0.1:${s3.address().port}/bucket/prefix`;
+    const child = startSkein(['backup', address], data);
+    vi.unstubAllEnvs();
+    expect((await exitOf(child)).stderr).toMatch(/BACKUP_FAILED.*interrupted/s);
+    expect([[...objects], globSync(join(temporary, 'skein-backup-*'))]).toEqual([[], []]);
+  },
   TEST_MS,
 );

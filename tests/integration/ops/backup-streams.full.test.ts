@@ -202,6 +202,12 @@ withNats.describe('a backup of quiet streams', () => {
       const refused = await restore(damaged, '--replace');
       expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining(reason) });
     }
+    const tooMany = await restore(backup, '--replace', '--replicas', '3');
+    expect(tooMany.stderr).toContain('cannot hold 3 copies');
+    const leases = await target.bucket('RUNS');
+    const renewing = setInterval(() => void leases.put('lease.n-1', 1), 50);
+    const live = await restore(backup, '--replace').finally(() => clearInterval(renewing));
+    expect(live.stderr).toContain('its nodes are running');
     expect(valueIn(await existing.get('key'))?.value).toBe('live');
 
     // A restore that fails its verification leaves the streams marked as unusable.
@@ -209,6 +215,11 @@ withNats.describe('a backup of quiet streams', () => {
     writeFileSync(manifest, text.replace('"messages":2', '"messages":3'));
     expect((await restore(damaged, '--replace')).stderr).toContain('has 2 messages instead of 3');
     expect(await readLoss(target.nats, 'shop')).toContain('has not finished');
+    const accepted = await skein('accept-loss', '--nats', target.url, '--cluster', 'shop', '--yes');
+    expect(accepted).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/cannot be accepted/),
+    });
 
     expect(await restore(backup, '--replace')).toMatchObject(SUCCEEDED);
     expect(await contentsOf(target)).toEqual(expected);
@@ -220,7 +231,9 @@ withNats.describe('a backup of quiet streams', () => {
       [['backup', backup, ...flags()], 'already exists'],
       [['backup', at('none'), '--nats', source.url], 'no stream of the cluster default'],
       [['backup', at('none')], 'which does not exist'],
-      [['backup', 's3://bucket/prefix'], 'expected a folder, or s3+https'],
+      [['backup', 's3://bucket/prefix'], 's3+https://s3.REGION.amazonaws.com/bucket/prefix'],
+      [['backup', root.path, ...flags()], 'is not a complete backup'],
+      [['backup', at('none'), '--with-blobs', ...flags()], '--store'],
       [['restore', backup], '--nats'],
       [['restore', backup, '--nats', source.url, '--into', at('none')], 'has no files'],
     ] as const;
@@ -246,8 +259,8 @@ withNats.describe('a backup of quiet streams', () => {
       const backUp = (to: string) => skeinInProcess(['backup', to, ...flags()], at('data'));
       const denied = await backUp(address.replace('hunter2', 'hunter3'));
       expect(denied.stderr).toMatch(/BACKUP_FAILED.*HTTP 403/);
-      const written = await backUp(address);
-      expect(written).toMatchObject(SUCCEEDED);
+      const written = await Promise.all([1, 2, 3].map(() => backUp(address)));
+      expect(written.map(({ code }) => code === 0).toSorted()).toEqual([false, false, true]);
       expect(JSON.stringify([denied, written])).not.toContain('hunter');
       expect((await backUp(address)).stderr).toContain('already exists');
 
@@ -268,7 +281,10 @@ withNats.describe('a backup of quiet streams', () => {
       for (const [name, bytes] of Object.entries(files))
         expect(readFileSync(at('back', name)).equals(bytes)).toBe(true);
 
-      await new S3Client(address).remove('streams/SKEIN_shop_LOG/0', AbortSignal.timeout(30_000));
+      const [client, signal] = [new S3Client(s3.address), AbortSignal.timeout(60_000)];
+      const logs = (await client.list('backups', signal)).filter((name) => name.includes('_LOG/'));
+      expect(logs).toHaveLength(1);
+      await client.remove(logs[0], signal);
       expect((await skein('restore', address, '--check')).stderr).toContain('is missing');
     },
     240_000,

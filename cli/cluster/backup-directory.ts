@@ -1,0 +1,56 @@
+/** Copies a data directory for `skein backup`. Only a running node can read its databases, so it makes the copy. */
+import { cp, readdir, readlink, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { failure, type Result, reasonOf } from '../../contracts/index.ts';
+import { makeFolder, realClock, realRandom } from '../../host/index.ts';
+import { backUp, refuseInside, STAGING_FOLDER, stoppedNodes } from '../../ops/index.ts';
+import { clientOf, findRunning } from '../shared/running.ts';
+
+/** A staged copy of this age was left by a command that was killed. */
+const ABANDONED_MS = 86_400_000;
+
+/** `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as the node does. */
+export async function copyDirectory(data: string, folder: string): Promise<Result<unknown>> {
+  const client = clientOf(data);
+  const running = await findRunning(data, client);
+  if (!running) return backUp(data, folder, await stoppedNodes(data));
+  if (await hasSameFiles(running.pid)) return client.post('/v1/backups', { folder });
+  const accepted = refuseInside(data, folder);
+  if (!accepted.ok) return accepted;
+  // A confined service can write only to its own directory.
+  const staged = join(data, `backup-${Buffer.from(realRandom.bytes(8)).toString('hex')}.partial`);
+  let isCreated = false;
+  try {
+    isCreated = makeFolder(folder);
+    if (!isCreated) throw new Error('the target already exists');
+    await removeAbandoned(data);
+    const copied = await client.post('/v1/backups', { folder: staged });
+    await (copied.ok ? cp(staged, folder, { recursive: true }) : remove(folder));
+    return copied;
+  } catch (thrown) {
+    if (isCreated) await remove(folder);
+    return failure('FILE_UNWRITABLE', { file: folder, reason: reasonOf(thrown) });
+  } finally {
+    await remove(staged);
+  }
+}
+
+const remove = (folder: string): Promise<void> => rm(folder, { recursive: true, force: true });
+
+/** Returns whether a process has the user and the mounts of this one. */
+async function hasSameFiles(pid: number): Promise<boolean> {
+  if (process.platform !== 'linux') return true;
+  const viewOf = async (of: number): Promise<string> =>
+    `${(await stat(`/proc/${of}`)).uid} ${await readlink(`/proc/${of}/ns/mnt`)}`;
+  return Promise.all([pid, process.pid].map(viewOf)).then(
+    ([theirs, ours]) => theirs === ours,
+    () => false,
+  );
+}
+
+async function removeAbandoned(data: string): Promise<void> {
+  for (const name of (await readdir(data)).filter((each) => STAGING_FOLDER.test(each))) {
+    const found = await stat(join(data, name)).catch(() => undefined);
+    if (found && realClock.wallMs() - found.mtimeMs > ABANDONED_MS) await remove(join(data, name));
+  }
+}
