@@ -23,7 +23,7 @@ export class S3Error extends Error {
 
 const explained = (thrown: unknown): unknown =>
   /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(Object(thrown).code)
-    ? new Error('the server does not use TLS; its address starts with s3+http://')
+    ? new Error('the server does not use TLS; start its address with s3+http://')
     : thrown;
 
 interface S3Request {

@@ -50,8 +50,9 @@ export class Backup {
     try {
       for (const file of this.#manifest.files)
         for await (const _ of contentOf(this.#archive, file)) onProgress(`checking ${file.path}`);
-      for (const part of partsOf(this.#manifest)) {
-        onProgress(`checking ${part.name}`);
+      const parts = partsOf(this.#manifest);
+      for (const [at, part] of parts.entries()) {
+        onProgress(`checking part ${at + 1} of ${parts.length}`);
         await readPart(this.#archive, part);
       }
       return success(undefined);

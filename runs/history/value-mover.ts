@@ -41,7 +41,7 @@ export class ValueMover {
   readonly #parts: ValueMoverParts;
   readonly #moved: OffloadedValues;
   #isSampled = false;
-  /** The hash of a value that could not be read back from the store. */
+  /** The hash of a value that has yet to be read back from the store. */
   #sample: string | undefined;
   /** The store's problem in the last round, if there was one. */
   problem: string | undefined;
@@ -124,6 +124,8 @@ export class ValueMover {
     for (const hash of due.value) {
       if (!hasTime()) break;
       const text = await readContentText(hash, journal);
+      // After a restore, the index is new and does not know what was offloaded before.
+      if (text.ok && text.value === undefined) this.#sample ??= hash;
       // A missing or corrupt value must not block the others.
       if (text.ok && text.value !== undefined) {
         // The random name reveals nothing about the content, and cannot collide with another node's

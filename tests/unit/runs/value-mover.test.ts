@@ -58,10 +58,10 @@ function setUp() {
     --state.left < 0 ? dead : disk.append(...all);
   const forget: Journal['forget'] = async (all) => (--state.left < 0 ? dead : disk.forget(all));
   const journal = { ...disk, append, forget, store };
-  const index = new RunIndex(journal, time.timers);
+  const firstIndex = new RunIndex(journal, time.timers);
   const random = seededRandom(1);
   /** Starts an incarnation of the node, which cleans up only when the test calls it. */
-  const begin = () => {
+  const begin = (index = firstIndex) => {
     const contents = new Contents(journal, time.clock);
     const retention = new Retention({
       journal,
@@ -247,17 +247,20 @@ it('a value that is stored again is not offloaded under a name that awaits delet
   expect(valueIn(await loadValue(value, journal))).toBe(large('x'));
 });
 
-it('a node that starts with a different store is degraded until its values are there', async () => {
-  const { objects, begin, start, end, later } = setUp();
-  await start('one', large('x'));
-  await end('one');
-  await later(2 * MINUTE_MS);
-  const before = new Map(objects);
-  objects.clear();
-  const next = begin();
-  for (const _ of [1, 2]) await later(0, next);
-  expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is missing/);
-  for (const [name, bytes] of before) objects.set(name, bytes);
-  await later(0, next);
-  expect(next.keeper.storeProblem).toBeUndefined();
-});
+it.each(['its index', 'no index'])(
+  'a node that starts with a different store and %s is degraded until its values are there',
+  async (kind) => {
+    const { objects, journal, time, begin, start, end, later } = setUp();
+    await start('one', large('x'));
+    await end('one');
+    await later(2 * MINUTE_MS);
+    const before = new Map(objects);
+    objects.clear();
+    const next = kind === 'no index' ? begin(new RunIndex(journal, time.timers)) : begin();
+    for (const _ of [1, 2]) await later(0, next);
+    expect(next.keeper.storeProblem).toMatch(/values\/n-a.* is missing/);
+    for (const [name, bytes] of before) objects.set(name, bytes);
+    await later(0, next);
+    expect(next.keeper.storeProblem).toBeUndefined();
+  },
+);
