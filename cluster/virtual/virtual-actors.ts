@@ -303,11 +303,13 @@ export class VirtualActors {
   }
 
   /**
-   * Like `accessOf`, but waits for a host. Fails with VIRTUAL_UNREACHABLE, SYSTEM_STOPPING or an
+   * Like `accessOf`, but waits for a host. Fails as `halted` says, with VIRTUAL_UNREACHABLE, SYSTEM_STOPPING or an
    * error from opening the store.
    * @internal
    */
   async awaitHosts(route: Route, hostWaitMs?: number): Promise<Result<readonly TypeAccess[]>> {
+    const error = this.#options.halted?.();
+    if (error) return { ok: false, error };
     const router = await this.#opened();
     return router.ok ? router.value.awaitHosts(route, hostWaitMs) : router;
   }

@@ -18,7 +18,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { memoryState } from '../../store/index.ts';
+import { describeLoss, memoryState } from '../../store/index.ts';
 import type { VirtualSettings } from '../node-options.ts';
 import { ISOLATED } from '../readiness.ts';
 import type { Cluster } from './open-cluster.ts';
@@ -38,7 +38,7 @@ export interface NodeVirtual {
 export interface NodeVirtualParts {
   readonly system: ActorSystem;
   readonly ports: Ports;
-  readonly cluster: Pick<Cluster, 'id' | 'openState' | 'openLogs'> | undefined;
+  readonly cluster: Pick<Cluster, 'id' | 'openState' | 'openLogs' | 'lossMonitor'> | undefined;
   readonly members: () => readonly MemberReport[];
   readonly settings: VirtualSettings;
   readonly dataDir: string | 'memory';
@@ -70,12 +70,18 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     ...each,
     weight: each.weight > 0 ? share : 0,
   });
+  const lossError = (): SkeinError | undefined => {
+    const loss = cluster?.lossMonitor?.recordedLoss;
+    return loss === undefined
+      ? undefined
+      : skeinError('CLUSTER_UNAVAILABLE', { reason: describeLoss(loss) });
+  };
   const openLogs = cluster?.openLogs;
   const actors = VirtualActors.open({
     system,
     ports,
     log,
-    halted,
+    halted: () => halted() ?? lossError(),
     onTurn,
     recovers,
     patienceMs: settings.patienceMs,

@@ -64,6 +64,11 @@ export class LossMonitor {
     this.#running = this.#run();
   }
 
+  /** The loss that the cluster has recorded. Unlike `loss`, it is never the passing lag of a new leader. */
+  get recordedLoss(): string | undefined {
+    return this.#record?.loss;
+  }
+
   /** Whether the stream is known to have everything that this node has seen of it. */
   isIntact(stream: string): boolean {
     return this.loss === undefined && this.#checked.has(stream);

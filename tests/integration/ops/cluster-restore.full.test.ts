@@ -146,7 +146,12 @@ withNats.it(
 
       await useDisk('older');
       await untilRefusing(node, /^503 .*was rolled back from \d+ to \d+.*skein accept-loss/);
-      expect(await ask(node, 'bob', 'read', undefined, 1_000)).toMatchObject({ ok: false });
+      const refusal = async () => (await ask(node, 'bob', 'read', undefined, 1_000)).error;
+      await until(
+        'calls fail at once',
+        async () => (await refusal()).code === 'CLUSTER_UNAVAILABLE',
+      );
+      expect((await refusal()).message).toContain('was rolled back from');
       await useDisk('current');
       await untilReady(node);
       expect(await countOf(node, 'ada')).toBe(2);
@@ -157,7 +162,7 @@ withNats.it(
       await useDisk('empty');
       node = await start('node', {});
       await untilRefusing(node, /^503 .*is missing or empty/);
-      expect(await ask(node, 'ada', 'read', undefined, 1_000)).toMatchObject({ ok: false });
+      expect((await refusal()).message).toContain('is missing or empty');
       expect(await node.execute(hello('Ada'))).toMatchObject({
         error: { code: 'CLUSTER_UNAVAILABLE', message: expect.stringContaining('is missing') },
       });
