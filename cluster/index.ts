@@ -68,7 +68,7 @@ export {
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
-export { Presence } from './membership/presence.ts';
+export { PRESENCE_PREFIX, Presence } from './membership/presence.ts';
 export { runGossipThread } from './membership/run-gossip-thread.ts';
 export { statementSignerOf } from './membership/statement.ts';
 export { type ActorNames, NameRegistry } from './names/actor-names.ts';

@@ -16,6 +16,7 @@ export const feature: FeatureModule = {
       log: node.system.log,
       notify,
       channel: alertsTo,
+      names: () => node.members.names(),
       observe: alertObserver({ node, clock, place: membership, dataDir }),
       fromObserver: async () => {
         const observer = clusterObserverOf(node.id, membership);

@@ -13,8 +13,8 @@ export type { RuleSources } from './cluster/cluster-rules.ts';
 export type { ClusterRuns } from './cluster/cluster-runs.ts';
 export type { RunQuery } from './cluster/merge-results.ts';
 export {
+  mergeLines,
   newestApprovals,
-  newestLines,
   newestReport,
   newestRuns,
   sumCounts,

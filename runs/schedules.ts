@@ -33,6 +33,7 @@ import {
   success,
   type Timers,
   timeSpan,
+  within,
 } from '../contracts/index.ts';
 import { SchedulesFileSchema } from '../contracts/schemas.ts';
 import { readConfig } from '../host/config-file.ts';
@@ -75,6 +76,8 @@ export interface ScheduleView {
     readonly runId: RunId;
     readonly atMs: number;
     readonly state: RunState | null;
+    /** Present if the run was cancelled. Its state is then `failed`. */
+    readonly isCancelled?: true;
   } | null;
   /**
    * The number of times that no run started, because the previous one was unfinished or no node was
@@ -103,6 +106,8 @@ const LATE_MS = 60_000;
 const CLOCK_SKEW_MS = 3_600_000;
 const WAIT_MS = 2_000;
 const PLAN_TRIES = 30;
+/** Monitoring waits this long for the schedules' actors. */
+const MONITOR_MS = 1_000;
 
 /**
  * Reads a schedules file. Fails with FILE_UNREADABLE, or with CONFIG_INVALID or PLAN_INVALID and
@@ -243,6 +248,8 @@ export class ScheduledRuns {
   /** The times with which each schedule's actor was last told to plan. */
   #planned: ReadonlyMap<string, string> = new Map();
   #opening: Promise<Result<void>> | undefined;
+  readonly #startErrors = new Map<string, string | null>();
+  #readingErrors: Promise<unknown> | undefined;
 
   constructor(virtual: VirtualActors, parts: ScheduledParts) {
     this.#schedules = new Map(parts.schedules);
@@ -302,6 +309,25 @@ export class ScheduledRuns {
     return success(views);
   }
 
+  /**
+   * Returns why each schedule's last run could not start, by name. It is null if the run started or
+   * the schedule is paused. For a schedule whose node does not answer within a second, the last answer stands.
+   */
+  async startErrors(): Promise<ReadonlyMap<string, string | null>> {
+    const read = async (name: string): Promise<void> => {
+      const answer = await this.#virtual.get(this.#actor, name).ask('show');
+      if (answer.kind !== 'answered') return;
+      this.#startErrors.set(name, answer.value.isPaused ? null : answer.value.error);
+    };
+    const names = [...this.#planned.keys()];
+    if (names.length === 0) return new Map();
+    this.#readingErrors ??= Promise.allSettled(names.map(read)).finally(() => {
+      this.#readingErrors = undefined;
+    });
+    await within(this.#parts.timers, MONITOR_MS, this.#readingErrors);
+    return new Map(names.map((name) => [name, this.#startErrors.get(name) ?? null]));
+  }
+
   /** Pauses a schedule. `by` names the caller in the log. Fails with SCHEDULE_NOT_FOUND. */
   pause(name: string, by?: string): Promise<Result<ScheduleView>> {
     return this.#control(name, 'pause', by);
@@ -349,7 +375,8 @@ export class ScheduledRuns {
     if (answer.kind !== 'answered') return { ok: false, error: answer.error };
     const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
     const { cron, timeZone, overlap, request } = schedule;
-    const state = last && (await stateOf(last, this.#parts.node));
+    const { state = null, code } = (last && (await statusOf(last, this.#parts.node))) ?? {};
+    const cancelled = code === 'RUN_CANCELLED' && ({ isCancelled: true } as const);
     return success({
       name,
       cron,
@@ -361,7 +388,7 @@ export class ScheduledRuns {
       skipped,
       error,
       nextAtMs: isPaused || times === '' ? null : nextAtMs,
-      last: last && { runId: last.runId as RunId, atMs: last.atMs, state: state || null },
+      last: last && { runId: last.runId as RunId, atMs: last.atMs, state, ...cancelled },
     });
   }
 }
@@ -377,23 +404,23 @@ function namesIn(target: ExecuteRequest['target']): Pick<ScheduleView, 'target' 
 }
 
 /**
- * Returns a run's state, or undefined if the run is no longer known. A workflow that has continued
+ * Returns a run's state and error code, or undefined if the run is no longer known. A workflow that has continued
  * as new is in the state of its latest run.
  */
-async function stateOf(
+async function statusOf(
   { runId: run, atMs }: NonNullable<ScheduleState['last']>,
   { query }: ScheduledParts['node'],
-): Promise<RunState | undefined> {
+): Promise<Pick<RunSummary, 'state' | 'code'> | undefined> {
   const found = await query({ kind: 'run', run });
-  if (found.ok && !found.value.workflow?.continuedAs) return found.value.run.state;
+  if (found.ok && !found.value.workflow?.continuedAs) return found.value.run;
   // Labels have no index, so without a start time this would read every retained run.
   const sinceMs = atMs - CLOCK_SKEW_MS;
   const newest = await query({ kind: 'runs', label: `${FIRST_LABEL}=${run}`, sinceMs, limit: 1 });
   const [latest] = newest.ok ? newest.value : [];
-  if (latest?.state !== 'succeeded') return latest?.state;
+  if (latest?.state !== 'succeeded') return latest;
   // That run may itself have just continued.
   const last = await query({ kind: 'run', run: latest.runId });
-  return last.ok && last.value.workflow?.continuedAs ? 'running' : 'succeeded';
+  return last.ok && last.value.workflow?.continuedAs ? { state: 'running', code: null } : latest;
 }
 
 const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
@@ -418,7 +445,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     key: string,
   ): Promise<SkeinError | undefined> => {
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
-    const isBegun = (await stateOf({ runId, atMs }, node)) !== undefined;
+    const isBegun = (await statusOf({ runId, atMs }, node)) !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
     // Throwing makes the reminder fire again. A mismatch can last, so the operator must see it.
     if (error?.retryable && error.code !== 'POLICY_MISMATCH') throw new SkeinException(error);
@@ -427,7 +454,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     return error;
   };
   const isBusy = async ({ last }: ScheduleState): Promise<boolean> => {
-    const state = last && (await stateOf(last, node));
+    const state = last && (await statusOf(last, node))?.state;
     return Boolean(state) && state !== 'succeeded' && state !== 'failed';
   };
   return defineVirtualActor({

@@ -120,6 +120,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   by: true,
   call: true,
   code: true,
+  cursors: true,
   day: true,
   decision: true,
   denied: true,

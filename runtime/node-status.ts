@@ -49,6 +49,18 @@ export function readinessOf({
   });
 }
 
+/** Returns which causes of a degraded node apply, by their label in `skein_degraded_by`. */
+export const degradedBy = ({
+  base,
+  retention,
+  partitioned,
+}: NodeParts): Readonly<Record<string, boolean>> => ({
+  blob_store: Boolean(retention.storeProblem),
+  node_log: Boolean(base.opened.nodeLog?.problem),
+  join_secret: Boolean(base.opened.cluster?.membership?.()?.warning),
+  storage_full: Boolean(partitioned?.isFull),
+});
+
 /**
  * A missing worker thread is a reason of its own, which covers the actors on it. Peer actors do not count: they restart at
  * once, and another node could make them fail at will.

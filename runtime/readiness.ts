@@ -138,7 +138,7 @@ export const starting = (readiness: Readiness): Readiness => ({
 });
 
 export interface WarningFacts {
-  /** The members that stopped without leaving. */
+  /** The names of the members that stopped without leaving. */
   readonly dead: readonly string[];
   /** The items in which the node or its files differ from the cluster's configuration. */
   readonly drift: readonly { readonly name: string }[];

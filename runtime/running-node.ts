@@ -30,7 +30,7 @@ import {
 import type { NodeOptions } from './node-options.ts';
 import { NodeParts } from './node-parts.ts';
 import type { NodePorts } from './node-ports.ts';
-import { factsOf, readinessOf, statusOf } from './node-status.ts';
+import { degradedBy, factsOf, readinessOf, statusOf } from './node-status.ts';
 import { supervisorReportOf } from './node-threads.ts';
 import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
@@ -300,6 +300,8 @@ export class RunningNode implements SkeinNode {
       isStateLost: () => cluster?.lossMonitor?.loss !== undefined,
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),
+      schedules: () => parts.schedules,
+      degradedBy: () => degradedBy(parts),
       index: parts.index,
       rules: parts.services.rules,
       pool: parts.services.pool,

@@ -164,7 +164,10 @@ export interface SkeinNode {
   /** Reads and changes the configuration of the node's cluster. */
   readonly config: ConfigControl;
   /** Lists, pauses and triggers scheduled plans. */
-  readonly schedules: Pick<ScheduledRuns, 'list' | 'pause' | 'resume' | 'trigger' | 'steer'>;
+  readonly schedules: Pick<
+    ScheduledRuns,
+    'list' | 'pause' | 'resume' | 'trigger' | 'steer' | 'startErrors'
+  >;
   /** Finds a skill by `name`, `name@range` or folder path. Fails with SKILL_NOT_FOUND. */
   readonly describe: (skill: string) => Promise<Result<SkillPackage>>;
   /**

@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import type { DestinationStream } from 'pino';
 import type { Clock } from '../contracts/index.ts';
-import { linesOf, makeFolder } from '../host/index.ts';
+import { makeFolder } from '../host/index.ts';
 import type { LogLine } from './log-line.ts';
 
 /** The log folder in the data directory of a node or group. */
@@ -60,11 +60,12 @@ export function logFiles(folder: string, clock: Clock): DestinationStream {
   };
 }
 
-/** File names sort chronologically. */
-const fileAt = (ms: number): string =>
+/** Returns the name of the file for a time. Names sort chronologically. */
+export const fileAt = (ms: number): string =>
   `${new Date(Math.floor(ms / FILE_MS) * FILE_MS).toISOString().slice(0, 16).replace(':', '-')}${ENDING}`;
 
-const filesIn = (folder: string): readonly string[] =>
+/** Lists the log files of a folder, oldest first. */
+export const filesIn = (folder: string): readonly string[] =>
   fs.existsSync(folder)
     ? fs
         .readdirSync(folder)
@@ -123,57 +124,8 @@ export async function linesAfter(
 }
 const NEWLINE = 10;
 
-/** Selects log lines. A line must match every field that is set. */
-export interface LogFilter {
-  /** The line must mention one of these run IDs, correlation IDs or actors. */
-  readonly of?: readonly string[];
-  readonly skill?: string;
-  /** The ID of the node that wrote the line. */
-  readonly node?: string;
-  /** The minimum level. */
-  readonly level?: LogLine['level'];
-  readonly sinceMs?: number;
-  /** The exclusive end of the time range. */
-  readonly untilMs?: number;
-  /** The maximum number of lines. The newest are returned. */
-  readonly limit: number;
-}
-
-const LEVELS: readonly LogLine['level'][] = ['debug', 'info', 'warn', 'error'];
-
-/** Returns the matching lines, oldest first. */
-export async function readLogs(folder: string, filter: LogFilter): Promise<readonly LogLine[]> {
-  const { of = [], skill, node, level = 'debug', sinceMs = 0, limit } = filter;
-  const since = new Date(sinceMs).toISOString();
-  const until = filter.untilMs === undefined ? undefined : new Date(filter.untilMs).toISOString();
-  const matches = (line: LogLine): boolean =>
-    line.time >= since &&
-    (until === undefined || line.time < until) &&
-    LEVELS.indexOf(line.level) >= LEVELS.indexOf(level) &&
-    (node === undefined || line.node === node) &&
-    (skill === undefined || line.skill === skill);
-  let found: readonly LogLine[] = [];
-  for (const name of filesIn(folder).toReversed()) {
-    if (found.length >= limit || name < fileAt(sinceMs)) break;
-    const here: LogLine[] = [];
-    // Retention may delete the file before it is opened.
-    const file = await fs.promises.open(join(folder, name)).catch(() => undefined);
-    for await (const read of file ? linesOf(file.createReadStream()) : []) {
-      const text = read.ok ? read.text : '';
-      if (of.length > 0 && !of.some((each) => text.includes(each))) continue;
-      const line = parsed(text);
-      if (!line || !matches(line)) continue;
-      here.push(line);
-      // Bound the memory used for a large file.
-      if (here.length > 2 * limit) here.splice(0, limit);
-    }
-    found = [...here, ...found].slice(-limit);
-  }
-  return found.toSorted((a, b) => a.time.localeCompare(b.time));
-}
-
 /** Returns undefined for a line that a full disk truncated. */
-function parsed(text: string): LogLine | undefined {
+export function parsed(text: string): LogLine | undefined {
   try {
     return JSON.parse(text) as LogLine;
   } catch {

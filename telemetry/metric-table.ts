@@ -11,6 +11,8 @@ export interface Metric {
   readonly kind: 'counter' | 'histogram' | 'total' | 'gauge';
   readonly help: string;
   readonly labels: readonly string[];
+  /** Every node reports the value of the whole cluster, so a sum would multiply it. */
+  readonly isClusterWide?: boolean;
 }
 
 const metric =
@@ -18,6 +20,10 @@ const metric =
   (help: string, ...labels: string[]): Metric => ({ kind, help, labels });
 const [counter, histogram] = [metric('counter'), metric('histogram')];
 const [total, gauge] = [metric('total'), metric('gauge')];
+const clusterGauge = (help: string, ...labels: string[]): Metric => ({
+  ...gauge(`${help} Every node reports the whole cluster.`, ...labels),
+  isClusterWide: true,
+});
 
 /** The bucket boundaries of the histograms of runs, calls and turns. */
 export const BUCKET_SECONDS: readonly number[] = [
@@ -26,9 +32,18 @@ export const BUCKET_SECONDS: readonly number[] = [
 
 /** The type, help text and labels of every metric, by name. */
 export const METRICS = {
+  skein_node_info: gauge(
+    'Always 1. Join on `instance` to add the name and ID of the node to another series.',
+    'node_name',
+    'node_id',
+  ),
   skein_ready: gauge('Whether the node is ready to accept work (1) or not (0).'),
   skein_degraded: gauge(
     'Whether the node works despite a problem, such as an unreachable blob store (1), or not (0).',
+  ),
+  skein_degraded_by: gauge(
+    'Whether the node is degraded (1) or not (0), by cause: blob_store, node_log, join_secret or storage_full.',
+    'cause',
   ),
   skein_failed_starts_total: total(
     'Starts on this data directory that failed or were killed. The count survives restarts.',
@@ -49,6 +64,10 @@ export const METRICS = {
   skein_runs: gauge(
     'Deprecated name of skein_unfinished_runs. It is absent from the OpenMetrics format, where skein_runs_total has this name.',
     'state',
+  ),
+  skein_schedule_failing: clusterGauge(
+    'Whether the last run of a schedule could not start (1) or not (0). It is 0 while the schedule is paused.',
+    'schedule',
   ),
   skein_approvals_waiting: gauge('Actions that are waiting for approval.'),
 
@@ -143,9 +162,14 @@ export const METRICS = {
   ),
 
   skein_halt_orders: gauge('Halt orders that are active on the node.'),
-  skein_members: gauge(
+  skein_members: clusterGauge(
     'Cluster members, by status: alive, suspect or dead. A member is dead until it returns or is removed.',
     'status',
+  ),
+  skein_member_dead: clusterGauge(
+    'It is 1 for each dead member, and 0 once the member has returned or was removed.',
+    'member_name',
+    'member_id',
   ),
   skein_discovery_seconds: gauge(
     'Time that the node took to find the members that were running when it started. Reported only if there were any.',
@@ -159,16 +183,18 @@ export const METRICS = {
   skein_nats_unsafe: gauge(
     'Whether streams are replicated on a nats-server that is too old for it (1) or not (0). Reported only in a cluster.',
   ),
-  skein_stream_replicas: gauge(
+  skein_stream_replicas: clusterGauge(
     'Copies of the least replicated JetStream stream of the cluster, by state: configured, or current (in sync).',
     'state',
   ),
   skein_partitions_owned: gauge('Partitions that the node holds. Reported only in a cluster.'),
-  skein_partitions_unowned: gauge('Partitions that no node serves, as far as this node knows.'),
-  skein_cluster_storage_bytes: gauge(
+  skein_partitions_unowned: clusterGauge(
+    'Partitions that no node serves, as far as this node knows.',
+  ),
+  skein_cluster_storage_bytes: clusterGauge(
     'Size of the JetStream stream that holds retained runs, or of the stream of their logs if that is filling up and is fuller.',
   ),
-  skein_cluster_storage_limit_bytes: gauge(
+  skein_cluster_storage_limit_bytes: clusterGauge(
     'Size limit of that stream. New runs are refused from 90 % of it.',
   ),
   skein_delegations_total: total(

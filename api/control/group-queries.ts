@@ -24,8 +24,8 @@ import {
   type OutcomeCounts,
 } from '../../ops/index.ts';
 import {
+  mergeLines,
   newestApprovals,
-  newestLines,
   newestReport,
   newestRuns,
   type RunRecording,
@@ -451,7 +451,7 @@ function mergeResults(query: JournalQuery, answers: readonly unknown[]): unknown
     case 'ends':
       return sumCounts(answers as readonly OutcomeCounts[]);
     case 'logs':
-      return newestLines(answers as readonly LogLine[][], query.limit);
+      return mergeLines(answers as readonly LogLine[][], query);
     case 'trace':
       return deduplicateSpans(answers.flat() as readonly SpanRecord[]);
     case 'last-outcome':

@@ -76,9 +76,12 @@ async function forward(
   body: object | undefined,
   write: (line: object) => void,
 ): Promise<Result<unknown>> {
-  const answer = await (body ? node.post(path, body) : node.get(path));
+  const isLogs = Object(body).kind === 'logs';
+  // Hidden lines must not count towards the limit, or a full page would look like the last one.
+  const sent = isLogs && !hasRole(caller.role, 'admin') ? { ...body, tenant: caller.tenant } : body;
+  const answer = await (sent ? node.post(path, sent) : node.get(path));
   if (!answer.ok) return answer;
-  const hidesTenants = Object(body).kind === 'logs' && !hasRole(caller.role, 'admin');
+  const hidesTenants = isLogs && !hasRole(caller.role, 'admin');
   const isVisible = (line: LogLine): boolean =>
     (Object(line).tenant ?? caller.tenant) === caller.tenant;
   const value = hidesTenants

@@ -70,6 +70,20 @@ const PROCESS_HITS: Readonly<Record<ProcessFault['fault'], string>> = {
   'starve-node': 'processes starved',
 };
 
+/** Explains why an experiment's report counts fewer process faults than it has scheduled. */
+export function unappliedFaults(
+  faults: readonly { readonly fault: string }[],
+  hits: readonly FaultHits[],
+): readonly string[] {
+  return Object.entries(PROCESS_HITS).flatMap(([kind, hit]) => {
+    const scheduled = faults.filter(({ fault }) => fault === kind).length;
+    const missed = scheduled - hits.reduce((sum, each) => sum + (each[hit] ?? 0), 0);
+    return missed > 0
+      ? `${missed} of ${scheduled} ${kind} faults had no effect, because the target was still down or did not respond`
+      : [];
+  });
+}
+
 export interface LiveEnvironmentParts {
   /** The first node is `n-1` in a plan. */
   readonly nodes: readonly LiveNode[];

@@ -25,6 +25,7 @@ import {
   type LiveEnvironmentParts,
   type LiveNode,
   plannedId,
+  unappliedFaults,
 } from './environment.ts';
 import { statsOf, targetIn } from './report.ts';
 import type { Answer, ExperimentReport, FaultRecord, Sample } from './results.ts';
@@ -239,7 +240,11 @@ export class Experiment {
     const { verdict, reasons } = this.#verdictOf(report);
     const lapsed = Math.round(environment.lapsedMs() / 1_000);
     const gap = `this command was paused for ${lapsed} s, so its faults expired during that time`;
-    return { ...report, verdict, reasons: lapsed > 0 ? [...reasons, gap] : reasons };
+    const notes = [
+      ...unappliedFaults(report.faults, Object.values(hits)),
+      ...(lapsed > 0 ? [gap] : []),
+    ];
+    return { ...report, verdict, reasons: [...reasons, ...notes] };
   }
 
   readonly #progress = (what: string): void => {

@@ -130,6 +130,9 @@ async function outcomeNamed(data: string, name: string): Promise<Result<Outcome>
   return view.ok ? success(outcomeOfView(view.value)) : view;
 }
 
+const WHERE_REPORTS_ARE =
+  'A report is kept only by the node that ran the experiment, so give its --url or --data. To create one, run `skein chaos run`.';
+
 /** Prints one report in full, or compares several in a table. */
 export async function chaosReportCommand(
   wanted: readonly string[],
@@ -142,10 +145,9 @@ export async function chaosReportCommand(
   const found = names.map((name) => all.find((each) => each.includes(name)));
   const missing = found.indexOf(undefined);
   if (missing >= 0 || found.length === 0) {
-    const expected =
-      all.length === 0 ? 'an existing report; create one with `skein chaos run`' : all.join(', ');
+    const expected = all.length === 0 ? `a report, but ${data} has none` : all.join(', ');
     const argument = { argument: 'report', found: names[missing] ?? 'none', expected };
-    return reportError(failure('ARGUMENT_INVALID', argument).error, json);
+    return reportError(failure('ARGUMENT_INVALID', argument).error, json, WHERE_REPORTS_ARE);
   }
   const reports: { readonly name: string; readonly report: Outcome }[] = [];
   for (const name of found as readonly string[]) {

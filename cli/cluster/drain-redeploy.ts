@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { ControlClient } from '../../api/control/client.ts';
-import { counted, type SkeinError, skeinError } from '../../contracts/index.ts';
+import { counted, findMember, type SkeinError, skeinError } from '../../contracts/index.ts';
 import type { DrainReport } from '../../supervisor/index.ts';
 import {
   bold,
@@ -14,7 +14,7 @@ import {
 } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { asJson } from '../shared/report.ts';
-import { controlOf, findRunning, membersOf } from '../shared/running.ts';
+import { controlOf, findRunning, membersOf, nodesOf } from '../shared/running.ts';
 import { Timeline } from '../shared/timeline.ts';
 
 export interface DrainOptions extends GlobalOptions {
@@ -49,7 +49,8 @@ export async function drainCommand(
     else printLine(`${name} is accepting runs again.`);
     return 0;
   }
-  timeline.note(`${name} drain`);
+  // The request rejects an unknown name, and no drain should be announced for one.
+  if (node === undefined || (await isKnown(node, options.data))) timeline.note(`${name} drain`);
   const drained = await client.post<DrainReport>(`${path}/drain`, { timeoutMs: options.timeout });
   if (!drained.ok) {
     timeline.keep(`${name} not drained`, { ok: false, detail: drained.error.message });
@@ -64,6 +65,11 @@ export async function drainCommand(
   if (options.json) printJson({ node: name, ...drained.value, report: report ?? null });
   else if (report !== undefined) printLine(`Report: ${report}`);
   return 0;
+}
+
+async function isKnown(node: string, data: string): Promise<boolean> {
+  if (node === 'self' || findMember(node, await membersOf(data))) return true;
+  return (await nodesOf(data)).some(({ name }) => name === node);
 }
 
 const whichOf = (names: readonly string[], why: string): SkeinError =>

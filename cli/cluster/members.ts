@@ -35,11 +35,11 @@ export async function membersCommand(options: MembersOptions): Promise<number> {
   if (options.json) printJson({ members: members.value });
   else
     printTable(
-      members.value.map(({ name, id, nodes, isRunning, admittedBy }) => [
+      members.value.map(({ name, id, nodes, isRunning, isDead, admittedBy }) => [
         name,
         id,
         String(nodes.length),
-        isRunning ? 'running' : 'stopped',
+        isRunning ? 'running' : isDead ? 'dead' : 'stopped',
         admittedBy,
       ]),
       { header: ['name', 'id', 'nodes', 'state', 'admitted by'], right: [2] },

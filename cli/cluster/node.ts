@@ -16,6 +16,7 @@ import type { NodeEndpoints, SkeinNode } from '../../runtime/index.ts';
 import { type FromNode, lineOf, readToNode, type ToNode } from '../../supervisor/index.ts';
 import {
   checkHttpFlags,
+  checkHttpPort,
   gatewayDefaults,
   startGatewayProcess,
 } from '../gateway/gateway-process.ts';
@@ -110,6 +111,7 @@ function start(
     endsByInterrupt: true,
     isSupervised: link !== undefined,
     keepsRules: true,
+    precondition: () => checkHttpPort(http),
     openEndpoints: (node) => openEndpoints(node, options.data, http, link),
     log: { level: options.log ?? 'info', format: isPlain ? 'plain' : 'json' },
     onPhase: (phase) => {

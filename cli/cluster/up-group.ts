@@ -11,6 +11,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
+import { StartAttempt } from '../../data-directory/index.ts';
 import { NODE_FEATURES } from '../../features.ts';
 import {
   endNoted,
@@ -31,7 +32,7 @@ import {
   startGroupWith,
 } from '../../ops/index.ts';
 import type { GroupEvent } from '../../supervisor/index.ts';
-import { gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
+import { checkHttpPort, gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { TERM_DRAIN_MS } from '../shared/local-node.ts';
 import {
@@ -76,6 +77,13 @@ export async function upGroupCommand(
     const ended = await waitForExit(() => notedIn(pidFile) === undefined, options.data);
     if (!ended.ok) return reportError(ended.error, options.json);
     printNote('Killed the unresponsive supervisor.');
+  } else {
+    // A supervisor that takes over does not check the port: failing would abandon running nodes.
+    const port = await checkHttpPort(options);
+    if (!port.ok) {
+      new StartAttempt(options.data, realPorts.clock).failed(port.error.code);
+      return reportError(port.error, options.json);
+    }
   }
   const names = plan.value.nodes.map(({ name }) => name);
   const dropped = before.filter((name) => !names.includes(name));

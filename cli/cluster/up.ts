@@ -14,7 +14,7 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import { type LastStart, persistentSettingsOf, readLastStart } from '../../data-directory/index.ts';
-import { gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
+import { checkHttpPort, gatewayDefaults, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { settingsAmong } from '../shared/flags.ts';
 import { startLocalNode } from '../shared/local-node.ts';
 import { green, printJson, printLine, printNote, reportError } from '../shared/output.ts';
@@ -103,6 +103,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
       isInCluster(options.data),
     endsByInterrupt: true,
     keepsRules: true,
+    precondition: () => checkHttpPort(options),
     log: {
       level: options.log ?? 'info',
       format: options.json || process.stderr.isTTY !== true ? 'json' : 'plain',

@@ -5,6 +5,7 @@
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { checkListenAddress } from '../../api/index.ts';
 import {
+  failure,
   type ProcessHandle,
   type Result,
   type Settings,
@@ -22,6 +23,8 @@ const RESTART_MS_MAX = 30_000;
 const STABLE_MS = 5_000;
 const OPEN_MS = 10_000;
 const POLL_MS = 20;
+/** The gateway of a node that was killed takes a moment to exit. */
+const RELEASE_MS = 3_000;
 
 export interface GatewayProcess {
   /** Undefined if the gateway failed to start. It has printed the reason and will be retried. */
@@ -41,6 +44,22 @@ export function checkHttpFlags(flags: HttpFlags): Result<void> {
     hasTls: hasTls(),
     behindProxy: flags.behindProxy,
   });
+}
+
+/** Fails with PORT_UNAVAILABLE if the gateway could not listen, so that the start fails instead. */
+export async function checkHttpPort(flags: HttpFlags): Promise<Result<void>> {
+  const { clock, timers } = realPorts;
+  const [host, port] = [hostOf(flags), flags.httpPort];
+  if (!port) return success(undefined);
+  for (const untilMs = clock.monotonicMs() + RELEASE_MS; ; await sleep(timers, POLL_MS)) {
+    const error = await new Promise<NodeJS.ErrnoException | undefined>((resolve) => {
+      const server = createServer((socket) => socket.destroy()).once('error', resolve);
+      server.listen(port, host, () => server.close(() => resolve(undefined)));
+    });
+    if (!error) return success(undefined);
+    if (error.code !== 'EADDRINUSE' || clock.monotonicMs() >= untilMs)
+      return failure('PORT_UNAVAILABLE', { host, port, reason: error.message });
+  }
 }
 
 /** Returns the gateway's own address as the default of `--public-url`, if callers can use it. */

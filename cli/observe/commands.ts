@@ -1,7 +1,7 @@
 /** Declares the commands for logs, traces, alerts, SLOs and resource use. */
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
+import { oneValue, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { LogsOptions } from './logs.ts';
 import type { ProfileOptions } from './profile.ts';
@@ -15,9 +15,9 @@ export function addObserveCommands(program: CliCommand): void {
     .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein logs --level warn --since 30m')
-    .option('--run <id>', 'filter by run ID or correlation ID')
-    .option('--skill <name>', 'filter by skill')
-    .option('--node <name>', 'filter by the name or ID of a node')
+    .option('--run <id>', 'filter by run ID or correlation ID', oneValue)
+    .option('--skill <name>', 'filter by skill', oneValue)
+    .option('--node <name>', 'filter by the name or ID of a node', oneValue)
     .addOption(
       new Option('--level <level>', 'minimum level').choices(['debug', 'info', 'warn', 'error']),
     )
@@ -28,11 +28,15 @@ export function addObserveCommands(program: CliCommand): void {
     )
     .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
     .addOption(
-      new Option('--limit <n>', 'maximum number of lines, counted from the newest')
+      new Option('--limit <n>', 'maximum number of earlier lines, counted from the newest')
         .default(100)
         .argParser(wholeNumber(1, 1_000)),
     )
-    .addOption(new Option('-f, --follow', 'stream new lines').conflicts('until'))
+    .addOption(
+      new Option('-f, --follow', 'stream all new lines, and reconnect if needed').conflicts(
+        'until',
+      ),
+    )
     .handle(async (options: LogsOptions) => (await import('./logs.ts')).logsCommand(options));
   program
     .add('trace', 'Show the trace of a run and where its time went')
@@ -50,7 +54,7 @@ export function addObserveCommands(program: CliCommand): void {
     .example('skein traces --slow --since 1h')
     .option('--errors', 'only failed runs')
     .option('--slow', 'sort by duration, longest first')
-    .option('--skill <name>', 'filter by skill')
+    .option('--skill <name>', 'filter by skill', oneValue)
     .option(
       '--since <time>',
       'start time: a duration ago (30m) or a timestamp (2027-01-31T12:00)',

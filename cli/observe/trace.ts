@@ -12,6 +12,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import type { SpanRecord } from '../../telemetry/index.ts';
 import { firstFailure, runIn, timeBreakdown } from '../../telemetry/trace-summary.ts';
+import { inState, outcomeText, shownStateOf } from '../runs/run-states.ts';
 import { askJournals, warnOfMissingNodes } from '../shared/ask-node.ts';
 import { readStdin } from '../shared/input.ts';
 import {
@@ -211,7 +212,7 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
   const { data, json, errors, slow, skill, since, until, limit } = options;
   const atMs = realPorts.clock.wallMs();
   const filter = {
-    ...(errors ? { state: 'failed' as const } : {}),
+    ...(errors ? inState('failed') : {}),
     ...(skill === undefined ? {} : { skill }),
     ...(since === undefined ? {} : { sinceMs: since }),
     ...(until === undefined ? {} : { untilMs: until }),
@@ -228,13 +229,13 @@ export async function tracesCommand(options: TracesOptions): Promise<number> {
   else if (runs.length === 0) printLine('No matching traces.');
   else {
     const rows = runs.map((run) => {
-      const { startedAtMs, correlationId, code, plan, state } = run;
-      const what = `${state === 'succeeded' ? '' : `${code ?? state} `}${printable(plan)}`;
+      const { startedAtMs, correlationId, plan, state } = run;
+      const what = `${state === 'succeeded' ? '' : `${outcomeText(run)} `}${printable(plan)}`;
       return [
         shortTime(startedAtMs),
         correlationId,
         formatDuration(tookOf(run)),
-        state === 'failed' ? red(what) : what,
+        shownStateOf(run) === 'failed' ? red(what) : what,
       ];
     });
     printTable(rows, {

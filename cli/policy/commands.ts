@@ -1,7 +1,7 @@
 /** Declares the commands for the policy, the audit log, approvals and the kill switch. */
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
+import { oneValue, timeSince, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { VoteOptions } from './approvals.ts';
 import type { AuditOptions } from './audit.ts';
 import type { HaltFlags } from './halt.ts';
@@ -51,8 +51,8 @@ function addPolicy(program: CliCommand): void {
       timeSince,
     )
     .option('--until <time>', 'end time: a duration ago (5m) or a timestamp', timeSince)
-    .option('--skill <name>', 'filter by skill')
-    .option('--tenant <name>', 'filter by tenant')
+    .option('--skill <name>', 'filter by skill', oneValue)
+    .option('--tenant <name>', 'filter by tenant', oneValue)
     .option('--denied', 'only denials')
     .option('--here', "only this data directory's nodes; works without NATS")
     .option('--report', 'write a summary to the data directory, as Markdown and JSON')

@@ -3,8 +3,10 @@ import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import {
   addSettings,
+  labelFilters,
   labels,
-  oneLabel,
+  oneChoice,
+  oneValue,
   RULES,
   timeSince,
   timeSpan,
@@ -66,19 +68,20 @@ function addRuns(program: CliCommand): void {
         .argParser(wholeNumber(1, 1_000)),
     )
     .addOption(
-      new Option('--state <state>', 'filter by state').choices([
+      oneChoice('--state <state>', 'filter by state', [
         'running',
         'interrupted',
         'waiting',
         'paused',
         'succeeded',
         'failed',
+        'cancelled',
       ]),
     )
-    .option('--plan <name>', 'filter by plan')
-    .option('--skill <name>', 'filter by skill')
-    .option('--label <key=value>', 'filter by label', oneLabel)
-    .option('--tenant <name>', 'filter by tenant')
+    .option('--plan <name>', 'filter by plan', oneValue)
+    .option('--skill <name>', 'filter by skill', oneValue)
+    .option('--label <key=value>', 'filter by label; repeat it to require several', labelFilters)
+    .option('--tenant <name>', 'filter by tenant', oneValue)
     .option(
       '--since <time>',
       'started after: a duration ago (12h) or a timestamp (2027-01-31T12:00)',
@@ -146,7 +149,7 @@ function addRuns(program: CliCommand): void {
     );
   some('upgrade', 'Move unfinished workflows to their current code', '[ids...]')
     .example(`skein runs upgrade --plan order`)
-    .option('--plan <name>', 'instead of IDs: all unfinished runs of this workflow')
+    .option('--plan <name>', 'instead of IDs: all unfinished runs of this workflow', oneValue)
     .handle(async (options, ids: readonly string[]) =>
       (await import('./upgrade-runs.ts')).upgradeRunsCommand(ids, options),
     );
@@ -158,7 +161,7 @@ function addRuns(program: CliCommand): void {
       timeSince,
     )
     .option('--until <time>', 'with --since: only runs started before this time', timeSince)
-    .option('--plan <name>', 'with --since: only runs of this plan')
+    .option('--plan <name>', 'with --since: only runs of this plan', oneValue)
     .option('--output <json>', 'treat the failed call as done, with this output (JSON, @file or -)')
     .option('--new-skills', 'use the current versions of the skills')
     .option('--idempotency-key <key>', 'retry each run once, however often this key is repeated')

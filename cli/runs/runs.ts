@@ -37,12 +37,15 @@ import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/runni
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 import type { DrawnStep } from './picture.ts';
+import { inState, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
 import { signalCommandLine } from './signal-hint.ts';
 import { commandLines, sourceLines, workflowFields } from './workflow-lines.ts';
 
 export interface RunsOptions
   extends GlobalOptions,
-    Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer' | 'after'> {
+    Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer' | 'after' | 'state' | 'label'> {
+  readonly state?: ShownState;
+  readonly label?: readonly string[];
   readonly cursor?: string;
   /** Unix time in milliseconds. */
   readonly since?: number;
@@ -51,9 +54,10 @@ export interface RunsOptions
   readonly minDuration?: number;
 }
 
-const COLOUR: Readonly<Record<RunState, (text: string) => string>> = {
+const COLOUR: Readonly<Record<ShownState, (text: string) => string>> = {
   succeeded: green,
   failed: red,
+  cancelled: dim,
   running: bold,
   waiting: bold,
   paused: bold,
@@ -82,10 +86,10 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   const filter = {
     limit,
     after,
-    state,
+    ...(state && inState(state)),
     plan,
     skill,
-    label,
+    labels: label,
     tenant,
     sinceMs,
     untilMs,
@@ -167,7 +171,7 @@ function summaryRow(
   return [
     shortTime(startedAtMs),
     runId,
-    COLOUR[state](truncate(code ?? state, STATE_WIDTH)),
+    COLOUR[shownStateOf({ state, code })](truncate(outcomeText({ state, code }), STATE_WIDTH)),
     duration,
     ...nodeCell,
     printable(plan),
@@ -201,11 +205,11 @@ export async function showCommand(
   if (json) printJson(report.value);
   else for (const line of reportLines(report.value)) printLine(line);
   if (picture === undefined) return 0;
-  const { plan, state } = report.value.run;
+  const { run } = report.value;
   const { drawTo } = await import('./picture.ts');
   const drawn = drawTo(
     picture,
-    `${plan}: ${state}`,
+    `${run.plan}: ${shownStateOf(run)}`,
     report.value.steps.map((step) => drawnStep(step, report.value.failed?.step)),
   );
   return drawn.ok ? 0 : reportError(drawn.error, json);
@@ -247,7 +251,8 @@ function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, workflow } = report;
   // The labels that relate the runs of workflows are shown as fields of their own.
   const labels = report.labels.filter((label) => !/^skein\/(parent|depth|first)=/.test(label));
-  const { runId, plan, state, correlationId, startedAtMs, node } = run;
+  const { runId, plan, correlationId, startedAtMs, node } = run;
+  const state = shownStateOf(run);
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
   const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
   const fields = [
@@ -570,7 +575,7 @@ async function failedRuns({
     return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
   }
   const filter = {
-    state: 'failed',
+    ...inState('failed'),
     sinceMs,
     limit: BULK_RETRY_MAX,
     ...(untilMs === undefined ? {} : { untilMs }),

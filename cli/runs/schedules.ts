@@ -42,7 +42,8 @@ export async function schedulesCommand({ data, json }: GlobalOptions): Promise<n
 function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView): readonly Row[] {
   const time = (ms: number): string => datedTime(ms, realClock.wallMs());
   const next = nextAtMs === null ? (isPaused ? 'paused' : 'now') : time(nextAtMs);
-  const before = last ? [time(last.atMs), last.runId, last.state ?? 'expired'] : [];
+  const state = last?.isCancelled ? 'cancelled' : (last?.state ?? 'expired');
+  const before = last ? [time(last.atMs), last.runId, state] : [];
 
   return [
     [truncate(name, 16), next, ...before],

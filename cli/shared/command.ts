@@ -26,6 +26,10 @@ const REPORT_GROUPS: ReadonlySet<string> = new Set([
   HELP_GROUPS.federation,
 ]);
 
+/** Commands of other groups that an operator would expect to act on the cluster at `SKEIN_URL`. */
+const NEED_A_NODE =
+  /^(redeploy|members|restore|accept-loss|dispute|replay|fork|diff|export|skills (add|remove))( |$)/;
+
 export class CliCommand extends Command {
   /** A complete command line, shown in the help. */
   exampleLine = '';
@@ -103,6 +107,11 @@ export class CliCommand extends Command {
     Reflect.get(Command.prototype, 'unknownOption').call(this, flag);
   }
 
+  /** Returns the command's words after `skein`. */
+  #path(): string {
+    return this.parent instanceof CliCommand ? `${this.parent.#path()} ${this.name()}`.trim() : '';
+  }
+
   #takesUrl(): boolean {
     return this.#hasUrlOption || (this.parent instanceof CliCommand && this.parent.#takesUrl());
   }
@@ -113,9 +122,18 @@ export class CliCommand extends Command {
     const hasData = typed.includes('data');
     if (!this.#takesUrl()) {
       // A report on an empty directory could be taken for one on the remote cluster.
-      const isReport = REPORT_GROUPS.has(this.helpGroup());
-      if (process.env.SKEIN_URL && !hasData && (isReport || existsSync(data)))
-        process.stderr.write(`This command ignores SKEIN_URL. Its data directory is ${data}.\n`);
+      const path = this.#path();
+      const needsNode = REPORT_GROUPS.has(this.helpGroup()) || NEED_A_NODE.test(path);
+      const where = needsNode ? " To reach that cluster, run it on a node's machine." : '';
+      if (
+        process.env.SKEIN_URL &&
+        !hasData &&
+        path !== 'runbook' &&
+        (needsNode || existsSync(data))
+      )
+        process.stderr.write(
+          `This command ignores SKEIN_URL. Its data directory is ${data}.${where}\n`,
+        );
       return false;
     }
     if (hasData && typed.includes('url')) this.error('error: use either --url or --data');

@@ -51,10 +51,23 @@ export function percentage(text: string): number {
   throw new InvalidArgumentError('Expected a number from 0 to less than 100, such as 99.5.');
 }
 
-/** Validates a label filter such as `team=a`. */
-export function oneLabel(text: string): string {
+/** Collects label filters such as `team=a`, from repeated flags and from lists with commas. */
+export function labelFilters(text: string, before: readonly string[] = []): readonly string[] {
   labels(text);
-  return text;
+  return [...before, ...text.split(',')];
+}
+
+/** Parses a filter that takes one value. Commander would silently keep the last of several. */
+export function oneValue(text: string, before?: string): string {
+  if (before === undefined || before === text) return text;
+  throw new InvalidArgumentError(`This filter takes one value, and is already set to '${before}'.`);
+}
+
+/** Returns a filter that takes one of the given values. */
+export function oneChoice(flags: string, description: string, choices: readonly string[]): Option {
+  const option = new Option(flags, description).choices(choices);
+  const { parseArg: check } = option;
+  return option.argParser((text, before?: string) => oneValue(check?.(text, text) ?? text, before));
 }
 
 export function seedRange(text: string): readonly [number, number] {

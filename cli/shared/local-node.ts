@@ -5,6 +5,7 @@
 import { ControlClient } from '../../api/index.ts';
 import {
   describeExit,
+  type Failure,
   failure,
   type Result,
   type Settings,
@@ -39,6 +40,8 @@ export interface LocalNodeOptions
   readonly isSupervised?: boolean;
   /** Stores the node's rules, so that later temporary nodes on the directory follow them. */
   readonly keepsRules?: boolean;
+  /** Checked unless a node is running already. A failure counts as a failed start. */
+  readonly precondition?: () => Promise<Result<void>>;
   /** Opens the control socket and the HTTP API, before the node reports that it is ready. */
   readonly openEndpoints?: OpenEndpoints;
 }
@@ -89,10 +92,13 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     const running = await new ControlClient(dataDir).get<NodeStatus>('/v1/status');
     if (running.ok) return failure('NODE_RUNNING', { dataDir, pid: running.value.pid });
   }
-  if (!configured.ok) {
-    if (keepsRules) new StartAttempt(dataDir, realClock).failed(configured.error.code);
-    return configured;
-  }
+  const refuse = (refusal: Failure): Failure => {
+    if (keepsRules) new StartAttempt(dataDir, realClock).failed(refusal.error.code);
+    return refusal;
+  };
+  if (!configured.ok) return refuse(configured);
+  const checked = await options.precondition?.();
+  if (checked?.ok === false) return refuse(checked);
   const cluster = isMember ? membershipOf(settings) : undefined;
   const removeHandler = onStopSignal(stop, options.isSupervised ? ['SIGTERM'] : undefined);
   const started = await startNodeWith(

@@ -2,6 +2,7 @@
 import stringWidth from 'fast-string-width';
 import { adviceFor, ERROR_TABLE, printable, type SkeinError } from '../../contracts/index.ts';
 import { realRandom } from '../../host/random.ts';
+import { remoteOf } from './remote.ts';
 
 export interface GlobalOptions {
   readonly json: boolean;
@@ -51,11 +52,17 @@ export const terminalText = (text: string, hasColour = true): string =>
 /** Only terminal output is wrapped. */
 const wrapForTerminal = (text: string): string => (process.stderr.isTTY ? wrap(text, 2) : text);
 
+/** The usual advice for a missing run is about `--data`, which a remote command does not use. */
+const adviceHere = (error: SkeinError): string =>
+  error.code === 'RUN_NOT_FOUND' && remoteOf()
+    ? 'List the runs with `skein runs` and give the full ID. The run may have expired, or belong to another cluster than that of --url or SKEIN_URL.'
+    : adviceFor(error);
+
 /**
  * Prints an error with its advice.
  * @returns the exit code
  */
-export function reportError(error: SkeinError, json: boolean, advice = adviceFor(error)): number {
+export function reportError(error: SkeinError, json: boolean, advice = adviceHere(error)): number {
   const { exitCode } = ERROR_TABLE[error.code];
   if (json) printJson({ ok: false, error });
   else

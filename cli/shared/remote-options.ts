@@ -23,7 +23,7 @@ export function openRemote({ url: given, keyFile }: RemoteOptions): RemoteApi {
   const key = (keyFile === undefined ? process.env.SKEIN_API_KEY : read(keyFile))?.trim() ?? '';
   if (!/^[!-~]+$/.test(key))
     refuse(
-      '--url',
+      keyFile === undefined ? 'SKEIN_API_KEY' : '--key-file',
       key === '' ? 'no API key' : 'text that is not an API key',
       'a key from `skein keys create`, in SKEIN_API_KEY or in the file that --key-file names',
     );

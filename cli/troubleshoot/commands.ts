@@ -1,7 +1,7 @@
 /** Declares the commands that diagnose nodes and failed runs. */
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { addSettings, timeSince, wholeNumber } from '../shared/flags.ts';
+import { addSettings, oneValue, timeSince, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { DiagnoseOptions } from './diagnose.ts';
 import type { DoctorCommandOptions } from './doctor.ts';
@@ -49,9 +49,9 @@ function addChecks(program: CliCommand): void {
 }
 
 function addFailures(program: CliCommand): void {
-  const commands = () => import('./failures.ts');
   program
     .add('failures', 'Group recent run failures by cause')
+    .remote()
     .helpGroup(HELP_GROUPS.troubleshoot)
     .example('skein failures --since 12h')
     .option(
@@ -59,21 +59,24 @@ function addFailures(program: CliCommand): void {
       'start time: a duration ago (12h) or a timestamp (default: 1d)',
       timeSince,
     )
-    .option('--plan <name>', 'filter by plan')
+    .option('--plan <name>', 'filter by plan', oneValue)
     .option('--rules', 'print a draft failure-rules.yaml with one rule per cause')
     .addOption(
       new Option('--limit <n>', 'maximum number of failed runs to examine')
         .default(200)
         .argParser(wholeNumber(1, 1_000)),
     )
-    .handle(async (options: FailuresOptions) => (await commands()).failuresCommand(options));
+    .handle(async (options: FailuresOptions) =>
+      (await import('./failures.ts')).failuresCommand(options),
+    );
   program
     .add('explain', 'Explain an error code and what to do about it')
+    .remote()
     .helpGroup(HELP_GROUPS.troubleshoot)
     .example('skein explain SKILL_THREW')
     .argument('<code>', 'error code')
     .handle(async (options: GlobalOptions, code: string) =>
-      (await commands()).explainCommand(code, options),
+      (await import('./explain.ts')).explainCommand(code, options),
     );
 }
 

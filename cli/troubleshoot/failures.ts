@@ -1,28 +1,17 @@
-/**
- * `skein failures` groups recent failures by cause. `skein explain CODE` explains an error code and
- * counts its occurrences.
- */
+/** `skein failures` groups recent failures by cause. */
 
 import { stringify } from 'yaml';
 import {
   counted,
   ERROR_TABLE,
   type ErrorCode,
-  failure,
-  nearest,
   printable,
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { groupDirOf } from '../../data-directory/last-start.ts';
 import { realPorts } from '../../host/index.ts';
-import {
-  type FailureRule,
-  isCallFailureCode,
-  type RunFilter,
-  type RunReport,
-  rulesInForce,
-} from '../../runs/index.ts';
+import { isCallFailureCode, type RunFilter, type RunReport } from '../../runs/index.ts';
+import { inState } from '../runs/run-states.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
@@ -35,7 +24,6 @@ import {
   red,
   reportError,
   shortTime,
-  wrap,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
 
@@ -70,12 +58,15 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   const { data, json, limit, plan } = options;
   const { since: sinceMs = realPorts.clock.wallMs() - DAY_MS } = options;
   const filter = {
-    state: 'failed',
+    ...inState('failed'),
     sinceMs,
     limit,
     ...(plan === undefined ? {} : { plan }),
   } as const;
   const causes = await causesOf(data, filter);
+  const mayOnlyCount = !causes.ok && causes.error.code === 'ROLE_MISSING';
+  if (mayOnlyCount && !json && !options.rules && plan === undefined)
+    return showCounts(data, sinceMs);
   if (!causes.ok) return reportError(causes.error, json);
   if (json) {
     printJson(causes.value);
@@ -94,6 +85,26 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   for (const cause of causes.value.slice(0, CAUSES_SHOWN)) showCause(cause);
   const rest = causes.value.length - CAUSES_SHOWN;
   if (rest > 0) printNote(`… ${rest} more causes; use --json to see all`);
+  return 0;
+}
+
+/** Counts the failures by error code, which is all that an operator's key may read. */
+async function showCounts(data: string, sinceMs: number): Promise<number> {
+  const ends = await askJournals(data, { kind: 'ends', sinceMs });
+  if (!ends.ok) return reportError(ends.error, false);
+  const codes = Object.entries(ends.value)
+    .filter(([code]) => code !== 'OK' && code !== 'RUN_CANCELLED')
+    .sort(([, a], [, b]) => b - a);
+  const count = codes.reduce((sum, [, runs]) => sum + runs, 0);
+  if (count === 0) printLine(`No failed runs since ${shortTime(sinceMs)}.`);
+  else {
+    printLine(`${counted(count, 'run')} failed since ${shortTime(sinceMs)}`);
+    printTable(
+      codes.map(([code, runs]) => [bold(String(runs)), red(code)]),
+      { right: [0], widths: [5] },
+    );
+    printNote('The causes need an admin key. For the messages: skein logs --level warn');
+  }
   return 0;
 }
 
@@ -181,61 +192,3 @@ async function causesOf(
 /** Masks what varies between runs: numbers, IDs and quoted text. */
 const normalised = (why: string): string =>
   why.replace(/"[^"]*"|'[^']*'|\b[0-9a-f]{8,}\b|\d+/g, '…').slice(0, 200);
-
-/**
- * Describes a rule, for example `in ask_*, with status 429 or 529: 8 attempts, then output null`.
- */
-function describeRule({ when: { status, skill }, retry, value, ask }: FailureRule): string {
-  const of = [
-    ...(skill === undefined ? [] : [`in ${skill}`]),
-    ...(status === undefined ? [] : [`with status ${[status].flat().join(' or ')}`]),
-  ];
-  const then = [
-    ...(retry ? [`${retry.attempts} attempts`] : []),
-    ...(value === undefined ? [] : [`output ${JSON.stringify(value).slice(0, 200)}`]),
-    ...(ask ? ['pause the run for an operator'] : []),
-  ];
-  return `${of.join(', ') || 'always'}: ${then.join(', then ')}`;
-}
-
-/** `wanted` is an error code, in any letter case. */
-export async function explainCommand(
-  wanted: string,
-  { data, json }: GlobalOptions,
-): Promise<number> {
-  const codes = Object.keys(ERROR_TABLE) as readonly ErrorCode[];
-  const code = codes.find((each) => each === wanted.toUpperCase());
-  if (!code) {
-    const meant = nearest(wanted.toUpperCase(), codes);
-    const expected = meant ?? 'an error code listed in docs/reference/errors.md';
-    const details = { argument: 'code', found: wanted, expected };
-    return reportError(failure('ARGUMENT_INVALID', details).error, json);
-  }
-  const { advice, category, retryable, exitCode, httpStatus } = ERROR_TABLE[code];
-  const sinceMs = realPorts.clock.wallMs() - 30 * DAY_MS;
-  const ends = await askJournals(data, { kind: 'ends', sinceMs });
-  const runs = ends.ok ? (ends.value[code] ?? 0) : null;
-  const { file, rules: all } = rulesInForce(data, groupDirOf(data));
-  const rules = all.filter(({ when }) => [when.code].flat().includes(code));
-  if (json) {
-    printJson({ code, category, retryable, exitCode, httpStatus, advice, runs, rules });
-    return 0;
-  }
-  printLine(`${bold(code)}  ${category}`);
-  printLine(wrap(advice, 0));
-  printLine(
-    wrap(
-      retryable
-        ? 'Retryable: a step with `retry` repeats the call.'
-        : 'Not retryable: `retry` in a plan does not apply.',
-      0,
-    ),
-  );
-  if (rules.length > 0) printLine(`\nRules in ${file} (the first match applies):`);
-  for (const rule of rules) printLine(`  ${bold(rule.id)}: ${wrap(describeRule(rule), 2)}`);
-  if (rules.length > 0) printLine();
-  if (runs !== null)
-    printLine(`${counted(runs, 'run')} failed with this code in the last 30 days.`);
-  if (runs) printLine(dim('skein failures --since 30d'));
-  return 0;
-}

@@ -30,7 +30,8 @@ interface Sighting {
   readonly atMs: number;
 }
 
-const PREFIX = 'presence.';
+/** The key of a node's record is this, followed by its ID. */
+export const PRESENCE_PREFIX = 'presence.';
 /** How long gossip has to find a node that has a record. */
 const DISCOVERY_MS = 10_000;
 const RETRY_MS = 2_000;
@@ -96,7 +97,7 @@ export class Presence {
   }
 
   get #key(): string {
-    return PREFIX + this.#parts.self;
+    return PRESENCE_PREFIX + this.#parts.self;
   }
 
   async #write(): Promise<void> {
@@ -118,7 +119,7 @@ export class Presence {
     if (!opened.ok) return;
     if (this.#isClosed) return opened.value.close();
     this.#state = opened.value;
-    opened.value.watch(PREFIX, (change) => this.#apply(change));
+    opened.value.watch(PRESENCE_PREFIX, (change) => this.#apply(change));
   }
 
   #apply(change: StateChange): void {
@@ -132,7 +133,7 @@ export class Presence {
       // NATS may have lost the record.
       if (!this.#records.has(self)) this.#writeAgain();
     } else {
-      const node = change.key.slice(PREFIX.length) as NodeId;
+      const node = change.key.slice(PRESENCE_PREFIX.length) as NodeId;
       const records = this.#incoming ?? this.#records;
       if (change.kind === 'entry') {
         const atMs = this.#records.get(node)?.atMs ?? clock.monotonicMs();

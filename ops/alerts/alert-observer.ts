@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 interface ObserverParts {
   readonly node: Pick<
     SkeinNode,
-    'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual' | 'config'
+    'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual' | 'config' | 'schedules'
   >;
   readonly clock: Clock;
   /** Undefined on a standalone node. */
@@ -101,6 +101,9 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     const changedMsAgo = (await runsIn('running')).map((run) => nowMs - run.changedAtMs);
     const awaitedMs = Math.max(0, ...waits);
     const members = { dead: place?.dead() ?? [], heard: place?.members().length ?? 1 };
+    const failingSchedules = [...(await node.schedules.startErrors())].flatMap(([name, error]) =>
+      error === null ? [] : { name, error },
+    );
     const storage = partitions?.storage;
     // An outage has an alert of its own.
     const unowned = partitions?.outage === null ? partitions.unowned.length : 0;
@@ -120,6 +123,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         unowned,
         replicaWarnings,
         unsafeNats,
+        failingSchedules,
       },
     };
   };

@@ -78,6 +78,8 @@ export interface AlertFacts {
         readonly replicaWarnings?: readonly string[] | undefined;
         /** Names the NATS servers that are too old for replicated streams. */
         readonly unsafeNats?: string | undefined;
+        /** The schedules whose last run could not start. */
+        readonly failingSchedules?: readonly { readonly name: string; readonly error: string }[];
       }
     | undefined;
 }
@@ -154,7 +156,10 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const downAlerts = down.map(({ name, why, code }) => ({
     name: `${name} is down`,
     summary: `${name} ${why}`,
-    advice: `skein runbook ${code === 'JOURNAL_CORRUPT' ? 'damaged-journal' : 'node-does-not-start'}`,
+    advice:
+      code === 'JOURNAL_CORRUPT'
+        ? 'skein runbook damaged-journal'
+        : 'skein runbook node-does-not-start, or skein runbook dead-node if it was killed',
   }));
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
@@ -205,7 +210,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     name: `${node} is isolated`,
     summary: `${node} cannot reach ${dead.join(', ')}: either they are down, or ${node} is partitioned from them`,
     advice:
-      'skein runbook partition. If the other nodes are gone for good, run skein members remove',
+      'skein runbook partition if the other nodes are running, and skein runbook dead-node if they are not',
   };
   // A node without a majority cannot tell whether the others are down or it is isolated.
   const unreachable =
@@ -215,7 +220,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
           name: `${each} is unreachable`,
           summary: `${each} is unreachable: its runs fail over to the other nodes`,
           advice:
-            'skein runbook partition, or skein runbook slow-consumer if the process is running but unresponsive. If the node is gone for good, run skein members remove',
+            'skein runbook dead-node. If the process is running, skein runbook partition, or skein runbook slow-consumer if it is unresponsive',
         }));
   const [last, short, long] = [ends.last, ends.short, ends.long].map((each) =>
     serviceLevelOf(each, OBJECTIVE),
@@ -253,6 +258,11 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     summary: `the cluster's data has fewer copies than configured: ${replicaWarnings[0]}`,
     advice: 'skein status shows which nats-server to restore',
   };
+  const schedules = (cluster.failingSchedules ?? []).map(({ name, error }) => ({
+    name: `schedule ${name} cannot start`,
+    summary: `schedule ${name} cannot start its run: ${error.slice(0, 300)}`,
+    advice: `correct the schedule or add what it needs, and then skein schedules run ${name}; or skein schedules pause ${name}`,
+  }));
   return [
     ...unreachable,
     ...(unsafeNats === undefined
@@ -262,6 +272,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     ...(cluster.unowned ? [unowned] : []),
     ...storageAlerts(cluster.storage),
     ...(isBurning || isAcute ? [failing] : []),
+    ...schedules,
     ...(awaitedMs > HOUR_MS ? [awaited] : []),
     ...(stalledCount > 0 ? [stalled] : []),
   ];

@@ -31,6 +31,8 @@ export interface AlertsParts {
   readonly notify: Pick<Notify, 'send'>;
   /** The notification channel. Without one, alerts appear only in `list` and the log. */
   readonly channel: string | undefined;
+  /** Returns the members with their names, which notifications show in place of IDs. */
+  readonly names?: () => readonly { readonly node: NodeId; readonly name: string }[];
   readonly observe: (windows: {
     readonly lastMs: number;
     readonly shortMs: number;
@@ -182,7 +184,15 @@ export class Alerts {
 
   async #send(subject: string, text: string, id: string): Promise<Result<Json>> {
     const { notify, channel = '', log } = this.#parts;
-    const note = { channel, subject: `Skein: ${subject}`.slice(0, 200), text, id: `alert-${id}` };
+    const members = this.#parts.names?.() ?? [];
+    const named = (given: string): string =>
+      members.reduce((each, { node, name }) => each.replaceAll(node, name), given);
+    const note = {
+      channel,
+      subject: `Skein: ${named(subject)}`.slice(0, 200),
+      text: named(text),
+      id: `alert-${id}`,
+    };
     const sent = await notify.send({ ...note, tenant: DEFAULT_TENANT, skill: 'skein' });
     if (!sent.ok) log.warn('alert notification failed', { channel, error: sent.error.message });
     // A recipient that is refused permanently must not hold up later notifications to the others.

@@ -13,6 +13,8 @@ interface Panel {
 const PANEL = { width: 8, height: 7, columns: 24 };
 const UNITS = { _seconds: 's', _bytes: 'bytes' } as const;
 const INTERVAL = '$__rate_interval';
+const NODE_LEGEND = '{{node_name}} {{instance}}';
+const DEPRECATED: readonly MetricName[] = ['skein_runs'];
 
 const objectivePanel = (objective: ObjectiveDefinition): Panel => ({
   title: `SLO: ${objective.percent} % of ${objective.statement}`,
@@ -25,17 +27,23 @@ const objectivePanel = (objective: ObjectiveDefinition): Panel => ({
   ],
 });
 
+/** Adds `node_name` to a result by instance. An instance without `skein_node_info` keeps its value. */
+const withNodeName = (expr: string): string =>
+  `(${expr}) * on (instance) group_left (node_name) topk by (instance) (1, skein_node_info) or on (instance) (${expr})`;
+
 function queryOf(name: MetricName): Panel['queries'][number] {
-  const { kind, labels } = METRICS[name];
+  const { kind, labels, isClusterWide } = METRICS[name];
   if (kind === 'histogram')
     return [`histogram_quantile(0.95, sum by (le) (rate(${name}_bucket[${INTERVAL}])))`, 'p95'];
-  if (name.endsWith('_timestamp_seconds')) return [`time() - ${name}`, '{{instance}}: time since'];
-  const groups = labels.length > 0 ? labels : ['instance'];
-  const legend = groups.map((label) => `{{${label}}}`).join(' ');
-  // Every node counts all members, so a sum would multiply them.
-  const aggregate = `${name === 'skein_members' ? 'max' : 'sum'} by (${groups.join(', ')})`;
+  if (name.endsWith('_timestamp_seconds'))
+    return [withNodeName(`time() - ${name}`), `${NODE_LEGEND}: time since`];
   const values = kind === 'gauge' ? name : `rate(${name}[${INTERVAL}])`;
-  return [`${aggregate} (${values})`, legend];
+  if (labels.length === 0)
+    return isClusterWide
+      ? [`max(${values})`, 'cluster']
+      : [withNodeName(`sum by (instance) (${values})`), NODE_LEGEND];
+  const legend = labels.map((label) => `{{${label}}}`).join(' ');
+  return [`${isClusterWide ? 'max' : 'sum'} by (${labels.join(', ')}) (${values})`, legend];
 }
 
 const metricPanel = (name: MetricName): Panel => ({
@@ -75,7 +83,9 @@ function placed({ title, description, unit, queries }: Panel, at: number): objec
 export function grafanaDashboard(targets: Targets): string {
   const panels = [
     ...objectivesOf(targets).map(objectivePanel),
-    ...(Object.keys(METRICS) as MetricName[]).map(metricPanel),
+    ...(Object.keys(METRICS) as MetricName[])
+      .filter((name) => !DEPRECATED.includes(name))
+      .map(metricPanel),
   ].map(placed);
   const templating = {
     list: [{ name: 'datasource', type: 'datasource', query: 'prometheus', label: 'Prometheus' }],

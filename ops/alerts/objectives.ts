@@ -1,6 +1,6 @@
 /** The service level objectives (SLOs), each with its indicator in PromQL. */
 import { ERROR_TABLE } from '../../contracts/index.ts';
-import { FAILURES_MIN, meetsSlo } from './service-levels.ts';
+import { FAILURES_MIN, isExcluded } from './service-levels.ts';
 import type { Targets } from './targets.ts';
 
 /** The rates of bad events and of all events over a window such as `5m`, for the whole cluster. */
@@ -51,13 +51,16 @@ export const badShareOf = ({ bad, all }: Indicator, window: string): string =>
 
 /** Returns all objectives with the given targets. */
 export function objectivesOf(targets: Targets): readonly ObjectiveDefinition[] {
-  const goodCodes = ['OK', ...Object.keys(ERROR_TABLE).filter(meetsSlo)].join('|');
+  const excluded = Object.keys(ERROR_TABLE).filter(isExcluded).join('|');
   return [
     {
       name: 'runs',
       percent: targets.objective,
       statement: 'runs succeed',
-      ...byOutcome(`skein_runs_total{code!~"${goodCodes}"}`, 'skein_runs_total'),
+      ...byOutcome(
+        `skein_runs_total{code!~"OK|${excluded}"}`,
+        `skein_runs_total{code!~"${excluded}"}`,
+      ),
       series: 'runs_not_well',
       alert: 'SkeinErrorBudget',
       pages: true,

@@ -27,6 +27,13 @@ export const alert = (
 const storageAbove = (ratio: number): string =>
   `max(skein_cluster_storage_bytes / skein_cluster_storage_limit_bytes) >= ${ratio}`;
 
+/**
+ * The range bridges the seconds in which a restarted node does not know of the death yet. To a node
+ * without NATS, every other member seems dead.
+ */
+const seenDead = (series: string): string =>
+  `max_over_time(${series}[1m]) unless on (instance) skein_nats_connected == 0`;
+
 const DISPUTES = 'skein_verifications_total{result="disputed"}';
 
 export const ALERTS: readonly Rule[] = [
@@ -42,15 +49,14 @@ export const ALERTS: readonly Rule[] = [
   alert(
     'SkeinMemberDead',
     'page',
-    // The range bridges the seconds in which a restarted node does not know of the death yet. To a
-    // node without NATS, every other member seems dead.
+    // Nodes of earlier releases only count the dead members.
     [
-      'max(max_over_time(skein_members{status="dead"}[1m]) unless on (instance) skein_nats_connected == 0) > 0',
+      `max by (member_name, member_id) (${seenDead('skein_member_dead')}) > 0 or on () max(${seenDead('skein_members{status="dead"}')}) > 0`,
       '3m',
     ],
     [
-      'The cluster has dead members ({{ $value }})',
-      'skein status and GET /readyz name them. Start them again, or run skein members remove if they are gone for good.',
+      '{{ if $labels.member_name }}{{ $labels.member_name }} is dead{{ else }}The cluster has dead members ({{ $value }}){{ end }}',
+      'Follow skein runbook dead-node: start the node again, or run skein members remove if it is gone for good.',
     ],
   ),
   alert(
@@ -102,10 +108,34 @@ export const ALERTS: readonly Rule[] = [
   alert(
     'SkeinBlobStoreUnavailable',
     'ticket',
-    ['skein_degraded == 1', '10m'],
+    ['skein_degraded_by{cause="blob_store"} == 1', '10m'],
+    ['{{ $labels.instance }} cannot use its blob store', 'skein status shows the reason.'],
+  ),
+  alert(
+    'SkeinNodeLogAtRisk',
+    'ticket',
+    ['skein_degraded_by{cause="node_log"} == 1', '10m'],
     [
-      '{{ $labels.instance }} is degraded',
-      'It cannot reach its blob store, a stream of the cluster is full, or its join secret is invalid. skein status shows the reason.',
+      'New audit records, approvals and account entries of {{ $labels.instance }} are not replicated, or soon will not be',
+      'The node cannot write to JetStream, or the NODES stream is nearly full. skein status shows which.',
+    ],
+  ),
+  alert(
+    'SkeinJoinSecretInvalid',
+    'ticket',
+    ['skein_degraded_by{cause="join_secret"} == 1', '10m'],
+    [
+      'The join secret of {{ $labels.instance }} is unreadable or no longer valid',
+      'Give the node the current join secret. skein status shows the reason.',
+    ],
+  ),
+  alert(
+    'SkeinScheduleCannotStart',
+    'ticket',
+    ['max by (schedule) (skein_schedule_failing) == 1', '1m'],
+    [
+      'The schedule {{ $labels.schedule }} cannot start its run',
+      'skein alerts shows the reason. Correct the schedule, and then run skein schedules run {{ $labels.schedule }}.',
     ],
   ),
   alert(

@@ -10,11 +10,9 @@ const DELIBERATE_OUTCOMES: ReadonlySet<string> = new Set([
   'APPROVAL_DENIED',
   'HALTED',
 ]);
-/** Returns whether a run with this outcome leaves the error budget alone. */
-export const meetsSlo = (code: string): boolean =>
-  code === 'OK' ||
-  DELIBERATE_OUTCOMES.has(code) ||
-  ERROR_TABLE[code as ErrorCode]?.category === 'input';
+/** Returns whether a run with this outcome counts as neither a success nor a failure. */
+export const isExcluded = (code: string): boolean =>
+  DELIBERATE_OUTCOMES.has(code) || ERROR_TABLE[code as ErrorCode]?.category === 'input';
 
 /** A service level objective. */
 export interface Objective {
@@ -38,9 +36,9 @@ export interface ServiceLevel {
 
 /** Computes the success ratio and the burn rate against an objective. */
 export function serviceLevelOf(ends: OutcomeCounts, { percent }: Objective): ServiceLevel {
-  const all = Object.entries(ends);
+  const all = Object.entries(ends).filter(([code]) => !isExcluded(code));
   const sum = (some: typeof all): number => some.reduce((total, [, count]) => total + count, 0);
-  return levelOf(sum(all), sum(all.filter(([code]) => !meetsSlo(code))), percent);
+  return levelOf(sum(all), sum(all.filter(([code]) => code !== 'OK')), percent);
 }
 
 /** Computes the share of fast runs, from the counts of an `ends` query with `withinMs`. */
@@ -59,7 +57,7 @@ export const failureCauses = (
   ends: OutcomeCounts,
 ): readonly (readonly [code: string, count: number])[] =>
   Object.entries(ends)
-    .filter(([code]) => !meetsSlo(code))
+    .filter(([code]) => code !== 'OK' && !isExcluded(code))
     .sort(([, a], [, b]) => b - a);
 
 /** The burn rate at which a 30-day error budget lasts two days. */

@@ -7,6 +7,7 @@ import {
   machineName,
   memberListsOf,
   OWN_LIST,
+  PRESENCE_PREFIX,
 } from '../../cluster/index.ts';
 import { BUCKETS, failure, suffixedName, valueIn } from '../../contracts/index.ts';
 import { type MemberLine, nodeIdOf, readMemberLine } from '../../transport/index.ts';
@@ -21,6 +22,8 @@ export interface ClusterMember {
   readonly nodes: readonly string[];
   /** Whether any of its nodes holds a lease. */
   readonly isRunning: boolean;
+  /** Whether it is not running, and one of its nodes stopped without leaving the cluster. */
+  readonly isDead: boolean;
   /** `join secret`, `this directory`, or the ID of the member whose `member-keys` lists it. */
   readonly admittedBy: string;
 }
@@ -50,7 +53,7 @@ export async function listMembers(
   without: ReadonlySet<string> = new Set(),
 ): Promise<readonly ClusterMember[]> {
   const { state, bucket, local, admissionKey, admission } = access;
-  const leases = await leaseHolders(access);
+  const [leases, present] = await nodesUnder(access, [LEASE_PREFIX, PRESENCE_PREFIX]);
   const listOf = async (key: string): Promise<readonly MemberLine[]> => {
     const isLocal = key === local?.key;
     const lines = isLocal
@@ -71,20 +74,26 @@ export async function listMembers(
   for (const [key, { line, admittedBy }] of found) {
     const lines = await listOf(key);
     const nodes = lines.flatMap((each) => (each.kind === 'node' ? idOf(each.key) : []));
-    const isRunning = nodes.some((node) => leases.has(node));
-    members.push({ name: line.name, id: idOf(key), key, nodes, isRunning, admittedBy });
+    const isRunning = nodes.some((node) => leases?.has(node));
+    const isDead = !isRunning && nodes.some((node) => present?.has(node));
+    members.push({ name: line.name, id: idOf(key), key, nodes, isRunning, isDead, admittedBy });
     if (line.seats === undefined) add(lines, idOf(key));
   }
   return members;
 }
 
-async function leaseHolders({ bucket }: ClusterAccess): Promise<ReadonlySet<string>> {
+/** Returns, for each prefix, the nodes that have a key with it in the bucket of runs. */
+async function nodesUnder(
+  { bucket }: ClusterAccess,
+  prefixes: readonly string[],
+): Promise<readonly ReadonlySet<string>[]> {
   const runs = await connectToExisting(bucket, BUCKETS.runs);
   // The bucket is missing until the first node has started.
-  if (!runs.ok && runs.error.code === 'ARGUMENT_INVALID') return new Set();
+  if (!runs.ok && runs.error.code === 'ARGUMENT_INVALID') return [];
   const state = valueIn(runs);
-  const keys = valueIn(await state.keys(LEASE_PREFIX).finally(state.close));
-  return new Set(keys.map((key) => key.slice(LEASE_PREFIX.length)));
+  const under = async (prefix: string): Promise<ReadonlySet<string>> =>
+    new Set(valueIn(await state.keys(prefix)).map((key) => key.slice(prefix.length)));
+  return Promise.all(prefixes.map(under)).finally(state.close);
 }
 
 /**

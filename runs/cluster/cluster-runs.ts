@@ -24,7 +24,7 @@ import { runIdOf } from '../history/run-table.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
-import { newestLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
+import { mergeLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
 import {
   type ControlOperation,
   isReadOnly,
@@ -218,7 +218,7 @@ export class ClusterRuns implements RunControl {
     const lists = answers.flatMap((answer) =>
       answer.ok && isLogs(answer.value).ok ? [answer.value] : [],
     );
-    return success(newestLines([own.value, ...lists], query.limit));
+    return success(mergeLines([own.value, ...lists], query));
   }
 
   async #queryOne(id: string, query: RunQuery): Promise<Result<unknown>> {

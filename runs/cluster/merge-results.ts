@@ -2,7 +2,7 @@
 
 import type { RunId } from '../../contracts/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
-import type { LogFilter, LogLine } from '../../telemetry/index.ts';
+import { type LogFilter, type LogLine, pageOfLines } from '../../telemetry/index.ts';
 import { RUN_ORDERS } from '../history/run-order.ts';
 import type { ReportOptions, RunReport } from '../history/run-report.ts';
 import type { RunStatisticsQuery } from '../history/run-statistics.ts';
@@ -32,15 +32,11 @@ export function sumCounts(
   return sum;
 }
 
-/** Merges log lines from several nodes, and returns the last `limit` of them, oldest first. */
-export const newestLines = (
+/** Merges log lines from several nodes, and returns the filter's page of them, oldest first. */
+export const mergeLines = (
   lists: readonly (readonly LogLine[])[],
-  limit: number,
-): readonly LogLine[] =>
-  lists
-    .flat()
-    .toSorted((a, b) => a.time.localeCompare(b.time))
-    .slice(-limit);
+  filter: LogFilter,
+): readonly LogLine[] => pageOfLines(lists.flat(), filter);
 
 /** Merges lists of runs from several nodes, keeping the newest copy of each run. */
 export function newestRuns(

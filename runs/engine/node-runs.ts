@@ -51,7 +51,7 @@ import {
 import { activeMsMax } from './run-budget.ts';
 import { notify, type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
-import { beginTrace, duplicateRunId, logFailure, readRequest, runIdIn } from './run-request.ts';
+import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
 
 export interface NodeRunsParts extends RunParts, ResumeParts, RunHandlesParts {
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
@@ -171,7 +171,7 @@ export class NodeRuns {
     if (!ended.ok && !isOnRecord && !NOT_FINAL.has(ended.error.code)) {
       // A run without an event history has only this span in its trace.
       span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
-      logFailure(system.log, ended);
+      logRejection(system.log, ended, request);
     }
     return ended;
   }

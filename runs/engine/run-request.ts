@@ -169,7 +169,33 @@ export const continuingError = (runId: RunId): SkeinError =>
 export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {
   const { runId: run, correlationId, step, error } = outcome;
   const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
-  log.warn('run failed', { ...facts, error: whyFailed(outcome) });
+  const message = error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed';
+  log.warn(message, { ...facts, error: whyFailed(outcome) });
+}
+
+/**
+ * Logs a request that was rejected before its run started. A caller is given the run's ID and can
+ * search for it. A schedule has no caller, so its name is logged instead.
+ */
+export function logRejection(
+  log: Log,
+  outcome: Extract<StructuredOutcome, { ok: false }>,
+  request: unknown,
+): void {
+  const schedule = scheduleIn(request);
+  const { correlationId, error } = outcome;
+  const facts = { schedule, correlationId, code: error.code, error: whyFailed(outcome) };
+  if (schedule === undefined) logFailure(log, outcome);
+  else log.warn('schedule could not start its run', facts);
+}
+
+function scheduleIn(request: unknown): string | undefined {
+  try {
+    const name: unknown = Object(request).labels?.schedule;
+    return typeof name === 'string' ? name.slice(0, 100) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 const TEMPORARY: ReadonlySet<string> = new Set([

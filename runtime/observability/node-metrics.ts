@@ -1,6 +1,6 @@
 /**
  * The gauges and totals that are read from the node at each scrape. Their labels are states, error
- * codes and thread names, so cardinality is bounded.
+ * codes and the names of threads, members and schedules, so cardinality is bounded.
  */
 
 import { statfs } from 'node:fs/promises';
@@ -8,11 +8,12 @@ import type { Attributes, Observable } from '@opentelemetry/api';
 import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
-import type { PartitionStatus, RunTable } from '../../runs/index.ts';
+import type { PartitionStatus, RunTable, ScheduledRuns } from '../../runs/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
 import type { NodeCluster } from '../cluster/node-cluster.ts';
+import type { NamedMember } from '../members/member-names.ts';
 import { supervisorReportOf, threadCounts } from '../node-threads.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import { type Readiness, warningsOf } from '../readiness.ts';
@@ -27,10 +28,11 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
   onHealth(() => {
     const { place, node, readiness } = parts;
     // Without NATS, every other member seems dead.
-    const dead = place?.isConnected() ? place.dead() : [];
+    const dead = place?.isConnected() ? deadMembers(parts).map(({ name }) => name) : [];
     return { ...readiness(), warnings: warningsOf({ dead, drift: node.config.view().drift }) };
   });
   const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
+  const named = withEndedSeries();
   const read = () =>
     Promise.all([
       workReadings(parts),
@@ -40,6 +42,8 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       partitionReadings(parts),
       virtualReadings(parts),
       subscriptionReadings(parts),
+      identityReadings(parts),
+      namedReadings(parts).then(named),
     ]);
   const instruments = new Map<MetricName, Observable>();
   for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
@@ -55,6 +59,44 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
     },
     [...instruments.values()],
   );
+}
+
+const deadMembers = ({ node }: ObservedParts): readonly NamedMember[] =>
+  node.members.names().filter(({ status }) => status === 'dead');
+
+function identityReadings({ node }: ObservedParts): readonly Reading[] {
+  const id = node.system.node;
+  const { name = id } = node.members.names().find((member) => member.node === id) ?? {};
+  return [['skein_node_info', 1, { node_name: name, node_id: id }]];
+}
+
+/** Reads the series that name a member or a schedule. */
+async function namedReadings(parts: ObservedParts): Promise<readonly Reading[]> {
+  const errors = (await parts.schedules()?.startErrors()) ?? [];
+  return [
+    ...deadMembers(parts).map(
+      ({ node, name }): Reading => ['skein_member_dead', 1, { member_name: name, member_id: node }],
+    ),
+    ...[...errors].map(
+      ([schedule, error]): Reading => [
+        'skein_schedule_failing',
+        error === null ? 0 : 1,
+        { schedule },
+      ],
+    ),
+  ];
+}
+
+/** Returns a function that adds a 0 for each series that has ended. The SDK would repeat its last value. */
+function withEndedSeries(): (readings: readonly Reading[]) => readonly Reading[] {
+  const zeros = new Map<string, Reading>();
+  const keyOf = ([name, , labels]: Reading): string => JSON.stringify([name, labels]);
+  return (readings) => {
+    for (const each of readings) zeros.set(keyOf(each), [each[0], 0, each[2]]);
+    return [
+      ...new Map([...zeros, ...readings.map((each) => [keyOf(each), each] as const)]).values(),
+    ];
+  };
 }
 
 /** Converts the counters of each thread into readings. */
@@ -166,7 +208,7 @@ export interface ObservedParts {
   readonly place: NodeCluster | undefined;
   readonly node: Pick<
     SkeinNode,
-    'system' | 'facts' | 'halts' | 'threads' | 'virtual' | 'gateway' | 'config'
+    'system' | 'facts' | 'halts' | 'threads' | 'virtual' | 'gateway' | 'config' | 'members'
   >;
   readonly failedStarts: FailedStarts | undefined;
   readonly isStateLost: () => boolean;
@@ -177,6 +219,9 @@ export interface ObservedParts {
   readonly supervisor: Parameters<typeof supervisorReportOf>[1];
   readonly tree: NodeTree;
   readonly readiness: () => Readiness;
+  readonly degradedBy: () => Readonly<Record<string, boolean>>;
+  /** Returns undefined until the node has started. */
+  readonly schedules: () => ScheduledRuns | undefined;
 }
 
 /** Reads the metrics of runs, calls and threads. */
@@ -191,6 +236,9 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],
     ['skein_degraded', parts.readiness().degraded === undefined ? 0 : 1],
+    ...Object.entries(parts.degradedBy()).map(
+      ([cause, isSo]): Reading => ['skein_degraded_by', isSo ? 1 : 0, { cause }],
+    ),
     ['skein_config_drift_items', node.config.view().drift.length],
     ['skein_active_runs', node.facts().activeRuns],
     ['skein_halt_orders', node.halts.status().standing.length],

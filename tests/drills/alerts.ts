@@ -70,7 +70,7 @@ const nodes = status.ok
 const frozen = nodes.at(-1);
 // The supervisor eventually replaces the frozen node.
 if (frozen?.pid) process.kill(frozen.pid, 'SIGSTOP');
-await expectMail(`${frozen?.name} is frozen`, new RegExp(`${frozen?.node} is unreachable`));
+await expectMail(`${frozen?.name} is frozen`, new RegExp(`${frozen?.name} is unreachable`));
 
 up.kill('SIGINT');
 await ended;

@@ -1,10 +1,10 @@
 /** The operator's tools on two nodes and a group that share nothing but NATS and a join secret. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { freePort } from '../support/ports.ts';
-import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
+import { dataDir, skein, startSkein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -194,6 +194,51 @@ withNats.describe('a cluster of separate data directories', { timeout: 240_000 }
     expect((await on('laptop', 'status', '--url', url)).stderr).toContain('SKEIN_API_KEY');
   });
 
+  it('follows a burst of log lines across a restart of the node behind the URL', async () => {
+    const args = [
+      'logs',
+      '-f',
+      '--limit',
+      '2',
+      '--json',
+      '--url',
+      url,
+      '--key-file',
+      dir('operator.key'),
+    ];
+    const follower = startSkein(args, dir('laptop'));
+    onTestFinished(() => void follower.kill('SIGKILL'));
+    const printed = { stdout: '', stderr: '' };
+    for (const name of ['stdout', 'stderr'] as const)
+      follower[name]?.on('data', (chunk) => {
+        printed[name] += chunk;
+      });
+    await until('the first lines are printed', () => printed.stdout !== '');
+    members.alpha?.up.kill('SIGINT');
+    await members.alpha?.ended;
+    await until('the follower notices', () => printed.stderr.includes('reconnecting'));
+    for (let count = 0; count < 5; count++) await on('beta', 'run', 'no_such_skill');
+    await start('alpha', '--http-port', new URL(url).port);
+    const rejections = () => printed.stdout.match(/^.*no_such_skill.*$/gm) ?? [];
+    await until('every line is printed', () => rejections().length >= 5, 60_000);
+    expect(rejections()).toHaveLength(5);
+    await until('the follower reports it', () => printed.stderr.includes('Reconnected'));
+  });
+
+  it('fails to start on a taken HTTP port, and counts the failed start', async () => {
+    const single = await startSkeinUp(dir('late'), ['--threads', '1']);
+    single.up.kill('SIGINT');
+    await single.ended;
+    for (const command of [['up'], ['node'], ['up', '--nodes', '1']])
+      expect(await on('late', ...command, '--http-port', new URL(url).port)).toMatchObject({
+        code: 2,
+        stdout: expect.not.stringContaining('ready'),
+        stderr: expect.stringContaining('PORT_UNAVAILABLE'),
+      });
+    const counted = JSON.parse(readFileSync(join(dir('late'), 'failed-starts.json'), 'utf8'));
+    expect(counted).toMatchObject({ count: 3 });
+  });
+
   it('keeps showing a dead node until it is removed', async () => {
     const { pid } = await json(on('beta', 'status', '--json'));
     process.kill(pid, 'SIGKILL');
@@ -202,6 +247,12 @@ withNats.describe('a cluster of separate data directories', { timeout: 240_000 }
     expect(status).toContain('2 of 3 nodes ready');
     expect(status).toMatch(/^ {2}beta +n-\w+ +dead/m);
     expect((await on('alpha', 'logs')).stderr).toContain('beta is dead');
+    expect(await said(on('beta', 'logs'))).toMatch(/ on beta$/m);
+    await until(
+      'beta is listed as dead',
+      async () => /^beta .* dead /m.test(await said(on('alpha', 'members'))),
+      60_000,
+    );
     await said(on('alpha', 'members', 'remove', 'beta', '--force'));
     await until('beta is gone', async () => (await states()).beta === undefined);
   });

@@ -31,7 +31,7 @@ const json = async (name: string, ...args: string[]) =>
   JSON.parse((await skein(name, ...args, '--json')).stdout);
 const launch = (name: string): ChildProcess => {
   const cluster = ['--nats', nats.url, '--join-secret-file', secretFile];
-  const others = ['--metrics-port', '0', '--threads', '1', '--json'];
+  const others = ['--metrics-port', '0', '--threads', '1', '--node-name', name, '--json'];
   return startSkein(['node', ...cluster, ...others], join(root.path, name));
 };
 
@@ -67,8 +67,9 @@ async function expectOnlyDead(observer: string, dead: string): Promise<void> {
   const { id } = node(dead);
   await counts(observer, 'dead', 1);
   expect(await readyzAt(node(observer).metricsUrl)).toBe(
-    `200 ok\nwarning: 1 member is dead: ${id}`,
+    `200 ok\nwarning: 1 member is dead: ${dead}`,
   );
+  expect(await metric(observer, 'skein_member_dead', { member_name: dead })).toBe(1);
   await until('the built-in alert is active', async () =>
     (await alertsOn(observer)).includes(`${id} is unreachable`),
   );
@@ -133,6 +134,7 @@ withNats.describe('a dead member', { timeout: 400_000 }, () => {
     expect(await metric('c', 'skein_failed_starts_total')).toBe(2);
     expect(await metric('b', 'skein_failed_starts_total')).toBe(0);
     await counts('a', 'dead', 0);
+    expect(await metric('a', 'skein_member_dead', { member_name: 'c' })).toBe(0);
     await counts('b', 'dead', 0);
     expect(await readyzAt(node('a').metricsUrl)).toBe('200 ok');
   });

@@ -66,7 +66,11 @@ const OBJECTIVES: readonly (readonly [alert: string, flag: string, budget: numbe
     'SkeinErrorBudget',
     '--objective',
     100,
-    outcomes('skein_runs_total{code="OK"}', 'skein_runs_total{code="HTTP_STATUS"}'),
+    outcomes(
+      'skein_runs_total{code="OK"}',
+      'skein_runs_total{code="HTTP_STATUS"}',
+      'skein_runs_total{code="RUN_CANCELLED"}',
+    ),
   ],
   ['SkeinRunLatency', '--latency-objective', 500, RUN_LATENCY],
   [
@@ -169,6 +173,25 @@ it('the members that a node without NATS cannot reach do not count as dead', () 
   ));
 
 it.each<[string, Series, Expected]>([
+  [
+    'SkeinMemberDead',
+    { 'skein_member_dead{member_name="beta"}': '_x4 1x9 0x5' },
+    { 4: [], 9: ['SkeinMemberDead'], 18: [] },
+  ],
+  [
+    'SkeinScheduleCannotStart',
+    { 'skein_schedule_failing{schedule="typo"}': '0x4 1x4 0x4' },
+    { 4: [], 8: ['SkeinScheduleCannotStart'], 12: [] },
+  ],
+  ...Object.entries({
+    SkeinBlobStoreUnavailable: 'blob_store',
+    SkeinNodeLogAtRisk: 'node_log',
+    SkeinJoinSecretInvalid: 'join_secret',
+  }).map(([alert, cause]): [string, Series, Expected] => [
+    alert,
+    { skein_degraded: '1x15', [`skein_degraded_by{cause="${cause}"}`]: '1x15' },
+    { 5: [], 12: [alert] },
+  ]),
   ['SkeinNatsUnsafe', { skein_nats_unsafe: '0x5 1x5' }, { 4: [], 8: ['SkeinNatsUnsafe'] }],
   ['SkeinNoNodeReports', { skein_ready: '1x5 stale' }, { 8: [], 12: ['SkeinNoNodeReports'] }],
   [

@@ -89,7 +89,12 @@ it('matches a line against output, ignoring whitespace and with … as a wildcar
 
 it('every built-in runbook is valid, and every runbook that a message names exists', () => {
   for (const name of runbookNames()) expect(loadRunbook(name), name).toMatchObject({ ok: true });
-  const texts = ['ops/alerts/alert-rules.ts', 'ops/doctor/node-checks.ts', 'docs/guides/sre.md'];
+  const texts = [
+    'ops/alerts/alert-rules.ts',
+    'ops/alerts/prometheus-alerts.ts',
+    'ops/doctor/node-checks.ts',
+    'docs/guides/sre.md',
+  ];
   const named = texts
     .map((file) => readFileSync(path.join(root, file), 'utf8'))
     .flatMap((text) => [

@@ -107,7 +107,7 @@ describe('alerts', () => {
   });
 });
 
-function setUp() {
+function setUp(members: readonly { node: NodeId; name: string }[] = []) {
   const time = simulatedTime();
   const notes: { readonly subject: string; readonly id?: string }[] = [];
   const elsewhere = [] as StandingAlert[] | undefined;
@@ -117,6 +117,7 @@ function setUp() {
     ...time,
     log: recordingLog().log,
     channel: 'ops',
+    names: () => members,
     observe: async () => now.facts,
     fromObserver: async () => now.elsewhere,
     notify: {
@@ -219,4 +220,11 @@ it('does not report a dead member as resolved when another node takes over the e
   now.elsewhere = [];
   await time.advance(45_000);
   expect(notes.at(-1)?.subject).toBe('Skein: resolved: n-b is unreachable');
+});
+
+it('names a dead member in its notification', async () => {
+  const { time, now, notes } = setUp([{ node: B, name: 'beta' }]);
+  now.facts = ofCluster({ dead: [B] });
+  await time.advance(45_000);
+  expect(notes[0]?.subject).toContain('beta is unreachable');
 });

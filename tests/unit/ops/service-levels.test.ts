@@ -7,10 +7,10 @@ import { failureCauses, serviceLevelOf } from '../../../ops/alerts/service-level
 import { DEFAULT_TARGETS } from '../../../ops/alerts/targets.ts';
 import { METRICS } from '../../../telemetry/metric-table.ts';
 
-const ENDS = { OK: 95, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDBOX_DIED: 1 };
+const ENDS = { OK: 98, INPUT_INVALID: 2, RUN_CANCELLED: 1, HTTP_STATUS: 1, SANDBOX_DIED: 1 };
 
 describe('the service level', () => {
-  it('counts only failures that the caller did not cause', () => {
+  it('leaves out cancelled runs and invalid input, as successes and as failures', () => {
     const level = serviceLevelOf(ENDS, { percent: 99 });
     expect(level).toMatchObject({ runs: 100, notWell: 2, well: 0.98 });
     expect(level.burnRate).toBeCloseTo(2);
@@ -34,8 +34,17 @@ it('the rules and the dashboard refer only to existing metrics', () => {
   expect(alerts.rules[0].expr).toContain('14.4 * 0.005');
   const texts = [...levels.rules, ...alerts.rules].map(({ expr }: { expr: string }) => expr);
   const { panels } = JSON.parse(grafanaDashboard(DEFAULT_TARGETS));
-  expect(panels).toHaveLength(Object.keys(METRICS).length + objectivesOf(DEFAULT_TARGETS).length);
+  expect(panels).toHaveLength(
+    Object.keys(METRICS).length - 1 + objectivesOf(DEFAULT_TARGETS).length,
+  );
   const known = Object.keys(METRICS).flatMap((name) => [name, `${name}_bucket`, `${name}_count`]);
   for (const text of [...texts, ...panels.map((panel: object) => JSON.stringify(panel))])
     for (const name of metricsIn(text)) expect(known).toContain(name);
+});
+
+it('the dashboard sums no gauge of the whole cluster, and queries no deprecated series', () => {
+  const dashboard = grafanaDashboard(DEFAULT_TARGETS);
+  for (const name of ['skein_stream_replicas', 'skein_members', 'skein_cluster_storage_bytes'])
+    expect(dashboard).toMatch(new RegExp(`"max[^"]*\\(${name}\\)"`));
+  expect(metricsIn(dashboard)).not.toContain('skein_runs');
 });
