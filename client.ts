@@ -11,6 +11,7 @@ import { refuseUnknown, requestBody, SkeinHttpError } from './api/client/http-er
 import { keyHeader, queryOf } from './api/client/request-parts.ts';
 import type { ActorDetailView, ActorPageView, ActorTypeView } from './api/http/actor-inspection.ts';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
+import type { ClusterLogLineView } from './api/http/cluster-logs.ts';
 import type {
   ExperimentCheckView,
   ExperimentSummaryView,
@@ -35,6 +36,7 @@ export type {
   ApprovalOfCaller,
   CallView,
   ClientOptions,
+  ClusterLogLineView,
   ConnectionOptions,
   ExperimentCheckView,
   ExperimentSummaryView,
@@ -75,6 +77,8 @@ export interface RunSearch {
   readonly skill?: string | undefined;
   /** The error code of a failed run. */
   readonly code?: string | undefined;
+  /** The start of the run ID, such as `run-8471ce`. */
+  readonly idPrefix?: string | undefined;
   /** A label, in the form `team=a`. */
   readonly label?: string | undefined;
   /** Several labels, all of which a run must have. */
@@ -285,12 +289,13 @@ export class SkeinClient {
   /**
    * Counts all matching runs by state and error code, and returns their latency percentiles. With
    * `since` and `bucketMs`, it also returns these figures for each interval of start time.
+   * With `by: 'plan'` instead, it returns them for each of the busiest plans.
    *
    * @example
    * const { total, buckets } = await skein.statistics({ since: '2027-01-31T00:00:00Z', bucketMs: 3_600_000 });
    */
   async statistics(
-    filter: RunSearch & { readonly bucketMs?: number } = {},
+    filter: RunSearch & { readonly bucketMs?: number; readonly by?: 'plan' } = {},
   ): Promise<RunStatisticsView> {
     return this.#request(`/v1/run-statistics?${queryOf(filter)}`);
   }
@@ -513,6 +518,24 @@ export class SkeinClient {
   /** An alias of `drainNode` and `resumeNode`. */
   steerNode(name: string, request: 'drain' | 'resume'): Promise<unknown> {
     return this.#nodeAction(name, request);
+  }
+  /**
+   * Returns the newest log lines of all reachable nodes, oldest first. Requires the operator role.
+   * Only an admin gets the lines of other tenants.
+   */
+  clusterLogs(
+    filter: {
+      /** The minimum level. */
+      readonly level?: ClusterLogLineView['level'] | undefined;
+      readonly node?: string | undefined;
+      /** A run ID or correlation ID. */
+      readonly run?: string | undefined;
+      readonly since?: string | undefined;
+      readonly until?: string | undefined;
+      readonly limit?: number;
+    } = {},
+  ): Promise<{ readonly lines: readonly ClusterLogLineView[]; readonly isTruncated: boolean }> {
+    return this.#request(`/v1/logs?${queryOf(filter)}`);
   }
   /** Lists the active alerts. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {

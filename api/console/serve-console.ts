@@ -6,6 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
+import { ERROR_TABLE } from '../../contracts/index.ts';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const BUILT = join(HERE, 'console.js');
@@ -20,6 +21,7 @@ export async function buildConsole(): Promise<string> {
     write: false,
     format: 'esm',
     target: 'es2024',
+    define: { ERROR_CODES: JSON.stringify(Object.keys(ERROR_TABLE)) },
     jsx: 'automatic',
     jsxImportSource: 'preact',
     logLevel: 'silent',

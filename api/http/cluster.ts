@@ -43,6 +43,28 @@ const NodeSchema = Type.Object(
     }),
     memoryMiB: Type.Union([count, Type.Null()]),
     restarts: Type.Integer({ description: 'The number of unplanned restarts.' }),
+    restartsOf: Type.Optional(
+      Type.Unsafe<'process' | 'threads'>({
+        type: 'string',
+        enum: ['process', 'threads'],
+        description:
+          'What `restarts` counts. A group counts those of the processes that it supervises. Any other node counts those of its threads since its process started. Absent if the count is unknown.',
+      }),
+    ),
+    upMs: Type.Optional(Type.Number({ description: 'The time since its process started.' })),
+    partitions: Type.Optional(
+      Type.Integer({ description: 'The number of partitions that it owns, in a cluster.' }),
+    ),
+    cpu: Type.Optional(
+      Type.Object(
+        { totalMs: Type.Number(), atMs: Type.Number() },
+        {
+          ...closed,
+          description:
+            'The CPU time of its main and worker threads and their skills, at a time on its monotonic clock. Utilisation needs two samples.',
+        },
+      ),
+    ),
     faults: Type.Array(text, { description: 'Faults that are being injected.' }),
   },
   closed,
@@ -51,20 +73,28 @@ const NodeSchema = Type.Object(
 export type NodeView = Static<typeof NodeSchema>;
 
 function viewOf(
-  known: Pick<NodeView, 'name' | 'node' | 'state' | 'why' | 'restarts'>,
+  known: Omit<NodeView, 'isReady' | 'activeRuns' | 'waitingCalls' | 'memoryMiB' | 'faults' | 'cpu'>,
   activity: NodeActivity | null | undefined,
 ): NodeView {
   const { activeRuns = null, waitingCalls = null, residentBytes, faults = [] } = activity ?? {};
   const memoryMiB = residentBytes === undefined ? null : Math.round(residentBytes / 1_048_576);
   const isReady = known.state === 'ready' && known.why.length === 0;
-  return { ...known, isReady, activeRuns, waitingCalls, memoryMiB, faults: [...faults] };
+  const cpu = activity ? { cpu: cpuOf(activity) } : {};
+  return { ...known, isReady, activeRuns, waitingCalls, memoryMiB, faults: [...faults], ...cpu };
+}
+
+function cpuOf({ threads, atMs }: NodeActivity): NonNullable<NodeView['cpu']> {
+  const users = threads.flatMap((thread) => [thread, ...thread.calls]);
+  return { totalMs: users.reduce((sum, { cpuMs }) => sum + cpuMs, 0), atMs };
 }
 
 function memberView(member: ClusterNode): NodeView {
   const { name, node, overview, problem } = member;
   const why = [overview?.troubles ?? [], problem ?? []].flat();
   const restarts = overview?.restarts ?? 0;
-  return viewOf({ name, node, state: memberState(member), why, restarts }, overview?.activity);
+  const known = { name, node, state: memberState(member), why, restarts };
+  if (!overview) return viewOf(known, null);
+  return viewOf({ ...known, restartsOf: 'threads', upMs: overview.uptimeMs }, overview.activity);
 }
 
 async function nodesOf({ node }: Pick<ApiRequest, 'node'>): Promise<Result<NodeView[]>> {
@@ -80,24 +110,36 @@ async function nodesOf({ node }: Pick<ApiRequest, 'node'>): Promise<Result<NodeV
   const activityOf = (name: string) =>
     (snapshots.ok ? snapshots.value : []).find((snapshot) => snapshot.name === name)?.activity;
   if (!('nodes' in current)) {
-    const { node: id, work, readiness, supervision } = current;
+    const { node: id, work, readiness, supervision, uptimeMs: upMs, partitions } = current;
     const name = members.find((member) => member.node === id)?.name ?? id;
     const why = [...readiness.reasons];
     const restarts = supervision?.totalRestarts ?? 0;
-    const own = viewOf({ name, node: id, state: work, why, restarts }, activityOf(id));
+    const own = viewOf(
+      { name, node: id, state: work, why, restarts, restartsOf: 'threads', upMs },
+      activityOf(id),
+    );
     const all = members.map((member) => (member.node === id ? own : memberView(member)));
-    return success(all.length > 0 ? all : [own]);
+    const withPartitions = (view: NodeView): NodeView =>
+      partitions ? { ...view, partitions: partitions.owners[view.node ?? ''] ?? 0 } : view;
+    return success((all.length > 0 ? all : [own]).map(withPartitions));
   }
-  const group = current.nodes.map(({ name, node: id, state, error, restarts, facts }) => {
-    const isUnresponsive = state === 'ready' && snapshots.ok && !activityOf(name);
-    const troubles = isUnresponsive
-      ? ['the node is not responding']
-      : state === 'ready'
-        ? facts?.troubles
-        : [];
-    const why = error ? [error.message] : [...(troubles ?? [])];
-    return viewOf({ name, node: id, state, restarts, why }, activityOf(name));
-  });
+  const group = current.nodes.map(
+    ({ name, node: id, state, error, restarts, facts, pid, uptimeMs }) => {
+      const isUnresponsive = state === 'ready' && snapshots.ok && !activityOf(name);
+      const troubles = isUnresponsive
+        ? ['the node is not responding']
+        : state === 'ready'
+          ? facts?.troubles
+          : [];
+      const why = error ? [error.message] : [...(troubles ?? [])];
+      const running = pid !== null && {
+        upMs: uptimeMs,
+        ...(facts?.partitions && { partitions: facts.partitions.owned.length }),
+      };
+      const known = { name, node: id, state, restarts, why, ...running };
+      return viewOf({ ...known, restartsOf: 'process' }, activityOf(name));
+    },
+  );
   return success([...group, ...members.map(memberView)]);
 }
 

@@ -71,7 +71,7 @@ const NodeDetailSchema = object({
       roundTripMs: Type.Union([ms, Type.Null()]),
       waitingBytes: count,
     }),
-    { description: 'The other nodes, as this one sees them.' },
+    { description: 'The other nodes, including dead ones, as this one sees them.' },
   ),
   given: object({
     done: count,
@@ -133,7 +133,9 @@ function threadsOf(
 }
 
 function linksOf({ node, cluster }: NodeStatus): NodeDetailView['links'] {
-  return (cluster?.members ?? [])
+  // The list of members leaves out the dead ones. A node of an earlier release reports none.
+  const dead = (cluster?.unreachable ?? []).map((each) => ({ node: each, status: 'dead' }));
+  return [...(cluster?.members ?? []), ...dead]
     .filter((member) => member.node !== node)
     .map((member) => {
       const health = cluster?.health.find((each) => each.node === member.node);

@@ -20,6 +20,7 @@ import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
 import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
 import { ADMIN_OPERATIONS } from './admin.ts';
 import { CLUSTER_OPERATIONS } from './cluster.ts';
+import { CLUSTER_LOGS } from './cluster-logs.ts';
 import { CODE_OPERATIONS } from './code.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
@@ -383,6 +384,7 @@ const OPERATIONS: readonly Operation[] = [
   ...CLUSTER_OPERATIONS,
   ...ADMIN_OPERATIONS,
   ...NODE_OPERATIONS,
+  CLUSTER_LOGS,
   ...EXPERIMENT_OPERATIONS,
   REMOTE_CONTROL,
   operation('getCaller', {

@@ -28,7 +28,17 @@ const Filters = Type.Object({
   ),
   skill: Type.Optional(Type.String({ maxLength: 200 })),
   code: Type.Optional(
-    Type.String({ maxLength: 64, description: 'The error code with which the run failed.' }),
+    Type.String({
+      maxLength: 64,
+      description: 'The error code with which the run failed, in upper or lower case.',
+    }),
+  ),
+  idPrefix: Type.Optional(
+    Type.String({
+      pattern: '^(run-)?[0-9a-f]{1,16}$',
+      description: 'The start of the run ID, with or without `run-`.',
+      examples: ['run-8471ce'],
+    }),
   ),
   label: Type.Optional(label),
   labels: Type.Optional(
@@ -89,6 +99,12 @@ const StatisticsSchema = Type.Object(
           'The runs that started in each interval, oldest first. Empty without `bucketMs`.',
       },
     ),
+    plans: Type.Optional(
+      Type.Array(Type.Object({ plan: Type.String(), ...totals }, closed), {
+        description:
+          'With `by=plan`, the 50 plans, workflows and skills with the most runs, in that order. If the runs have more than 50, the figures can be too low.',
+      }),
+    ),
   },
   closed,
 );
@@ -100,7 +116,7 @@ const invalid = (name: string, found: string, expected: string) =>
 
 /** Fails with ARGUMENT_INVALID if the time range is empty. */
 function selectionOf(filters: Static<typeof Filters>, tenant: string): Result<RunSelection> {
-  const { since, until, withoutExperiments, withoutCancelled, ...others } = filters;
+  const { since, until, code, idPrefix, withoutExperiments, withoutCancelled, ...others } = filters;
   const range = timeRangeOf(since, until);
   if (!range.ok) return range;
   const { sinceMs = -Infinity, untilMs = Infinity } = range.value;
@@ -109,6 +125,8 @@ function selectionOf(filters: Static<typeof Filters>, tenant: string): Result<Ru
     ...others,
     tenant,
     ...range.value,
+    ...(code === undefined ? {} : { code: code.toUpperCase() }),
+    ...(idPrefix === undefined ? {} : { prefix: idPrefix.replace(/^(run-)?/, 'run-') }),
     ...(withoutExperiments ? { withoutExperiments: true } : {}),
     ...(withoutCancelled ? { withoutCancelled: true } : {}),
   });
@@ -200,15 +218,22 @@ const getRunStatistics = operation('getRunStatistics', {
           description: `Divides the time from \`since\` to \`until\` (default: now) into at most ${BUCKETS_MAX} buckets of this length.`,
         }),
       ),
+      by: Type.Optional(
+        Type.Literal('plan', {
+          description: 'Adds the figures of each plan. It cannot be combined with `bucketMs`.',
+        }),
+      ),
     },
     closed,
   ),
   answer: StatisticsSchema,
-  handle: async ({ caller, node, query: { bucketMs, ...filters } }) => {
+  handle: async ({ caller, node, query: { bucketMs, by, ...filters } }) => {
     const selection = selectionOf(filters, caller.tenant);
     if (!selection.ok) return selection;
     if (bucketMs !== undefined && filters.since === undefined)
       return invalid('since', 'nothing', 'a time, because `bucketMs` is given');
+    if (bucketMs !== undefined && by !== undefined)
+      return invalid('by', by, 'nothing, because `bucketMs` is given');
     // The first bucket exists even if the client's clock is ahead.
     const { sinceMs = 0, untilMs = Math.max(realPorts.clock.wallMs(), sinceMs) + 1 } =
       selection.value;
@@ -216,6 +241,7 @@ const getRunStatistics = operation('getRunStatistics', {
       kind: 'run-statistics',
       ...selection.value,
       ...(bucketMs === undefined ? {} : { untilMs, bucketMs }),
+      ...(by && { by }),
     });
     if (!found.ok) return found;
     const buckets =
@@ -225,7 +251,12 @@ const getRunStatistics = operation('getRunStatistics', {
             since: new Date(sinceMs + at * bucketMs).toISOString(),
             ...totalsOf(each),
           }));
-    return success({ total: totalsOf(sumTotals(found.value)), buckets });
+    const total = sumTotals(found.value);
+    const plans = (total.plans ?? []).map((each) => ({
+      plan: each.plan,
+      ...totalsOf(each.totals),
+    }));
+    return success({ total: totalsOf(total), buckets, ...(by && { plans }) });
   },
 });
 

@@ -44,6 +44,7 @@ const selection = {
   isOpen: flag,
   longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
   of: Type.Optional(Type.Array(text)),
+  prefix: some,
 };
 
 const QuerySchema = Type.Union([
@@ -64,6 +65,8 @@ const QuerySchema = Type.Union([
     of: Type.Optional(Type.Array(text)),
     skill: some,
     level: some,
+    tenant: some,
+    cursors: Type.Optional(Type.Record(text, Type.Number())),
     ...range,
     limit: Type.Number(),
   }),
@@ -228,8 +231,10 @@ export const isRuns = checker(Type.Array(RunShape));
 export const isLogs = checker(Type.Array(LogLineSchema));
 const Counts = Type.Record(text, count);
 export const isEnds = checker(Counts);
+const totals = { states: Counts, codes: Counts, latency: Counts };
+const PlanTotals = Type.Object({ plan: Type.String(), totals: Type.Object(totals, closed) });
 export const isStatistics = checker(
-  Type.Array(Type.Object({ states: Counts, codes: Counts, latency: Counts })),
+  Type.Array(Type.Object({ ...totals, plans: Type.Optional(Type.Array(PlanTotals)) })),
 );
 export const isReport = checker(Type.Object({ run: RunShape }));
 export const isApproval = checker(

@@ -45,8 +45,27 @@ const hasLabel = (label: string): Condition =>
 const not = ([sql, ...values]: Condition): Condition => [`NOT (${sql})`, ...values];
 
 /** Returns `part` for a plan name of the form `*part*`. */
-export const planPartIn = (plan: string | undefined): string | undefined =>
+const planPartIn = (plan: string | undefined): string | undefined =>
   /^\*(.+)\*$/s.exec(plan ?? '')?.[1];
+
+/** Four digits of a random ID select about 15 of a million runs, which are cheap to sort. */
+const SELECTIVE_PREFIX_LENGTH = 'run-0000'.length;
+
+const isSelective = (prefix: string | undefined): boolean =>
+  (prefix?.length ?? 0) >= SELECTIVE_PREFIX_LENGTH;
+
+/** Whether a selection has a text that no index can find. */
+export const hasUnindexedText = ({ labels = [], plan, prefix }: RunSelection): boolean =>
+  labels.length > 0 ||
+  planPartIn(plan) !== undefined ||
+  (prefix !== undefined && !isSelective(prefix));
+
+/** A tilde sorts after every character of a run ID. */
+const idStartsWith = (prefix: string): Condition => [
+  'run >= ? AND run < ?',
+  `${prefix}`,
+  `${prefix}~`,
+];
 
 /** Chooses the index for a selection, and returns its conditions. */
 export function sourceOf(selection: RunSelection): RunSource {
@@ -56,12 +75,17 @@ export function sourceOf(selection: RunSelection): RunSource {
   const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
   const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
   const part = planPartIn(plan);
+  const { prefix } = selection;
+  const hasPrefix = prefix !== undefined && idStartsWith(prefix);
+  const isById = of !== undefined || isSelective(prefix);
   const indexed = allOf(
     of && ['run IN (SELECT value FROM json_each(?))', JSON.stringify(of)],
+    isById && hasPrefix,
     isUnsucceeded ? [UNSUCCEEDED] : ofTenant,
   );
   const matching = allOf(
     indexed,
+    !isById && hasPrefix,
     isUnsucceeded && ofTenant,
     state !== undefined && ['state = ?', state],
     code !== undefined && ['code = ?', code],
@@ -79,5 +103,5 @@ export function sourceOf(selection: RunSelection): RunSource {
       ],
     skill !== undefined && ['EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?)', skill],
   );
-  return { index: of ? 'sqlite_autoindex_runs_1' : ordered, indexed, matching };
+  return { index: isById ? 'sqlite_autoindex_runs_1' : ordered, indexed, matching };
 }

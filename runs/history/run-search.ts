@@ -1,12 +1,19 @@
 /** Lists and counts the runs of a table that match a filter. */
 
 import { type Result, success } from '../../contracts/index.ts';
-import { allOf, type Condition, planPartIn, type RunSource, sourceOf } from './run-conditions.ts';
+import {
+  allOf,
+  type Condition,
+  hasUnindexedText,
+  type RunSource,
+  sourceOf,
+} from './run-conditions.ts';
 import { RUN_ORDERS, UNFINISHED_MS } from './run-order.ts';
 import {
   RunSlices,
   type RunSlicesParts,
   type Slice,
+  type SliceSource,
   startedIn,
   type TimeRange,
 } from './run-slices.ts';
@@ -49,9 +56,9 @@ export class RunSearch {
 
   /** Returns the first matching runs in the filter's order. */
   async list(filter: RunFilter): Promise<Result<Runs>> {
-    const { order, labels = [], plan } = filter;
+    const { order } = filter;
     // No index serves these searches, which users repeat while they watch a list.
-    const isScan = order === 'slowest' || labels.length > 0 || planPartIn(plan) !== undefined;
+    const isScan = order === 'slowest' || hasUnindexedText(filter);
     if (!isScan) return this.#select(filter, rangeOf(filter));
     const refreshed = await this.#slices.refresh();
     if (!refreshed.ok) return refreshed;
@@ -64,7 +71,7 @@ export class RunSearch {
     if (!refreshed.ok) return refreshed;
     const buckets: RunTotals[] = [];
     for (const range of bucketsOf(query)) {
-      const slices = await this.#allSlices(query, range);
+      const slices = await this.#allSlices({ ...this.#sourceOf(query), by: query.by }, range);
       if (!slices.ok) return slices;
       buckets.push(sumTotals(slices.value.map(({ totals }) => totals)));
     }
@@ -93,7 +100,7 @@ export class RunSearch {
 
   /** Reads the slices with the slowest runs first, until no other slice can change the result. */
   async #slowest(filter: RunFilter): Promise<Result<Runs>> {
-    const slices = await this.#allSlices(filter, rangeOf(filter));
+    const slices = await this.#allSlices(this.#sourceOf(filter), rangeOf(filter));
     if (!slices.ok) return slices;
     const candidates = slices.value
       .flatMap(({ slowestMs, ...range }) => (slowestMs === undefined ? [] : { slowestMs, range }))
@@ -111,9 +118,9 @@ export class RunSearch {
     return success(runs);
   }
 
-  async #allSlices(selection: RunSelection, range: TimeRange): Promise<Result<readonly Slice[]>> {
+  async #allSlices(source: SliceSource, range: TimeRange): Promise<Result<readonly Slice[]>> {
     const slices: Slice[] = [];
-    for await (const slice of this.#slices.within(this.#sourceOf(selection), range)) {
+    for await (const slice of this.#slices.within(source, range)) {
       if (!slice.ok) return slice;
       slices.push(slice.value);
     }

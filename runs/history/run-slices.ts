@@ -8,7 +8,13 @@ import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { type Result, success } from '../../contracts/index.ts';
 import { allOf, CANCELLED, type Condition, type RunSource } from './run-conditions.ts';
 import { UNFINISHED_MS } from './run-order.ts';
-import { LATENCY_BIN, type RunTotals } from './run-statistics.ts';
+import {
+  busiestPlans,
+  type CountedField,
+  LATENCY_BIN,
+  type RunStatisticsQuery,
+  type RunTotals,
+} from './run-statistics.ts';
 
 /** The start times from `sinceMs` up to, but not including, `untilMs`. */
 export interface TimeRange {
@@ -21,6 +27,11 @@ export interface Slice extends TimeRange {
   readonly totals: RunTotals;
   /** The longest execution time, or undefined if no run matches. */
   readonly slowestMs: number | undefined;
+}
+
+/** The runs to count, and how to break down their totals. */
+export interface SliceSource extends RunSource {
+  readonly by?: RunStatisticsQuery['by'] | undefined;
 }
 
 export interface RunSlicesParts {
@@ -37,6 +48,8 @@ interface Split {
 }
 
 interface Group {
+  /** Present in a breakdown by plan. */
+  readonly plan?: string;
   readonly state: string;
   readonly code: string | null;
   readonly bin: number | null;
@@ -94,11 +107,11 @@ export class RunSlices {
 
   /** Yields the slices that cover a range, newest first unless `isOldestFirst`. It ends after a failure. */
   async *within(
-    source: RunSource,
+    source: SliceSource,
     { sinceMs, untilMs }: TimeRange,
     isOldestFirst = false,
   ): AsyncGenerator<Result<Slice>> {
-    const filter = JSON.stringify(source.matching);
+    const filter = JSON.stringify([source.matching, source.by]);
     const pending = [{ sinceMs: Math.max(sinceMs, 0), untilMs: Math.min(untilMs, END_MS) }];
     for (let range = pending.pop(); range; range = pending.pop()) {
       const found = await this.#entry(filter, source, range);
@@ -117,7 +130,7 @@ export class RunSlices {
 
   async #entry(
     filter: string,
-    source: RunSource,
+    source: SliceSource,
     range: TimeRange,
   ): Promise<Result<Slice | Split>> {
     const key = `${range.sinceMs} ${range.untilMs} ${filter}`;
@@ -135,7 +148,7 @@ export class RunSlices {
     });
   }
 
-  #read({ index, indexed, matching }: RunSource, range: TimeRange): Slice | Split {
+  #read({ index, indexed, matching, by }: SliceSource, range: TimeRange): Slice | Split {
     const { sql } = this.#parts;
     const [isVisited, ...bounds] = allOf(indexed, startedIn(range));
     const count = `SELECT count(*) AS runs FROM (SELECT 1 FROM runs INDEXED BY ${index} WHERE ${isVisited} LIMIT ${SLICE_RUNS})`;
@@ -144,9 +157,10 @@ export class RunSlices {
     const atMs = visited === SLICE_RUNS ? roundestTimeIn(range) : undefined;
     if (atMs !== undefined) return { atMs };
     const [isMatch, ...values] = allOf(matching, startedIn(range));
-    const select = `SELECT ${LATENCY_BIN} AS bin, state, code, count(*) AS runs, max(elapsed) AS slowestMs
-      FROM runs INDEXED BY ${index} WHERE ${isMatch} GROUP BY 1, 2, 3`;
-    return sliceOf(range, sql(select).all(...values) as unknown as readonly Group[]);
+    const plan = by === 'plan' ? ', plan' : '';
+    const select = `SELECT ${LATENCY_BIN} AS bin, state, code${plan}, count(*) AS runs, max(elapsed) AS slowestMs
+      FROM runs INDEXED BY ${index} WHERE ${isMatch} GROUP BY 1, 2, 3${plan}`;
+    return sliceOf(range, sql(select).all(...values) as unknown as readonly Group[], by);
   }
 
   #keep(key: string, entry: Slice | Split): Slice | Split {
@@ -191,14 +205,25 @@ function roundestTimeIn({ sinceMs, untilMs }: TimeRange): number | undefined {
   return undefined;
 }
 
-function sliceOf(range: TimeRange, groups: readonly Group[]): Slice {
-  const totals: Record<keyof RunTotals, Record<string, number>> = {
+function sliceOf(range: TimeRange, groups: readonly Group[], by: SliceSource['by']): Slice {
+  const totals = { ...totalsOf(groups), ...(by === 'plan' && { plans: plansOf(groups) }) };
+  const times = groups.map(({ slowestMs }) => slowestMs ?? UNFINISHED_MS);
+  return { ...range, totals, slowestMs: times.length === 0 ? undefined : Math.max(...times) };
+}
+
+function plansOf(groups: readonly Group[]): NonNullable<RunTotals['plans']> {
+  const byPlan = Map.groupBy(groups, ({ plan = '' }) => plan);
+  return busiestPlans([...byPlan].map(([plan, own]) => ({ plan, totals: totalsOf(own) })));
+}
+
+function totalsOf(groups: readonly Group[]): RunTotals {
+  const totals: Record<CountedField, Record<string, number>> = {
     states: {},
     codes: {},
     latency: {},
   };
   for (const { state, code, bin, runs } of groups) {
-    const count = (field: keyof RunTotals, name: string | number | null): void => {
+    const count = (field: CountedField, name: string | number | null): void => {
       if (name !== null) totals[field][name] = (totals[field][name] ?? 0) + runs;
     };
     count('states', code === CANCELLED ? 'cancelled' : state);
@@ -206,6 +231,5 @@ function sliceOf(range: TimeRange, groups: readonly Group[]): Slice {
     count('codes', code);
     count('latency', bin);
   }
-  const times = groups.map(({ slowestMs }) => slowestMs ?? UNFINISHED_MS);
-  return { ...range, totals, slowestMs: times.length === 0 ? undefined : Math.max(...times) };
+  return totals;
 }

@@ -9,6 +9,8 @@ export interface RunStatisticsQuery extends RunSelection {
    * it, the answer has one entry for all matching runs.
    */
   readonly bucketMs?: number;
+  /** Adds the totals of each plan, workflow or skill as `plans`. */
+  readonly by?: 'plan';
 }
 
 /** The totals of a set of runs. */
@@ -22,6 +24,27 @@ export interface RunTotals {
    * are nearest to `0.01 * 1.04 ** n` milliseconds.
    */
   readonly latency: Readonly<Record<string, number>>;
+  /**
+   * The totals of the 50 plans with the most runs, in that order, for a query with `by`. If the runs
+   * have more than 50 plans, these totals can be too low.
+   */
+  readonly plans?: readonly { readonly plan: string; readonly totals: RunTotals }[];
+}
+
+/** The fields of `RunTotals` that hold counts. */
+export type CountedField = 'states' | 'codes' | 'latency';
+type Plans = NonNullable<RunTotals['plans']>;
+
+/** Callers choose the names of plans, so their number must not decide the size of a cache or a reply. */
+const PLANS_MAX = 50;
+
+/** Keeps the plans with the most runs, in that order. */
+export function busiestPlans(plans: Plans): Plans {
+  const runsOf = ({ states }: RunTotals): number =>
+    Object.values(states).reduce((sum, runs) => sum + runs, 0);
+  return plans
+    .toSorted((a, b) => runsOf(b.totals) - runsOf(a.totals) || (a.plan < b.plan ? -1 : 1))
+    .slice(0, PLANS_MAX);
 }
 
 /** The maximum number of buckets in one query. */
@@ -35,14 +58,24 @@ export const LATENCY_BIN = `CAST(round(ln(max(elapsed, ${LEAST_MS}) / ${LEAST_MS
 
 /** Adds up the totals of disjoint sets of runs. */
 export function sumTotals(all: readonly RunTotals[]): RunTotals {
-  const sumOf = (field: keyof RunTotals): Record<string, number> => {
+  const sumOf = (field: CountedField): Record<string, number> => {
     const sum: Record<string, number> = {};
     for (const { [field]: counts } of all)
       for (const name in counts) sum[name] = (sum[name] ?? 0) + (counts[name] ?? 0);
     return sum;
   };
-  return { states: sumOf('states'), codes: sumOf('codes'), latency: sumOf('latency') };
+  const sum = { states: sumOf('states'), codes: sumOf('codes'), latency: sumOf('latency') };
+  if (all.every(({ plans }) => plans === undefined)) return sum;
+  return { ...sum, plans: sumPlans(all.flatMap(({ plans = [] }) => plans)) };
 }
+
+const sumPlans = (all: Plans): Plans =>
+  busiestPlans(
+    [...Map.groupBy(all, ({ plan }) => plan)].map(([plan, parts]) => ({
+      plan,
+      totals: sumTotals(parts.map(({ totals }) => totals)),
+    })),
+  );
 
 /** Adds up the buckets that several nodes have returned for one query. */
 export const sumBuckets = (answers: readonly (readonly RunTotals[])[]): readonly RunTotals[] =>

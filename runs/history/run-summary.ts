@@ -71,6 +71,8 @@ export interface RunSelection {
   readonly tenant?: string;
   /** Selects only these run IDs. */
   readonly of?: readonly string[];
+  /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
+  readonly prefix?: string;
 }
 
 /** Selects one page of a list of runs. */

@@ -26,9 +26,14 @@ function TypeRow({ type }: { type: ActorTypeView }) {
       <td>
         <a href={actorsLink(kind)}>{kind}</a> {!hasTenants && <span class="dim">no tenant</span>}
       </td>
-      <td>{active.toLocaleString()}</td>
-      {load && LOAD_COLUMNS.map(([name]) => <td key={name}>{load[name].toLocaleString()}</td>)}
-      <td>
+      <td data-name="Active">{active.toLocaleString()}</td>
+      {load &&
+        LOAD_COLUMNS.map(([name, title]) => (
+          <td key={name} data-name={title}>
+            {load[name].toLocaleString()}
+          </td>
+        ))}
+      <td data-name="Overloaded actor">
         {overloaded === null ? (
           <span class="dim">none</span>
         ) : (
@@ -55,7 +60,7 @@ export function ActorTypesPage({ client }: { client: SkeinClient }) {
       <section class="card scrolls" aria-label="actor types">
         <h2>Actor types</h2>
         {types.length > 0 && (
-          <table>
+          <table class="stacked">
             <thead>
               <tr>
                 <th>Type</th>

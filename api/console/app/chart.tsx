@@ -28,6 +28,8 @@ interface ChartProps {
 
 const HEIGHT = 170;
 const FONT = '12px system-ui, sans-serif';
+/** The chart's height has space for this many steps between labels. */
+const STEPS_MAX = 4;
 const WHOLE_STEPS = Array.from({ length: 12 }, (_, power) =>
   [1, 2, 5].map((step) => step * 10 ** power),
 ).flat();
@@ -36,6 +38,12 @@ const darkTheme = matchMedia('(prefers-color-scheme: dark)');
 /** uPlot calls the result at each redraw, so the canvas follows the theme. */
 const themed = (name: string) => (): string =>
   getComputedStyle(document.documentElement).getPropertyValue(name);
+
+/** Returns evenly spaced labels from zero up to the first that no value exceeds. */
+function ticksUpTo(max: number): number[] {
+  const step = WHOLE_STEPS.find((each) => each * STEPS_MAX >= max) ?? max;
+  return Array.from({ length: Math.max(1, Math.ceil(max / step)) + 1 }, (_, at) => at * step);
+}
 
 function seriesOptions({ color }: Series, kind: ChartProps['kind']): uPlot.Series {
   const stroke = themed(`--chart-${color}`);
@@ -71,12 +79,14 @@ function optionsOf(latest: () => ChartProps, onCursor: (bucket?: number) => void
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
     scales: {
       x: { range: (_, min, max) => [min - latest().bucketMs / 2, max + latest().bucketMs / 2] },
-      y: { range: (_, _min, max) => [0, (max || 1) * 1.08] },
+      y: { range: (_, _min, max) => [0, ticksUpTo(max ?? 0).at(-1) ?? 1] },
     },
     axes: [
       {
         ...axis,
-        size: 26,
+        size: 30,
+        // The gap keeps the first time clear of the label for zero.
+        gap: 12,
         space: 70,
         grid: { show: false },
         values: (_, ticks) => ticks.map(tickOf),
@@ -86,7 +96,7 @@ function optionsOf(latest: () => ChartProps, onCursor: (bucket?: number) => void
         size: 58,
         grid: { stroke: themed('--line'), width: 1 },
         values: (_, ticks) => ticks.map(latest().format),
-        ...(kind === 'bars' ? { incrs: WHOLE_STEPS } : {}),
+        splits: (_, _axis, _min, max) => ticksUpTo(max),
       },
     ],
     series: [{}, ...series.map((each) => seriesOptions(each, kind))],

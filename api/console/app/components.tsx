@@ -1,6 +1,7 @@
 /** Components that all pages share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { ParameterValues } from './parameters.ts';
 import { focused, type Query } from './session.ts';
 
 /** Shows why a query failed, and the time of the data that is still displayed. */
@@ -64,6 +65,26 @@ export function ConfirmButton({
         Back
       </button>
     </span>
+  );
+}
+
+/** Chooses whether a page includes the runs that chaos experiments have started. */
+export function ExperimentsChoice({
+  parameters,
+  change,
+}: {
+  parameters: URLSearchParams;
+  change: (values: ParameterValues) => void;
+}) {
+  return (
+    <label class="check end" title="Alerts and the error budget always count these runs.">
+      <input
+        type="checkbox"
+        checked={parameters.has('experiments')}
+        onChange={(event) => change({ experiments: event.currentTarget.checked ? 'true' : '' })}
+      />{' '}
+      Include chaos experiment runs
+    </label>
   );
 }
 

@@ -4,11 +4,14 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type SkeinClient, SkeinHttpError } from 'skein/client';
 import { ActorPage } from './actor-page.tsx';
 import { ActorListPage, ActorTypesPage } from './actors-page.tsx';
+import { Alerts } from './alerts.tsx';
 import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
 import { Problem } from './components.tsx';
+import { HaltAll, Halts } from './halts.tsx';
+import { LogsPage } from './logs-page.tsx';
 import { NodePage } from './node-page.tsx';
-import { Alerts, HaltAll, Halts, NodesPage } from './nodes-page.tsx';
+import { NodesPage } from './nodes-page.tsx';
 import { OverviewPage } from './overview-page.tsx';
 import { PlansPage } from './plans-page.tsx';
 import { RunPage } from './run-page.tsx';
@@ -59,9 +62,10 @@ const PAGES = [
   ['skills', 'Skills'],
   ['actors', 'Actors'],
   ['nodes', 'Nodes'],
+  ['logs', 'Logs'],
   ['chaos', 'Chaos'],
 ] as const;
-const FOR_OPERATORS: ReadonlySet<string> = new Set(['nodes', 'chaos']);
+const FOR_OPERATORS: ReadonlySet<string> = new Set(['nodes', 'logs', 'chaos']);
 
 function Page({
   client,
@@ -113,6 +117,8 @@ function Page({
       );
     case 'nodes':
       return id ? <NodePage key={id} client={client} name={id} /> : <NodesPage client={client} />;
+    case 'logs':
+      return <LogsPage client={client} />;
     case 'chaos':
       return id ? (
         <ExperimentPage key={id} client={client} id={id} />
@@ -157,9 +163,13 @@ function Console({ client }: { client: SkeinClient }) {
     document.title = `${id ? `${id}, ` : ''}${title} · Skein`;
     // Moves the focus to the new page, for screen reader and keyboard users.
     if (!isFirst.current) main.current?.focus({ preventScroll: true });
-    document.querySelector('nav [aria-current]')?.scrollIntoView({ block: 'nearest' });
     isFirst.current = false;
   }, [route.join('/')]);
+  // The tabs of operators appear only once the role is known.
+  useEffect(() => {
+    const tab = document.querySelector('nav [aria-current]');
+    tab?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [route.join('/'), isOperator]);
   return (
     <>
       <button type="button" class="skip" onClick={() => main.current?.focus()}>

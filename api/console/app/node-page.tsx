@@ -2,7 +2,7 @@
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
 import { Problem, StaleNotice } from './components.tsx';
-import { Node } from './nodes-page.tsx';
+import { NodeCard } from './node-card.tsx';
 import { ago, span, useAction, useQuery } from './session.ts';
 
 type Thread = NodeDetailView['threads'][number];
@@ -88,6 +88,34 @@ function DeadLetters({ client, node }: { client: SkeinClient; node: NodeDetailVi
 }
 
 export function NodePage({ client, name }: { client: SkeinClient; name: string }) {
+  const listed = useQuery(
+    async () => (await client.nodes()).find((each) => each.name === name || each.node === name),
+    2_000,
+    [name],
+  );
+  const node = listed.value;
+  const isLoading = listed.atMs === 0 && listed.problem === undefined;
+  if (isLoading) return null;
+  return (
+    <>
+      {node && (
+        <ul class="plain">
+          <NodeCard client={client} node={node} />
+        </ul>
+      )}
+      {node?.state === 'dead' ? (
+        <>
+          <StaleNotice seen={listed} />
+          <a href="#/nodes">All nodes</a>
+        </>
+      ) : (
+        <Internals client={client} name={name} />
+      )}
+    </>
+  );
+}
+
+function Internals({ client, name }: { client: SkeinClient; name: string }) {
   const before = useRef<readonly [NodeDetailView, NodeDetailView] | undefined>(undefined);
   const query = useQuery(
     async () => {
@@ -98,24 +126,8 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
     2_000,
     [name],
   );
-  const state = useQuery(
-    async () => (await client.nodes()).find((each) => each.name === name || each.node === name),
-    5_000,
-    [name],
-  ).value;
   const node = query.value;
-  const card = state && (
-    <ul class="plain">
-      <Node client={client} node={state} />
-    </ul>
-  );
-  if (!node || query.problem)
-    return (
-      <>
-        {card}
-        <StaleNotice seen={query} />
-      </>
-    );
+  if (!node || query.problem) return <StaleNotice seen={query} />;
   const [last] = before.current ?? [];
   const sinceMs = node.atMs - (last?.atMs ?? node.atMs);
   const shareOf = (thread: Thread): number | undefined => {
@@ -124,7 +136,6 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
   };
   return (
     <>
-      {card}
       <section class="card">
         <div class="row">
           <h1>Node {node.name}</h1>
@@ -163,7 +174,7 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
       {node.links.length > 0 && (
         <section class="card scrolls">
           <h2>Links to other nodes</h2>
-          <table>
+          <table class="stacked">
             <thead>
               <tr>
                 {['Node', 'State', 'Transport', 'Response rate', 'Round trip', 'Backlog'].map(
@@ -176,12 +187,18 @@ export function NodePage({ client, name }: { client: SkeinClient; name: string }
             <tbody>
               {node.links.map(({ to, state, by, answeredShare, roundTripMs, waitingBytes }) => (
                 <tr key={to}>
-                  <td>{to}</td>
-                  <td class={state === 'alive' ? '' : 'error'}>{state}</td>
-                  <td>{by}</td>
-                  <td>{answeredShare === null ? '' : `${Math.round(100 * answeredShare)} %`}</td>
-                  <td>{span(roundTripMs)}</td>
-                  <td>{waitingBytes} B</td>
+                  <td>
+                    <a href={`#/nodes/${to}`}>{to}</a>
+                  </td>
+                  <td data-name="State" class={state === 'alive' ? '' : 'error'}>
+                    {state}
+                  </td>
+                  <td data-name="Transport">{by}</td>
+                  <td data-name="Response rate">
+                    {answeredShare === null ? '–' : `${Math.round(100 * answeredShare)} %`}
+                  </td>
+                  <td data-name="Round trip">{span(roundTripMs) || '–'}</td>
+                  <td data-name="Backlog">{waitingBytes} B</td>
                 </tr>
               ))}
             </tbody>

@@ -40,12 +40,19 @@ function Figures({ buckets }: { buckets: Buckets }) {
   );
 }
 
-export function OverviewCharts({ buckets, bucketMs }: { buckets: Buckets; bucketMs: number }) {
+interface ChartsProps {
+  readonly buckets: Buckets;
+  readonly bucketMs: number;
+  /** The parameters that select the same runs in the run list. */
+  readonly scope: ParameterValues;
+}
+
+export function OverviewCharts({ buckets, bucketMs, scope }: ChartsProps) {
   const timesMs = buckets.map(({ since }) => Date.parse(since));
   const linkWith = (values: ParameterValues) => (bucket: number) => {
     const sinceMs = timesMs[bucket] ?? 0;
     const [since, until] = [sinceMs, sinceMs + bucketMs].map((ms) => new Date(ms).toISOString());
-    return linkTo('runs', { range: 'custom', since, until, ...values });
+    return linkTo('runs', { ...scope, range: 'custom', since, until, ...values });
   };
   const perBucket = `per ${bucketMs === 60_000 ? 'minute' : span(bucketMs)}`;
   return (

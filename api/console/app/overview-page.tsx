@@ -1,9 +1,10 @@
 /** The first page: how many runs start, how many fail and how long they take. */
 import type { RunSummaryView, RunTotalsView, SkeinClient } from 'skein/client';
-import { StaleNotice } from './components.tsx';
+import { ExperimentsChoice, StaleNotice } from './components.tsx';
 import { rounded, runCount, whole } from './format.ts';
 import { OverviewCharts } from './overview-charts.tsx';
-import { linkTo, useParameters } from './parameters.ts';
+import { BusiestPlans } from './overview-plans.tsx';
+import { linkTo, type ParameterValues, useParameters } from './parameters.ts';
 import { ago, span, useQuery } from './session.ts';
 import { LAST_HOUR, rangeNamed, startOf, TIME_RANGES, type TimeRange } from './time-range.ts';
 
@@ -36,7 +37,16 @@ function rateOf(runs: number, spanMs: number): string {
   return runs === 0 ? 'none started' : `${rounded((runs * unitMs) / spanMs)} per ${unit}`;
 }
 
-function RangeTiles({ total, range }: { total: RunTotalsView; range: TimeRange }) {
+interface ScopeProps {
+  /** The parameters that select the same runs in the run list. */
+  readonly scope: ParameterValues;
+}
+
+function RangeTiles({
+  total,
+  range,
+  scope,
+}: ScopeProps & { total: RunTotalsView; range: TimeRange }) {
   const { runs, states, latencyMs } = total;
   const finished = states.succeeded + states.failed;
   return (
@@ -45,13 +55,13 @@ function RangeTiles({ total, range }: { total: RunTotalsView; range: TimeRange }
         name="Runs"
         value={whole(runs)}
         detail={rateOf(runs, range.spanMs)}
-        href={linkTo('runs', { range: range.id })}
+        href={linkTo('runs', scope)}
       />
       <Tile
         name="Error rate"
         value={finished === 0 ? '–' : `${rounded((100 * states.failed) / finished)}%`}
         detail={`${whole(states.failed)} of ${whole(finished)} failed`}
-        href={linkTo('runs', { range: range.id, state: 'failed' })}
+        href={linkTo('runs', { ...scope, state: 'failed' })}
         isBad={states.failed > 0}
       />
       <Tile
@@ -60,20 +70,23 @@ function RangeTiles({ total, range }: { total: RunTotalsView; range: TimeRange }
         detail={
           latencyMs ? `p50 ${span(latencyMs.p50)}, p99 ${span(latencyMs.p99)}` : 'no finished runs'
         }
-        href={linkTo('runs', { range: range.id, order: 'slowest' })}
+        href={linkTo('runs', { ...scope, order: 'slowest' })}
       />
     </>
   );
 }
 
-function UnfinishedTile({ states: { running, waiting, paused } }: Pick<RunTotalsView, 'states'>) {
+function UnfinishedTile({
+  states: { running, waiting, paused },
+  scope,
+}: ScopeProps & Pick<RunTotalsView, 'states'>) {
   const [state] = Object.entries({ running, waiting, paused }).find(([, runs]) => runs > 0) ?? [];
   return (
     <Tile
       name="Unfinished now"
       value={whole(running + waiting + paused)}
       detail={`${whole(running)} running, ${whole(waiting)} waiting${paused ? `, ${whole(paused)} paused` : ''}`}
-      href={linkTo('runs', { state })}
+      href={linkTo('runs', { ...scope, range: undefined, state })}
     />
   );
 }
@@ -93,13 +106,12 @@ function NodesTile({ client }: { client: SkeinClient }) {
   );
 }
 
-interface FailuresProps {
+interface FailuresProps extends ScopeProps {
   readonly codes: RunTotalsView['codes'];
   readonly latest: readonly RunSummaryView[];
-  readonly range: TimeRange;
 }
 
-function Failures({ codes, latest, range }: FailuresProps) {
+function Failures({ codes, latest, scope }: FailuresProps) {
   const frequent = Object.entries(codes).sort(([, a], [, b]) => b - a);
   if (frequent.length === 0) return null;
   return (
@@ -109,7 +121,7 @@ function Failures({ codes, latest, range }: FailuresProps) {
         <ul class="plain lines">
           {frequent.slice(0, FAILURES_SHOWN).map(([code, runs]) => (
             <li key={code} class="row">
-              <a href={linkTo('runs', { range: range.id, search: code })}>{code}</a>
+              <a href={linkTo('runs', { ...scope, search: code })}>{code}</a>
               <span class="end">{runCount(runs)}</span>
             </li>
           ))}
@@ -153,27 +165,31 @@ function NoRuns({ range, retained }: { range: TimeRange; retained: number | unde
 export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOperator: boolean }) {
   const [parameters, change] = useParameters('overview');
   const range = rangeNamed(parameters.get('range')) ?? LAST_HOUR;
+  const experiments = parameters.has('experiments') ? 'true' : undefined;
+  const withoutExperiments = experiments ? undefined : true;
   const query = useQuery(
     async () => {
-      const filter = { since: startOf(range), withoutExperiments: true } as const;
+      const filter = { since: startOf(range), withoutExperiments } as const;
       const [statistics, failed] = await Promise.all([
         client.statistics({ ...filter, bucketMs: range.bucketMs }),
         client.list({ ...filter, state: 'failed', withoutCancelled: true, limit: FAILURES_SHOWN }),
       ]);
-      return { ...statistics, failures: failed.runs, range };
+      const scope = { range: range.id, experiments };
+      return { ...statistics, failures: failed.runs, range, scope };
     },
     EVERY_MS,
-    [range],
+    [range, experiments],
   );
-  const retained = useQuery(() => client.statistics({ withoutExperiments: true }), EVERY_MS, [])
-    .value?.total;
+  const retained = useQuery(() => client.statistics({ withoutExperiments }), EVERY_MS, [
+    experiments,
+  ]).value?.total;
   const shown = query.value;
   return (
     <>
       <div class="row heading">
         <h1>Overview</h1>
+        <ExperimentsChoice parameters={parameters} change={change} />
         <select
-          class="end"
           aria-label="Time range"
           value={range.id}
           onChange={(event) => change({ range: event.currentTarget.value })}
@@ -187,18 +203,28 @@ export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOp
       </div>
       <StaleNotice seen={query} />
       {shown && (
-        <div aria-busy={shown.range !== range}>
+        <div aria-busy={shown.range !== range || shown.scope.experiments !== experiments}>
           <div class="tiles">
-            <RangeTiles total={shown.total} range={shown.range} />
-            {retained && <UnfinishedTile states={retained.states} />}
+            <RangeTiles total={shown.total} range={shown.range} scope={shown.scope} />
+            {retained && <UnfinishedTile states={retained.states} scope={shown.scope} />}
             {isOperator && <NodesTile client={client} />}
           </div>
           {shown.total.runs === 0 ? (
             <NoRuns range={shown.range} retained={retained?.runs} />
           ) : (
-            <OverviewCharts buckets={shown.buckets} bucketMs={shown.range.bucketMs} />
+            <OverviewCharts
+              buckets={shown.buckets}
+              bucketMs={shown.range.bucketMs}
+              scope={shown.scope}
+            />
           )}
-          <Failures codes={shown.total.codes} latest={shown.failures} range={shown.range} />
+          <BusiestPlans
+            key={JSON.stringify(shown.scope)}
+            client={client}
+            range={shown.range}
+            scope={shown.scope}
+          />
+          <Failures codes={shown.total.codes} latest={shown.failures} scope={shown.scope} />
         </div>
       )}
     </>

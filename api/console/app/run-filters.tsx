@@ -1,33 +1,30 @@
 /** The filters of the run list, and their translation into a search. */
 import { useState } from 'preact/hooks';
 import type { RunSearch, RunTotalsView } from 'skein/client';
-import { Problem } from './components.tsx';
+import { ExperimentsChoice, Problem } from './components.tsx';
 import { whole } from './format.ts';
 import type { ParameterValues } from './parameters.ts';
 import { CANCELLED } from './run-state.tsx';
+import { idIn, textSearch } from './search-text.ts';
 import { rangeNamed, startOf, TIME_RANGES } from './time-range.ts';
 
 const STATES = ['running', 'waiting', 'paused', 'succeeded', 'failed', 'cancelled'] as const;
 const LABELS_MAX = 8;
-/** Matches an error code. */
-const CODE = /^[A-Z][A-Z_]{3,}$/;
-/** Matches a run ID or a correlation ID. */
-const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
 
-/** Returns the search text if it identifies exactly one run. */
-export const idIn = (parameters: URLSearchParams): string | undefined =>
-  ID.exec(parameters.get('search')?.trim() ?? '')?.[0];
+/** Whether a custom range ends before it starts, which the API refuses. */
+export const isReversed = (parameters: URLSearchParams): boolean =>
+  Date.parse(parameters.get('until') ?? '') <= Date.parse(parameters.get('since') ?? '');
 
 /** Returns the search for the runs that match in any state. */
 export function anyStateSearch(parameters: URLSearchParams): RunSearch {
-  const text = parameters.get('search')?.trim() ?? '';
   const range = rangeNamed(parameters.get('range'));
   return {
     since: range ? startOf(range) : (parameters.get('since') ?? undefined),
     until: parameters.get('until') ?? undefined,
     labels: parameters.getAll('label'),
     withoutExperiments: parameters.has('experiments') ? undefined : true,
-    ...(CODE.test(text) ? { code: text } : text ? { plan: `*${text}*` } : {}),
+    plan: parameters.get('plan') ?? undefined,
+    ...textSearch(parameters),
   };
 }
 
@@ -81,6 +78,7 @@ function TimeFilter({ parameters, change }: FilterProps) {
       <input
         type="datetime-local"
         step={1}
+        aria-invalid={name === 'until' && isReversed(parameters)}
         max="9999-12-31T00:00:00"
         value={localTime(parameters.get(name))}
         onChange={({ currentTarget: { value } }) =>
@@ -183,23 +181,30 @@ export function RunFilters({
             aria-label="Plan, ID or error code"
             maxLength={198}
             value={parameters.get('search') ?? ''}
-            onInput={(event) => change({ search: event.currentTarget.value })}
+            onInput={({ currentTarget: { value } }) => {
+              // A search takes only one plan filter, so a typed name replaces the chosen plan.
+              const isName = textSearch(new URLSearchParams({ search: value })).plan !== undefined;
+              change({ search: value, ...(isName && { plan: undefined }) });
+            }}
           />
         </form>
+        {parameters.has('plan') && (
+          <button
+            type="button"
+            class="tag"
+            aria-label={`Remove the filter plan ${parameters.get('plan')}`}
+            onClick={() => change({ plan: undefined })}
+          >
+            plan {parameters.get('plan')} ✕
+          </button>
+        )}
         <TimeFilter parameters={parameters} change={change} />
         <LabelFilter parameters={parameters} change={change} />
       </div>
       <div class="row states">
         {stateButton('', counts?.runs)}
         {STATES.map((state) => stateButton(state, counts?.states[state]))}
-        <label class="check end">
-          <input
-            type="checkbox"
-            checked={parameters.has('experiments')}
-            onChange={(event) => change({ experiments: event.currentTarget.checked ? 'true' : '' })}
-          />{' '}
-          Include experiment runs
-        </label>
+        <ExperimentsChoice parameters={parameters} change={change} />
       </div>
     </search>
   );

@@ -7,13 +7,14 @@ import { runCount, whole } from './format.ts';
 import { useParameters } from './parameters.ts';
 import {
   anyStateSearch,
-  idIn,
+  isReversed,
   listSearch,
   matchingCount,
   RunFilters,
   withLabel,
 } from './run-filters.tsx';
 import { ORDERS, type Order, RunTable, type Selection } from './run-table.tsx';
+import { idIn } from './search-text.ts';
 import { useAction, useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
@@ -93,6 +94,7 @@ function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
 
 export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
   const [parameters, change] = useParameters('runs');
+  const hasNoRange = isReversed(parameters);
   const id = idIn(parameters);
   const order = ORDERS.find((each) => each === parameters.get('order')) ?? 'newest';
   const [cursors, setCursors] = useStateFor<readonly string[]>(keyOf(parameters), []);
@@ -103,6 +105,7 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
   const pageKey = `${keyOf(parameters)} ${cursor}`;
   const page = useQuery(
     async () => {
+      if (hasNoRange) return { runs: [], next: null, key: pageKey };
       const found = id
         ? { runs: [await client.get(id)], next: null }
         : await client.list({ ...listSearch(parameters), order, cursor, limit: PAGE });
@@ -114,7 +117,9 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
   const countKey = keyOf(parameters, 'order', 'state');
   const counted = useQuery(
     async () =>
-      id ? undefined : { ...(await client.statistics(anyStateSearch(parameters))), key: countKey },
+      id || hasNoRange
+        ? undefined
+        : { ...(await client.statistics(anyStateSearch(parameters))), key: countKey },
     EVERY_MS,
     [countKey],
   );
@@ -158,7 +163,12 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
             onSelect={(chosen, isSelected) => select(isCurrent ? chosen : [], isSelected)}
           />
         )}
-        {isCurrent && runs.length === 0 && (
+        {isCurrent && hasNoRange && (
+          <p class="empty error" role="alert">
+            The time range ends before it starts. Set Until to a time after From.
+          </p>
+        )}
+        {isCurrent && !hasNoRange && runs.length === 0 && (
           <p class="empty">
             {parameters.size > 0 || cursor ? (
               <>

@@ -154,6 +154,127 @@ withChromium('the console', () => {
     await page.getByText('1–50 of 53 runs').waitFor();
   });
 
+  it('includes the runs of chaos experiments on request, and links each plan to its runs', async () => {
+    const client = api.clientOf('mixed');
+    const [passed, failed] = [await greet(client, 'x'), await greet(client, '')];
+    await startWaiting(client);
+    const target = { kind: 'skill', skill: 'hello' } as const;
+    const labels = { experiment: 'paused-nodes' };
+    const load = await node.execute({ target, tenant: 'mixed', input: { name: 'x' }, labels });
+    const page = await open(api.keyOf('mixed'));
+    await page.getByRole('link', { name: /^Runs 3 / }).waitFor();
+    const plans = page.getByRole('region', { name: 'Busiest workflows and skills' });
+    await plans.waitFor();
+    expect(await plans.locator('td:first-child').allTextContents()).toEqual([
+      'greetings',
+      'visits',
+    ]);
+    const greetings = plans.getByRole('row', { name: /^greetings 2 1 50% \d/ });
+    await greetings.getByRole('link', { name: '1', exact: true }).click();
+    await listed(page, [failed.id]);
+    await button(page, 'all 2').click();
+    await listed(page, [failed.id, passed.id]);
+    await button(page, 'Remove the filter plan greetings').click();
+    await button(page, 'all 3').waitFor();
+
+    await page.goBack();
+    await plans.waitFor();
+    await page.getByLabel('Include chaos experiment runs').check();
+    await page.getByRole('link', { name: /^Runs 4 / }).waitFor();
+    await plans.getByRole('link', { name: /^hello/ }).click();
+    await listed(page, [load.runId]);
+  });
+
+  it('finds runs by the start of their ID and by an error code in lower case', async () => {
+    const client = api.clientOf('search');
+    const [passed, failed] = [await greet(client, 'x'), await greet(client, '')];
+    const page = await open(api.keyOf('search'), '#/runs');
+    for (const [text, ids] of [
+      [passed.id.slice(0, 12), [passed.id]],
+      ['input_invalid', [failed.id]],
+      ['greet', [failed.id, passed.id]],
+      [failed.id.slice(0, 12).toUpperCase(), [failed.id]],
+    ] as const) {
+      await page.getByLabel('Plan, ID or error code').fill(text);
+      await listed(page, ids);
+    }
+  });
+
+  it('explains a reversed time range, without sending it', async () => {
+    const range = 'range=custom&since=2027-01-02T00:00:00Z&until=2027-01-01T00:00:00Z';
+    const page = await open(api.keyOf('reversed'), `#/runs?${range}`);
+    await page.getByText('The time range ends before it starts.').waitFor();
+    await page.getByLabel('Until').fill('2027-02-01T00:00');
+    await page.getByText('No runs match.').waitFor();
+  });
+
+  it('ends the axis of a chart above its highest value, and keeps the labels apart', async () => {
+    const client = api.clientOf('axes');
+    await greet(client, 'x');
+    const page = await open(api.keyOf('axes'), '#/runs');
+    await page.route(/run-statistics.*bucketMs/, async (route) => {
+      const json = await (await route.fetch()).json();
+      json.buckets[0].latencyMs = { p50: 100, p95: 3_300, p99: 3_400 };
+      for (const bucket of json.buckets.slice(1)) bucket.latencyMs = null;
+      await route.fulfill({ json });
+    });
+    // A canvas has no elements, so the test records where its labels are drawn.
+    await page.evaluate(`{
+      const { fillText } = CanvasRenderingContext2D.prototype;
+      CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+        const box = this.measureText(text);
+        const edges = { top: y - box.actualBoundingBoxAscent, bottom: y + box.actualBoundingBoxDescent };
+        this.canvas.labels = { ...this.canvas.labels, [text]: edges };
+        fillText.call(this, text, x, y);
+      };
+    }`);
+    await page.getByRole('link', { name: 'Overview' }).click();
+    type Labels = Record<string, { top: number; bottom: number }>;
+    const canvas = page.getByRole('slider', { name: /^Latency/ }).locator('canvas');
+    const drawn = () => canvas.evaluate((each) => (each as { labels?: Labels }).labels ?? {});
+    await until('the axis reaches 4 s', async () => '4 s' in (await drawn()));
+    const labels = await drawn();
+    const times = Object.entries(labels).filter(([text]) => text.includes(':'));
+    expect(times.length).toBeGreaterThan(0);
+    for (const [, { top }] of times)
+      expect(top - (labels['0 ms']?.bottom ?? Infinity)).toBeGreaterThan(4);
+  });
+
+  it("sets an alert's age apart from its text, and shows the commands of its next step as code", async () => {
+    const page = await open(api.keyOf('alerts', 'operator'), '#/schedules');
+    const advice =
+      'skein status shows when, and skein logs --level error shows why; raise --keep-runs or see `skein config`';
+    const alerts = [
+      { summary: 'the budget lasts two days', since: '2020-01-01T00:00:00Z', advice },
+    ];
+    await page.route('**/v1/alerts', (route) => route.fulfill({ json: { alerts } }));
+    await page.getByRole('link', { name: 'Overview' }).click();
+    const banner = page.getByRole('region', { name: 'alerts' });
+    await banner.getByText('the budget lasts two days', { exact: true }).waitFor();
+    await banner.getByText(/^Started .* ago$/).waitFor();
+    await banner.getByText(/^Next step: skein status shows when/).waitFor();
+    expect(await banner.locator('code').allTextContents()).toEqual([
+      'skein status',
+      'skein logs --level error',
+      '--keep-runs',
+      'skein config',
+    ]);
+  });
+
+  it('shows the active tab and every column of the actor types on a phone', async () => {
+    const page = await open(api.keyOf('cron', 'operator'), '#/logs');
+    await page.setViewportSize({ width: 360, height: 800 });
+    const fits = (selector: string) => () =>
+      page.locator(selector).evaluateAll((all) => {
+        const boxes = all.map((each) => each.getBoundingClientRect());
+        return boxes.length > 0 && boxes.every(({ left, right }) => left >= 0 && right <= 360);
+      });
+    await page.reload();
+    await until('the active tab is visible', fits('nav [aria-current]'));
+    await page.getByRole('link', { name: 'Actors' }).click();
+    await until('all cells are visible', fits('.stacked td'));
+  });
+
   it('cancels and retries a selection after a confirmation, and names each run that refused', async () => {
     const client = api.clientOf('bulk');
     await greet(client, 'x');

@@ -331,6 +331,7 @@ withChromium('the console', () => {
         '#/actors/basket',
         '#/actors/basket/key/ada',
         '#/nodes',
+        '#/logs',
         '#/chaos',
       ]) {
         await page.goto(`${server.url}/${path}`);

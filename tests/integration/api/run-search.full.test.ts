@@ -115,6 +115,9 @@ describe('a standalone node', () => {
       [{ label: 'team=b', labels: ['env=test'] }, 0],
       [{ since: second?.startedAt }, 6],
       [{ since: second?.startedAt, until: third?.startedAt }, 1],
+      [{ idPrefix: second?.id.slice(0, 12) }, 1],
+      [{ idPrefix: second?.id.slice(4, 12), state: 'failed' }, 0],
+      [{ code: 'input_invalid' }, 1],
       [{ state: 'failed' }, 2],
       [{ state: 'failed', withoutCancelled: true }, 1],
     ] as const) {
@@ -128,6 +131,26 @@ describe('a standalone node', () => {
     expectAnswerOf('listRuns', await ada.list());
   });
 
+  it('finds runs by a prefix of any length, but not those of another tenant', async () => {
+    const ids = (await ada.list()).runs.map(({ id }) => id);
+    for (const length of [5, 7, 8, 20]) {
+      const idPrefix = ids[0]?.slice(0, length) ?? '';
+      const found = (await paged([ada], { idPrefix })).map(({ id }) => id);
+      expect(found).toEqual(ids.filter((id) => id.startsWith(idPrefix)));
+    }
+    expect((await api.clientOf('eve').list({ idPrefix: ids[0] })).runs).toEqual([]);
+  });
+
+  it('breaks the figures down by plan, busiest first', async () => {
+    expect(await ada.statistics()).not.toHaveProperty('plans');
+    const found = await ada.statistics({ by: 'plan' });
+    expectAnswerOf('getRunStatistics', found);
+    expect(found.plans).toEqual([
+      { plan: 'visits', ...(await ada.statistics({ plan: 'visits' })).total },
+      { plan: 'greetings', ...(await ada.statistics({ plan: 'greetings' })).total },
+    ]);
+  });
+
   it('pages through every order', () => expectOrders([ada], 7));
 
   it('rejects bad times, buckets, labels and cursors', async () => {
@@ -137,6 +160,8 @@ describe('a standalone node', () => {
       [() => ada.list({ since: 'yesterday' }), 'query/since'],
       [() => ada.list({ since: '2016-12-31T23:59:60Z' }), 'query/since'],
       [() => ada.list({ since, until: since }), 'a time after'],
+      [() => ada.list({ idPrefix: 'run-' }), 'query/idPrefix'],
+      [() => ada.statistics({ since, bucketMs: 60_000, by: 'plan' }), 'query/by'],
       [() => ada.list({ labels: ['team'] }), 'query/labels'],
       [() => ada.list({ cursor: next ?? '' }), 'a cursor for the order newest'],
       [() => ada.statistics({ bucketMs: 60_000 }), 'because `bucketMs` is given'],
@@ -197,6 +222,10 @@ withNats.describe('a cluster', () => {
       for (const client of clients) {
         expect(await client.statistics(window)).toEqual(figures);
         expect((await client.statistics({ labels: ['team=a'] })).total.runs).toBe(5);
+        const { plans } = await client.statistics({ by: 'plan' });
+        expect(plans?.map(({ runs }) => runs)).toEqual([4, 2, 1]);
+        for (const { id } of (await client.list()).runs)
+          expect((await client.list({ idPrefix: id.slice(0, 12) })).runs).toMatchObject([{ id }]);
       }
       expect(await paged(clients, { labels: ['team=a'] })).toHaveLength(5);
       await expectOrders(clients, 7);

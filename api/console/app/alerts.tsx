@@ -1,0 +1,41 @@
+/** The banner of active alerts, shown where an operator looks first. */
+import type { SkeinClient } from 'skein/client';
+import { ago, useQuery } from './session.ts';
+
+/**
+ * Advice is plain text, because it is also sent to chat channels. This matches a command with its
+ * subcommand and options, or an option alone.
+ */
+const COMMAND =
+  /(`[^`]+`|\bskein schedules [a-z]+ [\w-]+|\bskein (?:runbook|members|approvals) [a-z-]+|\bskein [a-z]+(?: --(?:level|state) [a-z]+| --[a-z-]+)*|(?<!\S)--[a-z-]+)/;
+
+/** Splitting at a capture group puts the commands at the odd positions. */
+const withCode = (advice: string) =>
+  advice
+    .split(COMMAND)
+    .map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part.replaceAll('`', '')}</code>));
+
+export function Alerts({ client }: { client: SkeinClient }) {
+  const query = useQuery(() => client.alerts(), 10_000, []);
+  // Halts have their own banner, which also names who ordered them.
+  const alerts = query.value?.filter(({ summary }) => !summary.includes('halted by order')) ?? [];
+  if (alerts.length === 0) return null;
+  return (
+    <section class="card problem" aria-label="alerts">
+      <h2>Active alerts</h2>
+      <ul class="plain lines">
+        {alerts.map(({ summary, since, advice }) => (
+          <li key={summary} class="alert">
+            <p>{summary}</p>
+            <time class="dim" dateTime={since}>
+              Started {ago(since)}
+            </time>
+            <p>
+              <strong>Next step:</strong> {withCode(advice)}
+            </p>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

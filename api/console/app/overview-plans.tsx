@@ -1,0 +1,73 @@
+/** The overview's table of the workflows, plans and skills with the most runs. */
+import type { SkeinClient } from 'skein/client';
+import { StaleNotice } from './components.tsx';
+import { rounded, whole } from './format.ts';
+import { linkTo, type ParameterValues } from './parameters.ts';
+import { span, useQuery } from './session.ts';
+import { startOf, type TimeRange } from './time-range.ts';
+
+const EVERY_MS = 5_000;
+const PLANS_SHOWN = 8;
+
+interface PlansProps {
+  readonly client: SkeinClient;
+  readonly range: TimeRange;
+  /** The parameters that select the same runs in the run list. */
+  readonly scope: ParameterValues;
+}
+
+/** It has its own query, because the first breakdown of a long range is slower than the totals. */
+export function BusiestPlans({ client, range, scope }: PlansProps) {
+  const withoutExperiments = scope.experiments ? undefined : true;
+  const query = useQuery(
+    () => client.statistics({ since: startOf(range), withoutExperiments, by: 'plan' }),
+    EVERY_MS,
+    [],
+  );
+  const plans = query.value?.plans ?? [];
+  if (plans.length === 0 && query.problem === undefined) return null;
+  return (
+    <section class="card" aria-label="Busiest workflows and skills">
+      <h2>Busiest workflows and skills</h2>
+      <StaleNotice seen={query} />
+      <table class="plans">
+        <thead>
+          <tr>
+            {['Name', 'Runs', 'Failed', 'Error rate', 'p95'].map((name) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {plans.slice(0, PLANS_SHOWN).map(({ plan, runs, states, latencyMs }) => {
+            const { failed, succeeded } = states;
+            const link = (values: ParameterValues) => linkTo('runs', { ...scope, plan, ...values });
+            return (
+              <tr key={plan}>
+                <td>
+                  <a href={link({})}>{plan}</a>
+                </td>
+                <td>{whole(runs)}</td>
+                <td>
+                  {failed === 0 ? (
+                    0
+                  ) : (
+                    <a class="error" href={link({ state: 'failed' })}>
+                      {whole(failed)}
+                    </a>
+                  )}
+                </td>
+                <td>{latencyMs ? `${rounded((100 * failed) / (failed + succeeded))}%` : '–'}</td>
+                <td>
+                  {latencyMs ? <a href={link({ order: 'slowest' })}>{span(latencyMs.p95)}</a> : '–'}
+                </td>
+              </tr>
+            );
+          })}
+        </tbody>
+      </table>
+    </section>
+  );
+}

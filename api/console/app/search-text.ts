@@ -1,0 +1,30 @@
+/** Decides whether the text in the search field is a run ID, an error code or part of a plan name. */
+import type { RunSearch } from 'skein/client';
+
+/** The codes of the error table. The build inserts them, because the table itself is large. */
+declare const ERROR_CODES: readonly string[];
+
+/** Matches an error code, including one that only another release knows. */
+const CODE = /^[A-Z][A-Z_]{3,}$/;
+/** Matches a run ID or a correlation ID. */
+const ID = /^(run-)?[0-9a-f]{16}$|^[0-9a-f]{32}$/;
+/** Without `run-`, it takes six characters and a digit, so that `2027` and `facade` are plan names. */
+const ID_PREFIX = /^run-[0-9a-f]{4,15}$|^(?=.*\d)[0-9a-f]{6,15}$/;
+
+const textIn = (parameters: URLSearchParams): string => parameters.get('search')?.trim() ?? '';
+
+/** Returns the text as an ID if it is a whole run ID or correlation ID. */
+export const runIdIn = (text: string): string | undefined => ID.exec(text.toLowerCase())?.[0];
+
+/** Returns the search text if it identifies exactly one run. */
+export const idIn = (parameters: URLSearchParams): string | undefined =>
+  runIdIn(textIn(parameters));
+
+/** Returns the filter that the search text stands for. */
+export function textSearch(parameters: URLSearchParams): RunSearch {
+  const text = textIn(parameters);
+  const [lower, upper] = [text.toLowerCase(), text.toUpperCase()];
+  if (ID_PREFIX.test(lower)) return { idPrefix: lower };
+  if (CODE.test(text) || ERROR_CODES.includes(upper)) return { code: upper };
+  return text ? { plan: `*${text}*` } : {};
+}
