@@ -1,4 +1,5 @@
 /** The verdicts of live experiments, tested on virtual time with fake nodes. */
+
 import { expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts';
 import {
@@ -8,6 +9,7 @@ import {
   type RunEnd,
   readFaultPlan,
 } from '../../../chaos/index.ts';
+import { unappliedFaults } from '../../../chaos/live/environment.ts';
 import { chartOf, markdownOf } from '../../../chaos/live/report.ts';
 import {
   type ActiveFaults,
@@ -196,4 +198,12 @@ it('renders the faults and their results as Markdown and as a chart', async () =
   const chart = chartOf({ ...report, title: 'a < b & c' });
   expect(chart).toContain('a &lt; b &amp; c');
   expect(chart.match(/<rect/g)?.length).toBe(5);
+});
+
+it('explains a scheduled crash that killed no process', () => {
+  const crashes = Array.from({ length: 4 }, () => ({ fault: 'crash-node' }));
+  expect(unappliedFaults(crashes, [{ 'processes killed': 1 }, { 'processes killed': 2 }])).toEqual([
+    expect.stringContaining('1 of 4 crash-node faults had no effect'),
+  ]);
+  expect(unappliedFaults(crashes, [{ 'processes killed': 4 }])).toEqual([]);
 });
