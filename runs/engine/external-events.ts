@@ -158,7 +158,7 @@ export class ExternalEvents {
     if (record) this.#parts.onFailed(record);
     const run = handles.get(runId);
     if (run) handles.finish(run, outcome);
-    else logFailure(system.log, outcome);
+    else logFailure(system.log, outcome, started?.tenant);
     return success(undefined);
   }
 }

@@ -442,6 +442,7 @@ export class NodeRuns {
     const spent = skeinError('JOURNAL_REFUSED', { runId, reason });
     this.#parts.system.log.error('run paused', {
       run: runId,
+      tenant: run.tenant,
       code: spent.code,
       error: spent.message,
     });

@@ -110,7 +110,7 @@ export class RunHandles {
     const { runId, tenant } = run;
     this.#runs.delete(runId);
     counter?.outcome(outcome);
-    if (!outcome.ok) logFailure(system.log, outcome);
+    if (!outcome.ok) logFailure(system.log, outcome, tenant);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
     run.outcome.resolve(outcome);
   }

@@ -9,6 +9,7 @@ import {
   checker,
   checkIdempotencyKey,
   closed,
+  DEFAULT_TENANT,
   failure,
   isRunId,
   type Log,
@@ -165,12 +166,16 @@ export const duplicateRunId = (runId: RunId): SkeinError =>
 export const continuingError = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'continued', wish: 'reach' });
 
-/** Logs a failed run for operators. */
-export function logFailure(log: Log, outcome: Extract<StructuredOutcome, { ok: false }>): void {
+/** Logs a failed run. The tenant hides the line from the operators of other tenants. */
+export function logFailure(
+  log: Log,
+  outcome: Extract<StructuredOutcome, { ok: false }>,
+  tenant: string | undefined,
+): void {
   const { runId: run, correlationId, step, error } = outcome;
-  const facts = { run, correlationId, ...(step === undefined ? {} : { step }), code: error.code };
+  const facts = { run, correlationId, tenant, ...(step === undefined ? {} : { step }) };
   const message = error.code === 'RUN_CANCELLED' ? 'run cancelled' : 'run failed';
-  log.warn(message, { ...facts, error: whyFailed(outcome) });
+  log.warn(message, { ...facts, code: error.code, error: whyFailed(outcome) });
 }
 
 /**
@@ -182,17 +187,19 @@ export function logRejection(
   outcome: Extract<StructuredOutcome, { ok: false }>,
   request: unknown,
 ): void {
-  const schedule = scheduleIn(request);
+  const schedule = textIn(() => Object(request).labels?.schedule);
+  const tenant = textIn(() => Object(request).tenant) ?? DEFAULT_TENANT;
   const { correlationId, error } = outcome;
-  const facts = { schedule, correlationId, code: error.code, error: whyFailed(outcome) };
-  if (schedule === undefined) logFailure(log, outcome);
+  const facts = { schedule, correlationId, tenant, code: error.code, error: whyFailed(outcome) };
+  if (schedule === undefined) logFailure(log, outcome, tenant);
   else log.warn('schedule could not start its run', facts);
 }
 
-function scheduleIn(request: unknown): string | undefined {
+/** Reads a field of a request that may be invalid in any way. */
+function textIn(read: () => unknown): string | undefined {
   try {
-    const name: unknown = Object(request).labels?.schedule;
-    return typeof name === 'string' ? name.slice(0, 100) : undefined;
+    const found = read();
+    return typeof found === 'string' ? found.slice(0, 100) : undefined;
   } catch {
     return undefined;
   }

@@ -218,10 +218,11 @@ export class CommandSteps {
   /** The caller of an embedded node may only be awaiting the outcome, so the log says why none comes. */
   #pause(by: string, spent: SkeinError): void {
     const { args, system } = this.#run;
-    const { runId: run, correlationId } = args;
+    const { runId: run, correlationId, tenant } = args;
     system.log.error('the run is paused', {
       run,
       correlationId,
+      tenant,
       code: spent.code,
       error: spent.message,
     });

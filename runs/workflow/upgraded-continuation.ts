@@ -20,6 +20,7 @@ export async function upgraded(
   system.log.warn('the workflow continues with its previous code', {
     run: args.runId,
     correlationId: args.correlationId,
+    tenant: args.tenant,
     reason: checked.error.message,
   });
   return same;

@@ -231,7 +231,7 @@ withNats.describe('a backup of quiet streams', () => {
       [['backup', backup, ...flags()], 'already exists'],
       [['backup', at('none'), '--nats', source.url], 'no stream of the cluster default'],
       [['backup', at('none')], 'which does not exist'],
-      [['backup', 's3://bucket/prefix'], 's3+https://s3.REGION.amazonaws.com/bucket/prefix'],
+      [['backup', 's3://bucket/prefix'], 's3.REGION.amazonaws.com/bucket/prefix'],
       [['backup', root.path, ...flags()], 'is not a complete backup'],
       [['backup', at('none'), '--with-blobs', ...flags()], '--store'],
       [['restore', backup], '--nats'],

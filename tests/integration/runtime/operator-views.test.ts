@@ -124,6 +124,16 @@ it('reports a schedule that cannot start in an alert, a series and the log, unti
   expect(await metrics()).toMatch(/^skein_schedule_failing{schedule="typo".*} 0$/m);
 });
 
+it("hides the errors of another tenant's runs from an operator", async () => {
+  await node.execute({ target: { kind: 'skill', skill: 'unreleased' }, tenant: 'acme' });
+  const steps = [{ id: 'merger', skill: 'signal', input: { name: 'go', within: '1ms' } }];
+  await node.execute({ target: { kind: 'plan', plan: { plan: 'deal', steps } }, tenant: 'acme' });
+  const logsOf = async (role: string) => (await remote(role, 'logs')).stdout;
+  await until('both are logged', async () => /unreleased.*merger/s.test(await logsOf('admin')));
+  expect(await logsOf('operator')).toContain('SIGNAL_MISSED');
+  expect(await logsOf('operator')).not.toMatch(/unreleased|merger/);
+});
+
 it('names the node in an info series', async () => {
   expect(await metrics()).toMatch(new RegExp(`^skein_node_info{.*node_id="${node.id}".*} 1$`, 'm'));
 });
