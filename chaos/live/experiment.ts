@@ -5,6 +5,7 @@
  */
 
 import {
+  counted,
   MAIN_THREAD,
   newRunId,
   type Random,
@@ -20,6 +21,7 @@ import { FAULTS } from '../faults/fault-table.ts';
 import type { FaultPlan } from '../plans/fault-plan.ts';
 import { runSchedule } from '../plans/fault-runner.ts';
 import { type FaultEvent, scheduleWith } from '../plans/fault-schedule.ts';
+import { BlastRadius } from './blast-radius.ts';
 import {
   LiveEnvironment,
   type LiveEnvironmentParts,
@@ -147,6 +149,8 @@ function whyDown({ name, pid, remote }: LiveNode): string | undefined {
 export class Experiment {
   readonly #parts: ExperimentParts;
   readonly #options: ExperimentOptions;
+  readonly #schedule: readonly FaultEvent[];
+  readonly #radius: BlastRadius;
   readonly #samples: Sample[] = [];
   /** Runs whose end the load has not seen: they are still open, or their connection was lost. */
   readonly #unknown = new Set<RunId>();
@@ -174,6 +178,8 @@ export class Experiment {
   constructor(options: ExperimentOptions, parts: ExperimentParts) {
     this.#options = options;
     this.#parts = parts;
+    this.#schedule = liveSchedule(options, parts.nodes);
+    this.#radius = new BlastRadius(options.plan.blastRadius?.nodes);
     this.#startedMs = parts.clock.monotonicMs();
     this.#startedAtMs = parts.clock.wallMs();
     parts.stop.addEventListener('abort', () => {
@@ -240,7 +246,10 @@ export class Experiment {
     const { verdict, reasons } = this.#verdictOf(report);
     const lapsed = Math.round(environment.lapsedMs() / 1_000);
     const gap = `this command was paused for ${lapsed} s, so its faults expired during that time`;
+    const { size } = this.#radius.skipped;
+    const skipped = `skipped ${counted(size, 'fault')} to stay within the blast radius, because a node had not returned yet`;
     const notes = [
+      ...(size > 0 ? [skipped] : []),
       ...unappliedFaults(report.faults, Object.values(hits)),
       ...(lapsed > 0 ? [gap] : []),
     ];
@@ -263,7 +272,7 @@ export class Experiment {
   /** Summarizes the whole experiment for the nodes' policy check. */
   #intent(): FaultIntent {
     const { nodes } = this.#parts;
-    const schedule = liveSchedule(this.#options, nodes);
+    const schedule = this.#schedule;
     const touched = new Set(schedule.flatMap(({ target }) => target.match(/n-\d+/g) ?? []));
     const isAll = schedule.some(({ target }) => target === 'cluster');
     return {
@@ -294,10 +303,10 @@ export class Experiment {
   async #injectFaults(
     environment: LiveEnvironment,
   ): Promise<Pick<ExperimentReport, 'begunMs' | 'healedMs' | 'faults'>> {
-    const { nodes, alerts } = this.#parts;
+    const { alerts } = this.#parts;
     const progress = this.#progress;
     const { forMs } = this.#options;
-    const schedule = liveSchedule(this.#options, nodes);
+    const schedule = this.#schedule;
     // Ignores numbers, so that an alert with a changing count is recorded once.
     const nameOf = (what: string): string => what.replace(/\b\d+\b/g, '0');
     const known = new Set((await alerts()).map(nameOf));
@@ -312,9 +321,13 @@ export class Experiment {
     const count = schedule.length === 1 ? '1 fault' : `${schedule.length} faults`;
     progress(`${count} in ${Math.round(forMs / 1_000)} s`);
     environment.endsIn(forMs);
-    const faults = runSchedule(schedule, environment, (what) =>
-      progress(targetIn({ nodes: this.#names() }, what)),
-    );
+    const note = (what: string): void => progress(targetIn({ nodes: this.#names() }, what));
+    const faults = runSchedule(schedule, environment, note, (event) => {
+      const isAdmitted = this.#radius.admits(event, this.#nowMs());
+      if (!isAdmitted)
+        note(`${event.fault} of ${event.target} skipped: another node is still down`);
+      return isAdmitted;
+    });
     await this.#waitUnlessStopped(forMs);
     faults.heal();
     await environment.end();
@@ -324,13 +337,13 @@ export class Experiment {
   }
 
   #faultsUntil(begunMs: number, healedMs: number): readonly FaultRecord[] {
-    return liveSchedule(this.#options, this.#parts.nodes).flatMap(
-      (event): readonly FaultRecord[] => {
-        const atMs = begunMs + event.atMs;
-        const untilMs = Math.min(atMs + event.forMs, healedMs);
-        return atMs < healedMs ? [{ ...event, atMs, untilMs }] : [];
-      },
-    );
+    return this.#schedule.flatMap((event): readonly FaultRecord[] => {
+      const atMs = begunMs + event.atMs;
+      const untilMs = Math.min(atMs + event.forMs, healedMs);
+      return atMs < healedMs && !this.#radius.skipped.has(event)
+        ? [{ ...event, atMs, untilMs }]
+        : [];
+    });
   }
 
   #verdictOf(report: ExperimentReport): Pick<ExperimentReport, 'verdict' | 'reasons'> {
@@ -448,7 +461,9 @@ export class Experiment {
     const atMs = this.#nowMs();
     const reached = await node.reach(others, ASK_MS);
     if (!reached.ok) return;
-    for (const { answer, elapsedMs } of reached.value) {
+    for (const { node: asked, answer, elapsedMs } of reached.value) {
+      const at = this.#parts.nodes.findIndex(({ id }) => id === asked);
+      if (answer === 'answered') this.#radius.answered(plannedId(at), atMs);
       const seen = ({ answered: 'answered', unknown: 'unknown' } as const)[answer as 'unknown'];
       this.#add({ atMs, what: 'ask', answer: seen ?? 'failed', elapsedMs });
     }

@@ -12,18 +12,19 @@ export interface FaultRunner {
   readonly heal: () => void;
 }
 
-/** Starts the schedule. `note` is called when a fault starts and when it ends. */
+/** Starts the schedule. `note` is called when a fault starts and when it ends, and `admits` before. */
 export function runSchedule(
   events: readonly FaultEvent[],
   world: FaultEnvironment,
   note: (what: string) => void,
+  admits: (event: FaultEvent) => boolean = () => true,
 ): FaultRunner {
   const active = new Set<() => void>();
   let isOver = false;
   const begin = (event: FaultEvent): void => {
     const fault = FAULTS[event.fault];
     const target = fault && targetOf(fault.target, event.target);
-    if (isOver || !fault || !target) return;
+    if (isOver || !fault || !target || !admits(event)) return;
     note(describeEvent(event));
     const whole = { ...target, service: event.service, actor: event.actor };
     if (fault.cutsOff && event.forMs > LIMITS.peerSilentMs)

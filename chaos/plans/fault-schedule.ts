@@ -178,7 +178,7 @@ function targetsOf(fault: Fault, { nodeIds, threads, spared = [] }: Layout): rea
   }
 }
 
-const nodesIn = (target: string): readonly string[] =>
+export const nodesIn = (target: string): readonly string[] =>
   target === 'cluster' ? [] : [target.split(/[/>]/, 1)[0] as string];
 
 function withinRadius(events: readonly FaultEvent[], nodesMax: number): readonly FaultEvent[] {

@@ -153,7 +153,9 @@ withNats.describe('on three nodes with separate data directories', { timeout: 30
 
   it('passes crashing-nodes with no lost run', async () => {
     const report = await reportOf('alpha', 'crashing-nodes', '--seed', '1', '--for', '10s');
-    expect(report).toMatchObject({ verdict: 'passed', reasons: [], lost: [], confirmed: NAMES });
+    expect(report).toMatchObject({ verdict: 'passed', lost: [], confirmed: NAMES });
+    // Whether the first node is back in time for the second crash depends on the machine.
+    expect(report.reasons.filter((reason) => !reason.startsWith('skipped 1 fault'))).toEqual([]);
     const killed = NAMES.map((name) => report.hits[name]?.['processes killed'] ?? 0);
     expect(NAMES.map((name) => services[name].signals)).toEqual(
       killed.map((count) => Array(count).fill('SIGKILL')),

@@ -33,9 +33,11 @@ interface Scenario {
   /** Whether the nodes answer each other. */
   readonly isWell?: (atMs: number) => boolean;
   readonly found?: RunEnd;
+  /** Replaces the local processes of the nodes, which no test may signal. */
+  readonly onProcessFault?: (name: string) => void;
 }
 
-async function experimentIn({ plan = PLAN, run, isWell, found }: Scenario) {
+async function experimentIn({ plan = PLAN, run, isWell, found, onProcessFault }: Scenario) {
   const time = simulatedTime();
   const beganMs = time.clock.monotonicMs();
   const nowMs = () => time.clock.monotonicMs() - beganMs;
@@ -54,6 +56,11 @@ async function experimentIn({ plan = PLAN, run, isWell, found }: Scenario) {
       return success(nodes.map((id) => ({ node: id, answer, elapsedMs: 2 }) as const));
     },
     hold: async () => success(null),
+    remote: onProcessFault && {
+      isInGroup: false,
+      isRunning: () => true,
+      injectIntoProcess: async () => success(onProcessFault(name)),
+    },
   });
   const read = readFaultPlan(plan, 'plan.yaml');
   if (!read.ok) throw new Error(read.error.message);
@@ -198,6 +205,25 @@ it('renders the faults and their results as Markdown and as a chart', async () =
   const chart = chartOf({ ...report, title: 'a < b & c' });
   expect(chart).toContain('a &lt; b &amp; c');
   expect(chart.match(/<rect/g)?.length).toBe(5);
+});
+
+it('kills no second node while the first has not returned', async () => {
+  const crash = (node: string, atMs: number) =>
+    `{ fault: crash-node, atMs: ${atMs}, forMs: 1000, target: { names: [${node}] } }`;
+  const faults = [crash('n-1', 0), crash('n-2', 3_000), crash('n-2', 7_000)];
+  const killed: string[] = [];
+  const { report } = await experimentIn({
+    plan: `{ version: 1, title: t, blastRadius: { nodes: 1 }, faults: [${faults}] }`,
+    onProcessFault: (name) => void killed.push(name),
+    // The faults start at 8 s.
+    isWell: (atMs) => atMs < 8_000 || atMs > 13_000,
+  });
+  expect(killed).toEqual(['alpha', 'beta']);
+  expect(report.faults.map(({ atMs }) => atMs - report.begunMs)).toEqual([0, 7_000]);
+  expect(report).toMatchObject({
+    verdict: 'passed',
+    reasons: [expect.stringMatching(/^skipped 1 fault/)],
+  });
 });
 
 it('explains a scheduled crash that killed no process', () => {
