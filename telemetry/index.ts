@@ -6,7 +6,7 @@ export { counterOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, linesAfter } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
-export { type LogFilter, pageOfLines, readLogs } from './log-search.ts';
+export { isVisibleTo, type LogFilter, pageOfLines, readLogs } from './log-search.ts';
 export type { MetricName } from './metric-table.ts';
 export { BUCKET_SECONDS, METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';

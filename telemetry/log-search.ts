@@ -66,6 +66,17 @@ function startOf(node: string | undefined, { cursors, sinceMs = 0 }: LogFilter):
   return typeof cursor === 'number' ? cursor : sinceMs;
 }
 
+/** The address of a virtual actor. The key of a durable actor starts with its tenant. */
+const VIRTUAL_ADDRESS = /^skein:\/\/[^/]+\/([^/]+)$/;
+
+/** Returns whether a line is about a tenant's own work, or about the node. */
+export function isVisibleTo(tenant: string, line: LogLine): boolean {
+  const { tenant: owner, actor } = Object(line);
+  if (owner !== undefined) return owner === tenant;
+  const [, key] = VIRTUAL_ADDRESS.exec(actor) ?? [];
+  return key === undefined || key.startsWith(encodeURIComponent(`${tenant}/`));
+}
+
 function matcherOf(filter: LogFilter): (line: LogLine) => boolean {
   const { skill, node, tenant, level = 'debug', untilMs = Number.POSITIVE_INFINITY } = filter;
   return (line) => {
@@ -76,7 +87,7 @@ function matcherOf(filter: LogFilter): (line: LogLine) => boolean {
       LEVELS.indexOf(line.level) >= LEVELS.indexOf(level) &&
       (node === undefined || line.node === node) &&
       (skill === undefined || line.skill === skill) &&
-      (tenant === undefined || (Object(line).tenant ?? tenant) === tenant)
+      (tenant === undefined || isVisibleTo(tenant, line))
     );
   };
 }

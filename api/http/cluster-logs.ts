@@ -2,11 +2,11 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, failure, type Result, success } from '../../contracts/index.ts';
-import type { LogLine } from '../../telemetry/index.ts';
+import type { RunReport } from '../../runs/index.ts';
+import { isVisibleTo, type LogLine } from '../../telemetry/index.ts';
 import { isNodeId, nodeNames, renameNodes } from '../control/members.ts';
 import { hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
-import { tenantRun } from './tenant-runs.ts';
 import { timeRangeOf } from './time-range.ts';
 
 const LINES_DEFAULT = 200;
@@ -33,13 +33,11 @@ const LineSchema = Type.Object(
 export type ClusterLogLineView = Static<typeof LineSchema>;
 
 /** Only an admin sees the lines of other tenants. A node of an earlier release does not filter them. */
-const linesVisibleTo = (
+export const linesVisibleTo = (
   { role, tenant }: Session['caller'],
   lines: readonly LogLine[],
 ): readonly LogLine[] =>
-  hasRole(role, 'admin')
-    ? lines
-    : lines.filter((line) => (Object(line).tenant ?? tenant) === tenant);
+  hasRole(role, 'admin') ? lines : lines.filter((line) => isVisibleTo(tenant, line));
 
 /** Fails with ARGUMENT_INVALID. */
 function nodeIdOf(wanted: string, names: ReadonlyMap<string, string>): Result<string> {
@@ -50,9 +48,11 @@ function nodeIdOf(wanted: string, names: ReadonlyMap<string, string>): Result<st
 }
 
 /** A line has either the run ID or the correlation ID, and can outlive the retention of its run. */
-async function idsOf(session: Session, id: string): Promise<readonly string[]> {
-  const found = await tenantRun(session, id);
-  return found.ok ? [found.value.run.runId, found.value.run.correlationId] : [id];
+async function idsOf({ node, caller }: Session, run: string): Promise<Result<readonly string[]>> {
+  const tenant = hasRole(caller.role, 'admin') ? undefined : caller.tenant;
+  const found = await node.post<RunReport>('/v1/queries', { kind: 'run', run, tenant });
+  if (found.ok) return success([found.value.run.runId, found.value.run.correlationId]);
+  return found.error.code === 'RUN_NOT_FOUND' ? success([run]) : found;
 }
 
 export const CLUSTER_LOGS: Operation = operation('listClusterLogs', {
@@ -106,13 +106,15 @@ export const CLUSTER_LOGS: Operation = operation('listClusterLogs', {
     const names = await nodeNames(request.node);
     const writer = node === undefined ? success(undefined) : nodeIdOf(node, names);
     if (!writer.ok) return writer;
+    const ids = run === undefined ? success([]) : await idsOf(request, run);
+    if (!ids.ok) return ids;
     const found = await request.node.post<readonly LogLine[]>('/v1/queries', {
       kind: 'logs',
       ...range.value,
       level,
       node: writer.value,
       tenant: hasRole(request.caller.role, 'admin') ? undefined : request.caller.tenant,
-      of: run === undefined ? [] : await idsOf(request, run),
+      of: ids.value,
       limit,
     });
     if (!found.ok) return found;

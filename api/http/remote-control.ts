@@ -8,6 +8,7 @@ import { pathParameters, routeOf } from '../control/routes.ts';
 import { checkBody } from '../control/socket.ts';
 import { hasRole } from './api-keys.ts';
 import { permit } from './auth.ts';
+import { linesVisibleTo } from './cluster-logs.ts';
 import { EventData, INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
 import { admit } from './remote-access.ts';
 
@@ -76,16 +77,13 @@ async function forward(
   body: object | undefined,
   write: (line: object) => void,
 ): Promise<Result<unknown>> {
-  const isLogs = Object(body).kind === 'logs';
+  const hidesTenants = Object(body).kind === 'logs' && !hasRole(caller.role, 'admin');
   // Hidden lines must not count towards the limit, or a full page would look like the last one.
-  const sent = isLogs && !hasRole(caller.role, 'admin') ? { ...body, tenant: caller.tenant } : body;
+  const sent = hidesTenants ? { ...body, tenant: caller.tenant } : body;
   const answer = await (sent ? node.post(path, sent) : node.get(path));
   if (!answer.ok) return answer;
-  const hidesTenants = isLogs && !hasRole(caller.role, 'admin');
-  const isVisible = (line: LogLine): boolean =>
-    (Object(line).tenant ?? caller.tenant) === caller.tenant;
   const value = hidesTenants
-    ? (answer.value as readonly LogLine[]).filter(isVisible)
+    ? linesVisibleTo(caller, answer.value as readonly LogLine[])
     : answer.value;
   write({ value });
   return answer;

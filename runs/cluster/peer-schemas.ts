@@ -59,6 +59,7 @@ const QuerySchema = Type.Union([
     kind: Type.Literal('run-statistics'),
     ...selection,
     bucketMs: Type.Optional(count),
+    by: some,
   }),
   Type.Object({
     kind: Type.Literal('logs'),

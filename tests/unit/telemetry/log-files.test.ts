@@ -61,6 +61,18 @@ it('filters lines by run, request, skill, level and time, and limits them to the
   expect(await readLogs(join(top, 'nowhere'), { limit: 1 })).toEqual([]);
 });
 
+it("hides the lines about other tenants' runs and actors", async () => {
+  const { logOf, said } = node('tenants');
+  const log = logOf('main');
+  log.info('own run', { tenant: 'acme' });
+  log.info('other run', { tenant: 'acme2' });
+  log.info('own actor', { actor: 'skein://cart/acme%2Fada' });
+  log.info('other actor', { actor: 'skein://cart/acme2%2Fada' });
+  log.info('trusted actor', { actor: 'skein://cart/ada' });
+  log.info('system actor', { actor: 'skein://n-1/main/root/runs' });
+  expect(await said({ tenant: 'acme' })).toEqual(['own run', 'own actor', 'system actor']);
+});
+
 it('reads a line whole if it contains a Unicode line separator', async () => {
   const { logOf, folder } = node('separators');
   logOf('main').info('said', { text: 'do\u2028not\u2029pay' });
