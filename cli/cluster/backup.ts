@@ -67,6 +67,7 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
   if (!created.ok) return reportError(created.error, json);
   if (json) printJson({ folder: archive.folder ?? null, ...created.value });
   else describe(created.value, place !== undefined);
+  if (created.value.blobs === 0) printNote(`warning: the blob store ${objects?.shown} is empty`);
   if (store !== undefined && !objects)
     printNote(
       `warning: the backup refers to the blob store ${shownStore(store)}; add --with-blobs to copy its objects`,

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { readClusterJson, writeClusterJson } from '../../cluster/index.ts';
 import { failure, type Result, type Settings, success, valueIn } from '../../contracts/index.ts';
+import { readLastStart, writeLastStart } from '../../data-directory/index.ts';
 import { realClock } from '../../host/index.ts';
 import { archiveAt, Backup, type BackupSummary, refuseUsedFolder } from '../../ops/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
@@ -21,21 +22,13 @@ export interface RestoreOptions
 
 /** @throws SkeinException, which the command line reports. */
 export async function restoreCommand(source: string, options: RestoreOptions): Promise<number> {
-  const { into, store, json, check = false } = options;
+  const { into, json, check = false } = options;
   const onProgress = progressPrinter();
   const backup = valueIn(await Backup.open(valueIn(archiveAt(source))));
   const chosen = check ? backup.summary : valueIn(chosenParts(backup.summary, options));
   // Nothing is changed, least of all by --replace, before the whole backup has proved readable.
   valueIn(await backup.check(onProgress));
-  if (!check) {
-    if (chosen.blobs !== null && store !== undefined) {
-      await using objects = await openBlobObjects(store);
-      valueIn(await backup.restoreBlobs(objects, onProgress));
-    }
-    if (chosen.cluster !== null) await restoreStreams(backup, options, onProgress);
-    if (into !== undefined) valueIn(await backup.restoreFiles(resolve(into), onProgress));
-    if (into !== undefined && chosen.cluster !== null) valueIn(pointAtNats(into, options));
-  }
+  if (!check) await restoreParts(backup, chosen, { ...options, onProgress });
   if (json) printJson({ ...backup.summary, isRestored: !check });
   else if (check) printLine(`The backup is intact: ${describeContents(chosen)}`);
   else describe(chosen, into);
@@ -62,6 +55,28 @@ function chosenParts(
   return all.cluster === null
     ? refuse('--into', 'no directory', 'a new data directory, because this backup has no streams')
     : refuse('--nats', 'no URL', `the NATS into which cluster ${all.cluster} is restored`);
+}
+
+/** The streams come first, because NATS is the likeliest to refuse. */
+async function restoreParts(
+  backup: Backup,
+  { cluster, blobs }: BackupSummary,
+  { onProgress, ...options }: RestoreOptions & { readonly onProgress: (text: string) => void },
+): Promise<void> {
+  const { into } = options;
+  const store = blobs === null ? undefined : options.store;
+  if (cluster !== null) await restoreStreams(backup, options, onProgress);
+  if (store !== undefined) {
+    await using objects = await openBlobObjects(store);
+    printNote(`Restoring the blob store to ${objects.shown}.`);
+    valueIn(await backup.restoreBlobs(objects, onProgress));
+  }
+  if (into === undefined) return;
+  valueIn(await backup.restoreFiles(resolve(into), onProgress));
+  if (cluster !== null) valueIn(pointAtNats(into, options));
+  // Otherwise the restored node would delete expired values from the store of the original.
+  if (store !== undefined)
+    valueIn(writeLastStart(into, { ...valueIn(readLastStart(into)), store }));
 }
 
 async function restoreStreams(

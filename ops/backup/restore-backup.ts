@@ -2,6 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { errors } from '@nats-io/transport-node';
+import { gossipSubject } from '../../cluster/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder, realClock } from '../../host/index.ts';
 import {
@@ -9,6 +11,7 @@ import {
   restoreStreams,
   type StreamSource,
 } from '../../store/index.ts';
+import type { Nats } from '../../transport/index.ts';
 import type { Archive } from './archive.ts';
 import { type BlobObjects, restoreBlobs } from './blobs.ts';
 import {
@@ -21,6 +24,8 @@ import {
   summaryOf,
 } from './manifest.ts';
 import { contentOf, messagesIn, readPart } from './parts.ts';
+
+const LISTENERS_MS = 3_000;
 
 type OnProgress = (text: string) => void;
 
@@ -76,6 +81,10 @@ export class Backup {
       }),
     );
     try {
+      if (await hasRunningNodes(options.nats, cluster))
+        throw new Error(
+          `its nodes are running on the NATS at ${options.nats.url}, which was not changed`,
+        );
       await restoreStreams({ ...options, cluster, streams, nowMs: realClock.wallMs() });
       return success(undefined);
     } catch (thrown) {
@@ -113,6 +122,13 @@ export class Backup {
     }
   }
 }
+
+/** Nodes listen to gossip even while they refuse the streams. They do not answer, but NATS reports if nobody listens. */
+const hasRunningNodes = ({ connection }: Nats, cluster: string): Promise<boolean> =>
+  connection.request(gossipSubject(cluster, 'all'), '', { timeout: LISTENERS_MS }).then(
+    () => true,
+    (thrown: unknown) => thrown instanceof errors.TimeoutError,
+  );
 
 /** Fails with FILE_UNWRITABLE unless the folder is missing or empty. */
 export function refuseUsedFolder(folder: string): Result<void> {

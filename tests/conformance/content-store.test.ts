@@ -2,11 +2,12 @@
  * Every blob store backend returns what was put or a typed failure, and recovers after an outage.
  */
 
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import { sleep } from '../../contracts/index.ts';
-import { writeLastStart } from '../../data-directory/index.ts';
+import { readLastStart, writeLastStart } from '../../data-directory/index.ts';
 import { backendAt } from '../../features/blob-store/backends.ts';
 import { ContentStore } from '../../features/blob-store/content-store.ts';
 import { blobStoreObjects, memoryObjects } from '../../store/index.ts';
@@ -90,6 +91,9 @@ for (const { kind, isThere, make } of STORES)
       expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining('3 objects') });
       for (const name of names)
         expect(`${valueIn(await store.get({ name, secret }, 99))}`).toBe(name);
+      mkdirSync(at('other'));
+      await skein('restore', at('with'), '--store', at('other'), '--into', at('moved'));
+      expect(valueIn(readLastStart(at('moved')))).toEqual({ store: at('other') });
       const lacking = await skein('restore', at('without'), '--into', at('back'));
       expect(lacking.stderr.replace(/\s+/g, ' ')).toContain('does not contain its objects');
       expect(JSON.stringify([backedUp, restored, lacking])).not.toContain('hunter2');

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } fr
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { gossipSubject } from '../../../cluster/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realTimers, S3Client } from '../../../host/index.ts';
 import { openJetStreamState, readLoss } from '../../../store/index.ts';
@@ -204,9 +205,9 @@ withNats.describe('a backup of quiet streams', () => {
     }
     const tooMany = await restore(backup, '--replace', '--replicas', '3');
     expect(tooMany.stderr).toContain('cannot hold 3 copies');
-    const leases = await target.bucket('RUNS');
-    const renewing = setInterval(() => void leases.put('lease.n-1', 1), 50);
-    const live = await restore(backup, '--replace').finally(() => clearInterval(renewing));
+    const node = target.nats.connection.subscribe(gossipSubject('shop', 'all'));
+    await target.nats.connection.flush();
+    const live = await restore(backup, '--replace').finally(() => node.drain());
     expect(live.stderr).toContain('its nodes are running');
     expect(valueIn(await existing.get('key'))?.value).toBe('live');
 

@@ -142,6 +142,7 @@ withNats.it(
       expect(valueIn(await ask(node, 'ada', 'add', 1))).toBe(1);
       await useDisk('current', 'older');
       await untilReady(node);
+      expect(await skein('backup', at('good'))).toMatchObject(SUCCEEDED);
       expect(valueIn(await ask(node, 'ada', 'add', 1))).toBe(2);
 
       await useDisk('older');
@@ -170,6 +171,8 @@ withNats.it(
         /--yes.*missing or empty/s.test((await skein('accept-loss')).stderr),
       );
       expect((await skein('backup', at('backup'))).stderr).toContain('the cluster has lost data');
+      const replaced = await skein('restore', at('good'), '--nats', first.url, '--replace');
+      expect(replaced.stderr).toContain('its nodes are running');
       expect((await skein('accept-loss', '--yes')).stdout).toContain('Accepted the loss');
       await untilReady(node);
       expect(await countOf(node, 'ada')).toBe(0);
