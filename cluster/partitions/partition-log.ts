@@ -12,6 +12,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
+import { readRecords } from './read-records.ts';
 
 /** The fields that every record has. */
 interface Envelope {
@@ -33,6 +34,13 @@ const ID_BYTES = 9;
 
 const parse = <Body>({ bytes }: LogRecord): (Envelope & Partial<Body>) | undefined =>
   bytes && JSON.parse(Buffer.from(bytes).toString());
+
+/** Leaves out the records that cannot be decrypted. */
+export const parseRecords = <Body>(records: readonly LogRecord[]): readonly ReadRecord<Body>[] =>
+  records.flatMap((record) => {
+    const body = parse<Body>(record);
+    return body ? { sequence: record.sequence, bytes: record.bytes?.byteLength ?? 0, body } : [];
+  });
 
 /**
  * Returns the first record after a sequence, without claiming the log. `body` is undefined if the
@@ -85,17 +93,12 @@ export class PartitionLog {
       `"claim":${JSON.stringify(node)}`,
     );
     if (!claimed.ok) return claimed;
-    const records: ReadRecord<Body>[] = [];
-    for (let after = last.value ? 0 : claimed.value; after < claimed.value; ) {
-      const next = await readRecord<Body>(this.#store, this.#name, after);
-      if (!next.ok) return next;
-      // A stream leader that has just been elected may not have the claim yet.
-      if (!next.value || next.value.sequence > claimed.value) return this.#moved();
-      const { sequence, bytes = 0, body } = next.value;
-      if (body) records.push({ sequence, bytes, body });
-      after = sequence;
-    }
-    return success(records);
+    if (!last.value) return success([]);
+    const read = await readRecords(this.#store, { log: this.#name, after: 0, upTo: claimed.value });
+    if (!read.ok) return read;
+    // A stream leader that has just been elected may not have the claim yet.
+    if (read.value.at(-1)?.sequence !== claimed.value) return this.#moved();
+    return success(parseRecords<Body>(read.value));
   }
 
   /** Appends this owner's first record, provided that the log still ends at `sequence`. Fails like `append`. */

@@ -27,7 +27,7 @@ export const sequenceOf = ({ seq, header }: StoredMsg): number => sequenceAt(seq
 export class SequencedStream {
   readonly #jsm: JetStreamManager;
   readonly #stream: string;
-  /** Where `next` last found a renumbered message of each subject, so that it need not search again. */
+  /** The positions of the renumbered messages that `next` has returned, so that the following call need not search. */
   readonly #positions = new Map<string, number>();
   /** The highest position of a renumbered message that was read. */
   #renumberedUpTo = 0;
@@ -44,12 +44,13 @@ export class SequencedStream {
   /** Returns the first message of a subject after a sequence. */
   async next(subject: string, after: number): Promise<StoredMsg | null> {
     const from = (seq: number) => this.#read({ seq, next_by_subj: subject });
-    const known = this.#positions.get(subject) ?? 0;
+    const known = this.#positions.get(`${subject} ${after}`) ?? 0;
+    this.#positions.delete(`${subject} ${after}`);
     let found = known > after + 1 ? await from(known) : null;
     if (!found || sequenceOf(found) > after) found = await from(after + 1);
     while (found && sequenceOf(found) <= after) found = await from(found.seq + 1);
-    if (found && sequenceOf(found) < found.seq) this.#positions.set(subject, found.seq);
-    else this.#positions.delete(subject);
+    if (found && sequenceOf(found) < found.seq)
+      this.#positions.set(`${subject} ${sequenceOf(found)}`, found.seq);
     return found;
   }
 
@@ -72,7 +73,7 @@ export class SequencedStream {
     let position = sequence;
     if (sequence <= this.#renumberedUpTo) {
       const found = await this.next(subject, sequence - 1);
-      this.#positions.delete(subject);
+      this.#positions.delete(`${subject} ${sequence}`);
       if (!found || sequenceOf(found) !== sequence) return;
       position = found.seq;
     }

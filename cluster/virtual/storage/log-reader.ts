@@ -4,7 +4,8 @@
  */
 import { type LogStore, valueIn } from '../../../contracts/index.ts';
 import type { LogObjects, PartitionRows } from '../../../store/index.ts';
-import { readRecord } from '../../partitions/partition-log.ts';
+import { parseRecords } from '../../partitions/partition-log.ts';
+import { readRecords } from '../../partitions/read-records.ts';
 import {
   type Gap,
   type LogEntry,
@@ -203,15 +204,9 @@ export class LogReader {
   /** Returns the readable records after one sequence and up to another. */
   async #entries(after: number, upTo: number): Promise<readonly ReadEntry[]> {
     const { store, rows, checkWanted } = this.#parts;
-    const entries: ReadEntry[] = [];
-    for (let sequence = after; sequence < upTo; ) {
-      const next = valueIn(await readRecord<LogEntry>(store, rows.name, sequence));
-      checkWanted();
-      if (!next || next.sequence > upTo) break;
-      ({ sequence } = next);
-      if (next.body) entries.push({ ...(next.body as LogEntry), sequence, bytes: next.bytes ?? 0 });
-    }
-    return entries;
+    const range = { log: rows.name, after, upTo, onRead: checkWanted };
+    const records = parseRecords<LogEntry>(valueIn(await readRecords(store, range)));
+    return records.map(({ body, sequence, bytes }) => ({ ...(body as LogEntry), sequence, bytes }));
   }
 }
 
