@@ -1,11 +1,11 @@
 /**
  * Keeps a live experiment within its blast radius. The schedule assumes that a killed node is back
- * when its fault ends, but a real one is down until it has been restarted and answers again.
+ * when its fault ends, but a real one is down until it has been restarted and reaches the others.
  */
 import { type FaultEvent, nodesIn } from '../plans/fault-schedule.ts';
 
 const ENDS_PROCESS: ReadonlySet<string> = new Set(['crash-node', 'stop-node']);
-/** A node answers for a moment after it has been told to exit. */
+/** A node keeps working for a moment after it has been told to exit. */
 const EXIT_MS = 1_000;
 
 /** Nodes have the names of a plan, such as `n-1`. */
@@ -13,7 +13,7 @@ export class BlastRadius {
   /** The faults that were refused. */
   readonly skipped = new Set<FaultEvent>();
   readonly #nodesMax: number;
-  /** The nodes that are down, and from when an answer shows that they have returned. */
+  /** The nodes that are down, and from when a probe shows that they have returned. */
   readonly #down = new Map<string, number>();
 
   constructor(nodesMax = Number.POSITIVE_INFINITY) {
@@ -32,8 +32,8 @@ export class BlastRadius {
     return true;
   }
 
-  /** Records that a node has answered a probe that was sent at this time. */
-  answered(node: string, sentAtMs: number): void {
+  /** Records that a node has reached another with a probe that it sent at this time. */
+  returned(node: string, sentAtMs: number): void {
     if (sentAtMs >= (this.#down.get(node) ?? 0)) this.#down.delete(node);
   }
 }

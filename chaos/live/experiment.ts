@@ -461,9 +461,10 @@ export class Experiment {
     const atMs = this.#nowMs();
     const reached = await node.reach(others, ASK_MS);
     if (!reached.ok) return;
-    for (const { node: asked, answer, elapsedMs } of reached.value) {
-      const at = this.#parts.nodes.findIndex(({ id }) => id === asked);
-      if (answer === 'answered') this.#radius.answered(plannedId(at), atMs);
+    // A node answers probes while it is still starting, but sends its own only afterwards.
+    if (reached.value.some(({ answer }) => answer === 'answered'))
+      this.#radius.returned(plannedId(this.#parts.nodes.indexOf(node)), atMs);
+    for (const { answer, elapsedMs } of reached.value) {
       const seen = ({ answered: 'answered', unknown: 'unknown' } as const)[answer as 'unknown'];
       this.#add({ atMs, what: 'ask', answer: seen ?? 'failed', elapsedMs });
     }

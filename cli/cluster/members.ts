@@ -1,6 +1,7 @@
 /** `skein members` and `skein members remove`. */
-import { counted, type Result, type Settings, skeinError } from '../../contracts/index.ts';
+import { counted, type Result, type Settings, skeinError, sleep } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
+import { realTimers } from '../../host/index.ts';
 import {
   type ClusterAccess,
   listMembers,
@@ -18,6 +19,9 @@ export interface RemoveOptions extends MembersOptions {
   readonly stopped?: boolean;
   readonly force?: boolean;
 }
+
+/** Nodes poll their member lists and do not confirm a change, so a following command could still see the member. */
+const TAKES_EFFECT_MS = 2_000;
 
 /** Reaches the cluster that the flags name, or else that of the data directory. */
 export async function inCluster<T>(
@@ -61,6 +65,7 @@ export async function removeCommand(
     removeMembers(access, { members, stopped, force }),
   );
   if (!removed.ok) return reportError(removed.error, json);
+  if (removed.value.length > 0) await sleep(realTimers, TAKES_EFFECT_MS);
   if (json) printJson({ removed: removed.value });
   else {
     printLine(`Removed ${counted(removed.value.length, 'member')}.`);

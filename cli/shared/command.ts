@@ -118,7 +118,7 @@ export class CliCommand extends Command {
 
   /** A typed `--data` wins over the variable for the URL. */
   #isRemote(typed: readonly string[]): boolean {
-    const { url, data } = this.optsWithGlobals();
+    const { url, data, nats } = this.optsWithGlobals();
     const hasData = typed.includes('data');
     if (!this.#takesUrl()) {
       // A report on an empty directory could be taken for one on the remote cluster.
@@ -128,6 +128,7 @@ export class CliCommand extends Command {
       if (
         process.env.SKEIN_URL &&
         !hasData &&
+        nats === undefined &&
         path !== 'runbook' &&
         (needsNode || existsSync(data))
       )
