@@ -98,6 +98,9 @@ export class OwnedRuns {
         const existing = catalog.row(runId);
         if (isRepeat && existing?.correlation === correlationId)
           return control.follow(runId, onEvent, left);
+        // An earlier try may still be writing its first event. The caller retries until the catalog can tell.
+        if (isRepeat && !existing && runs.handles.get(runId))
+          return failure('PARTITION_MOVED', { partition: partitions.of(runId) });
         if (existing || runs.handles.get(runId))
           return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
         if (partitions.isStaying(partitions.of(runId))) return runs.start(run, onEvent, left);
