@@ -77,13 +77,19 @@ it('moves the values of finished runs to the store, and restores them for a retr
   expect(await finish(good)).toContain(`good ${TEXT}`);
   valueIn(await node.runs.cancel(bad, 'ada'));
   await node.runs.follow(bad);
+  const [copy, wait] = PLAN.steps;
+  const late = { ...PLAN, steps: [copy, { ...wait, input: { name: 'go', within: '1ms' } }] };
+  const input = { text: `late ${TEXT}` };
+  expect(codeIn(await node.execute({ target: { kind: 'plan', plan: late }, input }))).toBe(
+    'SIGNAL_MISSED',
+  );
   await node.close();
 
   // Once a later pass finds the store unavailable, the pass that moved all values has finished.
   node = await start(options, true);
   await until(
-    'the input and output of both runs have moved',
-    () => filesIn(store, 'values').length >= 4,
+    'the input and output of all runs have moved',
+    () => filesIn(store, 'values').length >= 6,
   );
   renameSync(store, `${store}-away`);
   const degraded = async () => (await node.status()).readiness.degraded;
