@@ -16,11 +16,12 @@ const PartSchema = Type.Object({ name: path, bytes: count, sha256: Type.String()
 /** One object of the archive. */
 export type Part = Static<typeof PartSchema>;
 
+const BLOB_PATTERN = '^(packages|values/[\\w-]+)/[0-9a-f]+$';
 /** The names of the objects that Skein keeps in a blob store. */
-export const BLOB_NAME = /^(packages|values\/[\w-]+)\/[0-9a-f]+$/;
+export const BLOB_NAME = new RegExp(BLOB_PATTERN);
 const BlobPartSchema = Type.Object({
   ...PartSchema.properties,
-  object: Type.String({ pattern: BLOB_NAME.source }),
+  object: Type.String({ pattern: BLOB_PATTERN }),
 });
 /** One object of the blob store. */
 export type BlobPart = Static<typeof BlobPartSchema>;
