@@ -88,6 +88,7 @@ export class NodeRuns {
   readonly #queue: ResumeQueue;
   #isClosing = false;
   #isResting = false;
+  #actorsStarted = 0;
   /** Runs that `rest` has suspended. */
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
@@ -391,8 +392,8 @@ export class NodeRuns {
       publish: (event: RunEvent) => this.handles.publish(runId, event),
     };
     run.isWorkflow = definition.workflow !== undefined;
-    run.incarnations++;
-    const name = run.incarnations === 1 ? runId : `${runId}.${run.incarnations}`;
+    // The run's previous actor keeps its name until the supervisor has handled its exit.
+    const name = `${runId}.${++this.#actorsStarted}`;
     let ref: RefOf<typeof runActor>;
     try {
       ref = treeOf(system).spawn('runs', runActor, args, { name });

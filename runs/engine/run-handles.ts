@@ -23,8 +23,6 @@ export interface RunHandle {
   readonly tenant: TenantId;
   readonly outcome: PromiseWithResolvers<StructuredOutcome>;
   readonly listeners: Set<RunListener>;
-  /** The number of actors that have executed the run so far. */
-  incarnations: number;
   /** Set once an actor has executed workflow code for the run. */
   isWorkflow?: boolean;
   /** Settles when the run's current actor has finished. */
@@ -74,7 +72,6 @@ export class RunHandles {
       tenant,
       outcome: Promise.withResolvers(),
       listeners: new Set(),
-      incarnations: 0,
       done: Promise.resolve(),
       ref: undefined,
     };

@@ -275,7 +275,7 @@ export function startIncarnation(
   });
   const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
   const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });
-  return { runs, control, isAlive: () => left > 0 };
+  return { runs, control, system, isAlive: () => left > 0 };
 }
 
 export interface Crashed {

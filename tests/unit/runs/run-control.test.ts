@@ -4,8 +4,9 @@
  */
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import type { Plan, RunId } from '../../../contracts/index.ts';
+import { LIMITS, type Plan, type RunId } from '../../../contracts/index.ts';
 import { DriftingClock } from '../../../host/index.ts';
+import { defineActor } from '../../../kernel/index.ts';
 import type { FailureRule } from '../../../runs/engine/failure-rules.ts';
 import type { RunEvent, RunStarted } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
@@ -28,9 +29,16 @@ function setUp(rules: readonly FailureRule[] = []) {
   const index = new RunIndex(journal, time.timers);
   const live = () => {
     const writes = Number.POSITIVE_INFINITY;
-    const { runs, control } = startIncarnation(journal, outside, 'control', writes, () => rules);
+    const { runs, control, system } = startIncarnation(
+      journal,
+      outside,
+      'control',
+      writes,
+      () => rules,
+    );
     return {
       ...control,
+      system,
       execute: runs.execute.bind(runs),
       recover: runs.resume.bind(runs),
       rest: runs.rest.bind(runs),
@@ -159,6 +167,30 @@ describe('a started run', () => {
     expect(await on(runs.follow(runId))).toMatchObject({ value: { ok: true, value: 4 } });
     expect(outside.done.size).toBe(2);
     expect(events.filter(({ type }) => type === 'step.started')).toHaveLength(2);
+  });
+
+  it('is retried at once on a busy node, which has not yet removed its previous actor', async () => {
+    const { runs, on, time } = setUp();
+    let turns = 0;
+    const spin = (_state, _none, ctx) => void (++turns < 1_000 && ctx.tell(ctx.self, 'spin'));
+    const busy = defineActor({ kind: 'busy', initial: () => 0, receive: { spin } });
+    // Each of their turns takes so long that the dispatcher yields.
+    const { monotonicMs } = time.clock;
+    time.clock.monotonicMs = () => monotonicMs() + turns * LIMITS.drainMs;
+    for (let n = 0; n < 30; n++) runs.system.tell(runs.system.spawn(busy), 'spin');
+    const failAndRetry = async () => {
+      const plan = { plan: 'p', steps: [{ id: 'a', skill: 'sleep', input: {} }] };
+      const { runId } = await runs.execute({ target: { kind: 'plan', plan } }, () => undefined);
+      valueIn(await runs.retry(runId, { by: 'ada' }));
+      const types = [];
+      valueIn(await runs.follow(runId, ({ type }) => types.push(type)));
+      return types.filter((type) => type.startsWith('run.'));
+    };
+    expect((await on(failAndRetry())).slice(-3)).toEqual([
+      'run.retried',
+      'run.resumed',
+      'run.completed',
+    ]);
   });
 
   it('can be retried after it was cancelled while paused', async () => {
