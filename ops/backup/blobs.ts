@@ -19,10 +19,36 @@ export interface BlobObjects {
 
 const OBJECT_BYTES_MAX = 255 * 1024 * 1024;
 const OBJECT_MS = 300_000;
+/** Each copy holds its whole object in memory. */
+const OBJECTS_AT_ONCE = 8;
 const LIST_MS = 900_000;
 
 const read = (store: BlobObjects, name: string) =>
   store.get(name, OBJECT_BYTES_MAX, AbortSignal.timeout(OBJECT_MS));
+
+/** After a failure it starts no more copies, and throws once those in flight have ended. */
+async function copyAll<Item, Copy>(
+  items: readonly Item[],
+  copy: (item: Item, at: number) => Promise<Copy>,
+  onProgress: (counts: string) => void,
+): Promise<Copy[]> {
+  const pending = items.entries();
+  const copies: Copy[] = [];
+  const failures: unknown[] = [];
+  let done = 0;
+  const work = async (): Promise<void> => {
+    for (const [at, item] of pending) {
+      if (failures.length > 0) return;
+      onProgress(`${done} of ${items.length} objects`);
+      copies[at] = await copy(item, at);
+      done++;
+    }
+  };
+  const workers = Array.from({ length: OBJECTS_AT_ONCE }, work);
+  await Promise.all(workers.map((worker) => worker.catch((thrown) => failures.push(thrown))));
+  if (failures.length > 0) throw failures[0];
+  return copies;
+}
 
 export async function storeBlobs(
   store: BlobObjects,
@@ -31,18 +57,17 @@ export async function storeBlobs(
 ): Promise<BlobPart[]> {
   const signal = AbortSignal.timeout(LIST_MS);
   const listed = [await store.list('packages', signal), await store.list('values', signal)].flat();
-  const names = listed.filter((name) => BLOB_NAME.test(name));
-  const parts: BlobPart[] = [];
-  for (const [at, object] of names.entries()) {
-    onProgress(`copying the blob store: ${at} of ${names.length} objects`);
+  const copy = async (object: string, at: number): Promise<BlobPart[]> => {
     const bytes = await read(store, object);
     // The runs that used it have expired since it was listed.
-    if (bytes === undefined) continue;
+    if (bytes === undefined) return [];
     if (bytes.byteLength === 0 || bytes.byteLength > OBJECT_BYTES_MAX)
       throw new Error(`${object} in the blob store is damaged`);
-    parts.push({ ...(await writePart(archive, `${STREAMS_FOLDER}/blobs/${at}`, bytes)), object });
-  }
-  return parts;
+    return [{ ...(await writePart(archive, `${STREAMS_FOLDER}/blobs/${at}`, bytes)), object }];
+  };
+  const names = listed.filter((name) => BLOB_NAME.test(name));
+  const report = (counts: string): void => onProgress(`copying the blob store: ${counts}`);
+  return (await copyAll(names, copy, report)).flat();
 }
 
 /** Reads each object back after writing it. */
@@ -51,11 +76,11 @@ export async function restoreBlobs(
   { archive, store }: { readonly archive: Archive; readonly store: BlobObjects },
   onProgress: (text: string) => void,
 ): Promise<void> {
-  for (const [at, part] of parts.entries()) {
-    onProgress(`restoring the blob store: ${at} of ${parts.length} objects`);
+  const copy = async (part: BlobPart): Promise<void> => {
     const bytes = await readPart(archive, part);
     await store.put(part.object, bytes, AbortSignal.timeout(OBJECT_MS));
     const stored = await read(store, part.object);
     if (!stored || !bytes.equals(stored)) throw new Error(`${part.object} was not stored intact`);
-  }
+  };
+  await copyAll(parts, copy, (counts) => onProgress(`restoring the blob store: ${counts}`));
 }
