@@ -124,7 +124,8 @@ function start(
 
 async function printReady(node: SkeinNode, options: NodeCommandOptions): Promise<void> {
   const { json, data } = options;
-  const { key = '', name: cluster = '' } = (await node.status()).cluster ?? {};
+  const status = await node.status();
+  const { key = '', name: cluster = '' } = status.cluster ?? {};
   const { id, httpUrl, metricsUrl } = node;
   if (json)
     return printJson({
@@ -132,9 +133,12 @@ async function printReady(node: SkeinNode, options: NodeCommandOptions): Promise
     });
   if (metricsUrl) printLine(`Metrics: ${metricsUrl}`);
   if (httpUrl) printLine(`HTTP API and console: ${httpUrl}`);
+  const { isReady, reasons } = status.readiness;
+  const state = isReady ? 'is ready' : 'is running';
   printLine(
-    `Node ${node.id} is ready in cluster ${cluster}, with data in ${data}. Press Ctrl-C to stop.`,
+    `Node ${node.id} ${state} in cluster ${cluster}, with data in ${data}. Press Ctrl-C to stop.`,
   );
+  if (!isReady) printNote(`warning: the node is not ready: ${reasons.join('; ')}`);
 }
 
 /**

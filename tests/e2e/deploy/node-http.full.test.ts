@@ -47,6 +47,28 @@ withNats.it('passes /readyz only once its HTTP API answers', { timeout: 120_000 
   expect(await passes(http, '/v1/health')).toBe(true);
 });
 
+withNats.it('says after its start whether it is ready', { timeout: 240_000 }, async () => {
+  const own = dataDir();
+  onTestFinished(own.remove);
+  const startAndStop = async (meanwhile?: () => Promise<unknown>) => {
+    const node = startSkein(['node', '--threads', '1'], own.path);
+    const ended = finished(node);
+    let output = '';
+    node.stdout?.on('data', (chunk) => {
+      output += chunk;
+    });
+    await until('the node has started', () => output.includes('Ctrl-C'), 100_000);
+    await meanwhile?.();
+    node.kill('SIGINT');
+    return ended;
+  };
+  const healthy = await startAndStop(() => skeinInProcess(['halt', '--all'], own.path));
+  expect(healthy.stdout).toContain(' is ready in cluster ');
+  const halted = await startAndStop();
+  expect(halted.stdout).toContain(' is running in cluster ');
+  expect(halted.stderr).toContain('warning: the node is not ready: the node is halted');
+});
+
 withNats.describe('a node behind a proxy', () => {
   let nats: Awaited<ReturnType<typeof startExternalNats>>;
   let node: ReturnType<typeof startSkein>;
