@@ -34,6 +34,11 @@ const ScheduleStatusSchema = Type.Object(
           state: Type.Union([RunSummarySchema.properties.state, Type.Null()], {
             description: 'Null if the run is no longer retained.',
           }),
+          isCancelled: Type.Optional(
+            Type.Literal(true, {
+              description: 'Present if the run was cancelled. Its state is then `failed`.',
+            }),
+          ),
         },
         closed,
       ),
@@ -66,7 +71,12 @@ function statusOf(view: ScheduleView, { role }: Caller): ScheduleStatusView {
     overlap,
     isPaused,
     nextAt: nextAtMs === null ? null : new Date(nextAtMs).toISOString(),
-    last: last && { run: last.runId, at: new Date(last.atMs).toISOString(), state: last.state },
+    last: last && {
+      run: last.runId,
+      at: new Date(last.atMs).toISOString(),
+      state: last.state,
+      ...(last.isCancelled && { isCancelled: true }),
+    },
     skipped,
     error: error === null || hasRole(role, 'operator') ? error : HIDDEN_ERROR,
   };

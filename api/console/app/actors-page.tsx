@@ -1,7 +1,7 @@
 /** The actor types with their activity, and the stored actors of one type. */
 import { useState } from 'preact/hooks';
 import type { ActorTypeView, SkeinClient } from 'skein/client';
-import { StaleNotice } from './components.tsx';
+import { StaleNotice, TableHead } from './components.tsx';
 import { useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
@@ -124,13 +124,7 @@ export function ActorListPage(props: { client: SkeinClient; kind: string; prefix
         </div>
         {actors.length > 0 && (
           <table>
-            <thead>
-              <tr>
-                <th>Key</th>
-                <th>Status</th>
-                <th>Node</th>
-              </tr>
-            </thead>
+            <TableHead columns={['Key', 'Status', 'Node']} />
             <tbody>
               {actors.map(({ key, isActive, node }) => (
                 <tr key={key}>

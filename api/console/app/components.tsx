@@ -16,6 +16,18 @@ export function StaleNotice({ seen }: { seen: Query<unknown> }) {
   );
 }
 
+export const TableHead = ({ columns }: { columns: readonly string[] }) => (
+  <thead>
+    <tr>
+      {columns.map((title) => (
+        <th key={title} scope="col">
+          {title}
+        </th>
+      ))}
+    </tr>
+  </thead>
+);
+
 /** Shows the error of a failed action. */
 export function Problem({ text }: { text: string | undefined }) {
   return text === undefined ? null : (

@@ -1,7 +1,7 @@
 /** The page of one node: its threads, restarts, current calls, links and dead letters. */
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
-import { Problem, StaleNotice } from './components.tsx';
+import { Problem, StaleNotice, TableHead } from './components.tsx';
 import { NodeCard } from './node-card.tsx';
 import { ago, span, useAction, useQuery } from './session.ts';
 
@@ -36,13 +36,7 @@ function ThreadOf({ thread, share }: { thread: Thread; share: number | undefined
       ))}
       {actors.length > 0 && (
         <table>
-          <thead>
-            <tr>
-              <th>Actor</th>
-              <th>Queued messages</th>
-              <th>Processing</th>
-            </tr>
-          </thead>
+          <TableHead columns={['Actor', 'Queued messages', 'Processing']} />
           <tbody>
             {actors.map(({ address, waiting, doing, forMs, asked }) => (
               <tr key={address}>
@@ -175,15 +169,9 @@ function Internals({ client, name }: { client: SkeinClient; name: string }) {
         <section class="card scrolls">
           <h2>Links to other nodes</h2>
           <table class="stacked">
-            <thead>
-              <tr>
-                {['Node', 'State', 'Transport', 'Response rate', 'Round trip', 'Backlog'].map(
-                  (title) => (
-                    <th key={title}>{title}</th>
-                  ),
-                )}
-              </tr>
-            </thead>
+            <TableHead
+              columns={['Node', 'State', 'Transport', 'Response rate', 'Round trip', 'Backlog']}
+            />
             <tbody>
               {node.links.map(({ to, state, by, answeredShare, roundTripMs, waitingBytes }) => (
                 <tr key={to}>

@@ -1,7 +1,7 @@
 /** The overview's charts of rate, errors and latency, and the same figures as a table. */
 import type { RunStatisticsView } from 'skein/client';
 import { Chart } from './chart.tsx';
-import { LazyDetails } from './components.tsx';
+import { LazyDetails, TableHead } from './components.tsx';
 import { dayAndTime, whole } from './format.ts';
 import { linkTo, type ParameterValues } from './parameters.ts';
 import { span } from './session.ts';
@@ -14,15 +14,7 @@ function Figures({ buckets }: { buckets: Buckets }) {
   return (
     <section class="card scrolls" aria-label="Chart data">
       <table>
-        <thead>
-          <tr>
-            {['From', 'Started', 'Failed', ...PERCENTILES].map((name) => (
-              <th key={name} scope="col">
-                {name}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        <TableHead columns={['From', 'Started', 'Failed', ...PERCENTILES]} />
         <tbody>
           {buckets.toReversed().map(({ since, runs, states, latencyMs }) => (
             <tr key={since}>

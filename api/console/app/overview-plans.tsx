@@ -1,6 +1,6 @@
 /** The overview's table of the workflows, plans and skills with the most runs. */
 import type { SkeinClient } from 'skein/client';
-import { StaleNotice } from './components.tsx';
+import { StaleNotice, TableHead } from './components.tsx';
 import { rounded, whole } from './format.ts';
 import { linkTo, type ParameterValues } from './parameters.ts';
 import { span, useQuery } from './session.ts';
@@ -31,15 +31,7 @@ export function BusiestPlans({ client, range, scope }: PlansProps) {
       <h2>Busiest workflows and skills</h2>
       <StaleNotice seen={query} />
       <table class="plans">
-        <thead>
-          <tr>
-            {['Name', 'Runs', 'Failed', 'Error rate', 'p95'].map((name) => (
-              <th key={name} scope="col">
-                {name}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        <TableHead columns={['Name', 'Runs', 'Failed', 'Error rate', 'p95']} />
         <tbody>
           {plans.slice(0, PLANS_SHOWN).map(({ plan, runs, states, latencyMs }) => {
             const { failed, succeeded } = states;

@@ -61,7 +61,7 @@ function partsOfSteps(spans: readonly SpanView[]): ReadonlyMap<string, readonly 
     for (const id of passed) steps.set(id, step);
     return step;
   };
-  const shown = spans.filter((span) => isWork(span) || span.name.startsWith('step '));
+  const shown = spans.filter((span) => isWork(span) || /^(step|attempt) /.test(span.name));
   return Map.groupBy(shown, (span) => stepOf(span) ?? '');
 }
 
@@ -96,9 +96,9 @@ function Steps({
       <ol class="steps">
         {run.steps.map((each) => {
           const { step, skill, state, elapsedMs, via, source } = each;
-          // A tool executes outside Skein, so its step has no spans that show the call.
+          // A tool executes outside Skein, so its attempts have no spans that show the call.
           const kindIn = (part: SpanView) =>
-            via === 'tool' && part.name.startsWith('step ') ? 'calling' : kindOf(part);
+            via === 'tool' && part.name.startsWith('attempt ') ? 'calling' : kindOf(part);
           return (
             <li key={step} id={`step-${step}`}>
               <button

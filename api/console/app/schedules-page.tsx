@@ -22,8 +22,8 @@ function LastRun({ schedule: { last, skipped } }: { schedule: ScheduleStatusView
   return (
     <>
       {last?.state ? (
-        <a href={`#/runs/${last.run}`} class={`state ${last.state}`}>
-          {last.state}
+        <a href={`#/runs/${last.run}`} class={`state ${last.isCancelled ? 'dim' : last.state}`}>
+          {last.isCancelled ? 'cancelled' : last.state}
         </a>
       ) : (
         <span class="dim">{last ? 'no longer retained' : 'none yet'}</span>

@@ -12,6 +12,7 @@ import { startNode } from '../../../start.ts';
 import { greet, serveNode, startWaiting } from '../../support/run-gateway.ts';
 import { until } from '../../support/until.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { runWorkflow, workflowFiles } from '../../support/workflows.ts';
 
 const leap: Schedule = {
   cron: '0 0 29 2 *',
@@ -24,6 +25,16 @@ const leap: Schedule = {
     labels: { schedule: 'leap' },
     tenant: 'cron',
   },
+};
+
+const steps = [{ id: 'wait', skill: 'signal', input: { name: 'go' } }];
+const waiting: Schedule = {
+  ...leap,
+  request: { target: { kind: 'plan', plan: { plan: 'waits', steps } }, tenant: 'waits' },
+};
+const schedules = new Map(Object.entries({ leap, waiting }));
+const tools = {
+  flaky: (_, { attempt }) => (attempt < 2 ? Promise.reject(new Error('not yet')) : 'done'),
 };
 
 const button = (page: Page, name: string | RegExp) =>
@@ -42,7 +53,7 @@ withChromium('the console', () => {
   let browser: Browser;
   beforeAll(async () => {
     dataDir = mkdtempSync(join(tmpdir(), 'skein-console-'));
-    node = valueIn(await startNode({ dataDir, threads: 1, schedules: new Map([['leap', leap]]) }));
+    node = valueIn(await startNode({ dataDir, threads: 1, schedules, tools }));
     api = await serveNode(node, dataDir);
     browser = await openBrowser();
   });
@@ -346,6 +357,29 @@ withChromium('the console', () => {
     await page.getByRole('link', { name: 'succeeded' }).waitFor();
     await page.getByRole('link', { name: 'leap' }).click();
     await listed(page, [(await api.clientOf('cron').schedules())[0]?.last?.run]);
+  });
+
+  it('does not show the cancelled run of a schedule as a failure', async () => {
+    const client = api.clientOf('waits');
+    const { last } = await client.triggerSchedule('waiting');
+    await client.cancel(last.run);
+    const page = await open(api.keyOf('waits'), '#/schedules');
+    await page.getByRole('link', { name: 'cancelled' }).waitFor();
+    expect(await client.schedules()).toMatchObject([
+      { last: { state: 'failed', isCancelled: true } },
+    ]);
+  });
+
+  it('draws each attempt of a tool as a call of its own', async () => {
+    const files = workflowFiles();
+    onTestFinished(files.remove);
+    const file = files.make(
+      `await ctx.call('flaky', null, { retry: { attempts: 2 } }); await ctx.sleep(100);`,
+    );
+    const { runId } = await runWorkflow(node, file, { tenant: 'tools' });
+    const page = await open(api.keyOf('tools'), `#/runs/${runId}`);
+    const calls = await page.locator('#step-flaky-1 path.calling').getAttribute('d');
+    expect(calls.match(/M/g)).toHaveLength(2);
   });
 
   it('shows the source of submitted code, and the line of each call', async () => {
