@@ -2,7 +2,7 @@
 
 export { grafanaDashboard } from './alerts/grafana-dashboard.ts';
 export { objectivesOf } from './alerts/objectives.ts';
-export { prometheusRules } from './alerts/prometheus-rules.ts';
+export { prometheusRules, type RuleOptions } from './alerts/prometheus-rules.ts';
 export type { OutcomeCounts, ServiceLevel } from './alerts/service-levels.ts';
 export {
   failureCauses,

@@ -107,6 +107,7 @@ export function addObserveCommands(program: CliCommand): void {
   slo
     .add('rules', 'Print Prometheus alerting rules')
     .example('skein slo rules --objective 99.5')
+    .option('--legacy-names', 'name the alerts as release 7ea7b46b did, for existing routes')
     .handle(async (options: SloOptions) => (await import('./slo.ts')).rulesCommand(options));
   slo
     .add('dashboard', 'Print a Grafana dashboard')

@@ -4,7 +4,7 @@
  */
 
 import { realPorts } from '../../host/index.ts';
-import type { OutcomeCounts, ServiceLevel, Targets } from '../../ops/index.ts';
+import type { OutcomeCounts, RuleOptions, ServiceLevel, Targets } from '../../ops/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   dim,
@@ -93,9 +93,9 @@ function printCauses(causes: readonly (readonly [code: string, count: number])[]
   printLine(dim('To list the failed runs: skein traces --errors'));
 }
 
-export async function rulesCommand(targets: Targets): Promise<number> {
+export async function rulesCommand(options: RuleOptions): Promise<number> {
   const { prometheusRules } = await import('../../ops/index.ts');
-  process.stdout.write(prometheusRules(targets));
+  process.stdout.write(prometheusRules(options));
   return 0;
 }
 

@@ -37,8 +37,31 @@ function burnAlerts(objective: ObjectiveDefinition): readonly Rule[] {
   });
 }
 
+/** The names that release 7ea7b46b gave to alerts, by their current name. */
+const LEGACY_NAMES: Readonly<Record<string, string>> = {
+  SkeinErrorBudgetFastBurn: 'SkeinRunsFail',
+  SkeinErrorBudgetSlowBurn: 'SkeinRunsFailSlowly',
+  SkeinJournalUnwritable: 'SkeinJournalStands',
+  SkeinDiskFillingUp: 'SkeinDiskFills',
+  SkeinNatsUnreachable: 'SkeinNatsAway',
+  SkeinBlobStoreUnavailable: 'SkeinStoreAway',
+  SkeinSlotWaitHigh: 'SkeinCallsWait',
+  SkeinApprovalsPending: 'SkeinPeopleAreAwaited',
+};
+
+const withLegacyName = (rule: Rule): Rule => ({
+  ...rule,
+  alert: LEGACY_NAMES[rule.alert] ?? rule.alert,
+});
+
+/** The targets of the objectives, and how the alerts are named. */
+export interface RuleOptions extends Targets {
+  /** A rule has only one name, because two would notify twice. */
+  readonly legacyNames?: boolean;
+}
+
 /** Returns the rules file, as YAML. */
-export function prometheusRules(targets: Targets): string {
+export function prometheusRules({ legacyNames, ...targets }: RuleOptions): string {
   const objectives = objectivesOf(targets);
   const recorded = objectives.flatMap((objective) =>
     Object.keys(WINDOW_SECONDS).map((window) => ({
@@ -46,9 +69,10 @@ export function prometheusRules(targets: Targets): string {
       expr: badShareOf(objective, window),
     })),
   );
+  const alerts = [...objectives.flatMap(burnAlerts), ...ALERTS];
   const groups = [
     { name: 'skein-levels', interval: '30s', rules: recorded },
-    { name: 'skein-alerts', rules: [...objectives.flatMap(burnAlerts), ...ALERTS] },
+    { name: 'skein-alerts', rules: legacyNames ? alerts.map(withLegacyName) : alerts },
   ];
   return stringify({ groups }, { lineWidth: 0 });
 }

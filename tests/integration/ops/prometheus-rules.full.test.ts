@@ -36,6 +36,14 @@ async function check(series: Series, expected: Expected, flags: string[] = []): 
   expect(await promtool(['test', 'rules', file])).toContain('SUCCESS');
 }
 
+it('offers every alert name of release 7ea7b46b with --legacy-names, and fires each alert once', async () => {
+  const { stdout } = await skeinInProcess(['slo', 'rules', '--legacy-names'], folder.path);
+  const released = `RunsFail RunsFailSlowly NodeNotReady JournalStands StoreAway DiskFills CallsWait
+    NatsAway ResultsDisputed SkillQuarantined PeopleAreAwaited`.split(/\s+/);
+  for (const name of released) expect(stdout).toContain(`alert: Skein${name}\n`);
+  await check({ skein_nats_connected: '0x10' }, { 5: ['SkeinNatsAway'] }, ['--legacy-names']);
+});
+
 /** Returns the series for good and bad events, given the values of each and of their sum. */
 type Events = (values: { good: string; bad: string; all: string }) => Series;
 const outcomes =
