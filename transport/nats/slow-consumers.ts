@@ -12,7 +12,7 @@ export interface SlowConsumerCount {
   readonly last?: string;
 }
 
-/** Extracts the name from `"v3.4.0:nats.js:n2/gossip" - Slow Consumer Detected`. */
+/** Extracts the name from `"v3.4.0:nats.js:n2/gossip" - Slow Consumer Detected`. nats-server 2.10.27 logs none. */
 const NAME = /"(?:[^":]*:)*([^":]+)" - Slow Consumer/;
 
 const ALARM_MS = 1_000;
