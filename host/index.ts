@@ -11,6 +11,7 @@ export { connectToAny } from './connect-to-any.ts';
 export { stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
+export { withEsbuild } from './esbuild.ts';
 export { threadCpuMs, watchEventLoop } from './event-loop.ts';
 export {
   activeFaults,

@@ -19,7 +19,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Plugin } from 'esbuild';
 import { SkeinException } from '../contracts/index.ts';
-import { makeFolder } from '../host/index.ts';
+import { makeFolder, withEsbuild } from '../host/index.ts';
 import { packageOf } from './packages/content-hash.ts';
 import { readManifest } from './packages/skill-package.ts';
 import { PLATFORM, platform, portableUtf16 } from './platform.ts';
@@ -47,7 +47,7 @@ export async function builtIn(name: string): Promise<string> {
   const texts = files.map((file) => readFileSync(join(ROOT, file), 'utf8'));
   const folder = join(CACHE_DIR, `${name}-${hash('sha256', texts.join('\0')).slice(0, 16)}`);
   if (existsSync(folder)) return folder;
-  const { source, packages } = await build(name);
+  const { source, packages } = await bundleBuiltIn(name);
   const manifest = await readManifest(join(ROOT, 'skills', name));
   if (!manifest.ok) throw new SkeinException(manifest.error);
   const work = `${folder}.${process.pid}`;
@@ -69,26 +69,27 @@ export async function builtIn(name: string): Promise<string> {
   return folder;
 }
 
-async function build(name: string) {
-  const { build: make } = await import('esbuild');
-  const { outputFiles, metafile } = await make({
-    absWorkingDir: ROOT,
-    entryPoints: [`skills/${name}/index.ts`],
-    bundle: true,
-    minify: true,
-    write: false,
-    metafile: true,
-    legalComments: 'none',
-    platform: 'neutral',
-    format: 'esm',
-    target: 'es2024',
-    logLevel: 'silent',
-    ...PLATFORM,
-    // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
-    // which the platform otherwise claims to be.
-    define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
-    plugins: [embedAssets, portableUtf16, platform],
-  });
+async function bundleBuiltIn(name: string) {
+  const { outputFiles, metafile } = await withEsbuild(({ build }) =>
+    build({
+      absWorkingDir: ROOT,
+      entryPoints: [`skills/${name}/index.ts`],
+      bundle: true,
+      minify: true,
+      write: false,
+      metafile: true,
+      legalComments: 'none',
+      platform: 'neutral',
+      format: 'esm',
+      target: 'es2024',
+      logLevel: 'silent',
+      ...PLATFORM,
+      // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
+      // which the platform otherwise claims to be.
+      define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
+      plugins: [embedAssets, portableUtf16, platform],
+    }),
+  );
   const folders = Object.keys(metafile.inputs).flatMap(
     (file) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
   );

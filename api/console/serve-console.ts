@@ -7,25 +7,27 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { ERROR_TABLE } from '../../contracts/index.ts';
+import { withEsbuild } from '../../host/index.ts';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 const BUILT = join(HERE, 'console.js');
 
 /** Bundles the console's script for the browser. */
 export async function buildConsole(): Promise<string> {
-  const { build } = await import('esbuild');
-  const { outputFiles } = await build({
-    entryPoints: [join(HERE, 'app/main.tsx')],
-    bundle: true,
-    minify: true,
-    write: false,
-    format: 'esm',
-    target: 'es2024',
-    define: { ERROR_CODES: JSON.stringify(Object.keys(ERROR_TABLE)) },
-    jsx: 'automatic',
-    jsxImportSource: 'preact',
-    logLevel: 'silent',
-  });
+  const { outputFiles } = await withEsbuild(({ build }) =>
+    build({
+      entryPoints: [join(HERE, 'app/main.tsx')],
+      bundle: true,
+      minify: true,
+      write: false,
+      format: 'esm',
+      target: 'es2024',
+      define: { ERROR_CODES: JSON.stringify(Object.keys(ERROR_TABLE)) },
+      jsx: 'automatic',
+      jsxImportSource: 'preact',
+      logLevel: 'silent',
+    }),
+  );
   return outputFiles[0]?.text ?? '';
 }
 

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { fileURLToPath } from 'node:url';
+import { withEsbuild } from '../../host/index.ts';
 
 export const CLIENT_MODULE_PATH = '/v1/client.js';
 
@@ -12,16 +13,17 @@ const BUILT = fileURLToPath(new URL('browser-client.js', import.meta.url));
 
 /** Bundles the client for the browser. */
 export async function buildClientModule(): Promise<string> {
-  const { build } = await import('esbuild');
-  const { outputFiles } = await build({
-    entryPoints: [fileURLToPath(new URL('../../client.ts', import.meta.url))],
-    bundle: true,
-    minify: true,
-    write: false,
-    format: 'esm',
-    target: 'es2022',
-    logLevel: 'silent',
-  });
+  const { outputFiles } = await withEsbuild(({ build }) =>
+    build({
+      entryPoints: [fileURLToPath(new URL('../../client.ts', import.meta.url))],
+      bundle: true,
+      minify: true,
+      write: false,
+      format: 'esm',
+      target: 'es2022',
+      logLevel: 'silent',
+    }),
+  );
   return outputFiles[0]?.text ?? '';
 }
 

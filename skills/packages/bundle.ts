@@ -18,7 +18,7 @@ import {
   type SkillManifest,
   success,
 } from '../../contracts/index.ts';
-import { realTimers } from '../../host/index.ts';
+import { withEsbuild } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME } from '../platform.ts';
 import { type CallLines, callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
@@ -82,32 +82,30 @@ export async function bundleSkill(
   const ownCode = new Map<string, string>();
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
-    const built = await limitBuilds(async () =>
-      buildOnce({
-        absWorkingDir: folder,
-        entryPoints: [generated.entry === undefined ? entry : GENERATED_ENTRY],
-        outfile: `${folder}/skill.js`,
-        bundle: true,
-        write: false,
-        metafile: true,
-        sourcemap: 'external',
-        sourcesContent: false,
-        format: 'esm',
-        target: 'es2024',
-        charset: 'utf8',
-        logLevel: 'silent',
-        // A tsconfig in the skill folder is only for the editor.
-        tsconfigRaw: {},
-        ...(manifest.sandbox === false
-          ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
-          : {
-              ...SANDBOXED,
-              ...(generated.entry !== undefined && DEFINITION),
-              ...(manifest.workflow && WORKFLOW),
-              plugins: [platform, skeinImports, confinedFiles(boundary, ownCode), nodeModules],
-            }),
-      }),
-    );
+    const built = await buildModule({
+      absWorkingDir: folder,
+      entryPoints: [generated.entry === undefined ? entry : GENERATED_ENTRY],
+      outfile: `${folder}/skill.js`,
+      bundle: true,
+      write: false,
+      metafile: true,
+      sourcemap: 'external',
+      sourcesContent: false,
+      format: 'esm',
+      target: 'es2024',
+      charset: 'utf8',
+      logLevel: 'silent',
+      // A tsconfig in the skill folder is only for the editor.
+      tsconfigRaw: {},
+      ...(manifest.sandbox === false
+        ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
+        : {
+            ...SANDBOXED,
+            ...(generated.entry !== undefined && DEFINITION),
+            ...(manifest.workflow && WORKFLOW),
+            plugins: [platform, skeinImports, confinedFiles(boundary, ownCode), nodeModules],
+          }),
+    });
     const nameOf = (path: string): string => withoutParents(relative(folder, path));
     const lines = manifest.workflow && callLinesOf(ownCode, nameOf);
     const source = await moduleIn(built, manifest, lines);
@@ -139,49 +137,13 @@ export async function bundleSkill(
 type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
 
 /**
- * The abort function of each running build. All builds share one esbuild process, which stops after
- * the last. A source that hangs or crashes esbuild takes the process down, and the other builds are
- * retried.
- */
-const running = new Set<(reason: Error) => void>();
-const RETRIES_MAX = 3;
-/**
  * More concurrent builds would gain no throughput, and each could become slow enough to hit the
  * timeout.
  */
 const limitBuilds = limitConcurrency(4);
 
-async function buildOnce(options: BuildOptions, retriesLeft = RETRIES_MAX): Promise<Built> {
-  const { build, stop } = await import('esbuild');
-  const aborted = Promise.withResolvers<never>();
-  running.add(aborted.reject);
-  const endAll = (why: string): void => {
-    void stop();
-    for (const abort of running) abort(new ServiceEnded(why));
-  };
-  let isTimedOut = false;
-  const deadline = realTimers.after(BUILD_MS_MAX, () => {
-    isTimedOut = true;
-    endAll('a build timed out');
-  });
-  try {
-    return (await Promise.race([build(options), aborted.promise])) as Built;
-  } catch (thrown) {
-    if (isTimedOut)
-      throw new Error(
-        `the build timed out after ${BUILD_MS_MAX} ms: the machine is overloaded, or a source file makes the bundler hang`,
-      );
-    if ('errors' in (thrown as object) || retriesLeft === 0) throw thrown;
-    if (!(thrown instanceof ServiceEnded)) endAll(reasonOf(thrown));
-    return await buildOnce(options, retriesLeft - 1);
-  } finally {
-    deadline.cancel();
-    running.delete(aborted.reject);
-    if (running.size === 0) await stop();
-  }
-}
-
-class ServiceEnded extends Error {}
+const buildModule = (options: BuildOptions): Promise<Built> =>
+  limitBuilds(() => withEsbuild(({ build }) => build(options) as Promise<Built>, BUILD_MS_MAX));
 
 /** Matches the comment that esbuild writes for a file outside the skill folder. */
 const ABOVE = /^\/\/ (\.\.\/.+)$/gm;
@@ -334,13 +296,10 @@ export async function globalsIn(
   source: string,
   names: readonly string[],
 ): Promise<ReadonlyMap<string, string>> {
-  const { transform } = await import('esbuild');
   const define = Object.fromEntries(names.map((name) => [name, `${MARK}${name}`]));
-  const { code, map } = await transform(source, {
-    define,
-    sourcemap: 'external',
-    target: 'es2024',
-  });
+  const { code, map } = await withEsbuild(({ transform }) =>
+    transform(source, { define, sourcemap: 'external', target: 'es2024' }),
+  );
   const sourceMap = new SourceMap(JSON.parse(map));
   const used = new Map<string, string>();
   for (const [at, line] of code.split('\n').entries())
