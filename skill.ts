@@ -57,6 +57,39 @@ export interface HttpResponse {
   readonly originalBase64?: string | null;
 }
 
+/** An address such as `ada@example.com` or `Ada <ada@example.com>`, or a list of them. */
+export type MailAddresses = string | readonly string[];
+
+/** A file that is attached to a mail. Set either `text` or `data`. */
+export interface MailAttachment {
+  /** The file name. */
+  readonly name: string;
+  /** The content of a text file, which is sent as UTF-8. */
+  readonly text?: string;
+  /** The content in base64. */
+  readonly data?: string;
+  /** Default: the media type of the name's extension. */
+  readonly contentType?: string;
+  /** The ID by which the HTML shows the file, as in `<img src="cid:logo">`. */
+  readonly cid?: string;
+}
+
+/** The argument of `ctx.notify.send`. The optional fields are for mail channels. */
+export interface NotifyRequest {
+  readonly channel: string;
+  /** At most 200 characters. */
+  readonly subject: string;
+  readonly text: string;
+  /** Replaces the channel's recipients. The channel must allow each address, as for `cc` and `bcc`. */
+  readonly to?: MailAddresses;
+  readonly cc?: MailAddresses;
+  readonly bcc?: MailAddresses;
+  readonly replyTo?: MailAddresses;
+  /** An alternative to `text` for mail clients that show HTML. */
+  readonly html?: string;
+  readonly attachments?: readonly MailAttachment[];
+}
+
 /** The options of `ctx.fs.read` and `ctx.fs.write`. */
 export interface FileOptions {
   /** How the string encodes the file's bytes; default `utf8`. */
@@ -340,13 +373,17 @@ export interface SkillContext {
   };
   readonly notify: {
     /**
-     * Sends a notification to a channel. The subject may have 200 characters and the text 10,000.
+     * Sends a notification to a channel.
+     * @example
+     * await ctx.notify.send({
+     *   channel: 'mail',
+     *   to: 'Ada <ada@example.com>',
+     *   subject: 'Your orders',
+     *   text: 'The list is attached.',
+     *   attachments: [{ name: 'orders.csv', text: 'id,total\n7,19.90\n' }],
+     * });
      */
-    readonly send: (note: {
-      readonly channel: string;
-      readonly subject: string;
-      readonly text: string;
-    }) => Promise<null>;
+    readonly send: (note: NotifyRequest) => Promise<null>;
   };
   readonly llm: {
     /**

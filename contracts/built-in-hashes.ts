@@ -61,6 +61,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b
     '0adb5a26dcfef9d58e931028e34416bbdd0da9ef94bda648aee25fcf6b1f6808',
     'db9112f23df4c9ca5876894bc6fae277335759246bda40f21cc538f4791d47f6',
+    '7e4c7161162e9438e2207394b5e460b5ead062210e13a13fa51983422d65fdeb',
   ],
   'recall@1.0.0': [
     '756292080061d534fd07393f143250b17bd9738e826509cb5c34f3138707299d', // 7ea7b46b

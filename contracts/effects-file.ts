@@ -9,6 +9,7 @@ import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
 const name = '^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$';
+const recipientPattern = String.raw`^(\*|(\*@(\*\.)?|[^\s@<>,*]+@)[^\s@<>,*.]+(\.[^\s@<>,*.]+)*)$`;
 
 const endpoint = {
   url: Type.String({ minLength: 1, maxLength: 2_000, description: 'An http or https URL.' }),
@@ -64,7 +65,23 @@ const ChannelSchema = Type.Union([
           '`smtps://user@mail.example.com`, or an smtp: URL, which uses STARTTLS if the server offers it. With a `secret`, STARTTLS is required unless the secret sets `plain: true`.',
       }),
       from: Type.String({ minLength: 3, maxLength: 300 }),
-      to: Type.Array(Type.String({ minLength: 3, maxLength: 300 }), { minItems: 1, maxItems: 50 }),
+      to: Type.Optional(
+        Type.Array(Type.String({ minLength: 3, maxLength: 300 }), {
+          minItems: 1,
+          maxItems: 50,
+          description: 'The recipients of alerts, and of a mail that does not set `to`.',
+        }),
+      ),
+      allow: Type.Optional(
+        Type.Array(
+          Type.String({
+            maxLength: 300,
+            pattern: recipientPattern,
+            description: 'an address, `*@example.com`, `*@*.example.com` or `*`',
+          }),
+          { maxItems: 10_000, description: 'The recipients that a skill may name besides `to`.' },
+        ),
+      ),
       secret: Type.Optional(
         Type.String({ description: 'Name of the secret that holds the password.' }),
       ),

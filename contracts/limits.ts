@@ -125,7 +125,12 @@ export const LIMITS = {
   /** The default rate limit of one channel or model. */
   serviceCallsPerMinute: 60,
   noteSubjectLength: 200,
-  noteTextLength: 10_000,
+  noteTextLength: 1_000_000,
+  /** Slack truncates a longer text. */
+  chatTextLength: 40_000,
+  /** Addresses in each of `to`, `cc` and `bcc`. */
+  mailRecipients: 100,
+  mailAttachments: 100,
   /** Messages in flight that a node's skills sent to actors with tell. */
   actorTells: 1_000,
   /** Bytes per call for randomness. */

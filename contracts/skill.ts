@@ -144,7 +144,7 @@ export const ResourceSchema = Type.Object(
     ),
     outputBytes: limited(
       LIMITS.skillIoBytesMax,
-      `Size of the output as JSON; default ${LIMITS.skillOutputBytes}.`,
+      `Size of the output as JSON; default ${LIMITS.skillOutputBytes}. A higher value also applies to the arguments of a host call.`,
     ),
     logBytes: limited(
       LIMITS.skillLogBytesMax,

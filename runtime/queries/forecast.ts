@@ -376,7 +376,11 @@ function exampleCalls(
   const isReader = effects === 'read' || effects === 'none';
   const isForAll = http?.hosts.includes('*') === true;
   const wanted = isForAll ? (granted.http ?? { hosts: ['*'] }) : http;
-  const { model, otherwise, channel, agent } = Object(given) as Readonly<Record<string, unknown>>;
+  const input = Object(given) as Readonly<Record<string, Json>>;
+  const { model, otherwise, channel, agent, to, cc, bcc } = input;
+  const recipients = [to, cc, bcc]
+    .flat()
+    .filter((each) => typeof each === 'string' && !each.includes('${'));
   const targetsOf = (
     asked: readonly string[] = [],
     has: readonly string[] = [],
@@ -416,7 +420,7 @@ function exampleCalls(
     })),
     ...targetsOf(notify?.channels, granted.notify?.channels, channel).map((channel) => ({
       name: 'notify.send',
-      args: [{ channel, subject: 'a note', text: '' }],
+      args: [{ channel, subject: 'a note', text: '', to: recipients as string[] }],
       about: channel,
     })),
     ...targetsOf(llm?.models, granted.llm?.models, model, otherwise).map((model) => ({

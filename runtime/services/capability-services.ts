@@ -120,8 +120,12 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     secrets,
     clock: ports.clock,
     channels: notify,
-    log: ({ channel, subject, text, skill, tenant }) =>
-      system.log.info(`notification to ${channel}: ${subject}`, { text, skill, tenant }),
+    log: ({ channel, subject, id: _id, html, attachments, ...fields }) =>
+      system.log.info(`notification to ${channel}: ${subject}`, {
+        ...fields,
+        ...(html === undefined ? {} : { htmlLength: html.length }),
+        ...(attachments && { attachments: attachments.map(({ name }) => name) }),
+      }),
   });
   const models: Models = {
     price: (model) => features.load('models').price(model),

@@ -74,6 +74,11 @@ export interface Capability<C extends CapabilityName = CapabilityName> {
     others: { readonly effects: HostEffects },
   ) => Promise<Result<Json>>;
   readonly actionOf: (call: Pick<CapabilityCall, 'name' | 'args'>) => CapabilityAction;
+  /**
+   * Returns the arguments of an accepted call as an approver sees and signs them, with hashes in
+   * place of content that is too large to read. Default: the arguments themselves.
+   */
+  readonly forReview?: (args: readonly Json[]) => readonly Json[];
 }
 
 /** Returns the requested names that are also granted. `*` requests all granted names. */

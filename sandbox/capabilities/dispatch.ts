@@ -63,6 +63,13 @@ export const actionOf = (
   call: Pick<CapabilityCall, 'name' | 'args'>,
 ): CapabilityAction | undefined => capabilityFor(call.name)?.actionOf(call);
 
+/** Returns the arguments that an approver reviews for a call that `refuseCall` has accepted. */
+export const reviewedArguments = ({
+  name,
+  args,
+}: Pick<CapabilityCall, 'name' | 'args'>): readonly Json[] =>
+  capabilityFor(name)?.forReview?.(args) ?? args;
+
 /**
  * Returns why a call cannot be served on this node regardless of policy; without `effects`, on any
  * node. It has no side effects. The failure is CAPABILITY_DENIED, HOST_CALL_INVALID or

@@ -1,20 +1,24 @@
 /**
  * The `notify` capability: `ctx.notify.send({ channel, subject, text })` posts to a channel that
- * the operator has configured.
+ * the operator has configured. A mail can also have recipients, HTML and attachments.
  */
-import Type, { type Static } from 'typebox';
-import { fits, LIMITS } from '../../contracts/index.ts';
-import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';
+import { hash } from 'node:crypto';
+import { type Json, LIMITS } from '../../contracts/index.ts';
+import type { MailAttachment, NotifyRequest } from '../../skill.ts';
+import { comparable, domainOf, parseMailbox } from '../services/mail-address.ts';
+import { bytesOf } from '../services/note.ts';
+import {
+  type ActionAttributes,
+  type Capability,
+  denied,
+  grantedOf,
+  malformed,
+  resourceId,
+} from './capability.ts';
+import { addressList, readNotifyRequest } from './notify-request.ts';
 
-const NoteSchema = Type.Object(
-  {
-    channel: Type.String({ minLength: 1, maxLength: 64 }),
-    subject: Type.String({ minLength: 1, maxLength: LIMITS.noteSubjectLength }),
-    text: Type.String({ maxLength: LIMITS.noteTextLength }),
-  },
-  { additionalProperties: false },
-);
-const isNote = fits(NoteSchema);
+/** An approver reads a text attachment up to this length. */
+const REVIEWED_TEXT_LENGTH = 4_096;
 
 export const notify: Capability<'notify'> = {
   effective: (asked, granted) =>
@@ -25,26 +29,55 @@ export const notify: Capability<'notify'> = {
       : undefined,
   lacks: 'channels',
   refuse: ({ args: [given] }, { channels }) => {
-    if (!isNote(given)) {
-      const { noteSubjectLength: subject, noteTextLength: text } = LIMITS;
-      const reason = `the argument must be { channel, subject, text }, with at most ${subject} characters of subject and ${text} of text`;
-      return malformed('notify', reason);
-    }
-    const { channel } = given;
+    const request = readNotifyRequest(given);
+    if (typeof request === 'string') return malformed('notify', request);
+    const { channel } = request;
     return channels.includes(channel)
       ? undefined
       : denied('notify', `channel ${channel} was not granted`);
   },
-  serve: ({ args: [given], tenant, skill, idempotencyKey: id, traceHeaders }, _grant, channels) =>
-    channels.send({
-      ...(given as Static<typeof NoteSchema>),
+  serve: ({ args, tenant, skill, idempotencyKey: id, traceHeaders }, _grant, channels) => {
+    const { to, cc, bcc, replyTo, ...content } = requestOf(args);
+    const lists = Object.entries({ to, cc, bcc, replyTo }).flatMap(([field, given]) =>
+      given === undefined ? [] : [[field, addressList(given)] as const],
+    );
+    return channels.send({
+      ...content,
+      ...Object.fromEntries(lists),
       tenant,
       skill,
       ...(id === undefined ? {} : { id }),
       ...(traceHeaders && { traceHeaders }),
-    }),
+    });
+  },
   actionOf: ({ args: [given] }) => ({
     resource: { type: 'Channel', id: resourceId(Object(given).channel) },
-    attributes: {},
+    attributes: mailAttributesOf(Object(given)),
   }),
+  forReview: (args) => {
+    const { attachments } = requestOf(args);
+    return attachments ? [{ ...Object(args[0]), attachments: attachments.map(summaryOf) }] : args;
+  },
 };
+
+/** Returns the request of a call that `refuse` has accepted. */
+const requestOf = ([given]: readonly unknown[]): NotifyRequest => given as NotifyRequest;
+
+/** The arguments are not validated yet. A call that has too many recipients is refused afterwards. */
+function mailAttributesOf({ to, cc, bcc, attachments }: Record<string, unknown>): ActionAttributes {
+  const recipients = [to, cc, bcc]
+    .flatMap((given) => (Array.isArray(given) ? given.slice(0, LIMITS.mailRecipients) : [given]))
+    .flatMap((each) => (typeof each === 'string' ? (parseMailbox(each) ?? []) : []))
+    .map(({ address }) => comparable(address));
+  return {
+    ...(recipients.length > 0 && { recipients, domains: [...new Set(recipients.map(domainOf))] }),
+    ...(Array.isArray(attachments) && { attachments: attachments.length }),
+  };
+}
+
+function summaryOf(attachment: MailAttachment): Json {
+  const { text, data: _, ...described } = attachment;
+  if (text !== undefined && text.length <= REVIEWED_TEXT_LENGTH) return { ...described, text };
+  const bytes = bytesOf(attachment);
+  return { ...described, bytes: bytes.length, sha256: hash('sha256', bytes) };
+}

@@ -5,6 +5,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, fits, type Json } from '../../contracts/index.ts';
+import { isBase64 } from '../base64.ts';
 
 const encoding = Type.Union([Type.Literal('utf8'), Type.Literal('base64')]);
 const OptionsSchema = Type.Object({ encoding: Type.Optional(encoding) }, closed);
@@ -20,8 +21,6 @@ export type FileRequest = { readonly path: string } & (
   | { readonly op: 'list' | 'stat' | 'remove' | 'mkdir' }
 );
 
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
-
 /** Returns the request, or a description of what is wrong with the arguments. */
 export function readFileRequest(op: string, args: readonly Json[]): FileRequest | string {
   const [path, ...rest] = args;
@@ -36,7 +35,7 @@ export function readFileRequest(op: string, args: readonly Json[]): FileRequest 
       const encoding = encodingOf(given);
       if (typeof data !== 'string') return 'the data must be a string';
       if (!encoding) return EXPECTED;
-      if (encoding === 'base64' && !BASE64.test(data)) return 'the data is not valid base64';
+      if (encoding === 'base64' && !isBase64(data)) return 'the data is not valid base64';
       return { op, path, data, encoding };
     }
     case 'rename': {

@@ -4,7 +4,7 @@
  */
 import { LIMITS, type ResourceContract } from '../../contracts/index.ts';
 import { copyShareMiB } from '../isolate/run-limits.ts';
-import { ARGUMENT_BOUNDS } from '../protocol/frames.ts';
+import { argumentBoundsOf } from '../protocol/frames.ts';
 import type { JsonBounds } from '../protocol/json-measure.ts';
 
 const KIB = 1024;
@@ -98,11 +98,12 @@ export const IDLE_FRAMES: FrameBudget = {
 
 export function frameBudget(resources: ResourceContract): FrameBudget {
   const { outputBytes, outputDepth, outputNodes, logBytes, hostCalls } = resources;
+  const call = argumentBoundsOf(resources);
   return {
-    bytes: Math.max(outputBytes, logBytes, ARGUMENT_BOUNDS.bytes) + 64 * KIB,
+    bytes: Math.max(outputBytes, logBytes, call.bytes) + 64 * KIB,
     data: {
-      depth: Math.max(outputDepth, ARGUMENT_BOUNDS.depth),
-      nodes: Math.max(outputNodes, ARGUMENT_BOUNDS.nodes),
+      depth: Math.max(outputDepth, call.depth),
+      nodes: Math.max(outputNodes, call.nodes),
     },
     frames: 2 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
   };

@@ -6,6 +6,7 @@
  * Every action also has `context.target`, the resource ID as a string, and `context.risk`, the
  * row's risk.
  */
+import type { ActionAttributes } from '../capabilities/capability.ts';
 import type { Risk } from './risk.ts';
 
 export type AttributeType = 'String' | 'Long' | 'Bool' | 'Strings';
@@ -16,6 +17,8 @@ export interface ActionRow {
   /** The resource type. The call supplies the resource ID. */
   readonly resource: string;
   readonly attributes: Readonly<Record<string, AttributeType>>;
+  /** The values of attributes that a request, such as one in an older audit log, may leave out. */
+  readonly defaults?: ActionAttributes;
   readonly risk: Risk;
   /** The action has external effects, so permits are audited as well as denials. */
   readonly isEffect: boolean;
@@ -67,7 +70,10 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'actor.tell': row('ActorKind', ACTOR, EFFECT),
   'actor.ask': row('ActorKind', ACTOR, EFFECT),
   'tool.call': row('Tool', {}, EFFECT),
-  'notify.send': row('Channel', {}, EFFECT),
+  'notify.send': {
+    ...row('Channel', { recipients: 'Strings', domains: 'Strings', attachments: 'Long' }, EFFECT),
+    defaults: { recipients: [], domains: [], attachments: 0 },
+  },
   'llm.complete': row('Model', { maxTokens: 'Long' }, EFFECT),
   'llm.embed': row('Model', { texts: 'Long' }, EFFECT),
   'memory.remember': row('Memory', {}, EFFECT),

@@ -218,7 +218,11 @@ function authorizationCall(request: PolicyRequest, slot: string, risk: Risk) {
     principal: uid,
     action: { type: 'Action', id: action },
     resource,
-    context: { ...contextOf(attributes), target: resource.id, risk },
+    context: {
+      ...contextOf({ ...ACTIONS[action]?.defaults, ...attributes }),
+      target: resource.id,
+      risk,
+    },
     preparsedSchemaName: SCHEMA,
     validateRequest: true,
     preparsedPolicySetId: slot,

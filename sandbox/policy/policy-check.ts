@@ -24,6 +24,7 @@ import {
   type CapabilityCall,
   type HostEffects,
   refuseCall,
+  reviewedArguments,
   serveCall,
 } from '../capabilities/dispatch.ts';
 import { ACTIONS } from './actions.ts';
@@ -281,13 +282,14 @@ async function claimFor(
   decision: Decision,
   { policy, correlationId }: PolicyCheckContext,
 ): Promise<Result<string>> {
-  const hash = actionHash(call, request.principal);
+  const { name, idempotencyKey } = call;
+  const args = reviewedArguments(call);
+  const hash = actionHash({ name, args }, request.principal);
   if (!policy?.claim) {
     const reason = `${call.name} is ${decision.risk} risk, and approvals are not available here`;
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   }
   try {
-    const { name, args, idempotencyKey } = call;
     const key = idempotencyKey === undefined ? {} : { idempotencyKey };
     const claim = { hash, decision, request, call: name, args, correlationId, ...key };
     const claimed = await policy.claim(claim);

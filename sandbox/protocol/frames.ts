@@ -39,7 +39,7 @@ export interface RunFrame {
   readonly resources: ResourceContract;
   /** Extra CPU time for loading a module that this process has not compiled yet. */
   readonly loadMs: number;
-  readonly argumentCap: typeof ARGUMENT_BOUNDS;
+  readonly argumentCap: ArgumentBounds;
   /** Whether logging is granted. The node checks all other grants on each call. */
   readonly log: boolean;
   readonly seed: readonly number[];
@@ -285,12 +285,19 @@ function isSafeJson(value: unknown): boolean {
 }
 
 /** The limits on a host call's arguments. */
-export const ARGUMENT_BOUNDS = {
-  bytes: LIMITS.hostCallArgumentBytes,
+export interface ArgumentBounds extends JsonBounds {
+  readonly bytes: number;
+  /** The total for all calls of a run, because the effect log stores every one. */
+  readonly totalBytes: number;
+}
+
+/** A skill that may return a large value may also pass one to a host call, such as an attachment. */
+export const argumentBoundsOf = ({ outputBytes }: ResourceContract): ArgumentBounds => ({
+  bytes: Math.max(LIMITS.hostCallArgumentBytes, outputBytes),
   depth: 32,
   nodes: LIMITS.skillOutputNodes,
-  /** The total for all calls of a run, because the effect log stores every one. */
-  totalBytes: 8 * LIMITS.hostCallArgumentBytes,
-} as const;
+  totalBytes: Math.max(8 * LIMITS.hostCallArgumentBytes, outputBytes),
+});
+
 /** The limit on the total size of a run's answers, which the effect log also stores. */
 export const ANSWER_BYTES_TOTAL = 32 * LIMITS.hostCallResultBytes;

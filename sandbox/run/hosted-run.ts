@@ -29,7 +29,7 @@ import { LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
 import { guardedStart } from '../policy/policy-check.ts';
 import {
-  ARGUMENT_BOUNDS,
+  argumentBoundsOf,
   type CallFrame,
   type DoneFrame,
   type HostFrame,
@@ -84,8 +84,8 @@ const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
  */
 const UTF8_BYTES_MAX = 3;
 const CALL_FRAME_BYTES = 100;
-const argumentBytesMax = (calls: number): number =>
-  UTF8_BYTES_MAX * ARGUMENT_BOUNDS.totalBytes + calls * CALL_FRAME_BYTES;
+const argumentBytesMax = (resources: ResourceContract): number =>
+  UTF8_BYTES_MAX * argumentBoundsOf(resources).totalBytes + resources.hostCalls * CALL_FRAME_BYTES;
 
 const LIMIT_CODES = new Set([
   'SKILL_CPU_EXCEEDED',
@@ -457,7 +457,7 @@ export class HostedRun implements HostJob {
     if (this.#calls - this.#inheritedCalls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
       return 'more calls per second than allowed';
     this.#argumentBytes += frameBytes;
-    if (this.#argumentBytes > argumentBytesMax(hostCalls))
+    if (this.#argumentBytes > argumentBytesMax(this.request.resources))
       return 'more argument bytes than allowed';
     if (isInherited) {
       this.#receiveRepeatedCall(frame);

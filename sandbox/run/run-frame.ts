@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import type { ResourceContract, SkillPackage } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
-import { ARGUMENT_BOUNDS, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
+import { argumentBoundsOf, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
 import type { RunRequest } from './run-request.ts';
 import { type BatchedTurn, rulesOf } from './schema-rules.ts';
 
@@ -34,7 +34,7 @@ export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame
     rules: rulesOf(manifest, entry),
     resources,
     loadMs,
-    argumentCap: ARGUMENT_BOUNDS,
+    argumentCap: argumentBoundsOf(resources),
     log,
     seed: seedWords(seed),
     startWallMs: Math.floor(startWallMs),

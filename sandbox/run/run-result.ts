@@ -14,7 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import { signalled } from '../hosts/exit-status.ts';
 import { printable } from '../printable.ts';
-import { ARGUMENT_BOUNDS, type Ending } from '../protocol/frames.ts';
+import { argumentBoundsOf, type Ending } from '../protocol/frames.ts';
 import { thrownError } from './thrown-error.ts';
 
 export interface RunFacts {
@@ -93,7 +93,8 @@ function callLimit(reason: string, resources: ResourceContract) {
   const ofArguments = 'bytes of arguments';
   if (reason.endsWith(inFlight)) return { limit: hostCallsInFlight, unit: inFlight };
   if (reason.endsWith(perSecond)) return { limit: hostCallsPerSecond, unit: perSecond };
-  if (reason.endsWith(ofArguments)) return { limit: ARGUMENT_BOUNDS.totalBytes, unit: ofArguments };
+  if (reason.endsWith(ofArguments))
+    return { limit: argumentBoundsOf(resources).totalBytes, unit: ofArguments };
   return { limit: hostCalls, unit: 'calls' };
 }
 

@@ -4,25 +4,18 @@
  */
 import { hash } from 'node:crypto';
 import { unescape as percentDecoded } from 'node:querystring';
-import {
-  failure,
-  keepNewest,
-  type NotifyChannel,
-  printable,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { failure, keepNewest, printable, type Result, success } from '../../contracts/index.ts';
 import { redactor } from '../secrets/redact.ts';
 import { destinationOf, type ServiceParts } from './endpoint.ts';
+import { type MailChannel, mailOf } from './mail-message.ts';
 import type { Note } from './note.ts';
 import { type SmtpServer, submit } from './smtp.ts';
 
-type MailChannel = Extract<NotifyChannel, { readonly smtp: string }>;
 type MailerParts = Omit<ServiceParts, 'clock'>;
 
 /** The state of one note across its attempts. */
 interface Delivery {
-  /** The hash of the subject and the text. */
+  /** The hash of the note. */
   readonly content: string;
   readonly delivered: Set<string>;
   readonly result: Promise<Result<null>>;
@@ -42,7 +35,7 @@ export class Mailer {
 
   /**
    * Succeeds once the server has accepted the mail for every recipient. Fails with SERVICE_FAILED
-   * (retryable), SERVICE_REFUSED or SECRET_UNAVAILABLE.
+   * (retryable), SERVICE_REFUSED, CAPABILITY_DENIED or SECRET_UNAVAILABLE.
    */
   send(
     channel: MailChannel,
@@ -51,7 +44,7 @@ export class Mailer {
   ): Promise<Result<null>> {
     if (note.id === undefined) return this.#attempt(channel, note, new Set(), signal);
     const key = JSON.stringify([note.tenant, note.channel, note.id]);
-    const content = hash('sha256', JSON.stringify([note.subject, note.text]));
+    const content = hash('sha256', JSON.stringify(note));
     const earlier = this.#deliveries.get(key);
     const delivered = earlier?.delivered ?? new Set<string>();
     const resume = async (): Promise<Result<null>> => {
@@ -68,16 +61,16 @@ export class Mailer {
 
   async #attempt(
     channel: MailChannel,
-    { channel: name, subject, text, id }: Note,
+    note: Note,
     delivered: Set<string>,
     signal: AbortSignal,
   ): Promise<Result<null>> {
-    const service = `notify ${name}`;
+    const service = `notify ${note.channel}`;
+    const mail = await mailOf(channel, note);
+    if (!mail.ok) return mail;
     const server = await serverOf(service, channel, this.#parts);
     if (!server.ok) return server;
-    const { from, to } = channel;
-    const mail = { from, to, subject, text, ...(id ? { messageId: messageIdOf(id) } : {}) };
-    const { accepted, rejections } = await submit(server.value, mail, delivered, signal);
+    const { accepted, rejections } = await submit(server.value, mail.value, delivered, signal);
     for (const address of accepted) delivered.add(address);
     if (rejections.length === 0) return success(null);
     const redact = redactor(this.#parts.secrets.values());
@@ -92,10 +85,6 @@ export class Mailer {
       : failure('SERVICE_FAILED', { service, reason });
   }
 }
-
-/** A stable Message-ID lets mail systems deduplicate retries. It allows few characters (RFC 5322). */
-const messageIdOf = (id: string): string =>
-  `<${/^[\w-]+(\/[\w-]+)*$/.test(id) ? id.replaceAll('/', '.') : hash('sha256', id)}@skein>`;
 
 async function serverOf(
   service: string,

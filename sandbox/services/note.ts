@@ -1,11 +1,21 @@
 /** The interface through which the `notify` capability reaches its channels. */
 import type { Json, Result, TenantId, TraceHeaders } from '../../contracts/index.ts';
+import type { MailAttachment } from '../../skill.ts';
+
+export const bytesOf = ({ text, data = '' }: MailAttachment): Buffer =>
+  text === undefined ? Buffer.from(data, 'base64') : Buffer.from(text);
 
 /** A notification from a skill to a channel. */
 export interface Note {
   readonly channel: string;
   readonly subject: string;
   readonly text: string;
+  readonly to?: readonly string[];
+  readonly cc?: readonly string[];
+  readonly bcc?: readonly string[];
+  readonly replyTo?: readonly string[];
+  readonly html?: string;
+  readonly attachments?: readonly MailAttachment[];
   readonly tenant: TenantId;
   readonly skill: string;
   /** Stays the same across retries, so that receivers can deduplicate. */
@@ -17,8 +27,8 @@ export interface Note {
 /** Sends notifications to named channels. */
 export interface Notify {
   /**
-   * Resolves with null once the channel accepts the note. Fails with SERVICE_UNKNOWN, SERVICE_BUSY
-   * or an error of `postJson`. Never rejects.
+   * Resolves with null once the channel accepts the note. Fails with SERVICE_UNKNOWN, SERVICE_BUSY,
+   * CAPABILITY_DENIED or an error of `postJson`. Never rejects.
    */
   readonly send: (note: Note, signal?: AbortSignal) => Promise<Result<Json>>;
 }

@@ -6,6 +6,7 @@ import { createHmac } from 'node:crypto';
 import {
   failure,
   type Json,
+  LIMITS,
   type NotifyChannel,
   type Result,
   success,
@@ -37,6 +38,17 @@ const headerId = (id: string): string =>
     Buffer.from(text).toString('hex').toUpperCase().replace(/../g, '%$&'),
   );
 
+const MAIL_FIELDS = ['to', 'cc', 'bcc', 'replyTo', 'html', 'attachments'] as const;
+
+/** Returns why a channel cannot carry the whole note. The log accepts mail, so it can replace a mail channel in development. */
+function whyUnfit(channel: NotifyChannel, note: Note): string | undefined {
+  if ('smtp' in channel) return undefined;
+  const field = MAIL_FIELDS.find((name) => note[name]?.length);
+  if (field && !('log' in channel)) return `only a mail channel takes \`${field}\``;
+  const isTooLong = !('url' in channel) && note.text.length > LIMITS.chatTextLength;
+  return isTooLong ? `its text may have at most ${LIMITS.chatTextLength} characters` : undefined;
+}
+
 /** Sends notifications to the channels that the operator has configured. */
 export class Notifier implements Notify {
   readonly #parts: NotifierParts;
@@ -60,6 +72,8 @@ export class Notifier implements Notify {
     const limiter = this.#limiters.get(note.channel);
     const channel = limiter && channels[note.channel];
     if (!channel) return failure('SERVICE_UNKNOWN', { service, section: 'notify' });
+    const unfit = whyUnfit(channel, note);
+    if (unfit) return failure('SERVICE_REFUSED', { service, reason: unfit });
     const admitted = limiter.admit(service, clock.monotonicMs());
     if (!admitted.ok) return admitted;
     if ('log' in channel) {

@@ -1,4 +1,5 @@
 /** Submits one mail to an SMTP server, and reports the outcome for each recipient. */
+import type { SendMailOptions } from 'nodemailer';
 import { reasonOf } from '../../contracts/index.ts';
 import { connectToAny, tlsOptions } from '../../host/index.ts';
 
@@ -10,15 +11,6 @@ export interface SmtpServer {
   /** `optional` uses STARTTLS if the server offers it. */
   readonly tls: 'implicit' | 'required' | 'optional';
   readonly auth?: { readonly user: string; readonly pass: string };
-}
-
-export interface Mail {
-  readonly from: string;
-  /** The `To` header, whose entries may have display names. */
-  readonly to: readonly string[];
-  readonly subject: string;
-  readonly text: string;
-  readonly messageId?: string;
 }
 
 /** The rejection of one recipient, or of the whole mail. */
@@ -44,11 +36,13 @@ interface SmtpError {
 const CONNECT_MS = 30_000;
 /** A server may take ten minutes to confirm a mail (RFC 5321, section 4.5.3.2.6). */
 const REPLY_MS = 600_000;
+/** Ends a retry that no longer names the recipients that had failed. */
+const ALL_DELIVERED = new Error('every recipient has the mail');
 
 /** Sends the mail to those of its recipients whose address is not in `delivered`. Never rejects. */
 export async function submit(
   { hostname, addresses, port, tls, auth }: SmtpServer,
-  mail: Mail,
+  mail: SendMailOptions,
   delivered: ReadonlySet<string>,
   signal: AbortSignal,
 ): Promise<Submission> {
@@ -77,13 +71,15 @@ export async function submit(
     // Only the envelope shrinks, so that every recipient gets the same headers.
     transport.use('stream', ({ message }, done) => {
       const { from, to } = message.getEnvelope();
-      message.setEnvelope({ from, to: to.filter((address) => !delivered.has(address)) });
-      done();
+      const remaining = to.filter((address) => !delivered.has(address));
+      message.setEnvelope({ from, to: remaining });
+      done(remaining.length === 0 && to.length > 0 ? ALL_DELIVERED : null);
     });
-    const sent = await transport.sendMail({ ...mail, to: [...mail.to] });
+    const sent = await transport.sendMail(mail);
     const { rejectedErrors = [] } = sent as SmtpError;
     return { accepted: sent.accepted.map(String), rejections: rejectedErrors.map(rejectionOf) };
   } catch (thrown) {
+    if (thrown === ALL_DELIVERED) return { accepted: [], rejections: [] };
     const error = Object(thrown) as SmtpError;
     return { accepted: [], rejections: (error.rejectedErrors ?? [error]).map(rejectionOf) };
   } finally {

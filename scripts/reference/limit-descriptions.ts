@@ -53,8 +53,9 @@ export const DESCRIBED_LIMITS: Readonly<
   },
   Capabilities: {
     hostCallArgumentBytes: [
-      'Arguments of a host call, in at most 32 levels; all host calls of a call may have eight times as much',
+      'Arguments of a host call, in at most 32 levels; all host calls of a call may have 8 MiB, or this limit if it is higher',
       'HOST_CALL_INVALID',
+      '`resources.outputBytes` in skill.json',
     ],
     hostCallResultBytes: [
       'Result of a host call; an HTTP or model response may have half as much',
@@ -73,6 +74,9 @@ export const DESCRIBED_LIMITS: Readonly<
     memoryTextLength: ['Characters in a fact', 'HOST_CALL_INVALID'],
     noteSubjectLength: ['Characters in the subject of a notification', 'HOST_CALL_INVALID'],
     noteTextLength: ['Characters in the text of a notification', 'HOST_CALL_INVALID'],
+    chatTextLength: ['The same for Slack or the log', 'SERVICE_REFUSED'],
+    mailRecipients: ['Addresses in each of a mail’s `to`, `cc` and `bcc`', 'HOST_CALL_INVALID'],
+    mailAttachments: ['Attachments of a mail', 'HOST_CALL_INVALID'],
     serviceCallsPerMinute: [
       'Calls per minute to a channel or model',
       'SERVICE_BUSY',

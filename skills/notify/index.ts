@@ -1,15 +1,13 @@
-import type { ContextOf } from 'skein/skill';
-
-interface Input {
-  channel: string;
-  subject: string;
-  text: string;
-}
+import type { ContextOf, NotifyRequest } from 'skein/skill';
 
 /**
  * Sends one notification. In a step with `retry` this acts as an outbox: once the step is recorded,
- * the notification is sent even if its node fails.
+ * the notification is sent even if its node fails. The manifest's `outputBytes` makes room for
+ * attachments in the host call.
  */
-export default async function notify(input: Input, ctx: ContextOf<'notify'>): Promise<null> {
+export default async function notify(
+  input: NotifyRequest,
+  ctx: ContextOf<'notify'>,
+): Promise<null> {
   return ctx.notify.send(input);
 }

@@ -57,7 +57,8 @@ async function mailWorld(options: SMTPServerOptions = {}, plain = false) {
   };
   const send = (more: { secret?: string } = {}, id = 'run/tell/0/1') =>
     mailer.send({ ...channel, ...more }, { ...NOTE, id });
-  return { rejected, inbox, logins, send };
+  const sendTo = (...to: string[]) => mailer.send(channel, { ...NOTE, id: 'run/tell/0/1', to });
+  return { rejected, inbox, logins, send, sendTo };
 }
 
 it('a deferred recipient is a retryable failure, and the retry goes only to that one', async () => {
@@ -86,6 +87,14 @@ it('a refused recipient is a permanent failure once no other is deferred', async
     error: { code: 'SERVICE_REFUSED', message, details: { isPartial: true } },
   });
   expect(inbox.map(({ to }) => to)).toEqual([['b@example.com'], ['d@example.com']]);
+});
+
+it('a retry that drops the deferred recipient succeeds without a second mail', async () => {
+  const { rejected, inbox, sendTo } = await mailWorld(NO_TLS);
+  rejected.set('c@example.com', 450);
+  expect(await sendTo('b@example.com', 'c@example.com')).toMatchObject({ ok: false });
+  expect(await sendTo('b@example.com')).toEqual(OK);
+  expect(inbox.map(({ to }) => to)).toEqual([['b@example.com']]);
 });
 
 it('a password is sent without TLS only if its secret allows that', async () => {

@@ -116,6 +116,17 @@ it('a Slack note goes to a secret URL, with markup escaped', async () => {
   });
 });
 
+it('a text that Slack would truncate is refused, but a webhook takes it', async () => {
+  const { notifier, sent } = world();
+  const channels = notifier({ chat: { slack: 'slack' }, hook: { url: 'https://hooks.test/x' } });
+  const text = 'a'.repeat(40_001);
+  expect(await channels.send({ ...note('chat'), text })).toMatchObject({
+    error: { code: 'SERVICE_REFUSED', message: expect.stringContaining('40000 characters') },
+  });
+  expect(await channels.send({ ...note('hook'), text })).toMatchObject({ ok: true });
+  expect(sent.map(({ body }) => JSON.parse(String(body)).text)).toEqual([text]);
+});
+
 it('an unconfigured channel or model is refused', async () => {
   const { notifier, models } = world();
   for (const name of ['ops', 'constructor', '__proto__']) {
