@@ -23,6 +23,8 @@ export interface HttpRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string | SecretHeader>>;
   readonly body?: string;
+  /** Set it if `body` holds bytes in base64, which are then sent decoded. */
+  readonly encoding?: 'base64';
   /** Default 10,000, at most 60,000. */
   readonly timeoutMs?: number;
   /** Rejects with the retryable code HTTP_STATUS if the status is 408, 429, at least 500, or 409 with `Retry-After`. */

@@ -21,6 +21,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
+    '5f0d32809746444c44e6fbba404f851513fbe027f58e1af416f252ce7b9457a1',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -37,6 +38,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'db240a304bbeaa26f8b0d8c3456439fa9d8c4823d7bbecd7f58e4de2efb6db13',
     '99de28c252be8045af961db91b08520871a04cc6bec8d345650ac907dd9672f3',
     'e9aafd2581037e10545114b3379fee65507bf7d9a918038be696c66b44d402bb',
+    '257c304e72feddb55c9036aebdbb386fa6d5e7bfae7efb38592094cf1a0862b3',
   ],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1

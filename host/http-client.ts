@@ -27,7 +27,7 @@ export interface HttpSend {
   readonly path: string;
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly body?: string;
+  readonly body?: string | Uint8Array;
   readonly timeoutMs: number;
   /** The maximum size of the response body, after decompression. */
   readonly maxBytes: number;

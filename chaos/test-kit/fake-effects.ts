@@ -25,6 +25,8 @@ export interface FakeRequest {
   /** Header names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
+  /** Set if the skill sent bytes. `body` then holds them in base64. */
+  readonly encoding?: 'base64';
 }
 
 /** The response of the `http` fake. */
@@ -156,8 +158,11 @@ async function answer(
   { timers }: SteppedTime,
 ): ReturnType<HttpClient['send']> {
   const url = `${secure ? 'https' : 'http'}://${hostHeader}${path}`;
-  const request = { method, url, headers, body };
-  const response = await respond(request);
+  const content =
+    typeof body === 'object'
+      ? ({ body: Buffer.from(body).toString('base64'), encoding: 'base64' } as const)
+      : { body };
+  const response = await respond({ method, url, headers, ...content });
   const { afterMs = 0, failed } = response;
   const wait = (forMs: number): Promise<void> => sleep(timers, forMs);
   const sentBytes = Buffer.byteLength(body ?? '');

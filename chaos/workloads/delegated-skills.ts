@@ -156,7 +156,8 @@ export class Ledger {
       resolve: others.resolve,
       send: (request) => {
         if (request.hostname !== HOST) return others.send(request);
-        const { body: task = '', path, headers, timeoutMs } = request;
+        const { body = '', path, headers, timeoutMs } = request;
+        const task = String(body);
         const bytes = task.length;
         const roll = isTroubled() ? random.next() : 1;
         const { promise, resolve } =

@@ -127,7 +127,7 @@ export function bankClient({ uniform, sleep, paid }: Bank): HttpClient {
       const roll = uniform();
       if (roll < 0.1) return { kind: 'failed', reason: 'connection refused', bytes };
       await sleep(1 + uniform() * 20);
-      paid(String(JSON.parse(body)));
+      paid(String(JSON.parse(String(body))));
       if (roll < 0.2) {
         await sleep(timeoutMs);
         return { kind: 'timeout', bytes };

@@ -18,7 +18,9 @@ const RequestSchema = Type.Object(
         maxProperties: HEADERS_MAX,
       }),
     ),
-    body: Type.Optional(Type.String({ maxLength: LIMITS.hostCallArgumentBytes })),
+    body: Type.Optional(Type.String()),
+    /** `body` holds bytes in base64. */
+    encoding: Type.Optional(Type.Literal('base64')),
     timeoutMs: Type.Optional(Type.Number({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
     /** Turns a 429 or 5xx response into the retryable failure HTTP_STATUS. */
     failWhenUnwell: Type.Optional(Type.Boolean()),
@@ -34,3 +36,6 @@ const RequestSchema = Type.Object(
 );
 export type GuestRequest = Static<typeof RequestSchema>;
 export const isGuestRequest = fits(RequestSchema);
+
+export const bodyOf = ({ body, encoding }: GuestRequest): string | Buffer | undefined =>
+  body !== undefined && encoding ? Buffer.from(body, encoding) : body;

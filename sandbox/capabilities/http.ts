@@ -7,13 +7,14 @@
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import type { HttpClient } from '../../host/index.ts';
+import { isWrappedBase64 } from '../base64.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
 import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
 import { redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { HostEffects } from './backends.ts';
 import { type Capability, type CapabilityCall, malformed, resourceId } from './capability.ts';
-import { type GuestRequest, isGuestRequest } from './http-request.ts';
+import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
 import { guestCookies, guestResponse } from './http-response.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
 import { nextRequest } from './redirects.ts';
@@ -46,10 +47,10 @@ export const http: Capability<'http'> = {
   refuse: ({ args: [request] }, grant, { secret }) => {
     if (!isGuestRequest(request)) {
       const fields =
-        'url, method?, headers?, body?, timeoutMs?, redirect?, failWhenUnwell?, until?, listCookies?';
+        'url, method?, headers?, body?, encoding?, timeoutMs?, redirect?, failWhenUnwell?, until?, listCookies?';
       return malformed('http', `the argument must be { ${fields} }`);
     }
-    const { url, method = 'GET', headers = {}, body } = request;
+    const { url, method = 'GET', headers = {}, body, encoding } = request;
     const problem = headerProblem(headers);
     if (problem) return malformed('http', problem);
     const refused = (reason: string) =>
@@ -58,8 +59,10 @@ export const http: Capability<'http'> = {
       return refused(`method ${JSON.stringify(method.slice(0, 20))} is not granted`);
     if (body !== undefined && METHODS.includes(method))
       return malformed('http', `a ${method} request cannot have a body`);
+    if (encoding && !isWrappedBase64(body ?? ''))
+      return malformed('http', 'the body is not valid base64');
     const { maxBytes = LIMITS.hostCallArgumentBytes } = grant;
-    if (Buffer.byteLength(body ?? '') > maxBytes)
+    if (Buffer.byteLength(bodyOf(request) ?? '') > maxBytes)
       return refused(`the body exceeds the granted limit of ${maxBytes} bytes`);
     return refuseUrl(url, grant) ?? refuseSecrets(headers, secret);
   },
@@ -99,6 +102,7 @@ async function serveHttp(
   const answerBytesMax = Math.min(grant.maxBytes ?? ANSWER_BYTES, ANSWER_BYTES);
   // A skill that sets `traceparent` continues another trace, to which `tracestate` does not belong.
   const traced = 'traceparent' in headers.value ? {} : call.traceHeaders;
+  const body = bodyOf(request);
   const reply = await client.send({
     ...where,
     secure: target.protocol === 'https:',
@@ -106,7 +110,7 @@ async function serveHttp(
     path: `${target.pathname}${target.search}`,
     method,
     headers: { ...traced, ...keyFor(method, call.idempotencyKey), ...headers.value },
-    ...(request.body === undefined ? {} : { body: request.body }),
+    ...(body === undefined ? {} : { body }),
     timeoutMs,
     ...(request.until ? { isLastChunk: jsonRpcResponseDetector() } : {}),
     maxBytes: answerBytesMax,

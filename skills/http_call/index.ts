@@ -5,6 +5,7 @@ interface Input {
   method?: string;
   headers?: Record<string, string>;
   body?: string;
+  encoding?: 'base64';
   json?: unknown;
   timeoutMs?: number;
   listCookies?: boolean;

@@ -5,10 +5,13 @@
 
 import { fromBase64 } from '@exodus/bytes/base64.js';
 import { utf8fromStringLoose, utf8toString, utf8toStringLoose } from '@exodus/bytes/utf8.js';
-import type { HttpResponse } from '../../skill.ts';
+import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { runOf } from './context.ts';
 import type { AbortSignal } from './events.ts';
+import { Blob, bytesOf, FormData, multipartOf } from './form-data.ts';
 import { DOMException } from './language.ts';
+
+export { Blob, FormData };
 
 /**
  * Defined in sandbox builds. In tests this file runs in Node's realm, which has its own URL
@@ -100,77 +103,6 @@ export class Headers {
   [Symbol.iterator] = this.entries;
 }
 
-/** Bytes with a media type. */
-export class Blob {
-  readonly type: string;
-  readonly size: number;
-  readonly #bytes: Uint8Array;
-
-  constructor(parts: readonly unknown[] = [], { type = '' }: { readonly type?: string } = {}) {
-    const all = parts.map((part) => (part instanceof Blob ? part.#bytes : bytesOf(part)));
-    this.#bytes = joined(all);
-    this.size = this.#bytes.length;
-    this.type = type.toLowerCase();
-  }
-
-  /** @internal */
-  get content(): Uint8Array {
-    return this.#bytes;
-  }
-
-  arrayBuffer = async (): Promise<ArrayBuffer> => this.#bytes.slice().buffer as ArrayBuffer;
-  bytes = async (): Promise<Uint8Array> => this.#bytes.slice();
-  text = async (): Promise<string> => utf8toStringLoose(this.#bytes).replace(/^\ufeff/, '');
-  slice = (start?: number, end?: number, type?: string): Blob =>
-    new Blob([this.#bytes.slice(start, end)], type === undefined ? {} : { type });
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
-  }
-  return whole;
-}
-
-function bytesOf(part: unknown): Uint8Array {
-  if (ArrayBuffer.isView(part))
-    return new Uint8Array(part.buffer, part.byteOffset, part.byteLength).slice();
-  if (part instanceof ArrayBuffer) return new Uint8Array(part.slice(0));
-  return utf8fromStringLoose(String(part));
-}
-
-/** Form fields. Only text values are supported. */
-export class FormData {
-  readonly #fields: [string, string][] = [];
-
-  append(name: string, value: unknown): void {
-    if (value instanceof Blob) throw new TypeError('a form has texts alone here');
-    this.#fields.push([String(name), String(value)]);
-  }
-  delete(name: string): void {
-    const kept = this.#fields.filter(([each]) => each !== name);
-    this.#fields.splice(0, this.#fields.length, ...kept);
-  }
-  set(name: string, value: unknown): void {
-    this.delete(name);
-    this.append(name, value);
-  }
-  get = (name: string): string | null => this.getAll(name)[0] ?? null;
-  getAll = (name: string): string[] =>
-    this.#fields.flatMap(([each, value]) => (each === name ? [value] : []));
-  has = (name: string): boolean => this.getAll(name).length > 0;
-  entries = () => this.#fields.values();
-  keys = () => this.#fields.map(([name]) => name).values();
-  values = () => this.#fields.map(([, value]) => value).values();
-  forEach(each: (value: string, name: string, form: FormData) => void): void {
-    for (const [name, value] of this.#fields) each(value, name, this);
-  }
-  [Symbol.iterator] = this.entries;
-}
-
 type BodyInit = unknown;
 
 interface Piece {
@@ -213,17 +145,19 @@ class WholeBody {
   };
 }
 
+type SentBody = Pick<HttpRequest, 'body' | 'encoding'>;
+
 /** The content of a body. Each form is computed when it is read. */
 class Content {
   readonly text: () => string;
   readonly bytes: () => Uint8Array;
-  /** Returns the text that `ctx.http` sends as UTF-8. */
-  readonly sent: () => string;
+  /** Returns the body in the form that `ctx.http` accepts. */
+  readonly sent: () => SentBody;
 
   constructor(
     text: () => string,
     bytes = (): Uint8Array => utf8fromStringLoose(text()),
-    sent = text,
+    sent = (): SentBody => ({ body: text() }),
   ) {
     this.text = text;
     this.bytes = bytes;
@@ -235,17 +169,28 @@ class Content {
     new Content(
       () => utf8toStringLoose(bytes).replace(/^\ufeff/, ''),
       () => bytes.slice(),
-      () => exactText(bytes),
+      () => sentBodyOf(bytes),
     );
 }
 
-function exactText(bytes: Uint8Array): string {
+const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
+
+/** Importing the library's encoder would change a shared chunk, and so the hashes of other skills. */
+function toBase64(bytes: Uint8Array): string {
+  const codes = new Uint8Array(4 * Math.ceil(bytes.length / 3)).fill('='.charCodeAt(0));
+  for (let at = 0; 6 * at < 8 * bytes.length; at++) {
+    const first = Math.floor((6 * at) / 8);
+    const pair = ((bytes[first] ?? 0) << 8) | (bytes[first + 1] ?? 0);
+    codes[at] = BASE64.charCodeAt((pair >> (10 - ((6 * at) % 8))) & 63);
+  }
+  return utf8toString(codes);
+}
+
+function sentBodyOf(bytes: Uint8Array): SentBody {
   try {
-    return utf8toString(bytes);
+    return { body: utf8toString(bytes) };
   } catch {
-    throw new TypeError(
-      'a request body must be UTF-8 text; encode binary data, for example in base64',
-    );
+    return { body: toBase64(bytes), encoding: 'base64' };
   }
 }
 
@@ -303,6 +248,8 @@ function contentOf(body: BodyInit): { readonly content: Content | null; readonly
   if (Object.prototype.toString.call(body) === '[object URLSearchParams]')
     return { content: Content.ofText(String(body)), type: FORM };
   if (body instanceof FormData) {
+    if ([...body.values()].some((value) => value instanceof Blob))
+      return contentOf(multipartOf(body));
     const fields = new (urls().URLSearchParams)([...body] as [string, string][]);
     return { content: Content.ofText(fields.toString()), type: FORM };
   }
@@ -350,8 +297,8 @@ export class Request extends Body {
   }
 
   /** @internal */
-  get sent(): string | null {
-    return this.kept?.sent() ?? null;
+  get sent(): SentBody {
+    return this.kept?.sent() ?? {};
   }
 
   clone = (): Request => new Request(this);
@@ -403,7 +350,7 @@ export async function fetch(
   signal?.throwIfAborted();
   const asked = runOf('fetch').ctx.http.request({
     ...{ url, method, headers: request.headers.sent },
-    ...(sent === null ? {} : { body: sent }),
+    ...sent,
     redirect: redirect === 'follow' ? 'follow' : 'manual',
     // Pass the signal's deadline on, so that the node does not continue an abandoned request.
     ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),

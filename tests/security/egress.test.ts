@@ -25,6 +25,7 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   const { method, url, headers } = request;
   seen.push({ ...(method ? { method } : {}), ...(url ? { url } : {}), headers, body });
   if (url === '/slow') return;
+  if (url === '/empty') return void response.end();
   const [, hops, status] = /^\/hops\/(\d+)\/(\d+)$/.exec(url ?? '') ?? [];
   if (Number(hops) > 0)
     response.writeHead(Number(status), { location: `/hops/${Number(hops) - 1}/${status}` });
@@ -56,6 +57,31 @@ const request = (what: object) =>
   handlerOf(`return await ctx.http.request(${JSON.stringify(what)});`);
 
 describe('egress', () => {
+  test('sends a body in base64 as bytes, also after a redirect, and refuses other text', async () => {
+    const upload = { url: `http://${origin}/hops/1/307`, method: 'POST', encoding: 'base64' };
+    const sent = await world.attack(
+      request({ ...upload, body: 'aGk=', redirect: 'follow' }),
+      granted(true),
+    );
+    expect(sent.result).toMatchObject({ value: { body: 'answer to hi' } });
+    const refused = await world.attack(request({ ...upload, body: 'hi there' }), granted(true));
+    expect(refused.result).toMatchObject({ error: { code: 'HOST_CALL_INVALID' } });
+  });
+
+  test('sends a body over 1 MiB only if both maxBytes and outputBytes allow it', async () => {
+    const source = handlerOf(`const body = 'x'.repeat(2e6);
+      return (await ctx.http.request({ url: 'http://${origin}/empty', method: 'POST', body })).status;`);
+    const send = async (maxBytes: number, outputBytes: number) => {
+      const http = { hosts: [origin], methods: ['POST'], privateAddresses: true, maxBytes };
+      const options = { grants: { http }, resources: { cpuMs: 10_000, outputBytes } };
+      return (await world.attack(source, { ...granted(true), ...options })).result;
+    };
+    expect(await send(3e6, 1e6)).toMatchObject({ error: { code: 'HOST_CALL_INVALID' } });
+    expect(await send(1e6, 3e6)).toMatchObject({ error: { code: 'EGRESS_REFUSED' } });
+    expect(await send(3e6, 3e6)).toEqual({ ok: true, value: 200 });
+    expect(seen.at(-1)?.body).toHaveLength(2e6);
+  });
+
   test('sends a request and returns the response', async () => {
     const source = request({
       url: `http://${origin}/a?b=1`,

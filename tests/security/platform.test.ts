@@ -85,9 +85,7 @@ it('gives fetch the exact bytes of binary and transcoded responses', async () =>
   const source = await moduleOf(`
     const get = (path) => fetch('https://api.test/' + path);
     const hex = async (body) => Buffer.from(await body.arrayBuffer()).toString('hex');
-    const upload = fetch('https://api.test/', { method: 'POST', body: new Blob([new Uint8Array([255])]) });
     return [
-      await upload.catch((error) => error.message),
       await hex(await get('image')),
       await hex(await (await get('image')).clone().blob()),
       await (await get('text')).text(),
@@ -108,8 +106,40 @@ it('gives fetch the exact bytes of binary and transcoded responses', async () =>
     effects: { http: client },
     manifest: { capabilities: { http } },
   });
-  const refusal = expect.stringContaining('must be UTF-8 text');
-  expect(result).toEqual({ ok: true, value: [refusal, '4dfc', '4dfc', 'Mü', '4dfc'] });
+  expect(result).toEqual({ ok: true, value: ['4dfc', '4dfc', 'Mü', '4dfc'] });
+});
+
+it('sends the exact bytes of a binary body, and a form with a file as multipart', async () => {
+  const source = await moduleOf(`
+    const bytes = new Uint8Array([0, 255, 13, 7]);
+    const form = new FormData();
+    form.append('title', 'Größe');
+    form.append('file', new Blob([bytes], { type: 'image/png' }), 'ü "1".png');
+    for (const body of [bytes, new Uint8Array([0xef, 0xbb, 0xbf, 97]), form])
+      await fetch('https://api.test/', { method: 'POST', body });`);
+  const http = { hosts: ['api.test'], methods: ['POST' as const] };
+  const sent: Response[] = [];
+  const client: HttpClient = {
+    resolve: async () => ['93.184.215.14'],
+    send: async ({ body, headers }) => {
+      sent.push(new Response(body, { headers }));
+      return { kind: 'answered', status: 200, headers: {}, body: '', bytes: 0 };
+    },
+  };
+  const { result } = await world.attack(source, {
+    resources,
+    grants: { http },
+    effects: { http: client },
+    manifest: { capabilities: { http } },
+  });
+  expect(result).toMatchObject({ ok: true });
+  const [binary, marked, multipart] = sent;
+  expect(await binary?.bytes()).toEqual(new Uint8Array([0, 255, 13, 7]));
+  expect(await marked?.bytes()).toEqual(new Uint8Array([0xef, 0xbb, 0xbf, 97]));
+  const form = await multipart?.formData();
+  const file = form?.get('file') as File;
+  expect([form?.get('title'), file.name, file.type]).toEqual(['Größe', 'ü "1".png', 'image/png']);
+  expect(await file.bytes()).toEqual(new Uint8Array([0, 255, 13, 7]));
 });
 
 it('leaves secret headers for the node to fill in, however a library copies them', async () => {
