@@ -121,7 +121,7 @@ export interface ToolCall {
     readonly model: string;
     readonly message?: object;
     readonly call?: object;
-    /** The arguments as JSON, if `input` has a string in place of a long number. */
+    /** The arguments as the model wrote them, if `input` cannot hold them exactly. */
     readonly arguments?: string;
   };
 }
@@ -188,7 +188,7 @@ export interface CompletionRequest {
   };
   /** Identifies the end user to the provider. */
   readonly user?: string;
-  /** Fields that only OpenAI's API has. They are sent unchanged. */
+  /** Fields that only OpenAI's API or compatible servers have. They are sent unchanged. */
   readonly openai?: {
     readonly store?: boolean;
     readonly metadata?: Readonly<Record<string, string>>;
@@ -196,10 +196,13 @@ export interface CompletionRequest {
     readonly prompt_cache_key?: string;
     readonly prompt_cache_retention?: string;
     readonly safety_identifier?: string;
+    readonly top_k?: number;
+    readonly min_p?: number;
+    readonly repetition_penalty?: number;
   };
   /**
    * Returns a refusal, or an answer that reached the token limit before any text, instead of
-   * failing. The `input` of a truncated tool call is then its partial text.
+   * failing. The `input` of a tool call that is truncated or is not JSON is then its text.
    */
   readonly acceptIncomplete?: boolean;
   /**

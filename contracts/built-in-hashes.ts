@@ -14,6 +14,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '8976b214a10b4708150df6e6d2ba1a5a4699a5c51b37f1535ae55a62869425a9', // 7ea7b46b
     '94a7c58c170d46017a2308a0a111bb714668314bce7ac47f5de7345f4519e6dd',
     '7c7c30cbf933e85279bc8efba5d169ba0cb8975955a4e03881156c76fbd31988',
+    '718a2d064f504c3f4b58f4cda50d17f2b1931d3cbad4807b7f2228e53d4853fc',
   ],
   'file_parse@1.0.0': [
     '83ad0675be00266483b8ee20fbb55c2ef2b1f4ab10ce82911baa8882102d438d', // 7ea7b46b
@@ -21,7 +22,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '0cc244b14344a41253e73dca8c53819f372c2d4512870b6afd38bba9ccfed07d',
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
-    '5f0d32809746444c44e6fbba404f851513fbe027f58e1af416f252ce7b9457a1',
+    'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -90,6 +91,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '6f89dff66b2a1378d60cadc4c883a5430bf4ded3d6b4051ce59f1b9978e3563f', // 7ea7b46b
     '19b7a1faa8f04e5cded20b9d592d86101fcb91fc2b4a4c97708ba79bca112dfd',
     '6d5e9770da66a73a61634b14b43c359ab4f26fe638fcca81f3be128d22d6c20d',
+    '2c4170094fb3e8439934123788be5fc62718994f84941631b9ac01169844014d',
   ],
   'text_search@1.1.0': [
     '7b344fe71bd48825638ce1f101e97d375d5ba0b91b59e4670d9e1fcf4d97efb9', // 7ea7b46b
@@ -99,6 +101,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '5c9bfbbdb5f5dcd743e03fcbf42e3dc9b4426643685d915d98b00edb952158b0', // 7ea7b46b
     '1203ed6abe243af8c9fe93366ba25d83e4532eda652f9e1128e4b3a910fbe4be',
     '620a76f2bda8461ff9d3a3ec4ad692452ad2d89f1e14b0a8c9551dd5719d0249',
+    'f16214f20538e7a017987370b2b2f8b28c12f6ac8bb7e6f899b1792a91f6defd',
   ],
 };
 

@@ -9,6 +9,7 @@ import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
 
 const name = '^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$';
+const headerName = '^[A-Za-z][A-Za-z0-9_-]{0,99}$';
 const recipientPattern = String.raw`^(\*|(\*@(\*\.)?|[^\s@<>,*]+@)[^\s@<>,*.]+(\.[^\s@<>,*.]+)*)$`;
 
 const endpoint = {
@@ -65,13 +66,11 @@ const ChannelSchema = Type.Union([
           '`smtps://user@mail.example.com`, or an smtp: URL, which uses STARTTLS if the server offers it. With a `secret`, STARTTLS is required unless the secret sets `plain: true`.',
       }),
       from: Type.String({ minLength: 3, maxLength: 300 }),
-      to: Type.Optional(
-        Type.Array(Type.String({ minLength: 3, maxLength: 300 }), {
-          minItems: 1,
-          maxItems: 50,
-          description: 'The recipients of alerts, and of a mail that does not set `to`.',
-        }),
-      ),
+      to: Type.Array(Type.String({ minLength: 3, maxLength: 300 }), {
+        maxItems: 50,
+        description:
+          'The recipients of alerts, and of a mail that does not set `to`. It may be empty.',
+      }),
       allow: Type.Optional(
         Type.Array(
           Type.String({
@@ -120,6 +119,25 @@ const ModelSchema = Type.Object(
       Type.Union([Type.Literal('max_tokens'), Type.Literal('max_completion_tokens')], {
         description:
           'The field of an OpenAI-style request that limits the tokens; default: `max_completion_tokens` for OpenAI’s hosts and reasoning models, otherwise `max_tokens`.',
+      }),
+    ),
+    secretHeader: Type.Optional(
+      Type.String({
+        pattern: headerName,
+        description:
+          'The header that carries the `secret` without a prefix, such as Azure’s `api-key`.',
+      }),
+    ),
+    headers: Type.Optional(
+      Type.Record(Type.String({ pattern: headerName }), Type.String({ pattern: '^[ -~]*$' }), {
+        ...closed,
+        description: 'Further headers of every request, such as `OpenAI-Project`.',
+      }),
+    ),
+    body: Type.Optional(
+      Type.Record(Type.String(), Type.Unknown(), {
+        description:
+          'Further fields of every request, such as `chat_template_kwargs`. A field that the call sets takes precedence.',
       }),
     ),
     price: Type.Optional(

@@ -38,7 +38,7 @@ export interface HttpSend {
    */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
   /** Ends the body after a chunk for which it returns true, although the server may send more. */
-  readonly isLastChunk?: (chunk: Uint8Array) => boolean;
+  readonly isLastChunk?: ((chunk: Uint8Array) => boolean) | undefined;
 }
 
 /** The outcome of an HTTP request. */

@@ -5,10 +5,12 @@ import {
   type Failure,
   failure,
   type Json,
+  type Mismatch,
   type Result,
   type TenantId,
   type TraceHeaders,
 } from '../../contracts/index.ts';
+import { printable } from '../printable.ts';
 import type { Effects, HostEffects } from './backends.ts';
 import type { CapabilityName } from './call-table.ts';
 
@@ -88,6 +90,10 @@ export const grantedOf = (asked: readonly string[], granted: readonly string[]) 
 /** Creates the failure for a call with invalid arguments. */
 export const malformed = (capability: CapabilityName, reason: string): Failure =>
   failure('HOST_CALL_INVALID', { capability, reason });
+
+/** Describes where an argument differs from its schema. */
+export const mismatchText = ({ pointer, found, expected }: Mismatch): string =>
+  printable(`${pointer || '/'}: found ${found}, expected ${expected}`, 500);
 
 /** Creates the failure for a call that exceeds its grant. */
 export const denied = (capability: CapabilityName, reason: string): Failure =>

@@ -17,7 +17,7 @@ import { type Capability, type CapabilityCall, malformed, resourceId } from './c
 import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
 import { guestCookies, guestResponse } from './http-response.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
-import { nextRequest } from './redirects.ts';
+import { nextRequest, withFinalUrl } from './redirects.ts';
 
 const TIMEOUT_MS = 10_000;
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}$/;
@@ -143,6 +143,7 @@ async function serveHttp(
       const cookies = request.listCookies && { cookies: guestCookies(reply, redact) };
       return success({
         ...response,
+        headers: withFinalUrl(headers, request),
         ...cookies,
         ...(next.value ? { next: { ...next.value } } : {}),
       });

@@ -3,7 +3,8 @@ import Type from 'typebox';
 import { closed, LIMITS } from '../../contracts/index.ts';
 
 const name = Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' });
-const id = Type.String({ minLength: 1, maxLength: 200 });
+/** Some gateways put a whole signature into an ID. */
+const id = Type.String({ minLength: 1 });
 const model = Type.String({ minLength: 1, maxLength: 64 });
 const text = Type.Optional(Type.String());
 const flag = Type.Optional(Type.Boolean());
@@ -57,6 +58,9 @@ const OpenAiFieldsSchema = Type.Object(
     prompt_cache_key: text,
     prompt_cache_retention: text,
     safety_identifier: text,
+    top_k: Type.Optional(Type.Integer()),
+    min_p: Type.Optional(Type.Number()),
+    repetition_penalty: Type.Optional(Type.Number()),
   },
   closed,
 );

@@ -4,7 +4,7 @@
  */
 
 import type { Static } from 'typebox';
-import { fits, type Json, type Result } from '../../contracts/index.ts';
+import { checker, type Json, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
 import {
   type ActionAttributes,
@@ -12,12 +12,13 @@ import {
   denied,
   grantedOf,
   malformed,
+  mismatchText,
   resourceId,
 } from './capability.ts';
 import { CompletionSchema, EmbeddingSchema } from './llm-request.ts';
 
-const isCompletion = fits(CompletionSchema);
-const isEmbedding = fits(EmbeddingSchema);
+const checkCompletion = checker(CompletionSchema);
+const checkEmbedding = checker(EmbeddingSchema);
 const MAX_TOKENS = 1_024;
 const TIMEOUT_MS = 60_000;
 
@@ -62,20 +63,9 @@ export const llm: Capability<'llm'> = {
       : undefined,
   lacks: 'models',
   refuse: ({ name, args: [given] }, { models, maxTokens: limit = Number.POSITIVE_INFINITY }) => {
-    if (name === 'llm.embed') {
-      if (!isEmbedding(given))
-        return malformed(
-          'llm',
-          'the argument must be { model, texts, dimensions?, user?, timeoutMs? }',
-        );
-      return models.includes(given.model) ? undefined : notGranted(given.model);
-    }
-    if (!isCompletion(given)) {
-      const reason =
-        'the argument must be { model, messages: [{ role, content }], tools?, mayCall?, maxTokens?, temperature?, stream?, timeoutMs? }, or have other options of CompletionRequest';
-      return malformed('llm', reason);
-    }
-    const { model, maxTokens = 0 } = given;
+    const checked = name === 'llm.embed' ? checkEmbedding(given) : checkCompletion(given);
+    if (!checked.ok) return malformed('llm', mismatchText(checked.mismatch));
+    const { model, maxTokens = 0 }: { model: string; maxTokens?: number } = checked.value;
     if (!models.includes(model)) return notGranted(model);
     return maxTokens > limit
       ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${limit}`)

@@ -5,6 +5,7 @@ import type { MailAddresses, MailAttachment, NotifyRequest } from '../../skill.t
 import { isWrappedBase64 } from '../base64.ts';
 import { printable } from '../printable.ts';
 import { parseMailbox } from '../services/mail-address.ts';
+import { mismatchText } from './capability.ts';
 
 const addresses = Type.Optional(
   Type.Union([Type.String(), Type.Array(Type.String(), { maxItems: LIMITS.mailRecipients })]),
@@ -46,10 +47,7 @@ export const addressList = (given: MailAddresses = []): readonly string[] =>
 /** Returns the request, or a description of what is wrong with it. */
 export function readNotifyRequest(given: Json | undefined): NotifyRequest | string {
   const checked = check(given);
-  if (!checked.ok) {
-    const { pointer, found, expected } = checked.mismatch;
-    return printable(`${pointer || '/'}: found ${found}, expected ${expected}`, 500);
-  }
+  if (!checked.ok) return mismatchText(checked.mismatch);
   const request = checked.value;
   for (const field of ADDRESS_FIELDS) {
     const invalid = addressList(request[field]).find((each) => !parseMailbox(each));

@@ -2,6 +2,7 @@
  * Builds the request that follows a redirect (RFC 9110, section 15.4). The loop runs in the guest's
  * `ctx`, so each hop is a separate host call that is checked, recorded and audited like the first.
  */
+import { isUtf8 } from 'node:buffer';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { isAmbiguous } from '../egress/egress.ts';
 import { type GuestRequest, REDIRECTS_MAX } from './http-request.ts';
@@ -24,16 +25,22 @@ export function nextRequest(
   from: URL,
   { status, headers }: { status: number; headers: Readonly<Record<string, string>> },
 ): Result<NextRequest | undefined> {
-  const { location } = headers;
-  if (request.redirect !== 'follow' || !FOLLOWED.includes(status) || location === undefined) {
+  if (
+    request.redirect !== 'follow' ||
+    !FOLLOWED.includes(status) ||
+    headers.location === undefined
+  ) {
     return success(undefined);
   }
+  // Node reads a header as Latin-1, but servers write a location in UTF-8.
+  const bytes = Buffer.from(headers.location, 'latin1');
+  const location = bytes.toString();
   const refused = (reason: string) =>
     failure('EGRESS_REFUSED', { url: location.slice(0, 200), reason });
   const hops = (request.hops ?? 0) + 1;
   if (hops > REDIRECTS_MAX)
     return refused(`redirect ${hops} exceeds the limit of ${REDIRECTS_MAX}`);
-  if (isAmbiguous(location))
+  if (!isUtf8(bytes) || isAmbiguous(location))
     return refused('the redirect location contains characters that must be percent-encoded');
   if (!URL.canParse(location, from.href))
     return refused('the redirect location is not a valid URL');
@@ -61,4 +68,12 @@ export function nextRequest(
     hops,
   };
   return success({ request: next, hasBody: body !== undefined && !becomesGet });
+}
+
+/** Names the last URL of a redirect in a header, because a skill's output schema may allow no further field. */
+export function withFinalUrl(
+  { 'skein-final-url': _forged, ...headers }: Readonly<Record<string, string>>,
+  { url, hops }: GuestRequest,
+): Record<string, string> {
+  return hops ? { ...headers, 'skein-final-url': url } : headers;
 }

@@ -41,7 +41,13 @@ export const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'h
  * non-ASCII.
  */
 const AMBIGUOUS = /[^\u0021-\u005b\u005d-\u007e]/;
-export const isAmbiguous = (text: string): boolean => AMBIGUOUS.test(text);
+/** Up to the start of the path. After it, spaces and letters are only percent-encoded. */
+const BEFORE_PATH = /^(?:https?:\/\/[^/?#]+)?\/(?!\/)/;
+
+export function isAmbiguous(text: string): boolean {
+  const [start = text] = BEFORE_PATH.exec(text) ?? [];
+  return AMBIGUOUS.test(start) || /[\p{Cc}\\]/u.test(text);
+}
 
 const refused = (url: string, reason: string): Failure =>
   failure('EGRESS_REFUSED', { url: url.slice(0, 200), reason });

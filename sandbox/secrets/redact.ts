@@ -33,6 +33,15 @@ export function redactor(values: readonly string[]): Redact {
   };
 }
 
+/** The characters that the encodings add to those of a secret. */
+const ENCODING_CHARACTER = /[a-z0-9+/_\\%&#;-]/i;
+
+/** Returns a test for the characters that can be a part of one of the secrets, in any known encoding. */
+export function secretCharacters(values: readonly string[]): (character: string) => boolean {
+  const own = new Set(values.join(''));
+  return (character) => own.size > 0 && (own.has(character) || ENCODING_CHARACTER.test(character));
+}
+
 /** Caches the forms of recently used secrets. */
 const known = new Map<string, readonly Form[]>();
 

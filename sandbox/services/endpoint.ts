@@ -36,6 +36,8 @@ export interface PostOptions {
   readonly signal?: AbortSignal | undefined;
   /** Receives the response body as it streams in, without redaction. */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
+  /** Stops reading the response after a chunk for which it returns true. */
+  readonly isLastChunk?: ((chunk: Uint8Array) => boolean) | undefined;
 }
 
 /**
@@ -74,6 +76,7 @@ export async function postJson(
     timeoutMs,
     maxBytes,
     onBody,
+    isLastChunk,
     secretIn: { name: header, prefix } = BEARER,
     signal = new AbortController().signal,
   }: PostOptions,
@@ -112,6 +115,7 @@ export async function postJson(
     timeoutMs,
     maxBytes,
     onBody,
+    isLastChunk,
     signal,
   });
   if (reply.kind === 'timeout') return failed(`no response within ${timeoutMs} ms`, true);

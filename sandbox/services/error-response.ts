@@ -20,14 +20,16 @@ export function statusFailure(
   const { message, code } = errorIn(body);
   const explanation = printable(message).trim().slice(0, 300);
   const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
-  if (status === 429)
+  // OpenAI reports a lack of credit with the status of a rate limit, but waiting does not help.
+  const lacksCredit = code === 'insufficient_quota';
+  if (status === 429 && !lacksCredit)
     return failure('SERVICE_BUSY', {
       service,
       ...retryAfter,
       ...(explanation ? { reason: explanation } : {}),
     });
   const reason = explanation ? `${summary}: ${explanation}` : summary;
-  if (isRetryableStatus(status))
+  if (isRetryableStatus(status) && !lacksCredit)
     return failure('SERVICE_FAILED', { service, reason, ...retryAfter });
   const serviceCode = typeof code === 'string' && /^[\w.-]{1,100}$/.test(code) ? code : undefined;
   return failure('SERVICE_REFUSED', {
@@ -54,5 +56,15 @@ function errorIn(body: string): { readonly message: string; readonly code?: unkn
   const found = [Object(error).message, message, error, detail, first].find(
     (each) => typeof each === 'string',
   );
-  return { message: found ?? '', code: Object(error).code ?? code };
+  // Mistral and other servers that use FastAPI list the invalid fields.
+  const fields: unknown = Object(message).detail ?? detail;
+  return {
+    message: found ?? (Array.isArray(fields) ? fields.map(fieldError).join('; ') : ''),
+    code: Object(error).code ?? code,
+  };
+}
+
+function fieldError(given: unknown): string {
+  const { loc = [], msg = '' } = Object(given);
+  return `${[loc].flat().join('.')}: ${msg}`;
 }

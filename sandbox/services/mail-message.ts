@@ -14,7 +14,7 @@ const mailboxesOf = (addresses: readonly string[] = []): Mailbox[] =>
 
 /** Fails with CAPABILITY_DENIED or SERVICE_REFUSED. */
 export async function mailOf(channel: MailChannel, note: Note): Promise<Result<SendMailOptions>> {
-  const { from, to: defaults = [], allow = [] } = channel;
+  const { from, to: defaults, allow = [] } = channel;
   const [to, cc, bcc] = [mailboxesOf(note.to), mailboxesOf(note.cc), mailboxesOf(note.bcc)];
   const named = [...to, ...cc, ...bcc];
   const { default: parseHeader } = await import('nodemailer/lib/addressparser');

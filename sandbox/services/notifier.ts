@@ -22,7 +22,17 @@ export interface NotifierParts extends ServiceParts {
 
 /** Standard Webhooks recommends 15 to 30 s. */
 const TIMEOUT_MS = 30_000;
-const ANSWER_BYTES = 64 * 1024;
+/** Only the start of a response is read, for the reason of an error. The status alone decides. */
+const REASON_BYTES = 64 * 1024;
+
+function readingTheStart() {
+  let bytes = 0;
+  const isLastChunk = ({ length }: Uint8Array): boolean => {
+    bytes += length;
+    return bytes >= REASON_BYTES;
+  };
+  return { isLastChunk, maxBytes: LIMITS.hostCallResultBytes };
+}
 
 const nothing = (posted: Result<string>): Result<null> => (posted.ok ? success(null) : posted);
 /** https://docs.slack.dev/messaging/formatting-message-text#escaping */
@@ -81,7 +91,7 @@ export class Notifier implements Notify {
       return success(null);
     }
     if ('smtp' in channel) return this.#mailer.send(channel, note, signal);
-    const terms = { timeoutMs: TIMEOUT_MS, maxBytes: ANSWER_BYTES, signal };
+    const terms = { timeoutMs: TIMEOUT_MS, ...readingTheStart(), signal };
     if ('slack' in channel) {
       const url = this.#parts.secrets.find(channel.slack);
       if (!url.ok) return url;

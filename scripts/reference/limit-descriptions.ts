@@ -58,7 +58,7 @@ export const DESCRIBED_LIMITS: Readonly<
       '`resources.outputBytes` in skill.json',
     ],
     hostCallResultBytes: [
-      'Result of a host call; an HTTP or model response may have half as much',
+      'Result of a host call other than a file or embeddings; an HTTP response or a completion may have half as much',
       'EGRESS_TOO_LARGE',
     ],
     fileBytes: ['One read of a file', 'FILE_TOO_LARGE'],

@@ -78,7 +78,7 @@ export default async function askModel(
     usage.outputTokens += answer.usage.outputTokens;
     const isIncomplete =
       answer.refusal !== undefined || /^(length|content_filter)$/.test(`${answer.finishReason}`);
-    if (isIncomplete && input.acceptIncomplete) return { ...answer, usage };
+    if (input.acceptIncomplete && (isIncomplete || answer.calls)) return { ...answer, usage };
     const { value, fault } = parseAnswer(
       answer,
       schema,
@@ -142,7 +142,24 @@ const LAST_TURN =
   'No more tools can be used. Answer now with what you know, and say what was left undone.';
 
 const schemaPrompt = (schema: Schema): string =>
-  `Your answer is read by a program: it is JSON, without any other text, that fits this schema: ${JSON.stringify(schema)}`;
+  `Your answer is read by a program: it is JSON, without any other text, that fits this schema: ${JSON.stringify(inOrder(schema))}`;
+
+/** A model writes fields in the schema's order, which a stored plan keeps only in `required`. */
+function inOrder(schema: Schema): Schema {
+  if (typeOf(schema) !== 'object') return schema;
+  const { properties, required = [], items, anyOf } = schema;
+  const rank = (name: string): number =>
+    required.includes(name) ? required.indexOf(name) : required.length;
+  const fields = Object.entries(properties ?? {}).sort(([one], [other]) => rank(one) - rank(other));
+  return {
+    ...schema,
+    ...(properties && {
+      properties: Object.fromEntries(fields.map(([name, part]) => [name, inOrder(part)])),
+    }),
+    ...(items && { items: inOrder(items) }),
+    ...(anyOf && { anyOf: anyOf.map(inOrder) }),
+  };
+}
 
 /** Turns earlier tool-call rounds into messages. The oldest results are truncated first. */
 function conversation(turns: { said: Answer; gave: unknown[] }[]): ModelMessage[] {

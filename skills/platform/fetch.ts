@@ -93,7 +93,8 @@ export class Headers {
   delete = (name: string): void => {
     for (const each of [this.#values, this.#secrets]) each.delete(String(name).toLowerCase());
   };
-  getSetCookie = (): string[] => [this.get('set-cookie') ?? []].flat();
+  /** A comma separates two cookies only before a name, and not within a date. */
+  getSetCookie = (): string[] => this.get('set-cookie')?.split(/, (?=[^\s,;=]+=)/) ?? [];
   forEach(each: (value: string, name: string, headers: Headers) => void, self?: unknown): void {
     for (const [name, value] of this) each.call(self, value, name, this);
   }
@@ -336,8 +337,11 @@ export class Response extends Body {
   }
 
   clone(): Response {
-    const { status, statusText, headers, url } = this;
-    return Object.assign(new Response(this.kept, { status, statusText, headers }), { url });
+    const { status, statusText, headers, url, redirected } = this;
+    return Object.assign(new Response(this.kept, { status, statusText, headers }), {
+      url,
+      redirected,
+    });
   }
 }
 
@@ -358,8 +362,15 @@ export async function fetch(
   const left = Promise.withResolvers<never>();
   signal?.addEventListener('abort', () => left.reject(signal.reason), { once: true });
   const response = await (signal ? Promise.race([asked, left.promise]) : asked);
-  const { status, headers } = response;
+  const { status } = response;
+  const { 'skein-final-url': finalUrl, ...headers } = response.headers;
   if (redirect === 'error' && status >= 300 && status < 400)
-    throw new DOMException('it was sent elsewhere', 'NetworkError');
-  return Object.assign(new Response(receivedContent(response), { status, headers }), { url });
+    throw new DOMException(
+      `${url} redirects, and the request sets redirect: 'error'`,
+      'NetworkError',
+    );
+  return Object.assign(new Response(receivedContent(response), { status, headers }), {
+    url: finalUrl ?? url,
+    redirected: finalUrl !== undefined,
+  });
 }

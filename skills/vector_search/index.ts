@@ -19,7 +19,7 @@ interface Found {
 const PASSAGE_CHARACTERS = 600;
 const PASSAGES_MAX = 1_000;
 const BATCH_SIZE = 100;
-/** The vectors of one call must fit into 1 MiB. */
+/** Bounds the memory that the vectors of one call take. */
 const BATCH_NUMBERS = 65_000;
 
 /** Ranks texts by the embeddings of their passages, so synonyms match too. */

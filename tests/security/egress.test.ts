@@ -5,10 +5,12 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { DEFAULT_TENANT } from '../../contracts/index.ts';
 import { realClock } from '../../host/clock.ts';
 import { realHttpClient } from '../../host/http-client.ts';
 import { SecretStore } from '../../sandbox/secrets/secret-store.ts';
 import { postJson } from '../../sandbox/services/endpoint.ts';
+import { Notifier } from '../../sandbox/services/notifier.ts';
 import { refusingHost } from '../support/own-addresses.ts';
 import { type AttackOptions, handlerOf, sandboxHarness } from '../support/sandbox.ts';
 
@@ -25,6 +27,8 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   const { method, url, headers } = request;
   seen.push({ ...(method ? { method } : {}), ...(url ? { url } : {}), headers, body });
   if (url === '/slow') return;
+  if (url === '/unescaped')
+    response.writeHead(302, { location: Buffer.from('/Mü 1').toString('latin1') });
   if (url === '/empty') return void response.end();
   const [, hops, status] = /^\/hops\/(\d+)\/(\d+)$/.exec(url ?? '') ?? [];
   if (Number(hops) > 0)
@@ -66,6 +70,23 @@ describe('egress', () => {
     expect(sent.result).toMatchObject({ value: { body: 'answer to hi' } });
     const refused = await world.attack(request({ ...upload, body: 'hi there' }), granted(true));
     expect(refused.result).toMatchObject({ error: { code: 'HOST_CALL_INVALID' } });
+  });
+
+  test('percent-encodes spaces and letters after the host, and names the last URL of a redirect', async () => {
+    await world.attack(request({ url: `http://${origin}/Mü?q=a b` }), granted(true));
+    expect(seen.at(-1)?.url).toBe('/M%C3%BC?q=a%20b');
+    const source = request({ url: `http://${origin}/unescaped`, redirect: 'follow' });
+    expect((await world.attack(source, granted(true))).result).toMatchObject({
+      value: { headers: { 'skein-final-url': `http://${origin}/M%C3%BC%201` } },
+    });
+  });
+
+  test('a webhook has succeeded whatever the size of its response', async () => {
+    const channels = { hook: { url: `http://${origin}/large`, privateAddresses: true } };
+    const parts = { http: realHttpClient, secrets: new SecretStore({ env: {} }), clock: realClock };
+    const note = { channel: 'hook', subject: 's', text: 't', tenant: DEFAULT_TENANT, skill: 'a' };
+    const sent = await new Notifier({ ...parts, channels, log() {} }).send(note);
+    expect(sent).toEqual({ ok: true, value: null });
   });
 
   test('sends a body over 1 MiB only if both maxBytes and outputBytes allow it', async () => {

@@ -109,6 +109,33 @@ it('gives fetch the exact bytes of binary and transcoded responses', async () =>
   expect(result).toEqual({ ok: true, value: ['4dfc', '4dfc', 'Mü', '4dfc'] });
 });
 
+it('gives fetch the last URL of a redirect, and each cookie', async () => {
+  const source = await moduleOf(`
+    const responses = [await fetch('https://api.test/old'), await fetch('https://api.test/new')];
+    return responses.map((each) => [each.clone().url, each.redirected, each.headers.getSetCookie()]);`);
+  const http = { hosts: ['api.test'], methods: ['GET' as const] };
+  const cookies = ['a=1; Expires=Wed, 21 Oct 2026 07:28:00 GMT', 'b=2'];
+  const headers = {
+    'set-cookie': cookies.join(', '),
+    'skein-final-url': 'forged',
+    location: '/new',
+  };
+  const client: HttpClient = {
+    resolve: async () => ['93.184.215.14'],
+    send: async ({ path }) => {
+      return { kind: 'answered', status: path === '/old' ? 302 : 200, headers, body: '', bytes: 0 };
+    },
+  };
+  const { result } = await world.attack(source, {
+    resources,
+    grants: { http },
+    effects: { http: client },
+    manifest: { capabilities: { http } },
+  });
+  const value = [true, false].map((redirected) => ['https://api.test/new', redirected, cookies]);
+  expect(result).toEqual({ ok: true, value });
+});
+
 it('sends the exact bytes of a binary body, and a form with a file as multipart', async () => {
   const source = await moduleOf(`
     const bytes = new Uint8Array([0, 255, 13, 7]);

@@ -12,8 +12,10 @@ import { ChatSchema } from './openai/chat-request.ts';
 import { EmbedSchema, embedTexts, VectorsSchema } from './openai/embeddings.ts';
 import { openAiError } from './openai/errors.ts';
 import { listModels, ModelSchema } from './openai/models.ts';
+import { createResponse, ResponseSchema } from './openai/responses.ts';
+import { ResponseRequestSchema } from './openai/responses-request.ts';
 
-const OPENAI_PATHS = /^\/v1\/(chat|models|embeddings)\b/;
+const OPENAI_PATHS = /^\/v1\/(chat|responses|models|embeddings)\b/;
 
 const OPERATIONS: readonly Operation[] = [
   operation('listModels', {
@@ -55,6 +57,18 @@ const OPERATIONS: readonly Operation[] = [
     mayStream: true,
     maxBodyBytes: INPUT_BYTES,
     handle: completeChat,
+  }),
+  operation('createResponse', {
+    method: 'POST',
+    path: '/v1/responses',
+    role: 'runner',
+    status: 200,
+    summary: 'Creates a model response (OpenAI-compatible).',
+    body: ResponseRequestSchema,
+    answer: ResponseSchema,
+    mayStream: true,
+    maxBodyBytes: INPUT_BYTES,
+    handle: createResponse,
   }),
   operation('embedTexts', {
     method: 'POST',

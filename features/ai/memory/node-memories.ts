@@ -15,6 +15,7 @@ import {
 import type { Cluster, EffectSettings, NodeOptions } from '../../../runtime/index.ts';
 import type { Models } from '../../../sandbox/index.ts';
 import { memoryState, openSqliteState } from '../../../store/index.ts';
+import { embeddingResult } from '../models/embedding-result.ts';
 import { AgentMemories, type Embedder } from './agent-memories.ts';
 import type { TextWork } from './text-work.ts';
 
@@ -92,7 +93,7 @@ export function withOffline(
       const vectors = made.value.map((vector) =>
         Array.from(vector, (value) => Number(value.toPrecision(5))),
       );
-      return success({ model: embedder.name, vectors, usage: { inputTokens: 0 } });
+      return embeddingResult(asked, { model: embedder.name, vectors, usage: { inputTokens: 0 } });
     },
   };
 }

@@ -86,11 +86,11 @@ function callsOf(answer: ProviderAnswer, { model, acceptIncomplete }: Completion
     const isEmpty = /^\s*(\{\})?\s*$/.test(text);
     const read = isEmpty && mayBeCut ? undefined : parseArguments(isEmpty ? '{}' : text);
     const parsed = read && (isEmpty || isStorable(JSON.parse(text))) ? read : undefined;
-    const partial = mayBeCut && acceptIncomplete ? text : undefined;
-    const input = parsed ? parsed.input : partial;
+    const unparsed = !parsed && acceptIncomplete ? text : undefined;
+    const input = parsed ? parsed.input : unparsed;
     // The message's own data travels with its first call, so a skill only has to send the calls back.
     const message = at === 0 ? answer.extra : undefined;
-    const fields = withoutUnset({ message, call: extra, arguments: parsed?.verbatim });
+    const fields = withoutUnset({ message, call: extra, arguments: parsed?.verbatim ?? unparsed });
     const data = parseKeepingDigits(JSON.stringify(fields)) as object;
     const hasData = Object.keys(data).length > 0 && isStorable(data);
     return {

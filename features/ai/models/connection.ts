@@ -35,6 +35,18 @@ export interface Dialect {
   readonly normalize: (value: Record<string, unknown>) => boolean;
 }
 
+/** Adds the operator's headers. Both the operator and the SDK may ask for beta features. */
+function withConfigured(
+  own: Readonly<Record<string, string>>,
+  { headers = {} }: LlmModel,
+): Record<string, string> {
+  const all = new Headers(own);
+  for (const [name, value] of Object.entries(headers))
+    if (name.toLowerCase() === 'anthropic-beta') all.append(name, value);
+    else all.set(name, value);
+  return Object.fromEntries(all);
+}
+
 export class ModelConnection {
   readonly #options: ConnectionOptions;
   readonly #parts: ServiceParts;
@@ -71,15 +83,21 @@ export class ModelConnection {
 
   /** Sends the request and returns the redacted body. On failure, sets `failure` and rejects. */
   async post(
-    body: string,
+    json: string,
     ownHeaders: Readonly<Record<string, string>> = {},
     onBody?: (chunk: Uint8Array) => void,
   ): Promise<string> {
     const { service, settings, timeoutMs, maxBytes, traceHeaders, signal: given } = this.#options;
-    const headers = { ...traceHeaders, ...ownHeaders };
+    const headers = { ...traceHeaders, ...withConfigured(ownHeaders, settings) };
     const signal = AbortSignal.any([this.#closed.signal, ...(given ? [given] : [])]);
-    const key = settings.api === 'anthropic' ? { secretIn: { name: 'x-api-key', prefix: '' } } : {};
-    const options = { ...key, body, headers, timeoutMs, maxBytes, signal, onBody };
+    const name = settings.secretHeader ?? (settings.api === 'anthropic' ? 'x-api-key' : undefined);
+    const key = name === undefined ? {} : { secretIn: { name: name.toLowerCase(), prefix: '' } };
+    const body = settings.body
+      ? JSON.stringify({ ...settings.body, ...Object(parseVerbatim(json)) })
+      : json;
+    // Some servers keep the connection open after the last event.
+    const isLastChunk = (): boolean => this.isDone;
+    const options = { ...key, body, headers, timeoutMs, maxBytes, signal, onBody, isLastChunk };
     const posted = await postJson(service, settings, options, this.#parts);
     if (posted.ok) return posted.value;
     if (this.#closed.signal.aborted) throw new Error('the connection was closed');

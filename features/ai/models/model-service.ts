@@ -3,10 +3,8 @@ import {
   type Failure,
   failure,
   type Json,
-  LIMITS,
   type LlmModel,
   type Result,
-  success,
 } from '../../../contracts/index.ts';
 import type {
   Completion,
@@ -18,6 +16,7 @@ import type {
 import { RateLimiter, redactor, type ServiceParts } from '../../../sandbox/index.ts';
 import { resultOf, tokensOf, usageOf } from './completion-result.ts';
 import { ANSWER_BYTES, ModelConnection, STREAM_BYTES } from './connection.ts';
+import { embeddingResult } from './embedding-result.ts';
 import { PROVIDERS } from './provider.ts';
 import { WordStream } from './word-stream.ts';
 
@@ -26,11 +25,8 @@ export interface ModelsParts extends ServiceParts {
   readonly onUse: (use: TokenUse) => void;
 }
 
-const RESULT_BYTES = LIMITS.hostCallResultBytes - 1_024;
-/** A number of seven significant digits takes at least this many bytes in a JSON list. */
-const NUMBER_BYTES = 10;
-/** The vectors of this many texts fit into a result even at 4,096 dimensions. */
-const TEXTS_THAT_FIT = 16;
+/** Holds 100 vectors of 10,000 dimensions, even with indentation. */
+const EMBEDDING_BYTES = 32 * 1024 * 1024;
 
 /** Embeddings have at most seven significant digits. */
 const shortened = (vector: readonly number[]): number[] =>
@@ -42,8 +38,6 @@ const serviceOf = (model: string): string => `model ${model}`;
 export class ModelService implements Models {
   readonly #parts: ModelsParts;
   readonly #rateLimiters: ReadonlyMap<string, RateLimiter>;
-  /** The size of one vector of each model's default length, as last seen. */
-  readonly #vectorBytes = new Map<string, number>();
 
   constructor(parts: ModelsParts) {
     this.#parts = parts;
@@ -91,46 +85,28 @@ export class ModelService implements Models {
   }
 
   embed(asked: Embedding, signal?: AbortSignal): Promise<Result<Json>> {
-    const { model, texts, dimensions, tenant } = asked;
-    const tooMany = (vectorBytes: number, inputTokens: number): Failure =>
-      failure('SERVICE_REFUSED', {
-        service: serviceOf(model),
-        reason: `the vectors of ${texts.length} texts exceed ${RESULT_BYTES} bytes; send at most ${Math.floor((0.75 * RESULT_BYTES) / vectorBytes)} texts per call, or use the skill text_embed`,
-        status: 400,
-        usage: { inputTokens, outputTokens: 0 },
-      });
-    return this.#call(asked, { maxBytes: STREAM_BYTES, signal }, async (settings, connection) => {
-      if ((settings.api ?? 'openai') !== 'openai')
-        return connection.unsupported("the provider's API supports completions but not embeddings");
-      let vectorBytes = dimensions ? dimensions * NUMBER_BYTES : this.#vectorBytes.get(model);
-      // One text shows the size of a vector, so that the others are not paid for and then refused.
-      const mayNotFit = vectorBytes === undefined && texts.length > TEXTS_THAT_FIT;
-      const parts = mayNotFit ? [texts.slice(0, 1), texts.slice(1)] : [texts];
-      const result = { model, vectors: [] as number[][], usage: { inputTokens: 0 } };
-      const { vectors, usage } = result;
-      const client = await import('./openai.ts');
-      for (const part of parts) {
-        if (vectorBytes && vectorBytes * texts.length >= RESULT_BYTES)
-          return tooMany(vectorBytes, usage.inputTokens);
-        const answer = await client.embed(
-          { ...asked, texts: part },
-          settings.model ?? model,
-          connection,
-        );
-        if (answer.vectors.length !== part.length) return unexpectedResponse(model);
-        const inputTokens = tokensOf(answer.inputTokens, part);
+    const { model, texts, tenant } = asked;
+    return this.#call(
+      asked,
+      { maxBytes: EMBEDDING_BYTES, signal },
+      async (settings, connection) => {
+        if ((settings.api ?? 'openai') !== 'openai')
+          return connection.unsupported(
+            "the provider's API supports completions but not embeddings",
+          );
+        const client = await import('./openai.ts');
+        const answer = await client.embed(asked, settings.model ?? model, connection);
+        if (answer.vectors.length !== texts.length) return unexpectedResponse(model);
+        const inputTokens = tokensOf(answer.inputTokens, texts);
         this.#parts.onUse({ model, tenant, inputTokens, outputTokens: 0 });
-        usage.inputTokens += inputTokens;
-        result.model = answer.model ?? model;
-        vectors.push(...answer.vectors.map(shortened));
-        vectorBytes = JSON.stringify(vectors).length / vectors.length;
-        if (!dimensions) this.#vectorBytes.set(model, vectorBytes);
-      }
-      const bytes = JSON.stringify(vectors).length;
-      return bytes < RESULT_BYTES
-        ? success(result)
-        : tooMany(bytes / texts.length, usage.inputTokens);
-    });
+        const vectors = answer.vectors.map(shortened);
+        return embeddingResult(asked, {
+          model: answer.model ?? model,
+          vectors,
+          usage: { inputTokens },
+        });
+      },
+    );
   }
 
   /** Admits a call and gives it a connection, which is closed afterwards. Never rejects. */

@@ -63,6 +63,9 @@ export class OpenAiDialect implements Dialect {
     const [choice] = response.choices;
     // This is Mistral's term for a full context.
     if (choice?.finish_reason === 'model_length') choice.finish_reason = 'length';
+    // Gemini appends the filter's name.
+    if (choice?.finish_reason?.startsWith?.('content_filter'))
+      choice.finish_reason = 'content_filter';
     // An answer that was filtered or cut off may have no message at all.
     if (/^(content_filter|length)$/.test(`${choice?.finish_reason}`) && choice && !choice.delta)
       choice.message ??= {};

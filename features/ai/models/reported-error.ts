@@ -17,7 +17,7 @@ const STATUSES: ReadonlyMap<unknown, number> = new Map([
 ]);
 
 /** These finish reasons mean that the provider abandoned the answer. */
-const INTERRUPTIONS: readonly unknown[] = ['error', 'insufficient_system_resource'];
+const INTERRUPTION = /^(error|abort|insufficient_system_resource)$|^function_call_filter|MALFORMED/;
 
 /** Gemini wraps an error in a list, vLLM sends it bare, and OpenRouter puts it into the choice. */
 function errorIn(value: Readonly<Record<string, unknown>>): unknown {
@@ -25,7 +25,7 @@ function errorIn(value: Readonly<Record<string, unknown>>): unknown {
   if (body.error) return body.error;
   if (body.object === 'error' || body.type === 'error') return body;
   const { error, finish_reason: reason } = Object(body.choices?.[0]);
-  return error || (INTERRUPTIONS.includes(reason) && `the answer ended with the reason ${reason}`);
+  return error || (INTERRUPTION.test(`${reason}`) && `the answer ended with the reason ${reason}`);
 }
 
 /** Takes a response body or one event of a stream. */

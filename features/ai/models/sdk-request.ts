@@ -8,6 +8,7 @@ import type {
 import type { Completion } from '../../../sandbox/index.ts';
 import type { ModelMessage, ToolCall } from '../../../skill.ts';
 import { extraFields, withoutUnset } from './fields.ts';
+import { inOrder } from './property-order.ts';
 import type { Fields } from './provider.ts';
 import { parseArguments, parseVerbatim } from './verbatim-json.ts';
 
@@ -33,8 +34,12 @@ export function callOptionsOf(
     presencePenalty: request.presencePenalty || undefined,
     seed: request.seed,
     stopSequences: request.stop?.length ? [...request.stop] : undefined,
-    responseFormat: format,
-    tools: tools.map(({ input, ...tool }) => ({ type: 'function', ...tool, inputSchema: input })),
+    responseFormat: inOrder(format),
+    tools: tools.map(({ input, ...tool }) => ({
+      type: 'function',
+      ...tool,
+      inputSchema: inOrder(input),
+    })),
     toolChoice: tools.length > 0 ? toolChoiceOf(request) : undefined,
   }) as LanguageModelV4CallOptions;
 }

@@ -1,24 +1,13 @@
 /**
- * Passes streamed text on in whole words, so that a secret split across chunks is still redacted.
- * The work is linear in the input, however the provider splits it.
+ * Passes streamed text on in whole words, so that a secret split across chunks is still redacted. A
+ * word ends at any character that no secret can contain. The work is linear in the input, however
+ * the provider splits it.
  */
-import { redactor } from '../../../sandbox/index.ts';
-
-/** Most secrets are printable ASCII without spaces, so any other character ends a word. */
-const endsWord = (code: number): boolean => code < 0x21 || code > 0x7e;
-
-/** Returns the index after the last character that ends a word, or 0 if there is none. */
-function endOfWords(text: string): number {
-  let at = text.length;
-  // The first half of a surrogate pair waits for the second.
-  if (/[\ud800-\udbff]/.test(text.slice(-1))) at--;
-  while (at > 0 && !endsWord(text.charCodeAt(at - 1))) at--;
-  return at;
-}
+import { redactor, secretCharacters } from '../../../sandbox/index.ts';
 
 export class WordStream {
   readonly #redact: (text: string) => string;
-  readonly #isSilent: boolean;
+  readonly #continuesWord: (character: string) => boolean;
   readonly #onText: (text: string, at: number) => void;
   /** The parts of the incomplete word. */
   readonly #word: string[] = [];
@@ -26,15 +15,16 @@ export class WordStream {
   #emitted = 0;
 
   constructor(secrets: readonly string[], onText: (text: string, at: number) => void) {
-    // A secret of several words could leak word by word, so in that case nothing is emitted.
-    this.#isSilent = secrets.some((value) => [...value].some((one) => endsWord(one.charCodeAt(0))));
+    this.#continuesWord = secretCharacters(secrets);
     this.#redact = redactor(secrets);
     this.#onText = onText;
   }
 
   take(text: string): void {
-    if (this.#isSilent) return;
-    const end = endOfWords(text);
+    let end = text.length;
+    // The first half of a surrogate pair waits for the second.
+    if (/[\ud800-\udbff]/.test(text.slice(-1))) end--;
+    while (end > 0 && this.#continuesWord(text.charAt(end - 1))) end--;
     if (end > 0) this.#emit(text.slice(0, end));
     this.#word.push(text.slice(end));
   }

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import OpenAI from 'openai';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
 import { SkeinClient } from '../../../client.ts';
@@ -325,6 +325,133 @@ it('returns refusals and truncated tool calls as successes, as OpenAI does', asy
   expect(cut.choices).toMatchObject([{ finish_reason: 'length', message: { tool_calls } }]);
 });
 
+it('relays an unusable tool call after one request, and takes a long ID back', async () => {
+  const tool_calls = [
+    { id: 'a'.repeat(3_000), type: 'function', function: { name: 'weather', arguments: '{bad' } },
+    { id: 'b', type: 'function', function: { name: 'unknown', arguments: '{}' } },
+  ] as const;
+  script({ tool_calls }, 'tool_calls');
+  const before = asked.length;
+  const { choices } = await client.chat.completions.create({ ...chat, tools: [weather] });
+  expect(choices).toMatchObject([{ finish_reason: 'tool_calls', message: { tool_calls } }]);
+  expect(asked).toHaveLength(before + 1);
+  const results = tool_calls.map(({ id }) => ({
+    role: 'tool' as const,
+    tool_call_id: id,
+    content: 'no',
+  }));
+  const messages = [...chat.messages, ...choices.map(({ message }) => message), ...results];
+  await client.chat.completions.create({ ...chat, messages });
+  expect(asked.at(-1)?.messages.slice(2)).toEqual(results);
+});
+
+it('keeps the order of the properties of a schema', async () => {
+  const properties = { reasoning: { type: 'object', properties: { z: {}, a: {} } }, answer: {} };
+  const schema = { type: 'object', properties };
+  const tools = [{ type: 'function', function: { name: 'weather', parameters: schema } }] as const;
+  const response_format = { type: 'json_schema', json_schema: { name: 'a', schema } } as const;
+  await client.chat.completions.create({ ...chat, tools: [...tools], response_format });
+  const sent = JSON.stringify(asked.at(-1));
+  expect(sent.match(/"(reasoning|z|a|answer)":\{/g)?.join('')).toBe(
+    '"reasoning":{"z":{"a":{"answer":{'.repeat(2),
+  );
+  expect(sent).not.toContain('skein');
+});
+
+it('takes a prompt of 3 MB', FULL, async () => {
+  script({ content: 'read' });
+  const messages = [{ role: 'user' as const, content: 'word '.repeat(600_000) }];
+  const { choices } = await client.chat.completions.create({ ...chat, messages });
+  expect(choices).toMatchObject([{ message: { content: 'read' } }]);
+});
+
+describe('the Responses API', () => {
+  const tools = [{ type: 'function', name: 'weather', parameters: {}, strict: true } as const];
+  const question = { role: 'user', content: 'hello' } as const;
+
+  it('answers with and without streaming, and passes its options on', async () => {
+    const request = { model: 'small', input: 'hello', instructions: 'Be kind.' };
+    const options = {
+      max_output_tokens: 9,
+      top_p: 0.5,
+      text: { format: { type: 'json_object' } },
+    } as const;
+    expect(await client.responses.create({ ...request, ...options })).toMatchObject({
+      status: 'completed',
+      output_text: 'you said hello',
+      usage: { input_tokens: 9, output_tokens: 4 },
+    });
+    expect(asked.at(-1)).toMatchObject({
+      messages: [{ role: 'system', content: 'Be kind.' }, question],
+      max_tokens: 9,
+      top_p: 0.5,
+      response_format: { type: 'json_object' },
+    });
+    let text = '';
+    const stream = client.responses
+      .stream(request)
+      .on('response.output_text.delta', ({ delta }) => {
+        text += delta;
+      });
+    expect((await stream.finalResponse()).output).toMatchObject([{ content: [{ text }] }]);
+    expect(text).toBe('you said hello');
+  });
+
+  it('continues after a tool call in each way that clients use, with its signature', async () => {
+    const call = { id: 'a', type: 'function', function: { name: 'weather', arguments: '{}' } };
+    const tool_calls = [{ ...call, extra_content: { google: { thought_signature: 'signed' } } }];
+    const said = { content: 'Looking.', reasoning_content: 'I think', tool_calls };
+    script(said, 'tool_calls');
+    const first = { model: 'small', tools, input: [question], instructions: 'Be kind.' };
+    const { id, output } = await client.responses.stream(first).finalResponse();
+    expect(output).toMatchObject([{ type: 'message' }, { call_id: 'a', arguments: '{}' }]);
+    const result = { type: 'function_call_output', call_id: 'a', output: '-3' } as const;
+    const references = output.map((item) => ({ type: 'item_reference', id: item.id }));
+    for (const next of [
+      { previous_response_id: id, input: [result] },
+      { input: [question, ...output, result] },
+      { input: [question, ...references, result] },
+    ]) {
+      await client.responses.create({ model: 'small', tools, ...(next as object) });
+      expect(asked.at(-1)?.messages).toMatchObject([
+        question,
+        said,
+        { role: 'tool', content: '-3' },
+      ]);
+    }
+  });
+
+  it('reports a refusal, a truncated answer and a broken stream', async () => {
+    const request = { model: 'small', input: 'hello' };
+    script({ content: null, refusal: 'no' });
+    expect((await client.responses.stream(request).finalResponse()).output).toMatchObject([
+      { content: [{ type: 'refusal', refusal: 'no' }] },
+    ]);
+    script({ content: 'I wou' }, 'length');
+    expect(await client.responses.create(request)).toMatchObject({
+      status: 'incomplete',
+      incomplete_details: { reason: 'max_output_tokens' },
+    });
+    const broken = client.responses.stream({ ...request, input: 'half' });
+    await expect(broken.finalResponse()).rejects.toThrow('ended early');
+  });
+
+  it('refuses what it cannot honour, and the responses of another tenant', async () => {
+    const { id } = await client.responses.create({ model: 'small', input: 'hello' });
+    const key = valueIn(keys.create({ ...keyOptions, name: 'stranger', tenant: 'eve' }));
+    const stranger = client.withOptions({ apiKey: key });
+    for (const [fields, text] of [
+      [{ previous_response_id: id }, 'previous_response_id'],
+      [{ background: true }, 'background'],
+      [{ tools: [{ type: 'web_search' }] }, 'tools'],
+      [{ input: [{ role: 'user', content: [{ type: 'input_image' }] }] }, 'input_image'],
+    ] as const)
+      await expect(
+        stranger.responses.create({ model: 'small', input: 'hello', ...(fields as object) }),
+      ).rejects.toMatchObject({ status: 400, message: expect.stringContaining(text) });
+  });
+});
+
 it('lets a client send reasoning and signatures back', async () => {
   const call = { id: 'a', type: 'function', function: { name: 'weather', arguments: '{}' } };
   const tool_calls = [{ ...call, extra_content: { google: { thought_signature: 'signed' } } }];
@@ -405,7 +532,7 @@ it('ask_model sends one system message and no user message after a tool result',
   const calls = [{ id: 'a', tool: 'weather', input: {} }];
   const input = {
     model: 'small',
-    schema: { type: 'object' },
+    schema: { type: 'object', properties: { why: {}, answer: {} }, required: ['why', 'answer'] },
     messages: [{ role: 'system', content: 'Be kind.' }, ...chat.messages],
     tools: [{ name: 'weather', description: '', input: { type: 'object' } }],
     turns: [{ said: { text: '', calls }, gave: [-3] }],
@@ -413,10 +540,10 @@ it('ask_model sends one system message and no user message after a tool result',
   };
   const grants = { llm: { models: ['small'] } };
   const run = () => node.execute({ target: { kind: 'skill', skill: 'ask_model' }, input, grants });
-  script({ content: '{}' });
+  script({ content: '{"why":1,"answer":2}' });
   expect(await run()).toMatchObject({ ok: true });
   expect(asked.at(-1)?.messages).toMatchObject([
-    { role: 'system', content: expect.stringMatching(/JSON.*Be kind/s) },
+    { role: 'system', content: expect.stringMatching(/JSON.*"why":.*"answer":.*Be kind/s) },
     { role: 'user' },
     { role: 'assistant' },
     { role: 'tool', content: expect.stringMatching(/^-3.*No more tools/s) },

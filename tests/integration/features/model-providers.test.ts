@@ -11,9 +11,7 @@ import type { Completion } from '../../../sandbox/index.ts';
 import { SecretStore } from '../../../sandbox/secrets/secret-store.ts';
 
 const KEY = 'sk-1234567890abcdef';
-let reply: { body: string; status?: number; headers?: Record<string, string> };
-/** Bodies to respond with before `reply`. */
-const earlier: string[] = [];
+let reply: { body: string; status?: number; headers?: Record<string, string>; staysOpen?: true };
 let sent: {
   text: string;
   body: Record<string, unknown>;
@@ -23,7 +21,8 @@ let sent: {
 const server = createServer(async (request, response) => {
   const text = await readText(request);
   sent.push({ text, body: JSON.parse(text), headers: request.headers, path: request.url });
-  response.writeHead(reply.status ?? 200, reply.headers).end(earlier.shift() ?? reply.body);
+  response.writeHead(reply.status ?? 200, reply.headers).write(reply.body);
+  if (!reply.staysOpen) response.end();
 });
 beforeAll(() => new Promise<void>((ready) => void server.listen(0, '127.0.0.1', ready)));
 afterAll(() => void server.close());
@@ -98,6 +97,26 @@ describe('a request', () => {
     valueIn(await ask({}, settings));
     const limits = Object.entries(sent[0]?.body ?? {}).filter(([name]) => name.startsWith('max_'));
     expect(limits).toEqual([[field, 50]]);
+  });
+
+  it('has the headers and fields that the operator adds', async () => {
+    respond(chat({ content: 'yes' }));
+    const settings = { secret: 'key', secretHeader: 'API-Key', headers: { 'X-Team': 'a' } };
+    valueIn(await ask({}, { ...settings, body: { top_k: 5, max_tokens: 9_999 } }));
+    expect(sent).toMatchObject([
+      { headers: { 'api-key': KEY, 'x-team': 'a' }, body: { top_k: 5, max_tokens: 50 } },
+    ]);
+    expect(sent[0]?.headers.authorization).toBeUndefined();
+  });
+
+  it.each([
+    [{ answer: {}, note: {}, reasoning: {} }, '"reasoning":{},"answer":{},"note":{}'],
+    [{ note: {}, answer: {}, reasoning: {} }, '"note":{},"answer":{},"reasoning":{}'],
+  ])('sends the properties %j as %s', async (properties, text) => {
+    respond(chat({ content: '{}' }));
+    const schema = { type: 'object', properties, required: ['reasoning', 'answer'] };
+    valueIn(await ask({ responseFormat: { type: 'json', schema: { items: schema } } }));
+    expect(sent[0]?.text).toContain(text);
   });
 
   it('goes to the configured URL without ambient keys, connections or warnings', async () => {
@@ -193,6 +212,12 @@ describe('a stream', () => {
       { id: 'a', tool: 'buy', input: { n: 1 } },
       { id: 'b', tool: 'buy', input: { n: 2 } },
     ]);
+  });
+
+  it('ends at [DONE], although the connection stays open', async () => {
+    stream(delta({ content: 'yes' }), END, 'data: [DONE]\n\n');
+    reply.staysOpen = true;
+    expect(await ask({ stream: true })).toMatchObject({ value: { text: 'yes' } });
   });
 
   it('assembles interleaved calls', async () => {
@@ -309,9 +334,18 @@ describe('an answer', () => {
     expect(sent).toHaveLength(1);
   });
 
-  it('fails if the provider abandoned it', async () => {
-    respond(chat({ content: 'do' }, 'insufficient_system_resource'));
-    expect(await ask()).toMatchObject(failing('SERVICE_FAILED', 'insufficient', { mayCost: true }));
+  it.each([
+    'insufficient_system_resource',
+    'abort',
+    'function_call_filter: MALFORMED_FUNCTION_CALL',
+  ])('fails if the provider abandoned it with %s', async (reason) => {
+    respond(chat({ content: 'do' }, reason));
+    expect(await ask()).toMatchObject(failing('SERVICE_FAILED', reason, { mayCost: true }));
+  });
+
+  it('fails if a named content filter stopped it', async () => {
+    respond(chat({ content: 'do' }, 'content_filter: RECITATION'));
+    expect(await ask()).toMatchObject(failing('SERVICE_REFUSED', 'content filter'));
   });
 
   it('may have any ID, time and role', async () => {
@@ -449,32 +483,22 @@ it.each([
   expect(sent).toHaveLength(1);
 });
 
-it('pays for at most one embedding of a call whose vectors are too large', async () => {
-  const service = serviceFor();
-  const texts = Array.from({ length: 60 }, () => 'a');
-  const refused = failing('SERVICE_REFUSED', 'texts per call');
-  expect(await service.embed({ ...CALLER, texts, dimensions: 3_072 })).toMatchObject(refused);
-  const data = [{ index: 0, embedding: new Array(1_536).fill(-0.01234567) }];
-  respond({ data, usage: { total_tokens: 7 } });
-  expect(await service.embed({ ...CALLER, texts })).toMatchObject(
-    failing('SERVICE_REFUSED', 'texts per call', { usage: { inputTokens: 7 } }),
-  );
-  expect(sent[0]?.body.input).toEqual(['a']);
-  expect(await service.embed({ ...CALLER, texts })).toMatchObject(refused);
+it('embeds 100 long vectors with one request, and refuses those of another length', async () => {
+  const texts = Array.from({ length: 100 }, String);
+  const data = texts.map((_, index) => ({ index, embedding: new Array(3_072).fill(index / 1e3) }));
+  respond({ data: data.toReversed(), usage: { total_tokens: 7 } });
+  const { vectors } = Object(valueIn(await serviceFor().embed({ ...CALLER, texts })));
+  expect(JSON.stringify(vectors)).toBe(JSON.stringify(data.map(({ embedding }) => embedding)));
   expect(sent).toHaveLength(1);
+  expect(await serviceFor().embed({ ...CALLER, texts, dimensions: 4 })).toMatchObject(
+    failing('SERVICE_REFUSED', '3072 dimensions, not 4', { usage: { inputTokens: 7 } }),
+  );
 });
 
-it('returns the vectors in order after it has learned their size from the first', async () => {
-  const numbers = Array.from({ length: 20 }, (_, at) => at);
-  const answer = (some: readonly number[]) => ({
-    data: some.map((number, index) => ({ index, embedding: [number] })),
-    usage: { prompt_tokens: some.length },
-  });
-  earlier.push(JSON.stringify(answer([0])));
-  respond(answer(numbers.slice(1)));
-  const texts = numbers.map(String);
-  expect(await serviceFor().embed({ ...CALLER, texts })).toMatchObject({
-    value: { vectors: numbers.map((number) => [number]), usage: { inputTokens: 20 } },
-  });
-  expect(sent.flatMap(({ body }) => body.input)).toEqual(texts);
+it.each([
+  [429, { error: { message: 'no credit', code: 'insufficient_quota' } }, 'no credit'],
+  [422, { message: { detail: [{ loc: ['body', 'seed'], msg: 'extra' }] } }, 'body.seed: extra'],
+])('status %i with %j is final, and keeps its reason', async (status, body, reason) => {
+  reply = { status, body: JSON.stringify(body) };
+  expect(await ask()).toMatchObject(failing('SERVICE_REFUSED', reason));
 });

@@ -53,8 +53,8 @@ beforeAll(async () => {
   const notify = {
     mail: { ...base, to: ['ops@example.com'], allow: ['*@example.com', 'bea@partner.test'] },
     fixed: { ...base, to: ['Ops <ops@example.com>, dev@example.com'] },
-    open: { ...base, allow: ['*'] },
-    hook: { url: 'http://127.0.0.1:1/', privateAddresses: true },
+    open: { ...base, to: [], allow: ['*'] },
+    hook: { url: `http://127.0.0.1:${port}/`, privateAddresses: true },
   };
   const options = { dataDir: join(folder, 'data'), policyFile: writePolicy(folder, POLICY) };
   node = valueIn(await startNode({ ...options, threads: 1, effects: { notify } }));

@@ -44,8 +44,19 @@ it('yields the same text for any chunking and any line ends', () => {
   );
 });
 
-it('emits whole words and whole characters, and nothing if a secret has several words', () => {
+it('holds back only what could be a part of a secret or of a character', () => {
   expect(streamThrough(['Hel', 'lo ', 'Ada, how'], [])).toEqual(['Hello ', 'Ada, ', 'how']);
   expect(streamThrough(['\ud83d', '\ude00'], [])).toEqual(['😀']);
-  expect(streamThrough(['open ', 'sesame ', 'now'], [], { secrets: ['open sesame'] })).toEqual([]);
+  expect(streamThrough(['{"a":1,', '"b":2}'], [])).toEqual(['{"a":1,', '"b":2}']);
+  expect(streamThrough(['Hel', 'lo'], [], { secrets: [] })).toEqual(['Hel', 'lo']);
+  const spaced = streamThrough(['so, open ', 'sesame ', 'now.'], [], { secrets: ['open sesame'] });
+  expect(spaced).toEqual(['so,', ' [secret] now.']);
+});
+
+it('redacts an encoded secret however it is split', () => {
+  const secret = 'p@ss "word"/1+2';
+  const hex = Buffer.from(secret).toString('hex');
+  const html = secret.replaceAll('"', '&quot;').replace('@', '&#64;');
+  for (const form of [encodeURIComponent(secret), JSON.stringify(secret).slice(1, -1), hex, html])
+    expect(streamThrough([...`(${form})`], [], { secrets: [secret] }).join('')).toBe('([secret])');
 });

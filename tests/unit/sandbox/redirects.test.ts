@@ -19,6 +19,7 @@ const requestOf = (...args: Parameters<typeof next>) => {
 
 it.each([
   ['/next', 'https://api.example.com/next'],
+  ['/a b', 'https://api.example.com/a%20b'],
   ['next', 'https://api.example.com/a/next'],
   ['//other.example.com/x', 'https://other.example.com/x'],
   ['https://evil.test/', 'https://evil.test/'],
@@ -29,7 +30,9 @@ it.each([
 
 it.each([
   ['http://api.example.com/', /from https to http/],
-  ['/a b', /characters/],
+  ['//a b/', /characters/],
+  ['/\t/evil.test', /characters/],
+  ['/\\evil.test', /characters/],
   ['https:\\\\evil.test', /characters/],
   ['/\u00e9', /characters/],
   ['https://[', /not a valid URL/],

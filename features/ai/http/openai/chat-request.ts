@@ -1,24 +1,22 @@
 /** Validates an OpenAI chat completion request and converts it to the input of `ask_model`. */
-import Type, { type Static, type TSchema } from 'typebox';
-import {
-  type Failure,
-  failure,
-  type Json,
-  LIMITS,
-  type Result,
-  success,
-} from '../../../../contracts/index.ts';
+import Type, { type Static } from 'typebox';
+import { type Failure, LIMITS, type Result, success } from '../../../../contracts/index.ts';
+import type { ToolCall } from '../../../../skill.ts';
 import { extraFields, withoutUnset } from '../../models/fields.ts';
+import { withOrder } from '../../models/property-order.ts';
 import { parseArguments } from '../../models/verbatim-json.ts';
+import {
+  anyObject,
+  flag,
+  invalid,
+  nullable,
+  refuseUnsupported,
+  text,
+  toolName,
+  type UnsupportedOptions,
+  unsupportedSchemas,
+} from './request-fields.ts';
 
-/** Clients send null for a field that is not set. */
-export const nullable = <T extends TSchema>(schema: T) =>
-  Type.Optional(Type.Union([schema, Type.Null()]));
-
-const text = nullable(Type.String());
-const flag = nullable(Type.Boolean());
-const anyObject = Type.Unsafe<object>({ type: 'object' });
-const toolName = Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' });
 const penalty = nullable(Type.Number({ minimum: -2, maximum: 2 }));
 
 export const ToolCallSchema = Type.Object({
@@ -59,8 +57,7 @@ const ResponseFormatSchema = Type.Union([
   }),
 ]);
 
-/** Options that Skein cannot honour, each with the values that ask for nothing. */
-const UNSUPPORTED: Readonly<Record<string, readonly Json[]>> = {
+const UNSUPPORTED: UnsupportedOptions = {
   n: [1],
   logprobs: [false],
   top_logprobs: [0],
@@ -75,14 +72,12 @@ const UNSUPPORTED: Readonly<Record<string, readonly Json[]>> = {
   functions: [[]],
   function_call: ['none'],
 };
-const describeUnsupported = (allowed: readonly Json[]): string =>
-  ['null', ...allowed.map((value) => JSON.stringify(value))].join(' or ');
 
 /** A chat completion request. Unknown fields are rejected instead of ignored. */
 export const ChatSchema = Type.Object(
   {
     model: Type.String({ minLength: 1, maxLength: 64 }),
-    messages: Type.Array(MessageSchema, { minItems: 1, maxItems: 1_000 }),
+    messages: Type.Array(MessageSchema, { minItems: 1, maxItems: 4_000 }),
     max_tokens: nullable(Type.Integer({ minimum: 1 })),
     max_completion_tokens: nullable(Type.Integer({ minimum: 1 })),
     temperature: nullable(Type.Number({ minimum: 0, maximum: 2 })),
@@ -112,12 +107,10 @@ export const ChatSchema = Type.Object(
     prompt_cache_key: text,
     prompt_cache_retention: text,
     safety_identifier: text,
-    ...(Object.fromEntries(
-      Object.entries(UNSUPPORTED).map(([name, allowed]) => [
-        name,
-        Type.Optional(Type.Unknown({ description: `Only ${describeUnsupported(allowed)}.` })),
-      ]),
-    ) as object),
+    top_k: nullable(Type.Integer()),
+    min_p: nullable(Type.Number()),
+    repetition_penalty: nullable(Type.Number()),
+    ...unsupportedSchemas(UNSUPPORTED),
   },
   { additionalProperties: false },
 );
@@ -125,19 +118,7 @@ export const ChatSchema = Type.Object(
 export type Chat = Static<typeof ChatSchema>;
 type Message = Static<typeof MessageSchema>;
 
-const invalid = (path: string, found: string, expected: string): Failure =>
-  failure('ARGUMENT_INVALID', { argument: `body/${path}`, found: found.slice(0, 100), expected });
-
-function refuseOptions(chat: Chat): Failure | undefined {
-  for (const [name, allowed] of Object.entries(UNSUPPORTED)) {
-    const found = JSON.stringify(Object(chat)[name] ?? null);
-    if (found === 'null' || allowed.some((value) => JSON.stringify(value) === found)) continue;
-    return invalid(
-      name,
-      found,
-      `${describeUnsupported(allowed)}, because the option is not supported`,
-    );
-  }
+function refuseTools(chat: Chat): Failure | undefined {
   for (const [at, { function: tool }] of (chat.tools ?? []).entries()) {
     const { type = 'object' } = Object(tool.parameters);
     if (type !== 'object')
@@ -165,7 +146,7 @@ function refuseMessages({ messages }: Chat): Failure | undefined {
 
 /** Fails with ARGUMENT_INVALID if the request asks for something that no model is given. */
 export function inputOf(chat: Chat): Result<object> {
-  const refused = refuseOptions(chat) ?? refuseMessages(chat);
+  const refused = refuseUnsupported(chat, UNSUPPORTED) ?? refuseTools(chat) ?? refuseMessages(chat);
   if (refused) return refused;
   const { model, stop } = chat;
   const openai = withoutUnset({
@@ -175,6 +156,9 @@ export function inputOf(chat: Chat): Result<object> {
     prompt_cache_key: chat.prompt_cache_key,
     prompt_cache_retention: chat.prompt_cache_retention,
     safety_identifier: chat.safety_identifier,
+    top_k: chat.top_k,
+    min_p: chat.min_p,
+    repetition_penalty: chat.repetition_penalty,
   });
   return success(
     withoutUnset({
@@ -193,7 +177,7 @@ export function inputOf(chat: Chat): Result<object> {
       user: chat.user,
       openai: Object.keys(openai).length > 0 ? openai : undefined,
       stream: chat.stream || undefined,
-      // OpenAI reports a refusal or a truncated answer as a success.
+      // OpenAI reports a refusal, a truncated answer or an unusable tool call as a success.
       acceptIncomplete: true,
     }),
   );
@@ -203,7 +187,7 @@ function formatIn({ response_format: format }: Chat): object | undefined {
   if (!format || format.type === 'text') return undefined;
   if (format.type !== 'json_schema') return { type: 'json' };
   const { name, description, schema, strict } = format.json_schema;
-  return withoutUnset({ type: 'json', name, description, schema, strict });
+  return withoutUnset({ type: 'json', name, description, schema: withOrder(schema), strict });
 }
 
 function toolsIn({ tools, tool_choice: choice, parallel_tool_calls: parallelCalls }: Chat): object {
@@ -215,7 +199,7 @@ function toolsIn({ tools, tool_choice: choice, parallel_tool_calls: parallelCall
       withoutUnset({
         name,
         description: description ?? '',
-        input: { type: 'object', ...parameters },
+        input: withOrder({ type: 'object', ...parameters }),
         strict,
       }),
     ),
@@ -232,25 +216,30 @@ function messageIn(message: Message, model: string): object {
     : (message.content ?? refusal ?? '');
   // The call's ID identifies a tool result, so its name adds nothing.
   if (role === 'tool') return { role, content, call };
-  const calls = (message.tool_calls ?? []).map((each, at) => {
-    // Invalid JSON in the model's own history becomes an empty object, which every provider accepts.
-    const { input = {}, verbatim } = parseArguments(each.function.arguments) ?? {};
-    const data = withoutUnset({
-      message: at === 0 ? extraFields(message) : undefined,
-      call: extraFields(each),
-      arguments: verbatim,
-    });
-    return {
-      id: each.id,
-      tool: each.function.name,
-      input,
-      ...(Object.keys(data).length > 0 ? { providerData: { model, ...data } } : {}),
-    };
-  });
+  const calls = (message.tool_calls ?? []).map((each, at) =>
+    callIn(each, model, at === 0 ? extraFields(message) : undefined),
+  );
   return withoutUnset({
     role: role === 'developer' ? 'system' : role,
     content,
     name,
     calls: calls.length > 0 ? calls : undefined,
   });
+}
+
+/** `message` holds what the provider added to the message, which travels with its first call. */
+export function callIn(
+  call: Static<typeof ToolCallSchema>,
+  model: string,
+  message?: object,
+): ToolCall {
+  // Invalid JSON in the model's own history becomes an empty object, which every provider accepts.
+  const { input = {}, verbatim } = parseArguments(call.function.arguments) ?? {};
+  const data = withoutUnset({ message, call: extraFields(call), arguments: verbatim });
+  return {
+    id: call.id,
+    tool: call.function.name,
+    input,
+    ...(Object.keys(data).length > 0 ? { providerData: { model, ...data } } : {}),
+  };
 }

@@ -4,8 +4,8 @@ import type { ApiRequest } from '../../../../api/http/index.ts';
 import { failure, type Result, success } from '../../../../contracts/index.ts';
 import type { EmbeddingResponse } from '../../../../skill.ts';
 import { withoutUnset } from '../../models/fields.ts';
-import { nullable } from './chat-request.ts';
 import { runModel } from './model-run.ts';
+import { nullable } from './request-fields.ts';
 
 const TEXTS_PER_RUN = 100;
 /** A later part waits out a rate limit, because failing would waste the parts already paid for. */

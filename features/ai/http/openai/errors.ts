@@ -1,4 +1,5 @@
 /** Formats errors as OpenAI clients expect them. */
+import { detailOf } from '../../../../api/http/index.ts';
 import type { SkeinError } from '../../../../contracts/index.ts';
 
 /** A provider that responds with one of these blames the request, and not the node's configuration. */
@@ -13,7 +14,7 @@ export function openAiError(
     readonly status?: number;
     readonly serviceCode?: string;
   };
-  const isBadRequest = REQUEST_FAULTS.includes(refusal.status);
+  const isBadRequest = code === 'HOST_CALL_INVALID' || REQUEST_FAULTS.includes(refusal.status);
   // Anthropic has no code for this, and clients shorten their history when they see OpenAI's.
   const known = /prompt is too long/.test(problem.detail) ? 'context_length_exceeded' : code;
   return {
@@ -26,3 +27,7 @@ export function openAiError(
     },
   };
 }
+
+/** Returns the error that ends a stream whose status has already been sent. */
+export const streamedError = (error: SkeinError) =>
+  openAiError({ detail: detailOf(error), status: 500 }, error).error;

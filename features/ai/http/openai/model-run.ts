@@ -10,7 +10,7 @@ import type { RunSummary } from '../../../../runs/index.ts';
 const WAIT_MS = 300_000;
 const DAY_MS = 86_400_000;
 
-type ModelRequest = Omit<Parameters<typeof runToEnd>[0], 'waitMs' | 'body'> &
+export type ModelRequest = Omit<Parameters<typeof runToEnd>[0], 'waitMs' | 'body'> &
   Pick<ApiRequest, 'permit'> & { readonly body: { readonly model: string } };
 
 interface ModelStep {

@@ -20,10 +20,9 @@ it.each(CALL_NAMES)(
       fc.property(fc.array(fc.jsonValue(), { maxLength: 5 }), (args) => {
         const action = actionOf({ name, args: args as never });
         expect(action?.resource.type).toBe(row?.resource);
-        const types = Object.entries(action?.attributes ?? {}).map(([key, value]) => [
-          key,
-          typeof value,
-        ]);
+        const types = Object.entries({ ...row?.defaults, ...action?.attributes }).map(
+          ([key, value]) => [key, typeof value],
+        );
         const promised = Object.entries(row?.attributes ?? {}).map(([key, type]) => [
           key,
           TYPES[type],

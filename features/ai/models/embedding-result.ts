@@ -1,0 +1,20 @@
+/** Checks the vectors that a model has computed against the request. */
+import { failure, type Json, type Result, success } from '../../../contracts/index.ts';
+import type { Embedding } from '../../../sandbox/index.ts';
+import type { EmbeddingResponse } from '../../../skill.ts';
+
+/** Fails with SERVICE_REFUSED if the model has ignored `dimensions`, as many do. */
+export function embeddingResult(
+  { model, dimensions }: Embedding,
+  { model: name, vectors, usage }: EmbeddingResponse,
+): Result<Json> {
+  const length = vectors[0]?.length;
+  if (dimensions === undefined || length === dimensions)
+    return success({ model: name, vectors, usage });
+  return failure('SERVICE_REFUSED', {
+    service: `model ${model}`,
+    reason: `its vectors have ${length} dimensions, not ${dimensions}; leave out \`dimensions\``,
+    status: 400,
+    usage: { ...usage, outputTokens: 0 },
+  });
+}
