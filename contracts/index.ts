@@ -138,7 +138,7 @@ export {
   whyFailed,
 } from './outcome.ts';
 export { parseForm, refuseUndecodable } from './parse-form.ts';
-export { jsonArgumentError, parseJson } from './parse-json.ts';
+export { INVALID_JSON, jsonArgumentError, parseJson } from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {
@@ -210,6 +210,7 @@ export {
 export { formatSize } from './size.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
 export { sharedStateOver, type WriteRequest } from './state-requests.ts';
+export { mapSubschemas, type SchemaObject } from './subschemas.ts';
 export {
   type Directive,
   describeExit,

@@ -41,13 +41,20 @@ function parseIfUnchanged(text: string): Json | undefined {
   }
 }
 
+/** The start of `found` for a syntax error. */
+export const INVALID_JSON = 'invalid JSON';
+
 /** Words an error as the details of ARGUMENT_INVALID, for the JSON that was given as `argument`. */
 export function jsonArgumentError(
   argument: string,
   { pointer, found, expected, line, column, isSyntax }: JsonError,
 ): { argument: string; found: string; expected: string } {
   if (!isSyntax) return { argument: argument + (pointer === '/' ? '' : pointer), found, expected };
-  return { argument, found: `invalid JSON at line ${line}, column ${column}: ${found}`, expected };
+  return {
+    argument,
+    found: `${INVALID_JSON} at line ${line}, column ${column}: ${found}`,
+    expected,
+  };
 }
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][-+]?\d+)?/y;

@@ -14,6 +14,7 @@ import {
   errorOf,
   type Failure,
   failure,
+  INVALID_JSON,
   jsonArgumentError,
   LIMITS,
   parseJson,
@@ -186,11 +187,19 @@ async function readBody(request: IncomingMessage, limit: BodyLimit): Promise<Res
   if (bytes.value.length === 0) return success({});
   const decoded = decodeText(bytes.value);
   if (!decoded.ok) {
-    const found = `text that cannot be decoded (${decoded.reason})`;
+    const found = `${UNDECODABLE} (${decoded.reason})`;
     return failure('ARGUMENT_INVALID', { argument: 'body', found, expected: 'JSON in UTF-8' });
   }
   const parsed = parseJson(decoded.text);
   return parsed.ok ? parsed : failure('ARGUMENT_INVALID', jsonArgumentError('body', parsed.error));
+}
+
+const UNDECODABLE = 'text that cannot be decoded';
+
+/** Whether a body was refused because it is not JSON, rather than for its size or its values. */
+export function isMalformedBody({ details }: SkeinError): boolean {
+  const { argument, found } = details as { readonly argument?: string; readonly found?: string };
+  return argument === 'body' && [UNDECODABLE, INVALID_JSON].some((text) => found?.startsWith(text));
 }
 
 /**

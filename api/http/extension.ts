@@ -70,6 +70,8 @@ export interface RawRoute {
   /** The lowest role that may call it. */
   readonly role: Role;
   readonly maxBodyBytes: number;
+  /** Returns the protocol's own response to a body that is not JSON. It is sent with status 400. */
+  readonly parseError?: (message: string) => object;
   readonly handle: (exchange: RawExchange) => Promise<void>;
 }
 

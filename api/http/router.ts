@@ -17,7 +17,7 @@ import {
   type SkeinError,
 } from '../../contracts/index.ts';
 import { CONSOLE_PATHS, consoleFile } from '../console/serve-console.ts';
-import { readChecked } from '../control/socket.ts';
+import { isMalformedBody, readChecked } from '../control/socket.ts';
 import { SUBSCRIBE_TO_ACTOR } from './actor-access.ts';
 import { ActorTokens, outOfScope } from './actor-tokens.ts';
 import { type Caller, hasRole } from './api-keys.ts';
@@ -263,7 +263,9 @@ export function createRouter(options: RouterOptions): Router {
         const request = response.req;
         const bound = limits.bodyLimit(session.caller, response, raw.maxBodyBytes);
         const body = await readBoundedBody(request, raw.method, acceptAny, bound);
-        return body.ok ? raw.handle({ request, response, session, body: body.value }) : body;
+        if (body.ok) return raw.handle({ request, response, session, body: body.value });
+        if (!raw.parseError || !isMalformedBody(body.error)) return body;
+        return sendJson(response, 400, raw.parseError(body.error.message));
       },
     };
   }

@@ -95,6 +95,7 @@ export const http: HttpExtension = {
         path: '/mcp',
         role: 'runner',
         maxBodyBytes: INPUT_BYTES,
+        parseError: (message) => ({ jsonrpc: '2.0', id: null, error: { code: -32_700, message } }),
         handle: async (exchange) => (await import('./mcp/server.ts')).handleMcp(exchange, version),
       },
     ],

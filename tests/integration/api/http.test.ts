@@ -512,6 +512,18 @@ it('checks the policy for every MCP tool call, also in a batch', async () => {
   expect(calls).toHaveLength(runs.length);
 });
 
+it('answers invalid JSON at /mcp with the JSON-RPC parse error', async () => {
+  const post = async (body: string | Uint8Array) => {
+    const headers = { authorization: `Bearer ${ada}`, 'content-type': 'application/json' };
+    const response = await fetch(`${server.url}/mcp`, { method: 'POST', body, headers });
+    return [response.status, await response.json()];
+  };
+  const error = { code: -32_700, message: expect.stringContaining('JSON') };
+  for (const body of ['{"jsonrpc":', Uint8Array.of(0x22, 0xff, 0x22)])
+    expect(await post(body)).toEqual([400, { jsonrpc: '2.0', id: null, error }]);
+  expect(await post('{"id":1e400}')).toMatchObject([400, { code: 'ARGUMENT_INVALID' }]);
+});
+
 it('offers skills as MCP tools', async () => {
   const connect = async (key: string) => {
     const client = new Client({ name: 'agent', version: '1' });

@@ -36,3 +36,25 @@ it('keeps the references of a wrapped input resolvable', () => {
     $defs,
   });
 });
+
+it('publishes the boolean schema of a property as an object', () => {
+  const schema = { type: 'object', properties: { a: true, b: false }, additionalProperties: false };
+  const published = { ...schema, properties: { a: {}, b: { not: {} } } };
+  const { inputSchema, outputSchema } = asTool({ ...skill(schema), output: schema });
+  expect([inputSchema, outputSchema]).toEqual([published, published]);
+});
+
+it('points the references of a recursive input at the argument, not at its wrapper', () => {
+  const listAt = (root: string) => ({
+    type: 'array',
+    items: { anyOf: [{ $ref: root }, { $ref: `${root}/items/anyOf/2` }, { const: { $ref: '#' } }] },
+  });
+  expect(asTool(skill({ ...listAt('#'), $defs: { all: { $ref: '#' } } })).inputSchema).toEqual({
+    type: 'object',
+    properties: { input: listAt('#/properties/input') },
+    required: ['input'],
+    $defs: { all: { $ref: '#/properties/input' } },
+  });
+  const named = { ...listAt('#'), $id: 'urn:list', $defs: { all: { $ref: '#' } } };
+  expect(asTool(skill(named)).inputSchema.properties).toEqual({ input: named });
+});
