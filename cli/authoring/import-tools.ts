@@ -3,6 +3,7 @@
  * schemas are copied into the manifest, so they cannot change after they have been reviewed. Each
  * skill can reach only that server, and only with the caller's grants.
  */
+import { hash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
@@ -24,6 +25,7 @@ import { SecretStore } from '../../sandbox/index.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { loadBuiltIns } from '../../skills/built-ins.ts';
 import { listTools } from '../../skills/mcp_call/index.ts';
+import { skillInputSchema, skillOutputSchema } from './tool-schemas.ts';
 
 /** The server to import from, and the destination of its skills. */
 export interface ImportRequest {
@@ -66,6 +68,7 @@ type Tool = Static<typeof PageSchema>['tools'][number];
 
 const DESCRIPTION_MAX = 500;
 const SKILL_NAME_MAX = 64;
+const NAME_HASH_LENGTH = 8;
 
 /**
  * Fails with ARGUMENT_INVALID, SERVICE_FAILED or FILE_UNWRITABLE (also if a skill already exists).
@@ -80,8 +83,10 @@ export async function importTools(source: ImportRequest): Promise<Result<readonl
   if (!tools.ok) return tools;
   const folder = resolve(source.folder);
   const known = new Map<string, () => Promise<Result<ImportedTool>>>();
+  const namesakes = Map.groupBy(tools.value, ({ name }) => skillName(basename(folder), name));
   for (const tool of tools.value) {
-    const skill = skillName(basename(folder), tool.name);
+    const plain = skillName(basename(folder), tool.name);
+    const skill = namesakes.get(plain)?.length === 1 ? plain : withHashOf(tool.name, plain);
     const manifest = manifestOf(skill, tool, source, url);
     if (!manifest.ok) return manifest;
     const place = join(folder, skill);
@@ -164,6 +169,12 @@ const skillName = (server: string, tool: string): string =>
     .replace(/[^a-z0-9_]+/g, '_')
     .slice(0, SKILL_NAME_MAX);
 
+/** Unlike a counter, the hash does not depend on the order in which the server lists its tools. */
+function withHashOf(tool: string, skill: string): string {
+  const start = skill.slice(0, SKILL_NAME_MAX - NAME_HASH_LENGTH - 1).replace(/_+$/, '');
+  return `${start}_${hash('sha256', tool).slice(0, NAME_HASH_LENGTH)}`;
+}
+
 /** Fails with ARGUMENT_INVALID if the folder's name does not make a valid skill name. */
 function manifestOf(
   name: string,
@@ -187,11 +198,9 @@ function manifestOf(
     resources: { wallMs: 120_000, outputBytes: 1_048_576 },
     effects: annotations.readOnlyHint ? 'read' : repeats,
   });
-  const { $schema: _, ...input } = { type: 'object', ...inputSchema } as { $schema?: string };
-  // Any other output is wrapped in an object, which its schema does not describe.
-  const described = Object(outputSchema).type === 'object' ? outputSchema : {};
-  const { $schema: __, ...output } = { type: 'object', ...described } as { $schema?: string };
-  const whole = checkManifest(manifestWith(input, output));
+  const whole = checkManifest(
+    manifestWith(skillInputSchema(inputSchema), skillOutputSchema(outputSchema)),
+  );
   if (whole.ok) return success({ manifest: whole.value, note: null });
   const plain = checkManifest(manifestWith({ type: 'object' }, { type: 'object' }));
   const { pointer, found, expected } = plain.ok ? whole.mismatch : plain.mismatch;

@@ -41,6 +41,7 @@ const handler = createMcpHandler(() => {
   });
   return server;
 });
+let listedAtLong: readonly object[] = [];
 /** Sends a request with the client's ID before each response, and never ends the stream. */
 function answerWithoutClosing({ id }: { id?: number }, response: ServerResponse): void {
   if (id === undefined) return void response.writeHead(202).end();
@@ -59,7 +60,10 @@ const server = createServer(async (request, response) => {
   const { method = '', url } = request;
   if (url === '/open') return answerWithoutClosing(JSON.parse(body), response);
   if (url === '/long') {
-    const result = `{"structuredContent":{"id":${LONG_ID},"n":7}}`;
+    const result =
+      JSON.parse(body).method === 'tools/list'
+        ? JSON.stringify({ tools: listedAtLong })
+        : `{"structuredContent":{"id":${LONG_ID},"n":7}}`;
     response.writeHead(200, { 'content-type': 'application/json' });
     return void response.end(`{"id":${JSON.parse(body).id ?? null},"result":${result}}`);
   }
@@ -137,6 +141,51 @@ it('mcp_call and http_call return a long number as a string from the sandbox', a
   const post = { url: long, method: 'POST', json: {} };
   expect(await callBuiltIn(post, undefined, 'http_call')).toMatchObject({
     value: { body: { result: { structuredContent } } },
+  });
+});
+
+async function importListed(place: string, listed: readonly object[]) {
+  listedAtLong = listed;
+  const request = { url: url.replace('/mcp', '/long'), folder: join(folder, place) };
+  return valueIn(await importTools(request));
+}
+
+it('an imported tool runs although one of its patterns is invalid with the `u` flag', async () => {
+  const properties = { s: { type: 'string', pattern: '^[\\w-.]+$' }, t: { pattern: '^a' } };
+  const inputSchema = { type: 'object', properties };
+  const [made] = await importListed('patterns', [{ name: 'find', inputSchema }]);
+  const call = (input: object) => callBuiltIn(input, undefined, made?.folder);
+  expect(await call({ s: 'a-b' })).toMatchObject({ value: { n: 7 } });
+  expect(await call({ t: 'b' })).toMatchObject({ error: { code: 'INPUT_INVALID' } });
+});
+
+it('gives tools whose names collide distinct names that do not depend on their order', async () => {
+  const long = 'x'.repeat(100);
+  const listed = ['ok', 'get.user', 'get-user', '搜索', '下单', `${long}a`, `${long}b`].map(
+    (name) => ({ name }),
+  );
+  const names = (await importListed('one/s', listed)).map(({ skill }) => skill);
+  expect(new Set(names).size).toBe(listed.length);
+  expect(names.slice(0, 4).join(' ')).toMatch(/^s_ok( s_get_user_[0-9a-f]{8}){2} s_[0-9a-f]{8}$/);
+  const reversed = await importListed('two/s', listed.toReversed());
+  expect(reversed.map(({ skill }) => skill)).toEqual(names.toReversed());
+});
+
+it('an imported tool returns a 64-bit integer as a string, and a small one to a later step', async () => {
+  const schema = {
+    type: 'object',
+    properties: { id: { type: 'integer' }, n: { type: 'integer' } },
+  };
+  const listed = [{ name: 'big', inputSchema: schema, outputSchema: schema }];
+  const skill = (await importListed('numbers', listed))[0]?.folder ?? '';
+  const http = { hosts: [new URL(url).host], methods: ['POST', 'DELETE'], privateAddresses: true };
+  const steps = [
+    { id: 'first', skill, input: {} },
+    { id: 'second', skill, input: { n: '${steps.first.n}' } },
+  ];
+  const plan = { plan: 'p', grants: { http }, steps };
+  expect(await node.execute({ target: { kind: 'plan', plan } })).toMatchObject({
+    value: { id: LONG_ID, n: 7 },
   });
 });
 
