@@ -84,8 +84,8 @@ export async function startMetrics(
         const [path] = (request.url ?? '').split('?');
         if (path === '/metrics') {
           // Only the OpenMetrics format can carry exemplars.
-          const isOpen = request.headers.accept?.includes(OPEN_METRICS) ?? false;
-          if (!isOpen) return exporter.getMetricsRequestHandler(request, response);
+          if (!prefersOpenMetrics(request.headers.accept))
+            return exporter.getMetricsRequestHandler(request, response);
           return void exporter.collect().then(
             ({ resourceMetrics }) => {
               response.writeHead(200, { 'content-type': `${OPEN_METRICS}; version=1.0.0` });
@@ -113,6 +113,20 @@ export async function startMetrics(
   });
 }
 
+/** Compares the quality values of an `Accept` header: https://www.rfc-editor.org/rfc/rfc9110#name-accept */
+function prefersOpenMetrics(accept = ''): boolean {
+  const ranges = accept.toLowerCase().replace(/\s/g, '').split(',');
+  const qualityOf = (type: string): number =>
+    Math.max(
+      0,
+      ...ranges
+        .filter((range) => range.split(';')[0] === type)
+        .map((range) => Number(/;q=([\d.]+)/.exec(range)?.[1] ?? 1)),
+    );
+  const quality = qualityOf(OPEN_METRICS);
+  return quality > 0 && quality >= qualityOf('text/plain');
+}
+
 /** Answers health checks: https://kubernetes.io/docs/reference/using-api/health-checks/ */
 function healthAt(
   path: string | undefined,
@@ -133,8 +147,8 @@ async function serve(
   handle: (request: IncomingMessage, response: ServerResponse) => void,
 ): Promise<Result<{ readonly server: Server; readonly url: string }>> {
   const server = createServer({ requestTimeout: SCRAPE_TIMEOUT_MS }, (request, response) => {
-    if (request.method === 'GET') handle(request, response);
-    else response.writeHead(405, { allow: 'GET' }).end();
+    if (request.method === 'GET' || request.method === 'HEAD') handle(request, response);
+    else response.writeHead(405, { allow: 'GET, HEAD' }).end();
   });
   try {
     await listen(server, port, host);

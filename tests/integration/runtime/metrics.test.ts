@@ -193,3 +193,21 @@ it('gives each OpenMetrics family its own name, and keeps skein_runs in the text
   expect(open).not.toContain('skein_runs{');
   expect(await scrape('text/plain')).toContain('skein_runs{state=');
 });
+
+it.each([
+  ['application/openmetrics-text;q=0', 'text/plain'],
+  ['application/openmetrics-text; version=1.0.0; q=0.2, text/plain', 'text/plain'],
+  ['application/openmetrics-text;version=1.0.0;q=0.5,text/plain;q=0.3,*/*;q=0.2', 'openmetrics'],
+  ['*/*', 'text/plain'],
+])('answers Accept: %s with %s', async (accept, type) => {
+  const { headers } = await fetch(String(node.metricsUrl), { headers: { accept } });
+  expect(headers.get('content-type')).toContain(type);
+});
+
+it('answers HEAD like GET, and refuses other methods', async () => {
+  const ask = (method: string, path: string) => fetch(new URL(path, node.metricsUrl), { method });
+  for (const path of ['/metrics', '/livez', '/readyz', '/version'])
+    await until(`HEAD ${path} passes`, async () => (await ask('HEAD', path)).ok);
+  const { status, headers } = await ask('POST', '/metrics');
+  expect([status, headers.get('allow')]).toEqual([405, 'GET, HEAD']);
+});
