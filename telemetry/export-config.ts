@@ -13,6 +13,8 @@ export interface ExportConfig {
   readonly logs: boolean;
   /** The fraction of runs whose traces are exported. Failed and slow runs always are. */
   readonly ratio: number;
+  /** The sampled flag of a caller's `traceparent` takes the place of `ratio`. */
+  readonly isParentBased?: true;
   /** The interval between metric exports. It takes precedence over OTEL_METRIC_EXPORT_INTERVAL. */
   readonly metricsEveryMs?: number;
 }
@@ -67,11 +69,13 @@ export function exportConfigFrom(env: Environment): ExportConfig | undefined {
   if (variable(env, 'OTEL_SDK_DISABLED').toLowerCase() === 'true') return undefined;
   const enabled = SIGNALS.filter((signal) => isEnabled(env, signal));
   if (enabled.length === 0) return undefined;
+  const [sampler = ''] = supportedValues(env, SAMPLER);
   return {
     traces: enabled.includes('TRACES'),
     metrics: enabled.includes('METRICS'),
     logs: enabled.includes('LOGS'),
     ratio: samplingRatio(env) ?? 1,
+    ...(sampler.startsWith('parentbased_') && { isParentBased: true }),
   };
 }
 

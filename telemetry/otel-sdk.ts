@@ -31,6 +31,9 @@ export interface Exporter<T> {
   ) => void;
   /** Only OTLP exporters have it. */
   readonly _delegate?: {
+    readonly _transport: {
+      send: (data: Uint8Array, timeoutMs: number) => Promise<{ readonly retryInMillis?: number }>;
+    };
     _responseHandler: {
       readonly handleResponse: (response?: { readonly partialSuccess?: PartialSuccess }) => void;
     };
@@ -47,6 +50,24 @@ export function onPartialSuccess<T>(
     handleResponse: (response) => {
       if (response?.partialSuccess) report(response.partialSuccess);
     },
+  };
+}
+
+/**
+ * Passes the `Retry-After` of each export that an exporter gives up to `report`. The SDK waits only
+ * as long as its timeout allows, and leaves the delay out of its error. Call it once per exporter.
+ */
+export function onRetryAfter<T>(
+  { _delegate: delegate }: Exporter<T>,
+  report: (delayMs: number) => void,
+): void {
+  if (!delegate) return;
+  const { _transport: transport } = delegate;
+  const send = transport.send.bind(transport);
+  transport.send = async (data, timeoutMs) => {
+    const response = await send(data, timeoutMs);
+    if (response.retryInMillis !== undefined) report(response.retryInMillis);
+    return response;
   };
 }
 

@@ -13,6 +13,7 @@ import {
   logExporters,
   metricReaders,
   onPartialSuccess,
+  onRetryAfter,
   type PartialSuccess,
   spanExporters,
 } from './otel-sdk.ts';
@@ -29,6 +30,8 @@ export interface ExportFailure {
    */
   readonly kind: (typeof FAILURE_KINDS)[number];
   readonly rejectedItems?: number;
+  /** The delay that the collector asked for with `Retry-After`, or 0. */
+  readonly retryAfterMs?: number;
 }
 
 /** If several exporters fail, the kind that is listed first decides whether the batch is resent. */
@@ -114,11 +117,20 @@ function createSender<T, W>(
   exporters: Exporters<W>,
   convert: (item: T) => Promise<W> | W,
 ): Sender<T> {
+  let retryAfterMs = 0;
+  for (const exporter of exporters.all)
+    onRetryAfter(exporter, (delayMs) => {
+      retryAfterMs = Math.max(retryAfterMs, delayMs);
+    });
   return {
     send: async (items) => {
+      retryAfterMs = 0;
       const batch = await Promise.all(items.map(convert));
       const results = await Promise.all(exporters.all.map((each) => exportBatch(each, batch)));
-      return FAILURE_KINDS.flatMap((kind) => results.filter((each) => each?.kind === kind))[0];
+      const [first] = FAILURE_KINDS.flatMap((kind) =>
+        results.filter((each) => each?.kind === kind),
+      );
+      return first && { ...first, retryAfterMs };
     },
     close: exporters.shutdown,
   };

@@ -26,6 +26,7 @@ import { TRACE_ENDED, traceIn } from '../../runs/index.ts';
 import {
   type ExportConfig,
   inCallerTrace,
+  isSampledByCaller,
   LOG_FOLDER,
   type LogCursor,
   type LogLine,
@@ -64,6 +65,8 @@ interface Source<P, T> {
 const SPACE = 'telemetry';
 const POLL_INTERVAL_MS = 1_000;
 const BACKOFF_MS = { min: 1_000, max: 30_000 };
+/** The longest `Retry-After` that is honoured, so that a wrong one cannot stop the export. */
+const RETRY_AFTER_MS_MAX = 600_000;
 /** How long shutdown waits for a request in flight. */
 const CLOSE_MS = 2_000;
 /** Items per request, which is about 200 KiB. */
@@ -109,6 +112,8 @@ class ExportLoop<P, T> {
   #unsent: { readonly items: T[]; readonly place: P } | undefined;
   /** How often the collector has failed on the first unsent batch. */
   #failures = 0;
+  /** The delay that the collector asked for in its last response. */
+  #retryAfterMs = 0;
   #partialReason: string | undefined;
   #working: Promise<void> = Promise.resolve();
 
@@ -140,7 +145,7 @@ class ExportLoop<P, T> {
       return false;
     });
     const backoffMs = Math.min(BACKOFF_MS.max, Math.max(BACKOFF_MS.min, waitedMs * 2));
-    this.#schedule(isDelivered ? POLL_INTERVAL_MS : backoffMs);
+    this.#schedule(isDelivered ? POLL_INTERVAL_MS : Math.max(backoffMs, this.#retryAfterMs));
   }
 
   /** @returns false if the collector is unavailable */
@@ -176,7 +181,13 @@ class ExportLoop<P, T> {
   async #send(items: readonly T[]): Promise<boolean> {
     const { log } = this.#parts;
     const { name } = this.#source;
-    const { kind, reason, rejectedItems } = (await this.#sender.send(items)) ?? {};
+    const {
+      kind,
+      reason,
+      rejectedItems,
+      retryAfterMs = 0,
+    } = (await this.#sender.send(items)) ?? {};
+    this.#retryAfterMs = Math.min(retryAfterMs, RETRY_AFTER_MS_MAX);
     if (kind === 'failed') this.#failures++;
     const isRetried =
       kind === 'unavailable' || (kind === 'failed' && this.#failures < ATTEMPTS_MAX);
@@ -226,18 +237,19 @@ const PAGE = 1_000;
 /** Reads one whole trace at a time, after its run has finished. */
 function tracesOf(
   { journal, runs, clock }: ExportParts,
-  { ratio }: ExportConfig,
+  { ratio, isParentBased }: ExportConfig,
 ): Source<TraceCursor, SpanRecord> {
   const usual = new RunDurations();
   let ended: readonly RecordedEvent[] = [];
-  /** Tail sampling keeps every failed or slow run, and a fraction of the others. */
+  /** Tail sampling keeps every failed or slow run, and those that the sampler chooses. */
   const isSampled = (id: CorrelationId, spans: readonly SpanRecord[]): boolean => {
     const run = spans.find(({ name }) => name === 'run');
     const isSlow = run !== undefined && usual.isSlow(run);
     // The last digits of a trace ID are random:
     // https://www.w3.org/TR/trace-context-2/#random-trace-id-flag
     const share = Number.parseInt(id.slice(-8), 16) / 2 ** 32;
-    return run?.error != null || isSlow || share < ratio;
+    const byCaller = isParentBased ? isSampledByCaller(spans) : undefined;
+    return run?.error != null || isSlow || (byCaller ?? share < ratio);
   };
   const spansOf = async ({ stream, streamSequence }: RecordedEvent) => {
     const id = stream.slice(stream.indexOf('/') + 1) as CorrelationId;

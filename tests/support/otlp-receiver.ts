@@ -96,6 +96,8 @@ export interface OtlpReceiver {
   readonly logs: string[];
   /** The response status, initially 200. With any other status the data is discarded. */
   status: number;
+  /** Further headers of every response. */
+  headers: Readonly<Record<string, string>>;
   /** The body of the responses to each path, which is empty by default. */
   readonly responses: Map<string, Buffer>;
   readonly refused: () => number;
@@ -117,7 +119,10 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
           for (const name of metricsIn(body)) receiver.metrics.add(name);
         if (request.url === '/v1/logs') receiver.logs.push(...logsIn(body));
       }
-      response.writeHead(receiver.status, { 'content-type': 'application/x-protobuf' });
+      response.writeHead(receiver.status, {
+        'content-type': 'application/x-protobuf',
+        ...receiver.headers,
+      });
       response.end(receiver.responses.get(request.url ?? ''));
     });
   });
@@ -128,6 +133,7 @@ export async function startOtlpReceiver(): Promise<OtlpReceiver> {
     metrics: new Set(),
     logs: [],
     status: 200,
+    headers: {},
     responses: new Map(),
     refused: () => refused,
     close: () => {

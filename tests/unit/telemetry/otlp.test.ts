@@ -36,7 +36,7 @@ describe('the export configuration from OTEL_* variables', () => {
         OTEL_TRACES_SAMPLER: 'parentbased_traceidratio',
         OTEL_TRACES_SAMPLER_ARG: '0.01',
       },
-      { ...all, ratio: 0.01 },
+      { ...all, ratio: 0.01, isParentBased: true },
     ],
     [
       { ...endpoint, OTEL_TRACES_SAMPLER: 'always_off' },
