@@ -194,9 +194,21 @@ function timesProblem(cron: string, timeZone: string) {
     if (nextAfter({ cron, timeZone }, 0) !== undefined) return undefined;
     return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never occurs`, expected };
   } catch (thrown) {
-    return { pointer: 'cron', found: `${cron.slice(0, 60)}: ${reasonOf(thrown)}`, expected };
+    return { pointer: 'cron', found: `${cron.slice(0, 60)}: ${cronReasonOf(thrown)}`, expected };
   }
 }
+
+/** Rewords the library's errors, which name its classes and modes, and count days and months from 0. */
+const cronReasonOf = (thrown: unknown): string =>
+  reasonOf(thrown)
+    .replace(/^\w*Error: (Cron\w+: )?(Syntax error, )?/, '')
+    .replace(/^(mode '|invalid configuration format).*/s, 'it needs 5 fields, or 6 with seconds')
+    .replace(/^Invalid value for (\w+):.*/s, 'the $1 is out of range')
+    .replace('dayOfWeek', 'weekday')
+    .replace(/^From value is larger.*/s, 'a range cannot wrap around')
+    .replace(/^configuration entry \d+ (\(.*\))/s, 'a field $1')
+    .replace(/^Invalid ISO8601.*/s, 'a field contains a colon')
+    .replace(/\.$/, '');
 
 type Times = Pick<Schedule, 'cron' | 'timeZone'>;
 /** As in Vixie cron, a time that a daylight saving change skips or repeats runs once. */

@@ -172,7 +172,10 @@ export interface NodeOptions {
   readonly recoverJournal?: boolean;
   /** Plans that run on a schedule. */
   readonly schedules?: Schedules;
-  /** A schedules file, which is reloaded when it changes. It takes the place of `schedules`. */
+  /**
+   * A schedules file, which is reloaded when it changes. It takes the place of `schedules`. The start
+   * fails if the file is missing or invalid.
+   */
   readonly schedulesFile?: string | undefined;
   /**
    * Uses only the node's own policy, tenants, approvers, signers, keys and added skills, instead of

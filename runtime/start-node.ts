@@ -17,6 +17,7 @@ import {
 import { checkTerms } from '../contracts/schemas.ts';
 import { closeStores, StartAttempt } from '../data-directory/index.ts';
 import { VERSION } from '../host/index.ts';
+import { readSchedules } from '../runs/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
   type ExportConfig,
@@ -130,6 +131,10 @@ async function openNode(
   if (wrong) return wrong;
   const tools = readTools(options.tools);
   if (!tools.ok) return tools;
+  // A running node survives an invalid edit, but a starting one may have no schedules to keep.
+  const { schedulesFile } = options;
+  const schedules = schedulesFile ? await readSchedules(schedulesFile) : success(undefined);
+  if (!schedules.ok) return schedules;
   const otlp = ports.otlp?.() ?? success(undefined);
   if (!otlp.ok) return otlp;
   if (options.exportAudit && !otlp.value?.logs)

@@ -234,3 +234,17 @@ it.each([
     error: { code: 'CONFIG_INVALID', details: { line: 1, pointer } },
   });
 });
+
+it.each([
+  ['0 0 32 * *', 'the day is out of range'],
+  ['0 0 * * 8', 'the weekday is out of range'],
+  ['0 0 * * FRI-MON', 'a range cannot wrap around'],
+  ['* * * *', 'it needs 5 fields, or 6 with seconds'],
+  ['0 0 0 1 1 * 2028', 'it needs 5 fields, or 6 with seconds'],
+  ['H * * * *', 'a field (H) contains illegal characters'],
+  ['5/15 * * * *', "stepping with numeric prefix ('5/15') is not allowed"],
+])('explains the invalid cron expression %s in its own words', async (cron, reason) => {
+  expect(await read(`a: { cron: '${cron}', skill: x }`)).toMatchObject({
+    error: { code: 'CONFIG_INVALID', message: expect.stringContaining(`${cron}: ${reason}`) },
+  });
+});
