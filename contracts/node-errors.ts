@@ -71,7 +71,10 @@ export const NODE_ERRORS = {
       `${d.program} is not on PATH and could not be downloaded (${d.reason}); install it with: apt-get install ${d.package}`,
     'Install the program with the command in the message, or configure the address of a server that is already running.',
   ),
-  NATS_FAILED: nodeUnavailable<{ reason: string; layer?: 'server' | 'tls' | 'credentials' }>(
+  NATS_FAILED: nodeUnavailable<{
+    reason: string;
+    layer?: 'server' | 'tls' | 'credentials' | 'replicas';
+  }>(
     (d) => `NATS is unavailable: ${d.reason}`,
     'Check that nats-server is running, and that the URL, the credentials and max_payload are correct. `skein doctor` checks each of them.',
   ),

@@ -91,7 +91,10 @@ export async function openBucket(
     });
   } catch (thrown) {
     if (thrown instanceof ReplicasRefused)
-      return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${thrown.message}` });
+      return failure('NATS_FAILED', {
+        reason: `bucket ${bucket}: ${thrown.message}`,
+        ...(thrown.isSingleServer && { layer: 'replicas' }),
+      });
     const mib = Math.ceil(size.bytes / 1_048_576);
     const why = isApiError(thrown, STORAGE_EXCEEDED)
       ? `the bucket needs up to ${mib} MiB, but nats-server has less storage available. Raise max_file_store in its jetstream block, or free disk space`

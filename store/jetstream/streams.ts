@@ -40,10 +40,14 @@ const RETRY_MS = 1_000;
 
 /** NATS cannot hold the number of replicas that the setting asks for. */
 export class ReplicasRefused extends Error {
-  constructor(replicas: number, reason: string) {
+  /** Waiting cannot help, whereas a NATS cluster may still be starting its other servers. */
+  readonly isSingleServer: boolean;
+
+  constructor(replicas: number, reason: string, isSingleServer = false) {
     super(
       `replicas is ${replicas}, but NATS cannot hold ${replicas} copies (${reason}). Run ${replicas} clustered JetStream servers with enough storage, or lower --replicas`,
     );
+    this.isSingleServer = isSingleServer;
   }
 }
 
@@ -102,7 +106,8 @@ async function createStream(
     return await addStream(jsm, { ...config, num_replicas: wanted }, replicas);
   } catch (thrown) {
     if (wanted === 1 || !isUnplaceable(thrown)) throw thrown;
-    if (replicas !== undefined) throw new ReplicasRefused(replicas, reasonOf(thrown));
+    if (replicas !== undefined)
+      throw new ReplicasRefused(replicas, reasonOf(thrown), isApiError(thrown, NOT_CLUSTERED));
     return addStream(jsm, { ...config, num_replicas: 1 }, replicas);
   }
 }
@@ -148,7 +153,11 @@ export async function scaleStream(
   // A single server accepts an update to any number of replicas, and still keeps one copy.
   if (!found.cluster?.name) {
     if (replicas === undefined || replicas === 1) return found;
-    throw new ReplicasRefused(replicas, 'the server is not part of a NATS cluster');
+    throw new ReplicasRefused(
+      replicas,
+      'the server is not part of a NATS cluster',
+      !isOnNatsCluster(jsm),
+    );
   }
   const { name, num_replicas: current } = found.config;
   const wanted = replicas ?? Math.max(current, DEFAULT_REPLICAS);

@@ -3,11 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { startNode } from '../../../index.ts';
 import { nodeOptionsOf } from '../../../runtime/index.ts';
+import { realNode } from '../../../runtime/node-ports.ts';
+import { startNode } from '../../../start.ts';
 import { LOG_FOLDER, readLogs } from '../../../telemetry/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
+import { recordingLog } from '../../support/systems.ts';
 import { FULL } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -29,6 +31,27 @@ withNats.it('a single external server refuses three replicas under either name',
       error: { code: 'NATS_FAILED', message: expect.stringContaining('cannot hold 3 copies') },
     });
 });
+
+withNats.it(
+  'a node with a join secret does not wait for a single server to hold three replicas',
+  async () => {
+    const server = await startNatsCluster(1);
+    onTestFinished(server.close);
+    const dataDir = mkdtempSync(join(tmpdir(), 'skein-replicas-'));
+    onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+    const { log, lines } = recordingLog();
+    const cluster = {
+      natsUrl: server.urls.join(','),
+      joinSecret: 'the secret of this test',
+      replicas: 3,
+    };
+    const ports = { ...realNode, createLog: () => log };
+    expect(await startNode({ ...NODE, dataDir, cluster }, ports)).toMatchObject({
+      error: { code: 'NATS_FAILED', message: expect.stringContaining('cannot hold 3 copies') },
+    });
+    expect(JSON.stringify(lines)).not.toContain('waiting');
+  },
+);
 
 withNats.it(
   '`virtual.replicas: 3` starts on an embedded server, and shows one copy',
