@@ -39,7 +39,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'db240a304bbeaa26f8b0d8c3456439fa9d8c4823d7bbecd7f58e4de2efb6db13',
     '99de28c252be8045af961db91b08520871a04cc6bec8d345650ac907dd9672f3',
     'e9aafd2581037e10545114b3379fee65507bf7d9a918038be696c66b44d402bb',
-    '257c304e72feddb55c9036aebdbb386fa6d5e7bfae7efb38592094cf1a0862b3',
+    '81f7459cfefa381471f3453e6c6b2dcf1d95e0b49c3a93def4d87dc04cc6bc91',
   ],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1

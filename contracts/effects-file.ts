@@ -76,7 +76,7 @@ const ChannelSchema = Type.Union([
           Type.String({
             maxLength: 300,
             pattern: recipientPattern,
-            description: 'an address, `*@example.com`, `*@*.example.com` or `*`',
+            takes: 'an address, *@example.com, *@*.example.com or *',
           }),
           { maxItems: 10_000, description: 'The recipients that a skill may name besides `to`.' },
         ),

@@ -457,7 +457,7 @@ export const ERROR_TABLE = {
   ),
   HOST_CALL_INVALID: denied<{ capability: string; reason: string }>(
     (d) => `invalid call to ${d.capability}: ${d.reason}`,
-    'Pass the arguments that the types in skein/skill declare.',
+    'Pass the arguments that the types in skein/skill declare. For more than 1 MiB of them, raise resources.outputBytes in skill.json (`limits.outputBytes` in an actor file).',
   ),
   EGRESS_REFUSED: denied<{ url: string; reason: string }>(
     (d) => `the request to ${d.url} is not allowed: ${d.reason}`,

@@ -93,7 +93,12 @@ export class Alerts {
   readonly test = async (): Promise<Result<Json>> =>
     this.#parts.channel === undefined
       ? failure('SERVICE_UNKNOWN', { service: 'an alert channel (--alerts-to)', section: 'notify' })
-      : this.#send('test alert', 'This is a test of alert delivery. No action is needed.', 'test');
+      : this.#send(
+          'test alert',
+          'This is a test of alert delivery. No action is needed.',
+          // A channel drops a notification whose ID it has seen.
+          `test-${Math.floor(this.#parts.clock.wallMs())}`,
+        );
 
   /** Receives the list of down nodes from the group's supervisor. */
   readonly hear = (down: readonly DownNode[]): void => {

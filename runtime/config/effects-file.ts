@@ -1,11 +1,33 @@
 /** Reads the external services that an operator configures for skills. See `EffectsFileSchema`. */
 import { dirname, resolve } from 'node:path';
+import type { TObject } from 'typebox';
 import { checker, failure, type Result, success } from '../../contracts/index.ts';
 import { EffectsFileSchema } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
 import type { EffectSettings } from '../node-options.ts';
 
-const check = checker(EffectsFileSchema);
+const checkFile = checker(EffectsFileSchema);
+const [channelSchema] = Object.values(
+  Object(EffectsFileSchema.properties.notify).patternProperties,
+);
+/** The first required field of each kind of channel tells the kinds apart. */
+const CHANNEL_KINDS = (channelSchema as { anyOf: TObject[] }).anyOf.map((schema) => ({
+  field: schema.required?.[0] ?? '',
+  check: checker(schema),
+}));
+
+/** Checks a faulty channel against its own kind, because the other kinds would blame the wrong field. */
+function check(value: unknown): ReturnType<typeof checkFile> {
+  const checked = checkFile(value);
+  if (checked.ok) return checked;
+  for (const [name, channel] of Object.entries(Object(Object(value).notify))) {
+    const own = CHANNEL_KINDS.find(({ field }) => field in Object(channel))?.check(channel);
+    if (own?.ok !== false) continue;
+    const pointer = `/notify/${name}${own.mismatch.pointer}`.replace(/\/$/, '');
+    return { ok: false, mismatch: { ...own.mismatch, pointer } };
+  }
+  return checked;
+}
 
 /** Fails like `readConfig`. */
 export async function readEffects(file: string): Promise<Result<EffectSettings>> {

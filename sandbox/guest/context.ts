@@ -56,7 +56,7 @@ const refused = (code, capability, reason) =>
     code + ': ' + capability + ': ' + reason);
 const refusalText = (thrown) => {
   if (!isRefusal(thrown)) return 'an argument cannot be read';
-  if (thrown.kind === 'large') return 'the arguments have too many ' + thrown.unit;
+  if (thrown.kind === 'large') return thrown.unit === 'bytes' ? 'the arguments exceed ' + config.argumentCap.bytes + ' bytes' : 'the arguments have too many ' + thrown.unit;
   return (thrown.pointer || '/') + ': found ' + thrown.found + ', expected ' + thrown.expected;
 };
 const overLimit = (code, capability, reason) => { limitTouched = true; return refused(code, capability, reason); };

@@ -242,9 +242,10 @@ export class SkillCalls {
       if (!isRefusal(thrown))
         throw this.#refused('HOST_CALL_INVALID', capability, 'an argument cannot be read');
       const { kind, unit, pointer, found, expected } = thrown;
+      const excess = unit === 'bytes' ? `exceed ${cap.bytes} bytes` : `have too many ${unit}`;
       const reason =
         kind === 'large'
-          ? `the arguments have too many ${unit}`
+          ? `the arguments ${excess}`
           : `${pointer || '/'}: found ${found}, expected ${expected}`;
       throw this.#refused('HOST_CALL_INVALID', capability, reason);
     }

@@ -18,10 +18,16 @@ export async function mailOf(channel: MailChannel, note: Note): Promise<Result<S
   const [to, cc, bcc] = [mailboxesOf(note.to), mailboxesOf(note.cc), mailboxesOf(note.bcc)];
   const named = [...to, ...cc, ...bcc];
   const { default: parseHeader } = await import('nodemailer/lib/addressparser');
+  const addressesIn = (text: string) =>
+    parseHeader(text, { flatten: true }).map(({ address }) => address);
+  const unusable = (reason: string) =>
+    failure('SERVICE_REFUSED', { service: `notify ${note.channel}`, reason });
+  // nodemailer would leave out an entry that has no address.
+  const invalid = [from, ...defaults].find((text) => !addressesIn(text).some(Boolean));
+  if (invalid !== undefined)
+    return unusable(`${JSON.stringify(invalid)} in its \`from\` or \`to\` is not an address`);
   // A default recipient is an address, even if it looks like a pattern.
-  const own = parseHeader(defaults.join(', '), { flatten: true }).map(
-    (each) => `<${each.address}>`,
-  );
+  const own = defaults.flatMap(addressesIn).map((address) => `<${address}>`);
   const refused = named.filter(
     (mailbox) => ![...allow, ...own].some((pattern) => matchesPattern(mailbox, pattern)),
   );
@@ -32,10 +38,7 @@ export async function mailOf(channel: MailChannel, note: Note): Promise<Result<S
     return failure('CAPABILITY_DENIED', { capability: 'notify', reason });
   }
   const primary = note.to === undefined ? [...defaults] : to;
-  if (primary.length + named.length === 0) {
-    const reason = 'the mail has no recipient; set `to`';
-    return failure('SERVICE_REFUSED', { service: `notify ${note.channel}`, reason });
-  }
+  if (primary.length + named.length === 0) return unusable('the mail has no recipient; set `to`');
   const { detectMimeType } = await import('nodemailer/lib/mime-funcs');
   const { subject, text, html, attachments = [], id } = note;
   return success({
@@ -59,7 +62,7 @@ function partOf(attachment: MailAttachment, typeOf: (name: string) => string) {
     filename: name,
     content: bytesOf(attachment),
     contentType: lacksCharset ? `${contentType}; charset=utf-8` : contentType,
-    ...(cid ? { cid } : {}),
+    ...(cid ? { cid } : { contentDisposition: 'attachment' as const }),
   };
 }
 

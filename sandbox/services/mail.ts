@@ -106,6 +106,10 @@ async function serverOf(
   const tls = url.protocol === 'smtps:' ? 'implicit' : 'optional';
   const server = { hostname, addresses: [address, ...otherAddresses], port, tls } as const;
   if (secret === undefined) return success(server);
+  if (url.username === '') {
+    const reason = 'its `secret` needs a user in the URL, as in smtps://user@mail.example.com';
+    return failure('SERVICE_REFUSED', { service, reason });
+  }
   const password = secrets.find(secret);
   if (!password.ok) return password;
   const { hosts, plain, value: pass } = password.value;

@@ -92,6 +92,11 @@ function rejectionOf(error: SmtpError): Rejection {
   const { recipient, response, responseCode = 0, command } = error;
   const isPermanent = responseCode >= 500;
   if (recipient !== undefined) return { reason: `${recipient}: ${response}`, isPermanent };
+  if (/wrong version number/.test(reasonOf(error)))
+    return {
+      reason: 'the server does not start with TLS on this port; use smtp://',
+      isPermanent: true,
+    };
   if (command !== 'STARTTLS' || !isPermanent) return { reason: reasonOf(error), isPermanent };
   const advice = 'use smtps://, or set `plain: true` on the secret to send it unencrypted';
   return { reason: `the server refused STARTTLS (${response}); ${advice}`, isPermanent };

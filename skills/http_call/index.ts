@@ -20,7 +20,7 @@ interface Output {
 }
 
 /**
- * Makes one request. Status 429 or 5xx fails with a retryable error, so a step's `retry` applies.
+ * Makes one request. Status 408, 429 or 5xx fails with a retryable error, so a step's `retry` applies.
  */
 export default async function httpCall(input: Input, ctx: ContextOf<'http'>): Promise<Output> {
   const { json, ...request } = input;

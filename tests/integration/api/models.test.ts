@@ -97,6 +97,7 @@ beforeAll(async () => {
   writeFileSync(
     policyFile,
     `permit (principal, action in [Action::"run", Action::"log", Action::"llm"], resource);
+     forbid (principal in Tenant::"kim", action, resource == Operation::"completeChat");
      @risk("medium") permit (principal, action == Action::"notify.send", resource);`,
   );
   const parts = { dataDir, policyFile, threads: 1, effects: valueIn(await readEffects(effects)) };
@@ -434,6 +435,14 @@ describe('the Responses API', () => {
     });
     const broken = client.responses.stream({ ...request, input: 'half' });
     await expect(broken.finalResponse()).rejects.toThrow('ended early');
+  });
+
+  it('is closed to a tenant that may not complete chats', async () => {
+    const key = valueIn(keys.create({ ...keyOptions, name: 'barred', tenant: 'kim' }));
+    const created = client
+      .withOptions({ apiKey: key })
+      .responses.create({ model: 'small', input: 'hello' });
+    await expect(created).rejects.toMatchObject({ status: 403, code: 'POLICY_DENIED' });
   });
 
   it('refuses what it cannot honour, and the responses of another tenant', async () => {

@@ -55,10 +55,10 @@ async function mailWorld(options: SMTPServerOptions = {}, plain = false) {
     to: ['Bea <b@example.com>', 'c@example.com, d@example.com'],
     privateAddresses: true,
   };
-  const send = (more: { secret?: string } = {}, id = 'run/tell/0/1') =>
+  const send = (more: { secret?: string; smtp?: string } = {}, id = 'run/tell/0/1') =>
     mailer.send({ ...channel, ...more }, { ...NOTE, id });
   const sendTo = (...to: string[]) => mailer.send(channel, { ...NOTE, id: 'run/tell/0/1', to });
-  return { rejected, inbox, logins, send, sendTo };
+  return { rejected, inbox, logins, port, send, sendTo };
 }
 
 it('a deferred recipient is a retryable failure, and the retry goes only to that one', async () => {
@@ -115,6 +115,16 @@ it.each([false, true])('TLS to an IP address is verified (implicit: %s)', async 
   vi.stubEnv('SSL_CERT_FILE', certificates.caFile);
   expect(await send({ secret: 'mail' })).toEqual(OK);
   expect(logins).toEqual([{ password: 'a-password', isEncrypted: true }]);
+});
+
+it('a URL with the wrong scheme, or without the user of its secret, is a permanent failure', async () => {
+  const { port, send } = await mailWorld();
+  const refused = (text: string) => ({
+    error: { code: 'SERVICE_REFUSED', message: expect.stringContaining(text) },
+  });
+  expect(await send({ smtp: `smtps://127.0.0.1:${port}` })).toMatchObject(refused('use smtp://'));
+  const anonymous = { smtp: `smtp://127.0.0.1:${port}`, secret: 'mail' };
+  expect(await send(anonymous)).toMatchObject(refused('needs a user'));
 });
 
 it('the Message-ID is valid whatever an actor’s key contains', async () => {

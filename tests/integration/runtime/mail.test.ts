@@ -1,7 +1,7 @@
 /** A plan step sends notifications as mail to a real SMTP server, and a mail parser reads them. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import PostalMime, { type Email } from 'postal-mime';
 import { SMTPServer } from 'smtp-server';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import type { Json } from '../../../contracts/index.ts';
-import type { SkeinNode } from '../../../runtime/index.ts';
+import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { actionHash } from '../../../sandbox/index.ts';
 import { startNode } from '../../../start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
@@ -54,6 +54,7 @@ beforeAll(async () => {
     mail: { ...base, to: ['ops@example.com'], allow: ['*@example.com', 'bea@partner.test'] },
     fixed: { ...base, to: ['Ops <ops@example.com>, dev@example.com'] },
     open: { ...base, to: [], allow: ['*'] },
+    typo: { ...base, to: ['ops@example.com', 'nobody'] },
     hook: { url: `http://127.0.0.1:${port}/`, privateAddresses: true },
   };
   const options = { dataDir: join(folder, 'data'), policyFile: writePolicy(folder, POLICY) };
@@ -75,7 +76,7 @@ const send = (fields: Record<string, Json>) =>
       kind: 'plan',
       plan: {
         plan: 'tell',
-        grants: { notify: { channels: ['mail', 'fixed', 'open', 'hook'] } },
+        grants: { notify: { channels: ['mail', 'fixed', 'open', 'typo', 'hook'] } },
         steps: [{ id: 'tell', skill: 'notify', input: '${input}' }],
       },
     },
@@ -114,6 +115,7 @@ it('a mail has recipients, HTML and attachments, and hides its blind copies', as
       { name: 'Übersicht "1".csv', text: 'a,b\r\n€,\n.\n' },
       { name: 'raw', data: BYTES.toString('base64').replace(/.{76}/g, '$&\n'), contentType: 'a/b' },
       { name: 'empty.txt', text: '' },
+      { name: 'old.eml', text: 'Subject: old\r\n\r\nbody' },
     ],
   });
   expect(outcome).toMatchObject({ ok: true });
@@ -129,6 +131,7 @@ it('a mail has recipients, HTML and attachments, and hides its blind copies', as
       { filename: 'Übersicht "1".csv', mimeType: 'text/csv' },
       { filename: 'raw', mimeType: 'a/b' },
       { filename: 'empty.txt' },
+      { filename: 'old.eml', disposition: 'attachment' },
     ],
   };
   expect(inbox).toMatchObject([{ recipients, mail }]);
@@ -154,6 +157,7 @@ it.each<[Record<string, Json>, string, string]>([
   [{ channel: 'fixed', to: 'a@example.com' }, 'CAPABILITY_DENIED', 'a@example.com'],
   [{ to: 'ALL@example.com', attachments: [{ name: 'a', text: '' }] }, 'POLICY_DENIED', 'notify'],
   [{ channel: 'open' }, 'SERVICE_REFUSED', 'no recipient'],
+  [{ channel: 'typo' }, 'SERVICE_REFUSED', '"nobody" in its `from` or `to`'],
   [{ to: '' }, 'SERVICE_REFUSED', 'no recipient'],
   [{ channel: 'hook', cc: [], html: '<p>' }, 'SERVICE_REFUSED', 'only a mail channel takes `html`'],
   [{ to: 'a@example.com, b@example.com' }, 'HOST_CALL_INVALID', '/to: found'],
@@ -173,6 +177,20 @@ it.each<[Record<string, Json>, string, string]>([
 ])('%j fails with %s, and nobody receives it', async (fields, code, text) => {
   expect(await send(fields)).toMatchObject(failed(code, text));
   expect(inbox).toEqual([]);
+});
+
+it.each([
+  ['to: [], allow: [example.com]', '/notify/mail/allow/0', '*@example.com'],
+  ['to: [], alow: []', '/notify/mail/alow', 'expected allow'],
+  ['allow: []', '/notify/mail', 'the field to'],
+])('a channel with %s is refused at %s', async (fields, pointer, text) => {
+  const file = join(folder, 'effects.yaml');
+  writeFileSync(
+    file,
+    `notify: { mail: { smtp: 'smtp://localhost', from: a@example.com, ${fields} } }`,
+  );
+  const { error } = failed('CONFIG_INVALID', text);
+  expect(await readEffects(file)).toMatchObject({ error: { ...error, details: { pointer } } });
 });
 
 it('an approver sees a large attachment by its hash, and the mail is sent after the vote', async () => {

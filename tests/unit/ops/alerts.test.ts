@@ -192,6 +192,21 @@ it('names --alerts-to when a test notification has no channel', async () => {
   });
 });
 
+it('gives each test notification its own ID, so that a channel does not drop it', async () => {
+  const time = simulatedTime();
+  const ids = new Set<unknown>();
+  const send = async ({ id }: { id?: string }) => {
+    ids.add(id);
+    return success(null);
+  };
+  const parts = { node: A, ...time, log: recordingLog().log, observe: async () => HEALTHY };
+  for (const wallMs of [1, 2]) {
+    const clock = { ...time.clock, wallMs: () => wallMs };
+    await new Alerts({ ...parts, clock, channel: 'ops', notify: { send } }).test();
+  }
+  expect(ids.size).toBe(2);
+});
+
 it('alerts about an unsafe NATS version', () => {
   expect(names(ofCluster({ unsafeNats: 'nats-server 2.9.10' }))).toEqual([
     'NATS version is unsafe',
