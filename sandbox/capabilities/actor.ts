@@ -30,12 +30,15 @@ export const actor: Capability<'actor'> = {
       : undefined,
   lacks: 'virtual actors',
   refuse: ({ args }, { kinds }) => {
-    const [kind, key, message, _body, written = {}] = args;
+    const [kind, key, message, body = null, written = {}] = args;
     const isKey = typeof key === 'string' && key.length > 0 && key.length <= LIMITS.stateKeyLength;
     if (!isName(kind) || !isKey || !isName(message) || !isOptions(written)) {
       const reason = 'the arguments must be kind, key, message, body?, { timeoutMs? }?';
       return malformed('actor', reason);
     }
+    // Messages in flight are bounded by their number, so `outputBytes` does not raise this limit.
+    if (Buffer.byteLength(JSON.stringify(body)) > LIMITS.hostCallArgumentBytes)
+      return malformed('actor', `the body exceeds ${LIMITS.hostCallArgumentBytes} bytes`);
     return kinds.includes(kind) ? undefined : denied('actor', `actor type ${kind} was not granted`);
   },
   serve: ({ name, args, tenant }, _grant, actors) => {

@@ -5,12 +5,13 @@
  */
 import { posix } from 'node:path';
 import { type FileRequest, readFileRequest } from '../files/file-request.ts';
-import { type Capability, denied, malformed, resourceId } from './capability.ts';
+import { type Capability, denied, malformed, RESOURCE_ID_MAX, resourceId } from './capability.ts';
 
 const WRITING: readonly string[] = ['write', 'remove', 'rename', 'mkdir'];
 const plainPath = (path: string): string => posix.normalize(path).replace(/(?<=.)\/$/, '');
+/** An oversized path is refused anyway, and normalizing it would block the thread. */
 const namedPath = (path: unknown): string =>
-  typeof path === 'string' ? resourceId(plainPath(path)) : '';
+  resourceId(typeof path === 'string' && path.length < RESOURCE_ID_MAX ? plainPath(path) : path);
 const opOf = (name: string): string => name.slice('fs.'.length);
 
 export const fs: Capability<'fs'> = {

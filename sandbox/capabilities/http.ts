@@ -13,7 +13,13 @@ import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
 import { redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { HostEffects } from './backends.ts';
-import { type Capability, type CapabilityCall, malformed, resourceId } from './capability.ts';
+import {
+  type Capability,
+  type CapabilityCall,
+  malformed,
+  RESOURCE_ID_MAX,
+  resourceId,
+} from './capability.ts';
 import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
 import { guestCookies, guestResponse } from './http-response.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
@@ -69,7 +75,7 @@ export const http: Capability<'http'> = {
   serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects),
   actionOf: ({ args: [request] }) => {
     const { url: text = '', method = 'GET', headers } = Object(request) as Partial<GuestRequest>;
-    const url = typeof text === 'string' && URL.canParse(text) ? new URL(text) : undefined;
+    const url = typeof text === 'string' && text.length < RESOURCE_ID_MAX ? URL.parse(text) : null;
     const port = url && (url.port === '' ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port));
     return {
       /** The scheme's default port is omitted, as it is in grants. */

@@ -27,11 +27,13 @@ export function parseMailbox(text: string): Mailbox | undefined {
   const [local = '', domain = '', ...rest] = written.trim().split('@');
   const isWellFormed =
     rest.length === 0 &&
+    // Some servers decode an encoded word (RFC 2047) into another address.
+    !local.includes('=?') &&
     local.split('.').every((atom) => ATOM.test(atom)) &&
     domain.split('.').every((label) => LABEL.test(label));
   const ascii = isWellFormed ? domainToASCII(domain) : '';
   const address = `${local}@${ascii}`;
-  if (!/^[a-z0-9.-]+$/.test(ascii) || Buffer.byteLength(address) > ADDRESS_BYTES_MAX)
+  if (!/^[a-z0-9-]+(\.[a-z0-9-]+)*$/.test(ascii) || Buffer.byteLength(address) > ADDRESS_BYTES_MAX)
     return undefined;
   return { name: quoted?.replace(/\\(.)/g, '$1') ?? plain.trim(), address };
 }

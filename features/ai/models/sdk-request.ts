@@ -67,7 +67,9 @@ const sending = (fields: Fields) => ({
 /** A model gets its long numbers back as it wrote them, and not as strings. */
 function inputOf({ input, providerData }: ToolCall): unknown {
   const text = providerData?.arguments;
-  return text !== undefined && parseArguments(text) ? parseVerbatim(text) : input;
+  if (text === undefined) return input;
+  // Every provider accepts an empty object in place of arguments that are not JSON.
+  return parseArguments(text) ? parseVerbatim(text) : {};
 }
 
 function messageOf(

@@ -405,19 +405,25 @@ describe('the Responses API', () => {
     script(said, 'tool_calls');
     const first = { model: 'small', tools, input: [question], instructions: 'Be kind.' };
     const { id, output } = await client.responses.stream(first).finalResponse();
-    expect(output).toMatchObject([{ type: 'message' }, { call_id: 'a', arguments: '{}' }]);
-    const result = { type: 'function_call_output', call_id: 'a', output: '-3' } as const;
+    expect(output).toMatchObject([{ type: 'message' }, { name: 'weather', arguments: '{}' }]);
+    const { id: _, ...withoutId } = Object(output[1]);
+    const result = {
+      type: 'function_call_output',
+      call_id: withoutId.call_id,
+      output: '-3',
+    } as const;
     const references = output.map((item) => ({ type: 'item_reference', id: item.id }));
     for (const next of [
       { previous_response_id: id, input: [result] },
       { input: [question, ...output, result] },
       { input: [question, ...references, result] },
+      { input: [question, references[0], withoutId, result] },
     ]) {
       await client.responses.create({ model: 'small', tools, ...(next as object) });
       expect(asked.at(-1)?.messages).toMatchObject([
         question,
         said,
-        { role: 'tool', content: '-3' },
+        { role: 'tool', tool_call_id: 'a', content: '-3' },
       ]);
     }
   });

@@ -99,6 +99,15 @@ describe('a request', () => {
     expect(limits).toEqual([[field, 50]]);
   });
 
+  it('has an empty object in place of earlier arguments that were not JSON', async () => {
+    respond(chat({ content: 'yes' }));
+    const calls = [
+      { id: 'a', tool: 'buy', input: '{"a":', providerData: { model: 'm', arguments: '{"a":' } },
+    ];
+    valueIn(await ask({ messages: [QUESTION, { role: 'assistant', content: '', calls }] }));
+    expect(sent[0]?.text).toContain('"arguments":"{}"');
+  });
+
   it('has the headers and fields that the operator adds', async () => {
     respond(chat({ content: 'yes' }));
     const settings = { secret: 'key', secretHeader: 'API-Key', headers: { 'X-Team': 'a' } };

@@ -18,6 +18,8 @@ it.each([
   'ada@',
   'a..b@example.com',
   'ada@example.com.',
+  'ada@example.com.\ufe0f',
+  '=?utf-8?q?eve=40other=2Etest?=@example.com',
   'ada@example.com, eve@other.test',
   'eve@other.test, Ada <ada@example.com>',
   'Ada <ada@example.com>, Eve <eve@other.test>',

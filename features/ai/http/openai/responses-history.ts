@@ -35,21 +35,36 @@ class EarlierTurns {
     this.#session = session;
   }
 
-  /** Returns undefined if the caller's tenant has no such response. */
-  async find(id: string | null | undefined): Promise<Result<Found | undefined>> {
+  /**
+   * Returns undefined if the caller's tenant has no such response. Messages can be large, so they
+   * are kept only if the first lookup of their run asks for them.
+   */
+  async find(
+    id: string | null | undefined,
+    withMessages = false,
+  ): Promise<Result<Found | undefined>> {
     const { kind, runId, index } = ID.exec(id ?? '')?.groups ?? {};
     if (!kind || !runId) return success(undefined);
-    const turn = this.#turns.get(runId) ?? (await this.#read(runId));
+    const turn = this.#turns.get(runId) ?? (await this.#read(runId, withMessages));
     this.#turns.set(runId, turn);
     return turn.ok ? success(turn.value && { ...turn.value, kind, index: Number(index) }) : turn;
   }
 
-  async #read(runId: string): Promise<Result<Turn | undefined>> {
+  /** Returns a tool call with the provider's own ID, and with the data that its model needs back. */
+  async findCall(id: string | null | undefined): Promise<Result<ToolCall | undefined>> {
+    const found = await this.find(id);
+    if (!found.ok) return found;
+    return success(
+      found.value?.kind === 'fc' ? found.value.answer.calls?.[found.value.index] : undefined,
+    );
+  }
+
+  async #read(runId: string, withMessages: boolean): Promise<Result<Turn | undefined>> {
     const found = await tenantRun(this.#session, runId);
     if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? success(undefined) : found;
     const [{ messages }, answer] = [Object(found.value.input), Object(found.value.output)];
     const isCompletion = Array.isArray(messages) && typeof answer.text === 'string';
-    return success(isCompletion ? { messages, answer } : undefined);
+    return success(isCompletion ? { messages: withMessages ? messages : [], answer } : undefined);
   }
 }
 
@@ -67,7 +82,7 @@ export async function messagesOf(
   const turns = new EarlierTurns(session);
   const messages: ModelMessage[] = instructions ? [{ role: 'system', content: instructions }] : [];
   if (previous) {
-    const found = await turns.find(previous);
+    const found = await turns.find(previous, true);
     if (!found.ok) return found;
     if (found.value?.kind !== 'resp') return invalid('previous_response_id', previous, EXPECTED_ID);
     const { answer, index } = found.value;
@@ -99,17 +114,20 @@ interface ItemContext {
 
 async function messageOf(item: InputItem, context: ItemContext): Promise<Result<ModelMessage>> {
   const { path } = context;
-  const { role, call_id: call } = item;
+  const { role, call_id: given } = item;
   const type = item.type ?? (role ? 'message' : 'item_reference');
   if (type === 'item_reference') return referencedIn(item, context);
   if (type === 'function_call') return callOf(item, context);
   const field = type === 'message' ? 'content' : 'output';
   const content = textOf(item[field], `${path}/${field}`);
   if (!content.ok) return content;
-  if (type === 'function_call_output')
-    return call
-      ? success({ role: 'tool', call, content: content.value })
-      : invalid(`${path}/call_id`, 'nothing', 'the ID of a tool call');
+  if (type === 'function_call_output') {
+    if (!given) return invalid(`${path}/call_id`, 'nothing', 'the ID of a tool call');
+    const call = await context.turns.findCall(given);
+    return call.ok
+      ? success({ role: 'tool', call: call.value?.id ?? given, content: content.value })
+      : call;
+  }
   return role
     ? success({ role: role === 'developer' ? 'system' : role, content: content.value })
     : invalid(`${path}/role`, 'nothing', 'the role of the message');
@@ -127,20 +145,21 @@ function textOf(content: InputItem['content'], path: string): Result<string> {
 async function referencedIn({ id }: InputItem, { path, turns }: ItemContext) {
   const found = await turns.find(id);
   if (!found.ok) return found;
-  const { kind, answer, index = 0 } = found.value ?? {};
-  if (answer && kind === 'msg') return success(said(answer));
-  const call = kind === 'fc' ? answer?.calls?.[index] : undefined;
-  return call ? success(called(call)) : invalid(`${path}/id`, id ?? 'nothing', EXPECTED_ID);
+  if (found.value?.kind === 'msg') return success(said(found.value.answer));
+  const call = await turns.findCall(id);
+  if (!call.ok) return call;
+  return call.value
+    ? success(called(call.value))
+    : invalid(`${path}/id`, id ?? 'nothing', EXPECTED_ID);
 }
 
-/** The run of a call has the reasoning and signatures that its model needs back. */
 async function callOf(item: InputItem, { path, model, turns }: ItemContext) {
-  const { call_id: id, name, arguments: text } = item;
-  if (!id || !name || typeof text !== 'string')
+  const { call_id: given, name, arguments: text } = item;
+  if (!given || !name || typeof text !== 'string')
     return invalid(path, 'an incomplete function call', 'call_id, name and arguments');
-  const found = await turns.find(item.id);
+  const found = await turns.findCall(given);
   if (!found.ok) return found;
-  const data = found.value?.answer.calls?.find((each) => each.id === id)?.providerData;
+  const { id = given, providerData: data } = found.value ?? {};
   const own = data?.model === model ? data : undefined;
   const wire = { ...own?.call, id, type: 'function', function: { name, arguments: text } } as const;
   return success(called(callIn(wire, model, own?.message)));

@@ -55,7 +55,7 @@ const UNSUPPORTED: UnsupportedOptions = {
   top_logprobs: [0],
   truncation: ['disabled'],
   service_tier: ['auto', 'default'],
-  // The run keeps the reasoning instead, and a tool call's `id` refers to it.
+  // The run keeps the reasoning instead, and a tool call's ID refers to it.
   include: [[], ['reasoning.encrypted_content']],
 };
 

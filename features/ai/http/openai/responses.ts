@@ -97,7 +97,8 @@ function resultOf(answer: CompletionResponse, runId: string) {
     type: 'function_call' as const,
     id: idOf('fc', runId, at),
     status,
-    call_id: call.id,
+    // Some clients send only this ID back.
+    call_id: idOf('fc', runId, at),
     name: call.tool,
     arguments: argumentsOf(call),
   }));
