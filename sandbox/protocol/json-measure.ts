@@ -41,6 +41,9 @@ export function exceededBound(json: Uint8Array, bounds: JsonBounds): keyof JsonB
 }
 
 function endOfString(json: Uint8Array, from: number): number {
+  // Until the loop is optimised, it can block the thread for over a second on 32 MiB of base64.
+  const quote = json.indexOf(QUOTE, from);
+  if (quote !== -1 && json[quote - 1] !== BACKSLASH) return quote;
   let at = from;
   while (at < json.length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1;
   return at;

@@ -32,6 +32,11 @@ describe('measuring JSON text', () => {
     expect(measure('{"a":"[[[[,,,,\\"[[[","b":"\\\\"}', 1, 4)).toBeUndefined();
   });
 
+  test.each(['', '[', '\\', '[\\\\', '"[[', '\\"[['])('finds the end of the string %j', (value) => {
+    const text = JSON.stringify([value, []]);
+    expect([measure(text, 2, 2), measure(text, 2, 1)]).toEqual([undefined, 'nodes']);
+  });
+
   test('stops at the first byte over a limit', () => {
     expect(measure('['.repeat(5_000_000), 64, 1_000)).toBe('depth');
     expect(measure(`[${'[],'.repeat(2_000_000)}0]`, 64, 1_000)).toBe('nodes');
