@@ -42,7 +42,9 @@ async function take(events: AsyncIterator<{ sequence: number }>, count: number) 
   return sequences;
 }
 async function metric(name: string, label = ''): Promise<number> {
-  const text = await (await fetch(gateway.node.metricsUrl ?? '')).text();
+  // The server shares this busy event loop, so an idle connection could expire as it is reused.
+  const headers = { connection: 'close' };
+  const text = await (await fetch(gateway.node.metricsUrl ?? '', { headers })).text();
   const line = text
     .split('\n')
     .find((each) => each.match(/^\w+/)?.[0] === name && each.includes(label));
