@@ -35,7 +35,7 @@ import { OpenStorages } from './storage-reads.ts';
 
 export interface NodeEffects {
   readonly workspaces: Workspaces;
-  readonly notify: Notify;
+  readonly notify: Required<Notify>;
   readonly models: Models;
   readonly actors: Actors;
   readonly memories: Memories;
@@ -73,6 +73,7 @@ export const effectsActor = defineActor({
     ) => ctx.replyLater(calls.serve(owner, () => workspaces.serve(owner, request))),
     notify: ({ calls, notify }, note: Note, ctx) =>
       ctx.replyLater(calls.serve(note, (signal) => notify.send(note, signal))),
+    checkNote: ({ notify }, note: Note, ctx) => ctx.replyLater(notify.check(note)),
     complete: (
       { calls, models, hear: publish },
       { by, ...request }: Completion & { readonly by?: CallOfRun },
@@ -173,6 +174,7 @@ export function remoteServices(
     notify: {
       send: async (note) =>
         answered(await send.ask(effects, 'notify', note, within(LIMITS.skillWallMsMax))),
+      check: async (note) => answered(await send.ask(effects, 'checkNote', note, within(ASK_MS))),
     },
     llm: {
       price: async (model) => {

@@ -66,6 +66,14 @@ export interface Capability<C extends CapabilityName = CapabilityName> {
     grants: CapabilityGrants,
   ) => Failure | undefined;
   /**
+   * Asks the backend whether its configuration rules out a call that `refuse` has accepted, so that
+   * nobody is asked to approve it. It has no external effects, and never rejects.
+   */
+  readonly beforeApproval?: (
+    call: CapabilityCall,
+    effect: Effects[C],
+  ) => Promise<Result<Json>> | undefined;
+  /**
    * Performs a call that `refuse` has accepted. A rejection is a defect, and the call then fails
    * with INTERNAL.
    */

@@ -93,6 +93,16 @@ export function refuseCall(
   return row.refuse({ name, args }, grant as never, grants);
 }
 
+/** Returns why the backend would refuse a call that `refuseCall` has accepted. */
+export async function refuseBeforeApproval(
+  call: CapabilityCall,
+  effects: HostEffects,
+): Promise<Failure | undefined> {
+  const backend = effects[capabilityOf(call.name) as CapabilityName];
+  const checked = await capabilityFor(call.name)?.beforeApproval?.(call, backend as never);
+  return checked?.ok === false ? checked : undefined;
+}
+
 /** Serves one host call. Never rejects; every refusal has an error code. */
 export async function serveCall(
   call: CapabilityCall,

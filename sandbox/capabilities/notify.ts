@@ -6,10 +6,11 @@ import { hash } from 'node:crypto';
 import { type Json, LIMITS } from '../../contracts/index.ts';
 import type { MailAttachment, NotifyRequest } from '../../skill.ts';
 import { comparable, domainOf, parseMailbox } from '../services/mail-address.ts';
-import { bytesOf } from '../services/note.ts';
+import { bytesOf, type Note } from '../services/note.ts';
 import {
   type ActionAttributes,
   type Capability,
+  type CapabilityCall,
   denied,
   grantedOf,
   malformed,
@@ -36,20 +37,8 @@ export const notify: Capability<'notify'> = {
       ? undefined
       : denied('notify', `channel ${channel} was not granted`);
   },
-  serve: ({ args, tenant, skill, idempotencyKey: id, traceHeaders }, _grant, channels) => {
-    const { to, cc, bcc, replyTo, ...content } = requestOf(args);
-    const lists = Object.entries({ to, cc, bcc, replyTo }).flatMap(([field, given]) =>
-      given === undefined ? [] : [[field, addressList(given)] as const],
-    );
-    return channels.send({
-      ...content,
-      ...Object.fromEntries(lists),
-      tenant,
-      skill,
-      ...(id === undefined ? {} : { id }),
-      ...(traceHeaders && { traceHeaders }),
-    });
-  },
+  beforeApproval: (call, channels) => channels.check?.(noteOf(call)),
+  serve: (call, _grant, channels) => channels.send(noteOf(call)),
   actionOf: ({ args: [given] }) => ({
     resource: { type: 'Channel', id: resourceId(Object(given).channel) },
     attributes: mailAttributesOf(Object(given)),
@@ -62,6 +51,21 @@ export const notify: Capability<'notify'> = {
 
 /** Returns the request of a call that `refuse` has accepted. */
 const requestOf = ([given]: readonly unknown[]): NotifyRequest => given as NotifyRequest;
+
+function noteOf({ args, tenant, skill, idempotencyKey: id, traceHeaders }: CapabilityCall): Note {
+  const { to, cc, bcc, replyTo, ...content } = requestOf(args);
+  const lists = Object.entries({ to, cc, bcc, replyTo }).flatMap(([field, given]) =>
+    given === undefined ? [] : [[field, addressList(given)] as const],
+  );
+  return {
+    ...content,
+    ...Object.fromEntries(lists),
+    tenant,
+    skill,
+    ...(id === undefined ? {} : { id }),
+    ...(traceHeaders && { traceHeaders }),
+  };
+}
 
 /** The arguments are not validated yet. A call that has too many recipients is refused afterwards. */
 function mailAttributesOf({ to, cc, bcc, attachments }: Record<string, unknown>): ActionAttributes {

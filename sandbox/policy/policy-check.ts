@@ -23,6 +23,7 @@ import {
   actionOf,
   type CapabilityCall,
   type HostEffects,
+  refuseBeforeApproval,
   refuseCall,
   reviewedArguments,
   serveCall,
@@ -103,6 +104,7 @@ export async function guardedCall(
   const permitted = withinDecision(grants, request);
   return guarded(call, request, context, {
     refuse: () => refuseCall(call, permitted, effects),
+    refuseBeforeApproval: () => refuseBeforeApproval(call, effects),
     serve: () => serveCall(call, permitted, effects),
   });
 }
@@ -126,6 +128,8 @@ export function guardedToolCall(
 interface GuardedAction {
   /** Returns why the action would fail whatever the policy says. */
   readonly refuse: () => Failure | undefined;
+  /** The same for what only the backend knows, which takes a round trip. */
+  readonly refuseBeforeApproval?: () => Promise<Failure | undefined>;
   readonly serve: () => Promise<Result<Json>>;
 }
 
@@ -160,7 +164,7 @@ async function guarded(
   if (isLow && !fact.isEffect) return serve();
   // The capability checks first, so that no approval is requested or consumed for a call that it
   // would refuse.
-  const refused = action.refuse();
+  const refused = action.refuse() ?? (isLow ? undefined : await action.refuseBeforeApproval?.());
   if (refused) {
     audit(context, { ...fact, code: refused.error.code });
     return refused;

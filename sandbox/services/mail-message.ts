@@ -12,8 +12,10 @@ export type MailChannel = Extract<NotifyChannel, { readonly smtp: string }>;
 const mailboxesOf = (addresses: readonly string[] = []): Mailbox[] =>
   addresses.flatMap((each) => parseMailbox(each) ?? []);
 
+type Recipients = Pick<SendMailOptions, 'to' | 'cc' | 'bcc'>;
+
 /** Fails with CAPABILITY_DENIED or SERVICE_REFUSED. */
-export async function mailOf(channel: MailChannel, note: Note): Promise<Result<SendMailOptions>> {
+export async function recipientsOf(channel: MailChannel, note: Note): Promise<Result<Recipients>> {
   const { from, to: defaults, allow = [] } = channel;
   const [to, cc, bcc] = [mailboxesOf(note.to), mailboxesOf(note.cc), mailboxesOf(note.bcc)];
   const named = [...to, ...cc, ...bcc];
@@ -39,13 +41,18 @@ export async function mailOf(channel: MailChannel, note: Note): Promise<Result<S
   }
   const primary = note.to === undefined ? [...defaults] : to;
   if (primary.length + named.length === 0) return unusable('the mail has no recipient; set `to`');
+  return success({ to: primary, cc, bcc });
+}
+
+/** Fails like `recipientsOf`. */
+export async function mailOf(channel: MailChannel, note: Note): Promise<Result<SendMailOptions>> {
+  const recipients = await recipientsOf(channel, note);
+  if (!recipients.ok) return recipients;
   const { detectMimeType } = await import('nodemailer/lib/mime-funcs');
   const { subject, text, html, attachments = [], id } = note;
   return success({
-    from,
-    to: primary,
-    cc,
-    bcc,
+    from: channel.from,
+    ...recipients.value,
     replyTo: mailboxesOf(note.replyTo),
     subject,
     text,

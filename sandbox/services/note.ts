@@ -31,4 +31,6 @@ export interface Notify {
    * CAPABILITY_DENIED or an error of `postJson`. Never rejects.
    */
   readonly send: (note: Note, signal?: AbortSignal) => Promise<Result<Json>>;
+  /** Fails as `send` would if the channel's configuration rules the note out. Sends nothing. */
+  readonly check?: (note: Note) => Promise<Result<Json>>;
 }

@@ -13,11 +13,18 @@ import {
 } from '../../contracts/index.ts';
 import { postJson, RateLimiter, type ServiceParts } from './endpoint.ts';
 import { Mailer } from './mail.ts';
+import { recipientsOf } from './mail-message.ts';
 import type { Note, Notify } from './note.ts';
 
 export interface NotifierParts extends ServiceParts {
   readonly channels: Readonly<Record<string, NotifyChannel>>;
   readonly log: (note: Note) => void;
+}
+
+interface Route {
+  readonly service: string;
+  readonly channel: NotifyChannel;
+  readonly limiter: RateLimiter;
 }
 
 /** Standard Webhooks recommends 15 to 30 s. */
@@ -34,7 +41,7 @@ function readingTheStart() {
   return { isLastChunk, maxBytes: LIMITS.hostCallResultBytes };
 }
 
-const nothing = (posted: Result<string>): Result<null> => (posted.ok ? success(null) : posted);
+const nothing = (result: Result<unknown>): Result<null> => (result.ok ? success(null) : result);
 /** https://docs.slack.dev/messaging/formatting-message-text#escaping */
 const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
@@ -76,14 +83,18 @@ export class Notifier implements Notify {
     );
   }
 
+  async check(note: Note): Promise<Result<null>> {
+    const route = this.#routeOf(note);
+    if (!route.ok) return route;
+    const { channel } = route.value;
+    return 'smtp' in channel ? nothing(await recipientsOf(channel, note)) : success(null);
+  }
+
   async send({ traceHeaders, ...note }: Note, signal?: AbortSignal): Promise<Result<Json>> {
-    const { channels, clock, log } = this.#parts;
-    const service = `notify ${note.channel}`;
-    const limiter = this.#limiters.get(note.channel);
-    const channel = limiter && channels[note.channel];
-    if (!channel) return failure('SERVICE_UNKNOWN', { service, section: 'notify' });
-    const unfit = whyUnfit(channel, note);
-    if (unfit) return failure('SERVICE_REFUSED', { service, reason: unfit });
+    const { clock, log } = this.#parts;
+    const route = this.#routeOf(note);
+    if (!route.ok) return route;
+    const { service, channel, limiter } = route.value;
     const admitted = limiter.admit(service, clock.monotonicMs());
     if (!admitted.ok) return admitted;
     if ('log' in channel) {
@@ -106,6 +117,16 @@ export class Notifier implements Notify {
     if (!headers.ok) return headers;
     const posted = { body, headers: { ...traceHeaders, ...headers.value }, ...terms };
     return nothing(await postJson(service, channel, posted, this.#parts));
+  }
+
+  #routeOf(note: Note): Result<Route> {
+    const service = `notify ${note.channel}`;
+    const limiter = this.#limiters.get(note.channel);
+    const channel = limiter && this.#parts.channels[note.channel];
+    if (!channel) return failure('SERVICE_UNKNOWN', { service, section: 'notify' });
+    const unfit = whyUnfit(channel, note);
+    if (unfit) return failure('SERVICE_REFUSED', { service, reason: unfit });
+    return success({ service, channel, limiter });
   }
 
   /** https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md */

@@ -211,9 +211,20 @@ it('an approver sees a large attachment by its hash, and the mail is sent after 
   expect(contentOf(0).equals(bytes)).toBe(true);
 });
 
+it.each<[Record<string, Json>, string]>([
+  [{ cc: 'eve@other.test' }, 'CAPABILITY_DENIED'],
+  [{ channel: 'hook' }, 'SERVICE_REFUSED'],
+])('nobody is asked to approve a mail with %j', async (fields, code) => {
+  const asked = valueIn(await node.approvals.list()).length;
+  expect(await send({ to: 'bea@partner.test', ...fields })).toMatchObject({ error: { code } });
+  expect(valueIn(await node.approvals.list())).toHaveLength(asked);
+  expect(inbox).toEqual([]);
+});
+
 it('an attachment of 23 MiB arrives whole', { ...FULL, timeout: 180_000 }, async () => {
   const bytes = Buffer.alloc(23 * 1024 * 1024, BYTES);
   const attachments = [{ name: 'a.bin', data: bytes.toString('base64') }];
-  expect(await send({ attachments })).toMatchObject({ ok: true });
+  const { ok, error } = await send({ attachments });
+  expect({ ok, error }).toEqual({ ok: true });
   expect(contentOf(0).equals(bytes)).toBe(true);
 });
