@@ -93,6 +93,8 @@ export function refuseCall(
   return row.refuse({ name, args }, grant as never, grants);
 }
 
+const ended = (): Failure => failure('RUN_CANCELLED', { reason: 'the run has ended' });
+
 /** Returns why the backend would refuse a call that `refuseCall` has accepted. */
 export async function refuseBeforeApproval(
   call: CapabilityCall,
@@ -100,6 +102,7 @@ export async function refuseBeforeApproval(
 ): Promise<Failure | undefined> {
   const backend = effects[capabilityOf(call.name) as CapabilityName];
   const checked = await capabilityFor(call.name)?.beforeApproval?.(call, backend as never);
+  if (checked && call.signal.aborted) return ended();
   return checked?.ok === false ? checked : undefined;
 }
 
@@ -112,7 +115,7 @@ export async function serveCall(
   const refused = refuseCall(call, grants, effects);
   if (refused) return refused;
   // The run ended while the policy was deciding.
-  if (call.signal.aborted) return failure('RUN_CANCELLED', { reason: 'the run has ended' });
+  if (call.signal.aborted) return ended();
   const name = capabilityOf(call.name) as CapabilityName;
   const { serve } = CAPABILITIES[name] as Capability;
   try {
