@@ -3,7 +3,7 @@
  * denial.
  */
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { type SimulatedTime, simulatedTime } from '../../../../chaos/environment/index.ts';
 import {
   type CapabilityGrants,
@@ -362,4 +362,20 @@ it('narrows a wildcard grant to the decided resource only', () => {
   expect(within('Channel').notify).toEqual({ channels: ['one'] });
   expect(within('Model').llm).toEqual({ models: ['one'], maxTokens: 5 });
   expect(within('Secret')).toBe(left);
+});
+
+it('requests no approval for a call that was cancelled while its channel checked it', async () => {
+  const cancel = new AbortController();
+  const claim = vi.fn(async () => success('a-1'));
+  const { terms } = world({ decide: () => decision({ risk: 'medium' }), claim });
+  const check = async () => {
+    cancel.abort();
+    return success(null);
+  };
+  const args = [{ channel: 'c', subject: 's', text: 't' }];
+  const call = { name: 'notify.send', args, tenant: 't' as TenantId, skill: 's', onEgress() {} };
+  const effects = { notify: { check, send: async () => success(null) } };
+  const answer = await guardedCall({ ...call, signal: cancel.signal }, GRANTS, effects, terms);
+  expect(answer).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+  expect(claim).not.toHaveBeenCalled();
 });
