@@ -168,6 +168,7 @@ withNats.describe('a backup of quiet streams', () => {
       await servers.rejoin(2);
       await servers.ready();
       for (const { name } of JSON.parse(restored.stdout).streams) await servers.leaderOf(name);
+      await servers.leaderOf('KV_SKEIN_shop_MEMBERS');
       expect((await client.jsm.streams.info('SKEIN_shop_LOG')).config.num_replicas).toBe(3);
       expect(await contentsOf(client)).toEqual(expected);
       expect(await readLoss(client.nats, 'shop')).toBeUndefined();
