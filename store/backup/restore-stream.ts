@@ -8,7 +8,7 @@ import { headers, type NatsConnection } from '@nats-io/transport-node';
 import { formatSize } from '../../contracts/index.ts';
 import { payloadBytesOf } from '../../transport/index.ts';
 import { SEQUENCE_HEADER } from '../jetstream/renumbering.ts';
-import { ensureStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
+import { ensureStream, isApiError, NO_STORAGE, untilSubscribed } from '../jetstream/streams.ts';
 import type { CopiedStream } from './stream-copy.ts';
 import { readMessages, type StreamMessage } from './stream-messages.ts';
 
@@ -49,6 +49,7 @@ export async function restoreStream(source: StreamSource, target: RestoreTarget)
   for await (const original of source.read()) {
     if (obsolete.has(original.sequence)) continue;
     const message = movedTo(writer.sequence + 1, original);
+    if (writer.sequence === start) await untilSubscribed(jsm, message.subject);
     await writer.write(message);
     addTo(written, message);
   }

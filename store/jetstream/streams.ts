@@ -24,6 +24,7 @@ const INSUFFICIENT_RESOURCES = 10_023;
 export const STORAGE_EXCEEDED = 10_047;
 const NAME_TAKEN = 10_058;
 const NOT_FOUND = 10_059;
+const OTHER_STREAM = 10_060;
 const NOT_CLUSTERED = 10_074;
 const STREAM_OFFLINE = 10_118;
 
@@ -36,6 +37,8 @@ const ELECTION_ATTEMPTS = 20;
 const PLACEMENT_ATTEMPTS = 4;
 /** A busy server may need longer than one request's timeout to create or open a stream's files. */
 const BUSY_SERVER_ATTEMPTS = 5;
+/** The client's backoff spreads these over about ten seconds. */
+const SUBSCRIPTION_ATTEMPTS = 8;
 const RETRY_MS = 1_000;
 
 /** NATS cannot hold the number of replicas that the setting asks for. */
@@ -191,3 +194,17 @@ function attemptsFor(thrown: unknown, jsm: JetStreamManager): number {
 /** A single server holds no elections. The manager's type omits the connection that it holds. */
 const isOnNatsCluster = (jsm: JetStreamManager): boolean =>
   Boolean((jsm as { readonly nc?: NatsConnection }).nc?.info?.cluster);
+
+/**
+ * Waits until a new stream receives what is published to `subject`. Its leader subscribes only after
+ * the stream has been reported as created, and earlier messages are lost. The probe is never stored.
+ * @throws the error of the NATS client.
+ */
+export async function untilSubscribed(jsm: JetStreamManager, subject: string): Promise<void> {
+  const probe = { expect: { streamName: 'NONE' }, retries: SUBSCRIPTION_ATTEMPTS };
+  try {
+    await jsm.jetstream().publish(subject, undefined, probe);
+  } catch (thrown) {
+    if (!isApiError(thrown, OTHER_STREAM)) throw thrown;
+  }
+}

@@ -10,7 +10,7 @@ import type { Nats } from '../../transport/index.ts';
 import { openBucket } from '../jetstream/bucket.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { managerOf } from '../jetstream/replication.ts';
-import { isApiError } from '../jetstream/streams.ts';
+import { isApiError, untilSubscribed } from '../jetstream/streams.ts';
 
 const RecordSchema = Type.Object({
   /** Increases when an operator restores a backup or accepts a loss, which voids all earlier marks. */
@@ -68,8 +68,10 @@ export async function changeStorageRecord(
     const { record, revision } = await readStorageRecord(place);
     const changed = change(record);
     if (!changed) return;
-    if (revision === 0)
+    if (revision === 0) {
       valueIn(await openBucket(jsm, { cluster, name: BUCKETS.members, replicas }));
+      await untilSubscribed(jsm, subjectOf(cluster));
+    }
     const write = {
       subject: subjectOf(cluster),
       body: JSON.stringify(changed),

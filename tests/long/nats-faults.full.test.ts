@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { valueIn } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
+import { managerOf } from '../../store/jetstream/replication.ts';
+import { untilSubscribed } from '../../store/jetstream/streams.ts';
 import { skeinInProcess } from '../support/in-process-command.ts';
 import { dialTest, openTestLog } from '../support/jetstream.ts';
 import { type NatsCluster, startNatsCluster } from '../support/nats-cluster.ts';
@@ -94,9 +96,19 @@ withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
       await source.close();
     }
     await servers.ready();
-    expect(await skein('restore', backup, '--nats', url)).toMatchObject({ code: 0 });
+    const restored = await skein('restore', backup, '--nats', url);
+    expect(restored.code, restored.stderr).toBe(0);
     const log = await openTestLog(await dial(url), 'LOG', 'restored');
     await expectReplicasSurviveCrashes(log, 'SKEIN_restored_LOG');
+  });
+
+  it('are probed until a new stream is subscribed, and do not store the probe', async () => {
+    await servers.ready();
+    const jsm = await managerOf(await dial(servers.urls.join()));
+    const probed = untilSubscribed(jsm, 'late.first');
+    await jsm.streams.add({ name: 'LATE', subjects: ['late.>'], num_replicas: 3 });
+    await probed;
+    expect(await jsm.jetstream().publish('late.first', 'x')).toMatchObject({ seq: 1 });
   });
 
   it('do not confirm an object that only a partitioned leader has', async () => {
