@@ -82,6 +82,15 @@ export const FEATURES: readonly Feature[] = [
     },
   },
   {
+    name: 'workers',
+    node: { provides: ['workers'] },
+    http: () => import('./features/workers/http/index.ts'),
+    commands: {
+      names: ['worker', 'workers'],
+      load: () => import('./features/workers/commands/index.ts'),
+    },
+  },
+  {
     name: 'federation',
     node: { provides: ['remoteSteps'], neededBy: { files: ['peers.yaml'] } },
     checks: () => import('./features/federation/checks.ts'),

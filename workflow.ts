@@ -34,6 +34,8 @@ export interface CallOptions {
   readonly place?: {
     readonly labels?: Readonly<Record<string, string>>;
     readonly elsewhere?: boolean;
+    /** Sends the call to a worker, an untrusted machine outside the cluster. */
+    readonly worker?: boolean;
   };
 }
 

@@ -5,7 +5,12 @@
 
 export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
 export { delegateOf } from './delegation/delegate-ref.ts';
-export type { DelegationCounts, WhyNotAllowed } from './delegation/delegation.ts';
+export {
+  checkedExecution,
+  type DelegationCounts,
+  startDelegationSpan,
+  type WhyNotAllowed,
+} from './delegation/delegation.ts';
 export { delegatorActor } from './delegation/delegator-actor.ts';
 export type {
   DelegationGuard,
@@ -16,11 +21,20 @@ export type {
   SignedResult,
   SpotCheckResult,
   Verifiers,
+  WorkerIdentity,
 } from './delegation/guard.ts';
+export { WORKER_OPERATOR } from './delegation/guard.ts';
+export { NodeLossWatcher } from './delegation/node-loss-watcher.ts';
 export { hasLabels } from './delegation/placement.ts';
 export { costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
-export type { JobTerms, SkillName, Task } from './delegation/task.ts';
-export { QuestionSchema } from './delegation/task.ts';
+export type { JobTerms, SignedTask, SkillName, Task } from './delegation/task.ts';
+export { QuestionSchema, SignedTaskSchema, skillNameOf } from './delegation/task.ts';
+export {
+  refusalByWorkers,
+  type WorkerCall,
+  type WorkerDelegation,
+  type WorkerDelegations,
+} from './delegation/workers.ts';
 export { announce } from './effects/announce.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';
@@ -70,7 +84,7 @@ export {
   resourcesOf,
 } from './resources.ts';
 export type { Cost, Granted, OfAttempt, OfCall, TransientEvent } from './run-protocol.ts';
-export { hasSideEffects, isOnce } from './side-effects.ts';
+export { hasSideEffects, isOnce, outsideCapabilitiesOf } from './side-effects.ts';
 export type { Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
 export {
   BUSY_ACTORS_MAX,

@@ -29,3 +29,12 @@ function mayChange({ capabilities = {} }: SkillPackage['manifest']): boolean {
   const onlyReads = !http || http.methods?.every((method) => SAFE_METHODS.has(method)) === true;
   return !onlyReads || Object.keys(others).some((name) => !HARMLESS.has(name));
 }
+
+/** These capabilities reach nothing outside the call. */
+const INERT: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
+
+/** Returns the capabilities with which a skill asks to reach something outside its call. */
+export const outsideCapabilitiesOf = ({ manifest }: Pick<SkillPackage, 'manifest'>): string[] =>
+  Object.entries(manifest.capabilities ?? {}).flatMap(([name, terms]) =>
+    terms && !INERT.has(name) ? name : [],
+  );

@@ -38,6 +38,10 @@ export const HTTP_ERRORS = {
       `this operation needs an API key with the role ${d.role}, but the key has the role ${d.has}`,
     'Create a key with the required role: `skein keys create NAME --role ROLE`.',
   ),
+  WORKER_REFUSED: denied<{ reason: string }>(
+    (d) => `the cluster refused this worker: ${d.reason}`,
+    'Give the message to the cluster’s operator. If the hello is invalid, install the release of Skein that the cluster runs.',
+  ),
   QUOTA_EXCEEDED: row(
     'input',
     429,

@@ -137,6 +137,12 @@ export const StepPlaceSchema = Type.Object(
     elsewhere: Type.Optional(
       Type.Boolean({ description: 'Run on a node other than the one that owns the run.' }),
     ),
+    worker: Type.Optional(
+      Type.Boolean({
+        description:
+          'Run on a worker, an untrusted machine outside the cluster. The skill must request no capabilities.',
+      }),
+    ),
     peer: Type.Optional(peer),
     plan: Type.Optional(
       Type.Unsafe<object>({

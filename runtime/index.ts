@@ -56,7 +56,7 @@ export type {
   ReceiptQuery,
   StandingAlert,
 } from './features/feature-types.ts';
-export type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
+export type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
 export type { ClusterNode } from './members/cluster-nodes.ts';

@@ -45,7 +45,7 @@ import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
-import { delegationPolicy } from './policy/delegation-policy.ts';
+import { delegationPolicy, isDecidedHere } from './policy/delegation-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
@@ -313,6 +313,10 @@ export class NodeParts {
         active: () => this.features.active('delegationGuard'),
         load: () => this.features.load('delegationGuard'),
       },
+      workers: {
+        active: () => this.features.active('workers'),
+        load: () => this.features.load('workers'),
+      },
       whyNotAllowed: delegationPolicy(this.services.rules, (node) =>
         this.partitioned?.policyMismatch(node),
       ),
@@ -349,6 +353,8 @@ export class NodeParts {
       runControl: this.clusterRuns ?? this.#localControl,
       halted: halts.judge,
       policy: rules,
+      isDecidedHere: (invocation) => isDecidedHere(rules, invocation),
+      delegationGuard: () => this.features.load('delegationGuard'),
       tenants: effects.tenants,
       secrets: effects.secrets,
       notify: effects.notify,

@@ -150,6 +150,10 @@ export class RunningNode implements SkeinNode {
     return this.#closeGuard.guardFeature(this.#parts.features.load('accounts'), ['wrongStepsOf']);
   }
 
+  get workers(): SkeinNode['workers'] {
+    return this.#parts.features.load('workers');
+  }
+
   get memories(): SkeinNode['memories'] {
     const memories = this.#parts.features.load('memories');
     return this.#closeGuard.guardFeature(memories, ['remember', 'recall', 'forget', 'agents']);

@@ -32,7 +32,7 @@ import type {
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './configuration/config-control.ts';
 import type { BackedUp } from './features/feature-types.ts';
-import type { AccountsApi, AlertsApi, MemoriesApi } from './features/hooks.ts';
+import type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
 import type { ClusterNodes } from './members/cluster-nodes.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
@@ -154,6 +154,8 @@ export interface SkeinNode {
   readonly alerts: AlertsApi;
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
+  /** @internal Accepts and lists workers. */
+  readonly workers: WorkersApi;
   /** Injects faults for a live chaos experiment. */
   readonly faults: Pick<NodeFaults, 'inject' | 'reach' | 'holdRestartsWith'> & {
     /** Sends a request of the experiment to another node of the same operator. */

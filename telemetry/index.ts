@@ -2,7 +2,7 @@
 
 export { CALLER_TRACE, inCallerTrace, isSampledByCaller } from './caller-trace.ts';
 export { type ExportConfig, exportConfigFrom, ignoredSettings } from './export-config.ts';
-export { counterOf, histogramOf } from './instruments.ts';
+export { counterOf, gaugeOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, linesAfter } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';

@@ -1,4 +1,4 @@
-/** Creates the counters and histograms of the metrics table. */
+/** Creates the instruments of the metrics table. */
 import type { Counter, Histogram, Meter } from '@opentelemetry/api';
 import { BUCKET_SECONDS, METRICS, type MetricName } from './metric-table.ts';
 
@@ -16,3 +16,9 @@ export const histogramOf = (
     description: METRICS[name].help,
     advice: { explicitBucketBoundaries: [...buckets] },
   });
+
+/** Creates a gauge that is read at each collection. */
+export const gaugeOf = (meter: Meter, name: MetricName, read: () => number): void =>
+  meter
+    .createObservableGauge(name, { description: METRICS[name].help })
+    .addCallback((result) => result.observe(read()));

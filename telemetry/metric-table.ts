@@ -201,6 +201,12 @@ export const METRICS = {
     'Skill calls delegated to other nodes, by outcome: completed, failed or unknown for each call, and refused, lost or doubted for each unsuccessful attempt.',
     'outcome',
   ),
+  skein_workers: gauge('Workers that are connected to this node.'),
+  skein_worker_calls_waiting: gauge('Calls of this node that wait for a free worker.'),
+  skein_worker_calls_total: total(
+    'Calls that this node sent to workers, by outcome: completed, or failed, lost or doubted if the worker gave no usable result. A call that found no worker counts as unplaced.',
+    'outcome',
+  ),
   skein_refused_packets_total: total('Packets from NATS that were rejected, by reason.', 'reason'),
 
   skein_journal_writable: gauge('Whether the journal is writable (1) or not (0).'),

@@ -41,6 +41,7 @@ import {
   type Task,
   type TaskMessage,
 } from './task.ts';
+import type { WorkerDelegations } from './workers.ts';
 
 /** The skills that a node has installed. */
 export interface HeldSkills {
@@ -53,6 +54,7 @@ export interface DelegateArgs {
   readonly pool: ActorRef;
   readonly skills: HeldSkills;
   readonly guards: DelegationGuards;
+  readonly workers?: WorkerDelegations | undefined;
   /** This node's resource limits for the calls of other nodes. */
   readonly policy: ResourceLimits | undefined;
   /** Returns false while the node is draining. */
@@ -146,6 +148,12 @@ export const delegateActor = defineActor({
     warn: ({ guards }, node: unknown, { askedFrom }) => {
       if (askedFrom) guards.load().warned(askedFrom, node);
     },
+
+    /** The sender wants to reach the workers that are connected to this node. */
+    workers: ({ workers }, request: unknown, ctx): unknown =>
+      workers && ctx.askedFrom
+        ? ctx.replyLater(workers.load().answer(ctx.askedFrom, request))
+        : null,
 
     ended: (state, task: Active) => {
       if (state.active.delete(task)) state.onActive(state.active.size);

@@ -340,7 +340,7 @@ async function perform(
   parent: TraceContext | undefined,
   { system, losses }: DelegationContext,
 ): Promise<AskResult<Reply>> {
-  const span = parent ? startSpan(task, node, parent, system) : undefined;
+  const span = parent ? startDelegationSpan(task, node, parent, system) : undefined;
   const { cpuMs, wallMs } = task.request.resources;
   const timeoutMs = cpuMs + wallMs + GRACE_MS;
   const under = span ? traceOf(span) : parent;
@@ -368,8 +368,9 @@ async function perform(
   return answer;
 }
 
-const startSpan = (
-  { task, skill }: Task,
+/** Starts the span that covers a call's time on another node. */
+export const startDelegationSpan = (
+  { task, skill }: Pick<Task, 'task' | 'skill'>,
   node: NodeId,
   parent: TraceContext,
   { clock }: ActorSystem,
@@ -387,7 +388,7 @@ const startSpan = (
  * time. A node that could choose the seed could choose the outcome, and a replay of its effect log
  * would agree.
  */
-function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation): Execution {
+export function checkedExecution(answer: unknown, node: NodeId, invocation: Invocation): Execution {
   const refuse = (reason: string) =>
     failedExecution(
       failure('DELEGATION_FAILED', { skill: invocation.skill.manifest.name, reason }),

@@ -17,7 +17,7 @@ import {
 import { keyValueSpace } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
-import { type Execution, executionOf, type Invocation } from '../execution.ts';
+import { type Execution, executionOf, failedExecution, type Invocation } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate, type WhyNotAllowed } from './delegation.ts';
 import type { DelegationGuards, Distrust } from './guard.ts';
@@ -25,6 +25,7 @@ import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
 import { nodesFor, nodesForReplica } from './placement.ts';
+import { refusalByWorkers, type WorkerDelegations } from './workers.ts';
 
 export interface DelegatorArgs {
   readonly pool: ActorRef;
@@ -34,6 +35,7 @@ export interface DelegatorArgs {
   /** The number of calls that this node executes concurrently. */
   readonly capacity: number;
   readonly guards: DelegationGuards;
+  readonly workers?: WorkerDelegations | undefined;
   readonly whyNotAllowed?: WhyNotAllowed | undefined;
   /**
    * Signs the seed that chooses the nodes for replicas, so that no other node can predict the
@@ -99,6 +101,11 @@ export const delegatorActor = defineActor({
         system.tell(self, 'endedHere', active);
         return executionOf(answer, invocation);
       };
+      if (invocation.place?.worker && state.workers) {
+        const refused = refusalByWorkers(invocation.skill);
+        if (refused) return failedExecution(refused, invocation, '');
+        return ctx.replyLater(state.workers.load().execute({ invocation, trace, here }));
+      }
       const nodes = nodesOf(state, invocation, system.node);
       if (nodes[0] === system.node) return ctx.replyLater(here());
       const kv = kvProxyFor(
@@ -115,8 +122,10 @@ export const delegatorActor = defineActor({
     },
 
     /** Only local calls are aborted. Delegated calls end at the deadline that they were given. */
-    giveUp: (state, run: string, ctx) =>
-      void ctx.tell(state.pool as RefOf<typeof skillPoolActor>, 'giveUp', run),
+    giveUp: (state, run: string, ctx) => {
+      state.workers?.active()?.giveUp(run);
+      ctx.tell(state.pool as RefOf<typeof skillPoolActor>, 'giveUp', run);
+    },
 
     endedHere: (state, active: object) => {
       state.activeHere.delete(active);
@@ -129,6 +138,7 @@ export const delegatorActor = defineActor({
     memberGone: (state, node: NodeId) => {
       state.peers.forget(node);
       state.guards.active()?.forget(node);
+      state.workers?.active()?.memberGone(node);
       state.losses.lost(node, 'the node has died, left or restarted');
     },
 

@@ -4,7 +4,7 @@
  */
 import type { Json, NodeId, Result, TraceContext } from '../../contracts/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
-import type { JobTerms, Task } from './task.ts';
+import type { JobTerms, SignedTask } from './task.ts';
 
 /** Everything that determines the result of a call. The worker signs its hash. */
 export type Question = Pick<Invocation, 'input' | 'grants' | 'resources'> &
@@ -18,6 +18,8 @@ export interface SignedResult {
 
 /** Reaches the nodes that can re-execute a job. */
 export interface Verifiers<Signed extends SignedResult = SignedResult> {
+  /** The candidates. Default: the ready members that have the labels which the step requires. */
+  readonly candidates?: () => readonly NodeId[];
   readonly holdsSkill: (node: NodeId) => Promise<boolean>;
   /** Sends the effect log but not the result. Returns undefined when there is no valid answer. */
   ask(node: NodeId, question: Question): Promise<Signed | undefined>;
@@ -34,7 +36,7 @@ export interface GuardedJob<Signed extends SignedResult = SignedResult> {
   /** The terms that are sent to the worker or to a verifier. */
   termsFor(role: JobTerms['role']): JobTerms;
   /** Returns undefined unless `node` has signed this result of this task at the offered price. */
-  verify(node: NodeId, task: Task, execution: Execution, claim: unknown): Signed | undefined;
+  verify(node: NodeId, task: SignedTask, execution: Execution, claim: unknown): Signed | undefined;
   /** Accepts or rejects the result and ends the job. Fails with ANSWER_DOUBTED. */
   judge(work: Signed, verifiers: Verifiers<Signed>): Promise<Result<SpotCheckResult>>;
   /** Ends the job without paying the worker. */
@@ -47,6 +49,20 @@ export interface Distrust {
   readonly skill: string;
 }
 
+/** A worker, as the node that it is connected to has authenticated it. */
+export interface WorkerIdentity {
+  readonly node: NodeId;
+  readonly key: string;
+  /** Starts with `WORKER_OPERATOR`. */
+  readonly operator: string;
+  /** Its IP address and that address's network. */
+  readonly device: string;
+  readonly network: string;
+}
+
+/** The prefix of the operator names of workers. No member's operator has it. */
+export const WORKER_OPERATOR = 'worker/';
+
 /** Applies a node's terms on both sides of a delegation. */
 export interface DelegationGuard {
   /**
@@ -54,6 +70,8 @@ export interface DelegationGuard {
    * checked nor paid. Fails with DELEGATION_REFUSED, FUNDS_SHORT or a journal error.
    */
   open(node: NodeId, invocation: Invocation): Promise<Result<GuardedJob | undefined>>;
+  /** Lets a worker be given jobs, although it is on no member list. */
+  introduce(worker: WorkerIdentity): void;
   /** Handles a warning from another node that `suspect` has returned a wrong result. */
   warned(by: NodeId, suspect: unknown): void;
   /** Discards what is known about a node that has left or restarted. */
@@ -66,7 +84,7 @@ export interface DelegationGuard {
   /** The identity that this node presents to a caller. */
   cardFor(caller: NodeId | undefined, day: unknown): unknown;
   /** Signs the result of a job that this node has executed. */
-  sign(caller: NodeId, task: Task, execution: Execution): unknown;
+  sign(caller: NodeId, task: SignedTask, execution: Execution): unknown;
 }
 
 /** Gives access to the guard, which is not loaded until something needs it. */

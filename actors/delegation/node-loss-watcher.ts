@@ -2,6 +2,7 @@
 import { type NodeId, skeinError } from '../../contracts/index.ts';
 import { type AskResult, unknown } from '../../kernel/index.ts';
 
+/** Tracks the requests that wait for each node. */
 export class NodeLossWatcher {
   readonly #waiting = new Map<NodeId, Set<(reason: string) => void>>();
 

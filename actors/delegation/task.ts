@@ -57,9 +57,13 @@ export interface Task extends Offer {
   readonly kv: ActorRef;
 }
 
+/** The parts of a task that a signed result refers to. */
+export type SignedTask = Pick<Task, 'skill' | 'request' | 'job'>;
+
 /** The description of a skill that a node sends to one that lacks it. */
 export type SkillCard = Pick<SkillPackage, 'manifest' | 'contentHash'>;
 
+/** Returns the name under which other nodes know a skill. */
 export const skillNameOf = ({ manifest, contentHash }: SkillCard): SkillName => ({
   name: manifest.name,
   version: manifest.version,
@@ -142,6 +146,13 @@ export const QuestionSchema = Type.Object(
   { package: hash, input, grants, resources, tape: TapeSchema },
   closed,
 );
+
+/** The schema of a `SignedTask`. */
+export const SignedTaskSchema = Type.Object({
+  skill,
+  request: RequestSchema,
+  job: Type.Optional(JobSchema),
+});
 
 export const checkOffer = checker(Type.Object(offer, closed));
 const checkMessage = checker(

@@ -32,6 +32,7 @@ import {
   type RedeployLine,
   type RunLine,
   SUPERVISE_PATH,
+  WORKER_STREAM_PATH,
   WORKING_DIR_HEADER,
 } from './protocol.ts';
 import type { RemoteApi, SendOptions } from './remote-api.ts';
@@ -106,6 +107,7 @@ export class ControlClient {
   #probe: Promise<Result<void>> | undefined;
   /** The node that answers in place of the supervisor. */
   #standIn: string | undefined;
+  #workerStreams = 0;
   /** The channel for frequent requests, and the path of the socket that it leads to. */
   #channel: { readonly path: string; readonly opened: Promise<Channel | undefined> } | undefined;
 
@@ -299,6 +301,22 @@ export class ControlClient {
       const pipe = await this.#upgrade(SUPERVISE_PATH);
       if (pipe) return processOver(pipe, status.value.pid);
       await sleep(timers, RETRY_MS);
+    }
+    return undefined;
+  }
+
+  /**
+   * Opens the connection of a worker to the node, or to the nodes of a group in turn. Returns
+   * undefined if no node accepts it.
+   */
+  async openWorkerStream(origin: URLSearchParams): Promise<Duplex | undefined> {
+    const nodes = this.#nodes().map((name) => join(this.#dataDir, 'nodes', name));
+    const first = this.#workerStreams++ % Math.max(1, nodes.length);
+    for (const dataDir of [...nodes.slice(first), ...nodes.slice(0, first), this.#dataDir]) {
+      const client = new ControlClient(dataDir);
+      if (!(await this.#isAlive(dataDir)).ok) continue;
+      const stream = await client.#upgrade(`${WORKER_STREAM_PATH}?${origin}`);
+      if (stream) return stream;
     }
     return undefined;
   }

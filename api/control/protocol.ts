@@ -29,6 +29,9 @@ export const SUPERVISE_PATH = '/v1/supervisor';
 /** A client upgrades a request to this path into a channel for many requests; see `channel.ts`. */
 export const CHANNEL_PATH = '/v1/channel';
 
+/** A gateway upgrades a request to this path into the connection of a worker. Its query says whose it is. */
+export const WORKER_STREAM_PATH = '/v1/worker-stream';
+
 /** Checks the policy for a client of the HTTP API, and then sends its message to an actor. */
 export const ACTOR_CALLS_PATH = '/v1/actor-calls';
 

@@ -66,6 +66,30 @@ export class RemoteApi {
     });
   }
 
+  /** Returns the headers and TLS options with which another client authenticates like this one. */
+  credentials(): RemoteApiOptions['tls'] & { readonly headers: Record<string, string> } {
+    const { key, tls } = this.#options;
+    return { ...tls, headers: { authorization: `Bearer ${key}` } };
+  }
+
+  /** Returns the error that a response with a failure status reports. */
+  async failureOf(response: IncomingMessage): Promise<Failure> {
+    if (!isOfType(response, 'application/problem+json')) return this.#notSkein(response);
+    const problem = JSON.parse(await text(response)) as Problem;
+    return Object.hasOwn(ERROR_TABLE, problem.code)
+      ? { ok: false, error: errorOf(problem) }
+      : this.unreachable(`it answered ${problem.code}: ${problem.detail}`);
+  }
+
+  /** Returns API_UNREACHABLE for an error of the connection. */
+  failureOfThrown(thrown: unknown): Failure {
+    const { code, message } = thrown as NodeJS.ErrnoException;
+    const isPlain = code === 'EPROTO' && message.includes('wrong version number');
+    return this.unreachable(
+      isPlain ? 'it does not use TLS; try http://' : message || reasonOf(thrown),
+    );
+  }
+
   unreachable(reason: string): Failure {
     return failure('API_UNREACHABLE', { url: this.url, reason });
   }
@@ -80,18 +104,10 @@ export class RemoteApi {
     try {
       const response = await this.#send(method, path, body, options);
       const { statusCode = 0 } = response;
-      if (statusCode >= 200 && statusCode < 300) return await read(response);
-      if (!isOfType(response, 'application/problem+json')) return this.#notSkein(response);
-      const problem = JSON.parse(await text(response)) as Problem;
-      return Object.hasOwn(ERROR_TABLE, problem.code)
-        ? { ok: false, error: errorOf(problem) }
-        : this.unreachable(`it answered ${problem.code}: ${problem.detail}`);
+      const isSuccess = statusCode >= 200 && statusCode < 300;
+      return await (isSuccess ? read(response) : this.failureOf(response));
     } catch (thrown) {
-      const { code, message } = thrown as NodeJS.ErrnoException;
-      const isPlain = code === 'EPROTO' && message.includes('wrong version number');
-      return this.unreachable(
-        isPlain ? 'it does not use TLS; try http://' : message || reasonOf(thrown),
-      );
+      return this.failureOfThrown(thrown);
     }
   }
 
@@ -101,15 +117,16 @@ export class RemoteApi {
     body: string | undefined,
     { onSent, signal }: SendOptions,
   ): Promise<IncomingMessage> {
-    const { url, key, tls } = this.#options;
+    const { url } = this;
+    const credentials = this.credentials();
     const headers = {
-      authorization: `Bearer ${key}`,
+      ...credentials.headers,
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
     };
     const isSecure = url.startsWith('https:');
     const request = isSecure ? httpsRequest : httpRequest;
     return new Promise((resolve, reject) => {
-      const sent = request(`${url}${path}`, { method, headers, signal, ...tls }, resolve);
+      const sent = request(`${url}${path}`, { ...credentials, method, headers, signal }, resolve);
       const timeout = realPorts.timers.after(CONNECT_MS, () =>
         sent.destroy(new Error(`no connection within ${CONNECT_MS / 1_000} s`)),
       );

@@ -459,6 +459,8 @@ export const ROUTES: readonly Route[] = [
     group: owningNode,
   }),
 
+  get('/v1/workers', { node: ({ workers }) => workers.list(), group: anyNode }),
+
   get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),
   post('/v1/actors', Type.Unknown(), {
     node: (node, { body }) => node.askExposed(body as ActorMessage),

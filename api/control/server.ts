@@ -74,6 +74,7 @@ async function serveNode(
     answer,
     nextSupervisor,
     channelHandler((route, call) => route.node?.(node, call)),
+    (stream, origin) => node.workers.accept(stream, origin),
   );
   if (!listening.ok) return listening;
   let closed: Promise<void> | undefined;

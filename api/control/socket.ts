@@ -31,6 +31,7 @@ import {
   controlSocket,
   folderProblem,
   SUPERVISE_PATH,
+  WORKER_STREAM_PATH,
 } from './protocol.ts';
 
 const UPGRADED = 'Connection: Upgrade\r\nUpgrade: skein';
@@ -49,13 +50,14 @@ export type NextSupervisor = () => ((stream: ByteStream) => void) | undefined;
 /**
  * Listens on the control socket, replacing a stale socket file. Fails with NODE_RUNNING if a live
  * process answers there, or with CONFIG_INVALID or FILE_UNWRITABLE. By default no supervisor may
- * attach, and no channel is served.
+ * attach, and no channel or worker is served.
  */
 export async function listenForControl(
   dataDir: string,
   serve: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
   nextSupervisor: NextSupervisor = () => undefined,
   onChannelRequest?: ChannelHandler,
+  onWorker?: (stream: ByteStream, origin: URLSearchParams) => void,
 ): Promise<Result<ControlServer>> {
   const socket = controlSocket(dataDir);
   const { folder, path } = socket;
@@ -75,8 +77,14 @@ export async function listenForControl(
     serve(request, response).catch((thrown: unknown) => sendError(response, errorOf(thrown)));
   });
   const upgraded = new Set<Duplex>();
+  const receiverOf = (url = ''): ReturnType<NextSupervisor> => {
+    const [route, query] = url.split('?');
+    if (route === WORKER_STREAM_PATH && onWorker)
+      return (stream) => onWorker(stream, new URLSearchParams(query));
+    return route === SUPERVISE_PATH ? nextSupervisor() : undefined;
+  };
   server.on('upgrade', ({ url }, socket) => {
-    const take = url === SUPERVISE_PATH ? nextSupervisor() : undefined;
+    const take = receiverOf(url);
     const handle = url === CHANNEL_PATH ? onChannelRequest : undefined;
     if (!take && !handle)
       return void socket.end('HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\n');
@@ -84,7 +92,8 @@ export async function listenForControl(
     upgraded.add(socket);
     socket.once('close', () => upgraded.delete(socket));
     if (handle) serveChannel(socket as Socket, handle);
-    else take?.(streamOver(socket as Socket));
+    // The sockets of an HTTP server stay half open when the other side closes.
+    else take?.(streamOver(socket.once('end', () => socket.destroy()) as Socket));
   });
   try {
     await new Promise<void>((listening, failed) => {

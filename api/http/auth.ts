@@ -90,8 +90,22 @@ export async function identify(
   return failure('TOKEN_INVALID', { reason });
 }
 
-/** Authenticates a request by its API key. Fails with API_KEY_REFUSED. */
+/**
+ * Authenticates a request by its API key. Fails with API_KEY_REFUSED, or with ROLE_MISSING for the
+ * key of a worker, which no route of the API may see.
+ */
 export function authenticate(
+  headers: IncomingMessage['headers'],
+  settings: AuthSettings,
+): Result<Caller> {
+  const caller = holderOfKey(headers, settings);
+  return caller.ok && caller.value.role === 'worker'
+    ? failure('ROLE_MISSING', { role: 'reader', has: 'worker' })
+    : caller;
+}
+
+/** Returns the holder of a request's API key, whatever its role. Fails with API_KEY_REFUSED. */
+export function holderOfKey(
   headers: IncomingMessage['headers'],
   { keys }: AuthSettings,
 ): Result<Caller> {

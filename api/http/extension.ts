@@ -1,5 +1,6 @@
 /** The interface through which an optional feature adds routes to the HTTP API. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
 import type { Result, SkeinError } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, Role } from './api-keys.ts';
@@ -37,6 +38,7 @@ export interface MountedExtension {
   /** Served without an API key. The `Host` and `Origin` checks still apply. */
   readonly publicRoutes?: readonly PublicRoute[];
   readonly routes?: readonly RawRoute[];
+  readonly socketRoutes?: readonly SocketRoute[];
   /** Called once the server listens. */
   readonly start?: () => void;
   /** Called before the server closes its connections. */
@@ -82,4 +84,20 @@ export interface RawExchange {
   readonly session: Session;
   /** Parsed JSON within the limits on size and depth. No schema has been applied. */
   readonly body: unknown;
+}
+
+/** A route that takes over the connection of a WebSocket request. It is not in the OpenAPI document. */
+export interface SocketRoute {
+  readonly path: string;
+  /** A failure is sent as a problem document, so the handler must not have written to the socket. */
+  readonly handle: (exchange: SocketExchange) => Promise<Result<void>>;
+}
+
+/** A WebSocket request whose `Host` and `Origin` have been checked. */
+export interface SocketExchange {
+  readonly request: IncomingMessage;
+  readonly socket: Duplex;
+  readonly head: Buffer;
+  /** Returns the holder of the request's API key, as of now. Fails with API_KEY_REFUSED. */
+  readonly authenticate: () => Result<Caller>;
 }

@@ -1,7 +1,13 @@
 /** The HTTP API: its server, its API keys, and what features need to add routes to it. */
 export { API_KEYS_FILE, type ApiKey, ApiKeys, keyItemName, ROLES } from './api-keys.ts';
 export { permit } from './auth.ts';
-export type { HttpContext, HttpExtension, PublicExchange, RawExchange } from './extension.ts';
+export type {
+  HttpContext,
+  HttpExtension,
+  PublicExchange,
+  RawExchange,
+  SocketExchange,
+} from './extension.ts';
 export { startGateway } from './gateway.ts';
 export { refuseTooComplex } from './limits.ts';
 export {

@@ -2,7 +2,7 @@
  * The HTTP API server of a node or group. It reaches the node through the control socket, as the
  * CLI does, so that it can run as its own process, where no client can stall a run.
  */
-import { createServer, type Server } from 'node:http';
+import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
@@ -22,6 +22,7 @@ import type { HttpExtension } from './extension.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
+import { SocketRoutes } from './socket-routes.ts';
 import { WebSocketSubscriptions } from './subscription-websocket.ts';
 import { type SubscriptionSettings, Subscriptions } from './subscriptions.ts';
 
@@ -71,14 +72,13 @@ const LIMITS = {
   keepAliveTimeout: 5_000,
   connectionsCheckingInterval: 2_000,
   maxHeaderSize: 16_384,
-  shouldUpgradeCallback: isWebSocketSubscription,
 } as const;
 /**
  * A proxy answers 502 if the server closes an idle connection just as the proxy reuses it, so this
  * exceeds the idle timeouts of common load balancers, which are up to 10 minutes.
  */
 const PROXY_KEEP_ALIVE_MS = 620_000;
-/** Subscriptions to actors do not count. */
+/** Subscriptions to actors and the connections of workers do not count. */
 const CONNECTIONS_MAX = 4_000;
 
 /** Starts the HTTP API for a data directory. Fails with ARGUMENT_INVALID or PORT_UNAVAILABLE. */
@@ -97,29 +97,43 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const context = { node, quotas, dataDir, version, behindProxy, onTrouble };
   const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
   const auth = { keys, host, names, tls, behindProxy };
+  const longLived = { subscriptions: 0, sockets: 0 };
+  const countOf = (kind: keyof typeof longLived) => (open: number) => {
+    longLived[kind] = open;
+    server.maxConnections = CONNECTIONS_MAX + longLived.subscriptions + longLived.sockets;
+  };
+  const socketRoutes = mounted.flatMap((each) => each.socketRoutes ?? []);
+  const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
   const subscriptions = new Subscriptions({
     node,
     ports,
     settings: options.subscriptions,
-    onCount: (open) => {
-      server.maxConnections = CONNECTIONS_MAX + open;
-    },
+    onCount: countOf('subscriptions'),
   });
   const router = createRouter({ context, auth, ports, subscriptions, extensions, mounted });
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
+  const settings = {
+    ...LIMITS,
+    shouldUpgradeCallback: (request: IncomingMessage) =>
+      isWebSocketSubscription(request) || sockets.routeOf(request) !== undefined,
+  };
   const created = catchTlsError(() =>
     tls
       ? createTlsServer(
-          { ...LIMITS, ...secureContextOf(tls), requestCert: tls.clientCa !== undefined },
+          { ...settings, ...secureContextOf(tls), requestCert: tls.clientCa !== undefined },
           router.onRequest,
         )
-      : createServer(LIMITS, router.onRequest),
+      : createServer(settings, router.onRequest),
   );
   if (!created.ok) return created;
   const server: Server = created.value;
   server.maxConnections = CONNECTIONS_MAX;
   if (behindProxy) server.keepAliveTimeout = PROXY_KEEP_ALIVE_MS;
-  server.on('upgrade', (request, socket, head) => webSockets.upgrade(request, socket, head));
+  server.on('upgrade', (request, socket, head) => {
+    const route = sockets.routeOf(request);
+    if (route) void sockets.upgrade(route, request, socket, head);
+    else webSockets.upgrade(request, socket, head);
+  });
   const listenError = await new Promise<Error | undefined>((resolve) => {
     server.once('error', resolve);
     server.listen(port, host, () => resolve(undefined));
@@ -142,6 +156,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
       await new Promise<void>((resolve) => {
         server.close(() => resolve());
         webSockets.close();
+        sockets.close();
         server.closeAllConnections();
       });
     },

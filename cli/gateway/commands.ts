@@ -70,9 +70,9 @@ function addKeys(program: CliCommand): void {
     .addOption(
       new Option(
         '--role <role>',
-        'reader is read-only, runner also controls runs, operator also manages nodes, admin also changes configuration and keys',
+        'reader is read-only, runner also controls runs, operator also manages nodes, admin also changes configuration and keys; worker only connects workers',
       )
-        .choices(['reader', 'runner', 'operator', 'admin'])
+        .choices(['reader', 'runner', 'operator', 'admin', 'worker'])
         .default('runner'),
     )
     .option('--for <time>', 'lifetime, e.g. 90d (default: valid until revoked)', timeSpan)

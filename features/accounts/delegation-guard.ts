@@ -19,6 +19,7 @@ export function delegationGuard(spotChecks: SpotChecks): DelegationGuard {
       const job = await jobs.open(node, invocation);
       return job.ok ? success(job.value && guarded(job.value)) : job;
     },
+    introduce: (worker) => jobs.introduce(worker),
     warned: (by, suspect) => spotChecks.warned(by, suspect),
     forget: (node) => spotChecks.forget(node),
     status: () => ({ checked: spotChecks.checked, wrong: jobs.barred }),

@@ -12,8 +12,9 @@ import type {
   JobTerms,
   Question,
   SignedResult,
+  SignedTask,
   SkillName,
-  Task,
+  WorkerIdentity,
 } from '../../actors/index.ts';
 import {
   costOf,
@@ -24,16 +25,18 @@ import {
   type Invocation,
   type Quote,
   quoteOf,
+  WORKER_OPERATOR,
 } from '../../actors/index.ts';
 import {
   failure,
   fits,
+  keepNewest,
   type NodeId,
   type Result,
   success,
   type Terms,
 } from '../../contracts/index.ts';
-import type { ActorSystem } from '../../kernel/index.ts';
+import { type ActorSystem, answered } from '../../kernel/index.ts';
 import { type Identity, keyText, OWN_OPERATOR, parseKeyText } from '../../transport/index.ts';
 import {
   CLAIM_SKEW_MS,
@@ -94,6 +97,8 @@ const RETRY_MS = 1_000;
 const DAY_MS = 86_400_000;
 /** Exceeds the longest time that a call and its spot check can take. */
 const HOLD_MS = 3_600_000;
+/** A worker stays known after it has disconnected, because its results may still be rechecked. */
+const WORKERS_MAX = 100_000;
 
 /** Manages the jobs that this node delegates to others and executes for others. */
 export class Jobs {
@@ -107,10 +112,23 @@ export class Jobs {
    * skills.
    */
   #barred = new Map<string, Distrust>();
+  /**
+   * Keyed by operator and package. A worker can take a new identity at will, so all workers of its
+   * operator are barred with it.
+   */
+  #barredOperators = new Set<string>();
+  readonly #workers = new Map<NodeId, WorkerIdentity>();
 
   constructor(parts: JobParts) {
-    const { terms, system } = parts;
-    this.parts = parts;
+    const { terms, system, book } = parts;
+    this.parts = {
+      ...parts,
+      operatorOf: (node) => parts.operatorOf(node) ?? this.#workers.get(node)?.operator,
+      book: {
+        accepts: (node, key) =>
+          this.#workers.get(node)?.key === keyText(key) || book.accepts(node, key),
+      },
+    };
     this.#outboundLimits = new RateLimits(
       terms.givePerMinute ?? {},
       system.clock,
@@ -132,20 +150,41 @@ export class Jobs {
 
   /** Reloads the barred nodes from the ledger, and returns the active disputes. */
   async recall(): Promise<Result<readonly Dispute[]>> {
-    const all = await this.parts.ledger.read(({ tables }) => tables.all('dispute'));
-    if (!all.ok) return all;
-    const active = all.value.flatMap(([, dispute]) => (dispute.isDismissed ? [] : dispute));
+    const active = await this.parts.ledger.read(({ tables }) =>
+      tables.all('dispute').flatMap(([, dispute]) => {
+        const operator = tables.get('party', dispute.claim.node)?.operator;
+        return dispute.isDismissed ? [] : { dispute, operator };
+      }),
+    );
+    if (!active.ok) return active;
     this.#barred = new Map();
-    for (const dispute of active) this.#bar(dispute);
-    return success(active);
+    this.#barredOperators = new Set();
+    for (const { dispute, operator } of active.value) this.#bar(dispute, operator);
+    return success(active.value.map(({ dispute }) => dispute));
   }
 
-  #bar({ claim, skill, package: content }: Pick<Dispute, 'claim' | 'skill' | 'package'>): void {
+  #bar(
+    { claim, skill, package: content }: Pick<Dispute, 'claim' | 'skill' | 'package'>,
+    operator: string | undefined,
+  ): void {
     this.#barred.set(`${claim.node} ${content}`, { node: claim.node as NodeId, skill });
+    if (operator?.startsWith(WORKER_OPERATOR)) this.#barredOperators.add(`${operator} ${content}`);
   }
 
   isBarred(node: string, { contentHash }: Pick<SkillName, 'contentHash'>): boolean {
-    return this.#barred.has(`${node} ${contentHash}`);
+    return (
+      this.#barred.has(`${node} ${contentHash}`) ||
+      this.#barredOperators.has(`${this.partyOf(node)} ${contentHash}`)
+    );
+  }
+
+  /** Returns who answers for a node's results: the operator of a worker, or else the node itself. */
+  partyOf(node: string): string {
+    return this.#workers.get(node as NodeId)?.operator ?? node;
+  }
+
+  introduce(worker: WorkerIdentity): void {
+    keepNewest(this.#workers, worker.node, worker, WORKERS_MAX);
   }
 
   forget(node: NodeId): void {
@@ -187,8 +226,9 @@ export class Jobs {
    * audit log.
    */
   async refusalOf(node: NodeId, skill: Pick<SkillName, 'contentHash'>, isJob = true) {
+    const who = this.#workers.has(node) ? 'a worker of its operator' : 'the node';
     const reason = this.isBarred(node, skill)
-      ? 'the node has returned a wrong result for this skill'
+      ? `${who} has returned a wrong result for this skill`
       : await this.#admit(node, isJob);
     if (reason) this.parts.onRefused(node, reason);
     return reason;
@@ -219,26 +259,33 @@ export class Jobs {
   async #cardOf(node: NodeId, operator: string): Promise<Card | string> {
     const { system, book, ledger } = this.parts;
     const day = Math.floor(system.clock.wallMs() / DAY_MS);
-    const [known, stamp] = [this.#cards.get(node), `${day} ${operator}`];
+    const worker = this.#workers.get(node);
+    const [known, stamp] = [this.#cards.get(node), `${day} ${operator} ${worker?.device}`];
     if (known?.stamp === stamp) return known;
-    const asked = await system.ask(delegateOf(system, node), 'card', day, {
-      timeoutMs: CARD_TIMEOUT_MS,
-    });
+    const asked = worker
+      ? answered(worker)
+      : await system.ask(delegateOf(system, node), 'card', day, { timeoutMs: CARD_TIMEOUT_MS });
     if (asked.kind !== 'answered') return `the node did not present its key (${asked.error.code})`;
     const card: unknown = asked.value;
     const key = isCard(card) && parseKeyText(card.key);
     if (!key || !book.accepts(node, key)) return 'the node presented a key that is not its own';
     const enrolled = await ledger.book({ kind: 'enrol', node, key: card.key, operator });
     if (!enrolled.ok) return enrolled.error.message;
-    this.#cards.set(node, { key: card.key, device: card.device, network: card.network, stamp });
-    return card;
+    const kept = { key: card.key, device: card.device, network: card.network, stamp };
+    keepNewest(this.#cards, node, kept, WORKERS_MAX);
+    return kept;
   }
 
   /**
    * Returns undefined unless the node signed exactly this result of this task, at the offered
    * price.
    */
-  signed(node: NodeId, task: Task, execution: Execution, claim: unknown): SignedAnswer | undefined {
+  signed(
+    node: NodeId,
+    task: SignedTask,
+    execution: Execution,
+    claim: unknown,
+  ): SignedAnswer | undefined {
     const { book, system, onRefused } = this.parts;
     if (task.job && execution.result.ok && isClaim(claim)) {
       const { key, signature: _, atMs, ...fields } = claim;
@@ -285,14 +332,14 @@ export class Jobs {
 
   /** Bars the node and charges it, at most once per job. */
   async convict(job: Job, answer: SignedAnswer, found: Pick<Dispute, 'known' | 'isLate'>) {
-    const { terms, system, onDispute } = this.parts;
+    const { terms, system, operatorOf, onDispute } = this.parts;
     const { skill, seed, task = seed } = job.invocation;
     const { name, version } = skill.manifest;
     const { claim } = answer;
     const fine = `${forSkill(terms.fines, name) ?? 0}`;
     const about = { skill: `${name}@${version}`, package: skill.contentHash, task };
     const facts = { ...found, ...about, claim, fine };
-    this.#bar(facts);
+    this.#bar(facts, operatorOf(claim.node as NodeId));
     const booked = await this.#postOrQueue({ kind: 'convict', ...facts });
     const [id, atMs] = [disputeIdOf(claim), system.clock.wallMs()];
     const logFields = { peer: claim.node, dispute: id, skill: about.skill, task };
@@ -353,7 +400,7 @@ export class Jobs {
   }
 
   /** Signs a claim for a call that succeeded. Returns null for any other call. */
-  sign(keeper: NodeId, task: Task, execution: Execution): Claim | null {
+  sign(keeper: NodeId, task: SignedTask, execution: Execution): Claim | null {
     const { system, key, onBilled } = this.parts;
     if (!task.job || !execution.result.ok) return null;
     const fields = claimOf(task.job, questionOf(task, execution), execution);
@@ -371,7 +418,7 @@ export const termsOf = ({ id, quote, invocation }: Job, role: JobTerms['role']):
   paidCpuMs: invocation.resources.cpuMs,
 });
 
-function questionOf({ skill, request }: Task, execution: Execution): Question {
+function questionOf({ skill, request }: SignedTask, execution: Execution): Question {
   const { input, grants, resources, tape = execution.tape } = request;
   return { package: skill.contentHash, input, grants, resources, tape };
 }

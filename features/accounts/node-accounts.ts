@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path';
+import { WORKER_OPERATOR } from '../../actors/index.ts';
 import {
   failure,
   type NodeId,
@@ -130,9 +131,13 @@ export class NodeAccounts {
 
   /** Lists every account in the ledger with its balance. */
   balances(): Promise<Result<readonly Balance[]>> {
-    const operatorOf = (account: string) =>
-      this.jobs.parts.operatorOf(account.replace(/^(earned|stake):/, '') as NodeId);
     return this.ledger.read(({ tables }) => {
+      // A worker that has not connected since the node started is known only to the ledger.
+      const operatorOf = (account: string): string | undefined => {
+        const node = account.replace(/^(earned|stake):/, '') as NodeId;
+        const enrolled = tables.get('party', node)?.operator;
+        return enrolled?.startsWith(WORKER_OPERATOR) ? enrolled : this.jobs.parts.operatorOf(node);
+      };
       const all = new Map(
         tables.all('account').map(([account, { balance }]) => [account, balance]),
       );

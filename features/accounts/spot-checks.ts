@@ -21,6 +21,7 @@ import {
   keepNewest,
   type NodeId,
   type Result,
+  type StepPlace,
   success,
   TokenBucket,
   type TraceContext,
@@ -129,7 +130,10 @@ export class SpotChecks {
   #isOnProbation(answer: SignedAnswer): boolean {
     const { probationCalls = 10 } = this.jobs.parts.terms;
     const isNew = (this.#correctStreak.get(keyOf(answer)) ?? 0) < probationCalls;
-    return isNew || Boolean(this.#suspectFor.get(answer.claim.node));
+    const { claim, question } = answer;
+    // A call may have been in flight when another worker of the same operator was caught.
+    const isBarred = this.jobs.isBarred(claim.node, { contentHash: question.package });
+    return isNew || isBarred || Boolean(this.#suspectFor.get(claim.node));
   }
 
   #count(answer: SignedAnswer, isRight: boolean): void {
@@ -171,10 +175,8 @@ export class SpotChecks {
     const { system, operatorOf } = this.jobs.parts;
     const { quote, invocation } = job;
     if (quote.verifiers === 0 || question.tape.effects.some(revealsSecret)) return [];
-    const eligible = this.#members()
-      .filter(({ status, facts }) => status === 'alive' && facts.state === 'ready')
-      .filter((member) => member.node !== system.node && hasLabels(member, invocation.place));
-    const byOperator = Map.groupBy(eligible, ({ node }) => operatorOf(node));
+    const eligible = verifiers.candidates?.() ?? this.#readyMembers(invocation.place);
+    const byOperator = Map.groupBy(eligible, operatorOf);
     const ofWorker = operatorOf(claim.node as NodeId);
     if (ofWorker === CONTESTED) return [];
     for (const operator of [ofWorker, CONTESTED]) byOperator.delete(operator);
@@ -182,13 +184,20 @@ export class SpotChecks {
     const [left, drawn] = [[...byOperator.values()], [] as NodeId[]];
     while (drawn.length < quote.verifiers) {
       if (drawn.length + left.length < quote.verifiers) return [];
-      for (const { node } of pick(left).flatMap(pick)) {
+      for (const node of pick(left).flatMap(pick)) {
         const isAble = await verifiers.holdsSkill(node);
         if (isAble && !(await this.jobs.refusalOf(node, invocation.skill))) drawn.push(node);
       }
     }
     const votes = await Promise.all(drawn.map((node) => verifiers.ask(node, question)));
     return votes.filter((vote) => vote !== undefined);
+  }
+
+  #readyMembers(place: StepPlace | undefined): readonly NodeId[] {
+    return this.#members()
+      .filter(({ status, facts }) => status === 'alive' && facts.state === 'ready')
+      .filter((member) => member.node !== this.jobs.parts.system.node && hasLabels(member, place))
+      .map(({ node }) => node);
   }
 
   async #reexecute({ invocation }: Job, answers: AcceptedResult['answers'], trace?: TraceContext) {
@@ -227,11 +236,15 @@ export class SpotChecks {
     await this.jobs.convict(job, answer, { known, isLate });
   }
 
-  /** Marks a node as suspect and rechecks its unchecked results, newest first and one at a time. */
+  /**
+   * Marks a node as suspect and rechecks its unchecked results, newest first and one at a time. For
+   * a worker, it rechecks those of all workers of its operator.
+   */
   #suspect(node: string): void {
     keepNewest(this.#suspectFor, node, SUSPECT_CALLS, TRACKED_MAX);
+    const party = this.jobs.partyOf(node);
     const involvesNode = ({ answers }: AcceptedResult) =>
-      answers.some(({ claim }) => claim.node === node);
+      answers.some(({ claim }) => this.jobs.partyOf(claim.node) === party);
     for (const accepted of [...this.#accepted].filter(involvesNode).reverse()) {
       this.#drop(accepted);
       this.#recheck(accepted, 0);

@@ -3,7 +3,7 @@
  * and limits.
  */
 import { dirname, isAbsolute, resolve } from 'node:path';
-import type { Origin } from '../../actors/index.ts';
+import { type Origin, refusalByWorkers } from '../../actors/index.ts';
 import {
   type CapabilityGrants,
   DEFAULT_TENANT,
@@ -205,6 +205,8 @@ export async function findSkills(
         'the skill exports an actor but no function; send it messages with `skein actors ask`';
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });
     }
+    const notOnWorkers = step.place?.worker && refusalByWorkers(skill.value);
+    if (notOnWorkers) return notOnWorkers;
     if (step.verify && manifest.sandbox === false) {
       const reason = `step ${step.id} verifies the skill by re-execution, which requires the sandbox`;
       return failure('SKILL_REFUSED', { skill: manifest.name, reason });

@@ -47,6 +47,7 @@ export class NodeCluster {
       capacity: parts.capacity,
       tasksMax: parts.tasksMax,
       guards: parts.guards,
+      workers: parts.workers,
       whyNotAllowed: parts.whyNotAllowed,
       operatorOf: parts.operatorOf,
       members,

@@ -1,6 +1,11 @@
 /** Starts the actors that delegate skill calls to other nodes and execute calls for them. */
 
-import type { DelegationGuards, Distrust, WhyNotAllowed } from '../../actors/index.ts';
+import type {
+  DelegationGuards,
+  Distrust,
+  WhyNotAllowed,
+  WorkerDelegations,
+} from '../../actors/index.ts';
 import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import {
@@ -29,6 +34,7 @@ export interface DelegationParts {
   /** The number of concurrent tasks for other nodes. Default LIMITS.delegatedTasks. */
   readonly tasksMax?: number;
   readonly guards: DelegationGuards;
+  readonly workers: WorkerDelegations;
   readonly whyNotAllowed: WhyNotAllowed;
   readonly key: NodeKey;
   readonly operatorOf: (node: NodeId) => string | undefined;
@@ -86,6 +92,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     takesWork,
     onActive,
     guards: parts.guards,
+    workers: parts.workers,
     tasksMax,
   });
   const delegator = tree.start('services', 'delegator', delegatorActor, {
@@ -94,6 +101,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     members,
     capacity,
     guards: parts.guards,
+    workers: parts.workers,
     whyNotAllowed: parts.whyNotAllowed,
     key: parts.key,
     operatorOf: parts.operatorOf,

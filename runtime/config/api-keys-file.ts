@@ -15,8 +15,9 @@ const KEYS_MAX = 10_000;
 /**
  * The roles of API keys. Each includes those before it: a reader reads, a runner starts and
  * controls runs, an operator controls nodes, and an admin changes the configuration and the keys.
+ * A worker's key opens no operation, and only it can connect a worker.
  */
-export const ROLES = ['reader', 'runner', 'operator', 'admin'] as const;
+export const ROLES = ['worker', 'reader', 'runner', 'operator', 'admin'] as const;
 /** One of `ROLES`. */
 export type Role = (typeof ROLES)[number];
 

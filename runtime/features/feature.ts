@@ -1,4 +1,5 @@
 /** The interface between a node and an optional feature. The list of features is `features.ts`. */
+import type { DelegationGuard, Invocation } from '../../actors/index.ts';
 import type { MemberReport, ReadJoinGuard } from '../../cluster/index.ts';
 import type { Clock, Journal, KeyValue, Log, NodeId, Timers } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
@@ -95,6 +96,10 @@ export interface FeatureContext {
   readonly runControl: Pick<RunController, 'revoke'>;
   readonly halted: HaltCheck;
   readonly policy: Pick<NodePolicy, 'permitForward'>;
+  /** Whether the policy permits a call without approval, and has nothing else to decide about it. */
+  readonly isDecidedHere: (invocation: Invocation) => boolean;
+  /** Returns the node's guard of delegated calls. */
+  readonly delegationGuard: () => DelegationGuard;
   readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
   readonly notify: Notify;

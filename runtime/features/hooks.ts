@@ -1,6 +1,6 @@
 /** The points at which a running node calls into its features. */
-import type { DelegationGuard, ModelCost } from '../../actors/index.ts';
-import type { Json, Result, TenantId } from '../../contracts/index.ts';
+import type { DelegationGuard, ModelCost, WorkerDelegation } from '../../actors/index.ts';
+import type { ByteStream, Json, Result, TenantId } from '../../contracts/index.ts';
 import type { RemoteSteps } from '../../runs/index.ts';
 import type { MemoryOwner, Models } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
@@ -22,6 +22,8 @@ export interface NodeHooks {
   /** Checks and pays for calls that other nodes execute. */
   readonly delegationGuard: DelegationGuard;
   readonly accounts: AccountsApi;
+  /** Executes calls on machines outside the cluster. */
+  readonly workers: WorkerDelegation & WorkersApi;
   /** Serves the host calls of the `llm` capability. */
   readonly models: Models;
   /** Returns what each tenant has spent on models on a UTC day. */
@@ -45,6 +47,14 @@ export interface AccountsApi {
    * this node's ledger and those of the nodes in `payers`.
    */
   wrongStepsOf(run: string, payers?: readonly string[]): Promise<Result<readonly string[]>>;
+}
+
+/** What the control socket needs of the workers feature. */
+export interface WorkersApi {
+  /** Takes the connection of a worker whose API key a gateway has checked. */
+  accept(stream: ByteStream, origin: URLSearchParams): void;
+  /** Lists the workers that are connected to any member. */
+  list(): Promise<Result<readonly object[]>>;
 }
 
 /** The memories of all agents. No method rejects; each can fail with STATE_UNAVAILABLE. */

@@ -14,6 +14,7 @@ const DRILLS = [
   'path-jail',
   'workflows',
   'long-workflows',
+  'workers',
 ];
 
 const LONG = { timeout: 1_800_000 };

@@ -4,6 +4,7 @@
  */
 
 import {
+  ATTEMPT_MS,
   type DelegateArgs,
   delegateActor,
   delegatorActor,
@@ -14,6 +15,7 @@ import {
   SKILL_ACTOR,
   skillActor,
   skillPoolActor,
+  type WorkerDelegations,
 } from '../../actors/index.ts';
 import {
   SimulatedLife,
@@ -85,6 +87,7 @@ export async function delegationHarness(
     cores,
     operators,
     deviceOf = (node) => node,
+    workersOf,
     ...more
   }: Partial<Pick<DelegateArgs, 'tasksMax'>> & {
     readonly replyBytes?: () => number;
@@ -96,6 +99,7 @@ export async function delegationHarness(
     /** Operators by node. An unlisted node is its own operator. By default all nodes share one. */
     readonly operators?: Readonly<Record<string, string>>;
     readonly deviceOf?: (node: string) => string;
+    readonly workersOf?: (node: string) => WorkerDelegations;
   } = {},
 ) {
   const cluster = testCluster({ nodes: count, seed });
@@ -155,7 +159,10 @@ export async function delegationHarness(
       ledger,
       ...simulatedIdentity(system.node),
       onBilled: () => undefined,
-      operatorOf: (other) => (whose(other) === whose(name) ? OWN_OPERATOR : whose(other)),
+      operatorOf: (other) => {
+        if (!cluster.names.includes(other)) return undefined;
+        return whose(other) === whose(name) ? OWN_OPERATOR : whose(other);
+      },
       fingerprint: () => ({ device: deviceOf(name), network: 'one' }),
       onRefused: (other, reason) => void refusals.push(`${name} to ${other}: ${reason}`),
       onDispute: async (dispute) => void disputes.push(dispute),
@@ -168,6 +175,7 @@ export async function delegationHarness(
       {
         pool,
         guards,
+        workers: workersOf?.(name),
         skills: held,
         ...more,
         policy: undefined,
@@ -182,6 +190,7 @@ export async function delegationHarness(
       members: seen,
       capacity: 2,
       guards,
+      workers: workersOf?.(name),
       key: jobs.parts.key,
       operatorOf: jobs.parts.operatorOf,
     };
@@ -250,7 +259,7 @@ export async function delegationHarness(
     call: (from: string, skill: string, more: Partial<Invocation> = {}) => {
       const { delegator } = nodes.find((each) => each.name === from) as HarnessNode;
       const { system } = cluster.node(from);
-      return system.ask(delegator, 'invoke', invocation(skill, more), { timeoutMs: 60_000 });
+      return system.ask(delegator, 'invoke', invocation(skill, more), { timeoutMs: ATTEMPT_MS });
     },
   };
 }

@@ -1,0 +1,62 @@
+/** Serves the routes of extensions that take over a connection. */
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { errorOf, type Result } from '../../contracts/index.ts';
+import { type AuthSettings, checkHostAndOrigin, holderOfKey } from './auth.ts';
+import type { SocketRoute } from './extension.ts';
+import { problemOf } from './responses.ts';
+import { pathOf } from './route-table.ts';
+
+export class SocketRoutes {
+  readonly #routes: ReadonlyMap<string, SocketRoute>;
+  readonly #auth: AuthSettings;
+  readonly #onCount: (open: number) => void;
+  /** The HTTP server no longer manages an upgraded socket, but would wait for it to close. */
+  readonly #sockets = new Set<Duplex>();
+
+  constructor(routes: readonly SocketRoute[], auth: AuthSettings, onCount: (open: number) => void) {
+    this.#routes = new Map(routes.map((route) => [route.path, route]));
+    this.#auth = auth;
+    this.#onCount = onCount;
+  }
+
+  routeOf(request: IncomingMessage): SocketRoute | undefined {
+    const isWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket';
+    return isWebSocket ? this.#routes.get(pathOf(request)) : undefined;
+  }
+
+  async upgrade(
+    route: SocketRoute,
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+  ): Promise<void> {
+    this.#onCount(this.#sockets.add(socket).size);
+    socket.on('error', () => socket.destroy());
+    socket.once('close', () => {
+      this.#sockets.delete(socket);
+      this.#onCount(this.#sockets.size);
+    });
+    const authenticate = () => holderOfKey(request.headers, this.#auth);
+    const foreign = checkHostAndOrigin(request.headers, this.#auth);
+    const handled: Result<void> = foreign
+      ? { ok: false, error: foreign }
+      : await route
+          .handle({ request, socket, head, authenticate })
+          .catch((thrown) => ({ ok: false, error: errorOf(thrown) }));
+    if (handled.ok) return;
+    const problem = problemOf(handled.error);
+    const body = JSON.stringify(problem);
+    const lines = [
+      `HTTP/1.1 ${problem.status} ${problem.title}`,
+      'connection: close',
+      'content-type: application/problem+json',
+      `content-length: ${Buffer.byteLength(body)}`,
+    ];
+    socket.end(`${lines.join('\r\n')}\r\n\r\n${body}`, () => socket.destroy());
+  }
+
+  close(): void {
+    for (const socket of this.#sockets) socket.destroy();
+  }
+}

@@ -1,0 +1,81 @@
+/** `skein worker`: starts a standalone node and offers its sandbox to a cluster. */
+import { availableParallelism } from 'node:os';
+import { startControlServer } from '../../../api/index.ts';
+import { settingsAmong } from '../../../cli/shared/flags.ts';
+import { startLocalNode } from '../../../cli/shared/local-node.ts';
+import {
+  type GlobalOptions,
+  printJson,
+  printLine,
+  reportError,
+} from '../../../cli/shared/output.ts';
+import { openRemote } from '../../../cli/shared/remote-options.ts';
+import { counted, printable, type Settings, success } from '../../../contracts/index.ts';
+import { realPorts, VERSION } from '../../../host/index.ts';
+import type { NodeWorkers } from '../index.ts';
+import { SLOTS_MAX } from '../protocol.ts';
+import { connectTo } from '../worker/connect.ts';
+
+export interface WorkerCommandOptions extends GlobalOptions, Settings {
+  readonly keyFile?: string;
+  readonly concurrency?: number;
+  readonly label?: Readonly<Record<string, string>>;
+}
+
+/** Progress is printed at most this often, and only if there were calls. */
+const PROGRESS_MS = 10_000;
+
+export async function workerCommand(url: string, options: WorkerCommandOptions): Promise<number> {
+  const { data, json, keyFile, label: labels = {} } = options;
+  const { concurrency: slots = Math.min(availableParallelism(), SLOTS_MAX) } = options;
+  const api = openRemote({ url, keyFile });
+  const started = await startLocalNode({
+    dataDir: data,
+    settings: { ...settingsAmong(options), threads: 1, slots },
+    endsByInterrupt: true,
+    keepsRules: true,
+    // Runs that the directory has from other commands are none of a worker's business.
+    resumesRuns: false,
+    openEndpoints: async (node) => {
+      const control = await startControlServer(node, data);
+      return control.ok ? success({ httpUrl: undefined, close: control.value.close }) : control;
+    },
+    log: { level: options.log ?? 'warn', format: json ? 'json' : 'plain' },
+  });
+  if (!started.ok) return reportError(started.error, json);
+  const node = started.value;
+  const report = (event: object, line: string): void =>
+    json ? printJson(event) : printLine(printable(line));
+  const calls = { succeeded: 0, failed: 0 };
+  let isProgressDue = false;
+  const reportCalls = (): void => {
+    isProgressDue = false;
+    const { succeeded, failed } = calls;
+    report({ calls }, `${counted(succeeded + failed, 'call')} so far, of which ${failed} failed.`);
+  };
+  const worker = (node.workers as NodeWorkers).createWorker({
+    slots,
+    labels,
+    version: VERSION,
+    connect: () => connectTo(api),
+    onConnected: (hub) =>
+      report(
+        { connected: { worker: node.id, url: api.url, hub, slots } },
+        `Worker ${node.id} is connected to ${api.url} with ${counted(slots, 'slot')}. Press Ctrl-C to stop.`,
+      ),
+    onDisconnected: (error, retryInMs) =>
+      report(
+        { disconnected: { error, retryInMs } },
+        `Not connected: ${error.message}. Retrying in ${(retryInMs / 1_000).toFixed(1)} s.`,
+      ),
+    onCall: ({ result }) => {
+      calls[result.ok ? 'succeeded' : 'failed']++;
+      if (!isProgressDue) realPorts.timers.after(PROGRESS_MS, reportCalls);
+      isProgressDue = true;
+    },
+  });
+  const ended = await worker.run();
+  await node.close();
+  if (isProgressDue) reportCalls();
+  return ended.ok ? 0 : reportError(ended.error, json);
+}

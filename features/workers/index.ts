@@ -1,0 +1,123 @@
+/**
+ * Workers: machines outside the cluster that execute the calls delegated to them, and can do nothing
+ * else. A node can be the hub that workers connect to, the owner that sends them calls, or a worker.
+ */
+import { isIPv4 } from 'node:net';
+import {
+  ATTEMPT_MS,
+  executionOf,
+  type Invocation,
+  type skillPoolActor,
+  type WorkerDelegation,
+  type WorkerIdentity,
+} from '../../actors/index.ts';
+import { success } from '../../contracts/index.ts';
+import type { RefOf } from '../../kernel/index.ts';
+import {
+  delegationTermsOf,
+  type FeatureContext,
+  type FeatureModule,
+  type WorkersApi,
+} from '../../runtime/index.ts';
+import { counterOf, gaugeOf } from '../../telemetry/index.ts';
+import { Directory } from './directory.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { Hub } from './hub.ts';
+import type { ConnectedWorker, Origin } from './protocol.ts';
+import { answerMember } from './remote-hub.ts';
+import { Scheduler } from './scheduler.ts';
+import { Executor, type ExecutorParts } from './worker/executor.ts';
+import { Worker, type WorkerOptions } from './worker/worker.ts';
+
+/** What `node.workers` is inside this feature. */
+export interface NodeWorkers extends WorkerDelegation, WorkersApi {
+  /** Creates the worker that offers this node's sandbox to a cluster. It stops with the node. */
+  createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): Worker;
+}
+
+/** Strangers are never trusted blindly: this applies unless the terms or the step set a confidence. */
+const DEFAULT_CONFIDENCE = 0.05;
+
+export const feature: FeatureModule = {
+  attach: (context) => {
+    const { node, membership, metrics, delegationGuard } = context;
+    const { system } = node;
+    const hub = new Hub(system, { isMember: membership !== undefined });
+    const directory = new Directory({ system, hub, members: () => membership?.members() ?? [] });
+    const scheduler = new Scheduler(system);
+    const { audit } = delegationTermsOf(context.options);
+    const calls = metrics && counterOf(metrics.meter, 'skein_worker_calls_total');
+    const dispatcher = new Dispatcher({
+      system,
+      scheduler,
+      hubOf: (member) => directory.hubOf(member),
+      guard: delegationGuard,
+      mayLeave: (invocation) => mayLeave(invocation, context),
+      confidence: audit?.low === undefined ? DEFAULT_CONFIDENCE : undefined,
+      count: (outcome) => calls?.add(1, { outcome }),
+    });
+    if (metrics) {
+      gaugeOf(metrics.meter, 'skein_workers', () => hub.size);
+      gaugeOf(metrics.meter, 'skein_worker_calls_waiting', () => scheduler.waiting);
+    }
+    const onWorkers = (all: readonly ConnectedWorker[]): void => {
+      const guard = delegationGuard();
+      for (const worker of all) guard.introduce(identityOf(worker));
+      scheduler.setWorkers(all);
+    };
+    const workers: NodeWorkers = {
+      execute: (call) => {
+        directory.follow(onWorkers);
+        return dispatcher.execute(call);
+      },
+      giveUp: (run) => dispatcher.giveUp(run),
+      memberGone: (member) => directory.memberGone(member),
+      answer: (member, request) => answerMember({ system, hub }, member, request),
+      accept: (stream, origin) => hub.accept(stream, Object.fromEntries(origin) as Origin),
+      list: async () => success(await directory.list()),
+      createWorker: (options) => workerOf(context, options),
+    };
+    const stop = (): void => {
+      dispatcher.giveUp();
+      directory.close();
+      hub.close();
+    };
+    return { hooks: { workers }, stop };
+  },
+};
+
+/** The skill pool would make these checks. If one fails, the call goes to the pool, which reports it. */
+function mayLeave(invocation: Invocation, context: FeatureContext): boolean {
+  const { skill, tenant } = invocation;
+  return (
+    !context.halted({ skill: skill.manifest.name, tenant }) &&
+    !context.registry.refusal(skill) &&
+    context.isDecidedHere(invocation)
+  );
+}
+
+/** A network is a /24 for IPv4, and about a /48 for IPv6. */
+function identityOf({ node, key, operator, address }: ConnectedWorker): WorkerIdentity {
+  const network = address.split(isIPv4(address) ? '.' : ':', 3).join(' ');
+  return { node, key, operator, device: address, network };
+}
+
+function workerOf(
+  { node: { system }, key, pool, options, stopping, delegationGuard }: FeatureContext,
+  { onCall, ...own }: Parameters<NodeWorkers['createWorker']>[0],
+): Worker {
+  const executor = new Executor({
+    invoke: async (invocation) => {
+      const asked = system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', invocation, {
+        timeoutMs: ATTEMPT_MS,
+      });
+      return executionOf(await asked, invocation);
+    },
+    sign: (keeper, task, execution) => delegationGuard().sign(keeper, task, execution),
+    limits: options.policy,
+    onCall,
+  });
+  const worker = new Worker({ ports: system, key, answer: (order) => executor.answer(order) }, own);
+  stopping.addEventListener('abort', () => worker.stop());
+  return worker;
+}

@@ -1,0 +1,211 @@
+/**
+ * Assigns this node's calls to workers, and queues them while all are busy. Every operator with a
+ * free worker is equally likely to get a call, however many workers it connects.
+ */
+import { keepNewest, type NodeId, type Ports, type TimerHandle } from '../../contracts/index.ts';
+import { backoffDelayMs } from '../../transport/index.ts';
+import type { ConnectedWorker } from './protocol.ts';
+
+/** What a call requires of its worker. */
+export interface Demand {
+  readonly tenant: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The content hash of the skill. */
+  readonly skill: string;
+}
+
+/** A call that needs a worker. */
+export interface Applicant {
+  readonly demand: Demand;
+  readonly run: string;
+  /** Its place in the queue. */
+  readonly sinceMs: number;
+  /** When it stops waiting, even for workers that are only busy. */
+  readonly untilMs: number;
+  /** When it last knew of a worker that would take it. The scheduler updates this. */
+  hopefulAtMs: number;
+}
+
+interface Waiter {
+  readonly applicant: Applicant;
+  readonly settle: (worker: ConnectedWorker | undefined) => void;
+}
+
+interface Suspension {
+  readonly untilMs: number;
+  readonly reason: string;
+}
+
+/** How long a call waits while no worker would take it. Workers reconnect well within this time. */
+export const PATIENCE_MS = 30_000;
+const TICK_MS = 250;
+/** How long a worker gets no calls of a skill after each failure in a row. */
+const PENALTY = { minMs: 1_000, maxMs: 300_000, jitterRatio: 0.2 };
+const TRACKED_MAX = 100_000;
+
+export class Scheduler {
+  readonly #ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
+  #workers: readonly ConnectedWorker[] = [];
+  /** The calls of this node that each worker has. */
+  readonly #inFlight = new Map<NodeId, number>();
+  /** These two are keyed by skill and worker. */
+  readonly #suspensions = new Map<string, Suspension>();
+  readonly #failures = new Map<string, number>();
+  /** Calls with the same demand share a queue, so that each queue needs only one search. */
+  readonly #queues = new Map<string, Waiter[]>();
+  #ticker: TimerHandle | undefined;
+
+  constructor(ports: Pick<Ports, 'clock' | 'timers' | 'random'>) {
+    this.#ports = ports;
+  }
+
+  get waiting(): number {
+    return [...this.#queues.values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  setWorkers(workers: readonly ConnectedWorker[]): void {
+    this.#workers = workers;
+    this.#assign();
+  }
+
+  /** Resolves with a worker, which must be released, or with undefined if the call has given up. */
+  acquire(applicant: Applicant): Promise<ConnectedWorker | undefined> {
+    const { promise, resolve: settle } = Promise.withResolvers<ConnectedWorker | undefined>();
+    const { tenant, labels, skill } = applicant.demand;
+    const key = JSON.stringify([tenant, labels, skill]);
+    const queue = this.#queues.get(key) ?? [];
+    const before = queue.findLastIndex((each) => each.applicant.sinceMs <= applicant.sinceMs);
+    queue.splice(before + 1, 0, { applicant, settle });
+    this.#queues.set(key, queue);
+    this.#assign();
+    return promise;
+  }
+
+  /** Returns the workers that could start a call now. */
+  free(demand: Demand): readonly ConnectedWorker[] {
+    return this.#workers.filter(
+      (worker) =>
+        this.#loadOf(worker) < 1 && meets(worker, demand) && !this.#suspensionOf(worker, demand),
+    );
+  }
+
+  take({ node }: ConnectedWorker): void {
+    this.#inFlight.set(node, (this.#inFlight.get(node) ?? 0) + 1);
+  }
+
+  release({ node }: ConnectedWorker): void {
+    const left = (this.#inFlight.get(node) ?? 0) - 1;
+    if (left > 0) this.#inFlight.set(node, left);
+    else this.#inFlight.delete(node);
+    this.#assign();
+  }
+
+  /** Gives a worker no calls of the skill for a while. It does not shorten a suspension. */
+  suspend(worker: ConnectedWorker, demand: Demand, forMs: number, reason: string): void {
+    const untilMs = this.#ports.clock.monotonicMs() + forMs;
+    if (untilMs < (this.#suspensionOf(worker, demand)?.untilMs ?? 0)) return;
+    keepNewest(this.#suspensions, keyOf(worker, demand), { untilMs, reason }, TRACKED_MAX);
+  }
+
+  /** Suspends a worker, for twice as long as after its previous failure. */
+  failed(worker: ConnectedWorker, demand: Demand, reason: string): void {
+    const count = (this.#failures.get(keyOf(worker, demand)) ?? 0) + 1;
+    keepNewest(this.#failures, keyOf(worker, demand), count, TRACKED_MAX);
+    this.suspend(worker, demand, backoffDelayMs(PENALTY, count, this.#ports.random), reason);
+  }
+
+  succeeded(worker: ConnectedWorker, demand: Demand): void {
+    this.#failures.delete(keyOf(worker, demand));
+  }
+
+  /** Explains why no worker has taken a call. */
+  explain(demand: Demand): string {
+    const able = this.#workers.filter((worker) => meets(worker, demand));
+    const labels = Object.entries(demand.labels).map((label) => label.join('='));
+    const having = labels.length > 0 ? ` with the labels ${labels.join(', ')}` : '';
+    if (able.length === 0)
+      return `no worker of tenant ${demand.tenant}${having} is connected; start one with \`skein worker\``;
+    const reasons = able.flatMap((worker) => {
+      const reason = this.#suspensions.get(keyOf(worker, demand))?.reason;
+      return reason === undefined ? [] : `worker ${worker.node} was skipped: ${reason}`;
+    });
+    return reasons.slice(0, 3).join('; ') || 'all workers were busy until the call timed out';
+  }
+
+  /** Ends the wait of the calls for which `isOver` holds. */
+  drop(isOver: (applicant: Applicant) => boolean): void {
+    for (const [key, queue] of this.#queues) {
+      const { over = [], left = [] } = Object.groupBy(queue, ({ applicant }) =>
+        isOver(applicant) ? 'over' : 'left',
+      );
+      for (const { settle } of over) settle(undefined);
+      if (left.length > 0) this.#queues.set(key, left);
+      else this.#queues.delete(key);
+    }
+  }
+
+  /** Serves the queues in turn, so that a backlog of one skill does not starve another. */
+  #assign(): void {
+    // A queue that is set again moves to the end, where this loop reaches it once more.
+    for (const [key, queue] of this.#queues) {
+      const [first] = queue;
+      const worker = first && this.#choose(first.applicant.demand);
+      if (!worker) continue;
+      queue.shift();
+      this.#queues.delete(key);
+      if (queue.length > 0) this.#queues.set(key, queue);
+      this.take(worker);
+      first.settle(worker);
+    }
+    if (this.#queues.size > 0)
+      this.#ticker ??= this.#ports.timers.after(TICK_MS, () => this.#tick());
+  }
+
+  #choose(demand: Demand): ConnectedWorker | undefined {
+    const anyOf = <T>(all: readonly T[]): T | undefined =>
+      all[Math.floor(this.#ports.random.next() * all.length)];
+    const byOperator = Map.groupBy(this.free(demand), ({ operator }) => operator);
+    const workers = anyOf([...byOperator.values()]) ?? [];
+    const least = workers.reduce((load, worker) => Math.min(load, this.#loadOf(worker)), 1);
+    return anyOf(workers.filter((worker) => this.#loadOf(worker) === least));
+  }
+
+  #tick(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    for (const queue of this.#queues.values()) {
+      const demand = queue[0]?.applicant.demand;
+      if (!demand || !this.#hasBusyWorker(demand)) continue;
+      for (const { applicant } of queue) applicant.hopefulAtMs = nowMs;
+    }
+    this.drop(({ untilMs, hopefulAtMs }) => nowMs >= Math.min(untilMs, hopefulAtMs + PATIENCE_MS));
+    this.#ticker = undefined;
+    this.#assign();
+  }
+
+  #hasBusyWorker(demand: Demand): boolean {
+    return this.#workers.some(
+      (worker) =>
+        this.#inFlight.has(worker.node) &&
+        meets(worker, demand) &&
+        !this.#suspensionOf(worker, demand),
+    );
+  }
+
+  #loadOf({ node, slots }: ConnectedWorker): number {
+    return (this.#inFlight.get(node) ?? 0) / slots;
+  }
+
+  #suspensionOf(worker: ConnectedWorker, demand: Demand): Suspension | undefined {
+    if (this.#suspensions.size === 0) return undefined;
+    const suspension = this.#suspensions.get(keyOf(worker, demand));
+    return suspension && suspension.untilMs > this.#ports.clock.monotonicMs()
+      ? suspension
+      : undefined;
+  }
+}
+
+const keyOf = ({ node }: ConnectedWorker, { skill }: Demand): string => `${node} ${skill}`;
+
+const meets = (worker: ConnectedWorker, { tenant, labels }: Demand): boolean =>
+  worker.tenant === tenant &&
+  Object.entries(labels).every(([name, value]) => worker.labels[name] === value);
