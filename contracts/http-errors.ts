@@ -40,7 +40,7 @@ export const HTTP_ERRORS = {
   ),
   WORKER_REFUSED: denied<{ reason: string }>(
     (d) => `the cluster refused this worker: ${d.reason}`,
-    'Give the message to the cluster’s operator. If the hello is invalid, install the release of Skein that the cluster runs.',
+    'If no seat is free, try again when the next cohort has opened. If the hello is invalid, install the release of Skein that the cluster runs.',
   ),
   QUOTA_EXCEEDED: row(
     'input',

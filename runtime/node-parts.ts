@@ -41,6 +41,7 @@ import { RegistryItems } from './configuration/registry-items.ts';
 import { openSecretCipher } from './configuration/secret-cipher.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
+import { joinGuardReader } from './features/standalone-hooks.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
@@ -355,6 +356,7 @@ export class NodeParts {
       policy: rules,
       isDecidedHere: (invocation) => isDecidedHere(rules, invocation),
       delegationGuard: () => this.features.load('delegationGuard'),
+      readJoinGuard: joinGuardReader(opened.features),
       tenants: effects.tenants,
       secrets: effects.secrets,
       notify: effects.notify,

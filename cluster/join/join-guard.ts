@@ -26,6 +26,11 @@ export interface JoinGuard {
   readonly asks: 'nodes' | 'device';
   /** Returns undefined when the applicant may join. */
   judge(applicant: Applicant, members: KnownMembers): JoinRefusal | undefined;
+  /**
+   * Takes the places of workers in the order of their arrival. Returns, for each, the reason why it
+   * has no seat, or undefined if it has one.
+   */
+  judgeWorkers(places: readonly NonNullable<Applicant['place']>[]): readonly (string | undefined)[];
   /** Stores the decision for later ones. Fails with FILE_UNWRITABLE. */
   record(
     applicant: Applicant,

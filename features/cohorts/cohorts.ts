@@ -125,9 +125,14 @@ export function openCohort(file: Cohorts, { kept }: CohortProgress) {
 export function seatsTaken(own: readonly MemberLine[], all: readonly MemberLine[]): number {
   const seated = own.filter(({ seats }) => seats !== undefined);
   const names = new Set(seated.map(({ name }) => name));
-  const others = [...own, ...all].filter(
-    ({ kind, through = '' }) => kind === 'node' && !names.has(through),
+  const groups = new Set(all.flatMap(({ kind, through }) => (kind === 'node' ? through : [])));
+  // A node that has joined without a group is on the list under the key of a group.
+  const singles = own.filter(
+    ({ kind, name }) => kind === 'group' && !names.has(name) && !groups.has(name),
   );
+  const others = [...own, ...all]
+    .filter(({ kind, through = '' }) => kind === 'node' && !names.has(through))
+    .concat(singles);
   const seats = seated.reduce((sum, line) => sum + (line.seats ?? 0), 0);
   return seats + new Set(others.map(({ key }) => key)).size;
 }
@@ -177,6 +182,28 @@ export function judgeApplicant(
       };
   }
   return undefined;
+}
+
+/** Gives the seats that members have left to the workers that came first; see `JoinGuard`. */
+export function judgeWorkers(
+  places: readonly NonNullable<Applicant['place']>[],
+  { file, seen }: { readonly file: Cohorts; readonly seen: CohortProgress },
+  memberSeats: number,
+): readonly (string | undefined)[] {
+  const { name, nodes: most } = openCohort(file, seen);
+  const limits = { device: file.nodesPerDevice, network: file.nodesPerNetwork };
+  const counts = { device: new Map<string, number>(), network: new Map<string, number>() };
+  const rules = ['device', 'network'] as const;
+  let taken = memberSeats;
+  return places.map((place) => {
+    if (taken >= most) return `all ${most} seats of cohort ${name} are taken`;
+    const countOf = (rule: (typeof rules)[number]): number => counts[rule].get(place[rule]) ?? 0;
+    const full = rules.find((rule) => countOf(rule) >= (limits[rule] ?? most));
+    if (full) return `the limit is ${limits[full]} workers per ${full}`;
+    for (const rule of rules) counts[rule].set(place[rule], countOf(rule) + 1);
+    taken++;
+    return undefined;
+  });
 }
 
 /** The observation interval. A gap of more than three intervals does not count as observed time. */

@@ -93,8 +93,13 @@ export class Directory {
   }
 }
 
-/** A worker that has moved to another hub stays on its old roster until that hub notices. */
-function newestOf(workers: readonly ConnectedWorker[]): readonly ConnectedWorker[] {
-  const oldestFirst = workers.toSorted((a, b) => a.connectedAtMs - b.connectedAtMs);
+/**
+ * Returns each worker once, in the order of arrival. A worker that has moved to another hub stays on
+ * its old roster until that hub notices.
+ */
+export function newestOf(workers: readonly ConnectedWorker[]): readonly ConnectedWorker[] {
+  const oldestFirst = workers.toSorted(
+    (a, b) => a.connectedAtMs - b.connectedAtMs || a.hub.localeCompare(b.hub),
+  );
   return [...new Map(oldestFirst.map((worker) => [worker.node, worker])).values()];
 }

@@ -131,7 +131,7 @@ export class Dispatcher {
       if (!job.ok) {
         const isOfWorker = job.error.code === 'DELEGATION_REFUSED';
         const { reason } = (job.error as SkeinError<'DELEGATION_REFUSED'>).details;
-        if (isOfWorker) scheduler.suspend(worker, demand, REFUSED_MS, reason);
+        if (isOfWorker) scheduler.suspensionsOf(demand).suspend(worker, REFUSED_MS, reason);
         slot.release();
         if (isOfWorker) continue;
         return failedExecution(job, invocation, '');
@@ -158,7 +158,7 @@ export class Dispatcher {
     const ticket = await hub.reserve(worker.node);
     if (ticket === undefined) {
       // A worker that has just disconnected is refused at once, and is still on the roster.
-      scheduler.suspend(worker, demand, UNREACHABLE_MS, 'it had no free slot');
+      scheduler.suspensionsOf(demand).suspend(worker, UNREACHABLE_MS, 'it had no free slot');
       scheduler.release(worker);
       return undefined;
     }
@@ -177,7 +177,7 @@ export class Dispatcher {
     const ended = await this.#judge(call, worker, task, await this.#order(call, slot, task), job);
     if (!('outcome' in ended)) {
       count('completed');
-      scheduler.succeeded(worker, call.demand);
+      scheduler.suspensionsOf(call.demand).succeeded(worker);
       return ended;
     }
     const { outcome, reason } = ended;
@@ -221,7 +221,7 @@ export class Dispatcher {
     const execution = await call.here();
     if (!execution.result.ok) return execution;
     const { outcome, reason } = setback;
-    scheduler.failed(worker, call.demand, reason);
+    scheduler.suspensionsOf(call.demand).failed(worker, reason);
     if (outcome === 'failed') {
       const facts = { worker: worker.node, operator: worker.operator, reason };
       system.log.warn('a worker failed a call that succeeds on this node', facts);
@@ -252,7 +252,7 @@ export class Dispatcher {
         package: { manifest: skill.manifest, source: skill.source },
       });
     // The worker is suspended first, or the next call in the queue would get it.
-    if ('lost' in delivery) scheduler.failed(worker, demand, delivery.lost);
+    if ('lost' in delivery) scheduler.suspensionsOf(demand).failed(worker, delivery.lost);
     slot.release();
     const reply =
       'lost' in delivery ? delivery.lost : readReply(delivery.text, worker.node, invocation);

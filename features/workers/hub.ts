@@ -5,7 +5,7 @@
 import { type ByteStream, type NodeId, type TimerHandle, within } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { nodeIdOf } from '../../transport/index.ts';
-import type { ConnectedWorker, Hello, Origin } from './protocol.ts';
+import type { Admission, ConnectedWorker, Hello, Origin } from './protocol.ts';
 import { type Delivery, type OrderLimits, WorkerLink } from './worker-link.ts';
 
 /** The workers of one hub. `version` changes whenever they do. */
@@ -23,6 +23,12 @@ export interface HubAccess {
   order(ticket: string, text: string, limits: OrderLimits): Promise<Delivery>;
   release(ticket: string): void;
 }
+
+/** Returns why a worker may not connect, if it may not. `own` are the workers that the hub has. */
+export type Admit = (
+  worker: ConnectedWorker,
+  own: readonly ConnectedWorker[],
+) => Admission['refusal'];
 
 interface Reservation {
   readonly link: WorkerLink;
@@ -42,7 +48,7 @@ const WORKERS_MAX = 10_000;
 
 export class Hub implements HubAccess {
   readonly #system: ActorSystem;
-  readonly #isMember: boolean;
+  readonly #refusalOf: Admit;
   /** All connections, including those that are still in the handshake. */
   readonly #links = new Set<WorkerLink>();
   readonly #workers = new Map<NodeId, { worker: ConnectedWorker; link: WorkerLink }>();
@@ -51,9 +57,9 @@ export class Hub implements HubAccess {
   #changed = Promise.withResolvers<void>();
   #announcement: TimerHandle | undefined;
 
-  constructor(system: ActorSystem, { isMember }: { readonly isMember: boolean }) {
+  constructor(system: ActorSystem, refusalOf: Admit) {
     this.#system = system;
-    this.#isMember = isMember;
+    this.#refusalOf = refusalOf;
     this.#version = this.#newName();
   }
 
@@ -83,14 +89,15 @@ export class Hub implements HubAccess {
     const refuse = (reason: string, isFinal: boolean): undefined =>
       void link.refuse({ hub, refusal: { reason, isFinal } });
     if (typeof hello === 'string') return refuse(hello, true);
-    if (!this.#isMember) return refuse('the node is in no cluster; start it with `skein up`', true);
     const { key, slots, labels, version } = hello;
     const node = nodeIdOf(Buffer.from(key, 'base64url'));
     // The earlier connection may be dead without this node having noticed yet.
-    this.#workers.get(node)?.link.close('the worker has connected again');
+    this.disconnect(node, 'the worker has connected again');
     if (this.size >= WORKERS_MAX) return refuse(`the node has ${WORKERS_MAX} workers`, false);
     const connectedAtMs = clock.wallMs();
     const worker = { node, key, hub, ...origin, slots, labels, version, connectedAtMs };
+    const refusal = this.#refusalOf(worker, this.#list());
+    if (refusal) return refuse(refusal.reason, refusal.isFinal);
     this.#workers.set(node, { worker, link });
     link.admit(hub, slots);
     this.#announce();
@@ -110,8 +117,16 @@ export class Hub implements HubAccess {
   async roster(after: string): Promise<Roster> {
     if (after === this.#version)
       await within(this.#system.timers, ROSTER_WAIT_MS, this.#changed.promise);
-    const workers = [...this.#workers.values()].map(({ worker }) => worker);
-    return { version: this.#version, workers };
+    return { version: this.#version, workers: this.#list() };
+  }
+
+  #list(): readonly ConnectedWorker[] {
+    return [...this.#workers.values()].map(({ worker }) => worker);
+  }
+
+  /** Does nothing if the worker is not connected to this hub. */
+  disconnect(worker: NodeId, reason: string): void {
+    this.#workers.get(worker)?.link.close(reason);
   }
 
   async reserve(worker: NodeId): Promise<string | undefined> {

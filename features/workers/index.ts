@@ -2,16 +2,15 @@
  * Workers: machines outside the cluster that execute the calls delegated to them, and can do nothing
  * else. A node can be the hub that workers connect to, the owner that sends them calls, or a worker.
  */
-import { isIPv4 } from 'node:net';
 import {
   ATTEMPT_MS,
   executionOf,
   type Invocation,
   type skillPoolActor,
   type WorkerDelegation,
-  type WorkerIdentity,
 } from '../../actors/index.ts';
 import { success } from '../../contracts/index.ts';
+import { groupDirOf } from '../../data-directory/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import {
   delegationTermsOf,
@@ -20,29 +19,43 @@ import {
   type WorkersApi,
 } from '../../runtime/index.ts';
 import { counterOf, gaugeOf } from '../../telemetry/index.ts';
+import { identityOf, unseated } from './admission.ts';
 import { Directory } from './directory.ts';
 import { Dispatcher } from './dispatcher.ts';
-import { Hub } from './hub.ts';
+import { type Admit, Hub } from './hub.ts';
 import type { ConnectedWorker, Origin } from './protocol.ts';
 import { answerMember } from './remote-hub.ts';
 import { Scheduler } from './scheduler.ts';
 import { Executor, type ExecutorParts } from './worker/executor.ts';
-import { Worker, type WorkerOptions } from './worker/worker.ts';
+import { WorkerClient, type WorkerOptions } from './worker/worker-client.ts';
 
 /** What `node.workers` is inside this feature. */
 export interface NodeWorkers extends WorkerDelegation, WorkersApi {
   /** Creates the worker that offers this node's sandbox to a cluster. It stops with the node. */
-  createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): Worker;
+  createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): WorkerClient;
 }
 
 /** Strangers are never trusted blindly: this applies unless the terms or the step set a confidence. */
 const DEFAULT_CONFIDENCE = 0.05;
+const NO_CLUSTER = 'the node is in no cluster; start it with `skein up`';
 
 export const feature: FeatureModule = {
   attach: (context) => {
     const { node, membership, metrics, delegationGuard } = context;
     const { system } = node;
-    const hub = new Hub(system, { isMember: membership !== undefined });
+    const { dataDir } = context.options;
+    const readCohorts = () => context.readJoinGuard(groupDirOf(dataDir) ?? dataDir);
+    let elsewhere: readonly ConnectedWorker[] = [];
+    const refusalOf: Admit = (worker, own) => {
+      if (!membership) return { reason: NO_CLUSTER, isFinal: true };
+      const cohorts = readCohorts();
+      if (!cohorts.ok) return { reason: "the cluster's cohorts are unreadable", isFinal: false };
+      if (!cohorts.value) return undefined;
+      directory.follow(onWorkers);
+      const reason = unseated([...elsewhere, ...own, worker], cohorts.value).get(worker.node);
+      return reason === undefined ? undefined : { reason, isFinal: true };
+    };
+    const hub = new Hub(system, refusalOf);
     const directory = new Directory({ system, hub, members: () => membership?.members() ?? [] });
     const scheduler = new Scheduler(system);
     const { audit } = delegationTermsOf(context.options);
@@ -64,6 +77,10 @@ export const feature: FeatureModule = {
       const guard = delegationGuard();
       for (const worker of all) guard.introduce(identityOf(worker));
       scheduler.setWorkers(all);
+      elsewhere = all.filter((worker) => worker.hub !== system.node);
+      const cohorts = readCohorts();
+      if (!cohorts.ok || !cohorts.value) return;
+      for (const [worker, reason] of unseated(all, cohorts.value)) hub.disconnect(worker, reason);
     };
     const workers: NodeWorkers = {
       execute: (call) => {
@@ -96,16 +113,10 @@ function mayLeave(invocation: Invocation, context: FeatureContext): boolean {
   );
 }
 
-/** A network is a /24 for IPv4, and about a /48 for IPv6. */
-function identityOf({ node, key, operator, address }: ConnectedWorker): WorkerIdentity {
-  const network = address.split(isIPv4(address) ? '.' : ':', 3).join(' ');
-  return { node, key, operator, device: address, network };
-}
-
 function workerOf(
   { node: { system }, key, pool, options, stopping, delegationGuard }: FeatureContext,
   { onCall, ...own }: Parameters<NodeWorkers['createWorker']>[0],
-): Worker {
+): WorkerClient {
   const executor = new Executor({
     invoke: async (invocation) => {
       const asked = system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', invocation, {
@@ -117,7 +128,10 @@ function workerOf(
     limits: options.policy,
     onCall,
   });
-  const worker = new Worker({ ports: system, key, answer: (order) => executor.answer(order) }, own);
+  const worker = new WorkerClient(
+    { ports: system, key, answer: (order) => executor.answer(order) },
+    own,
+  );
   stopping.addEventListener('abort', () => worker.stop());
   return worker;
 }

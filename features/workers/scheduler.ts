@@ -3,8 +3,8 @@
  * free worker is equally likely to get a call, however many workers it connects.
  */
 import { keepNewest, type NodeId, type Ports, type TimerHandle } from '../../contracts/index.ts';
-import { backoffDelayMs } from '../../transport/index.ts';
 import type { ConnectedWorker } from './protocol.ts';
+import { Suspensions } from './suspensions.ts';
 
 /** What a call requires of its worker. */
 export interface Demand {
@@ -31,26 +31,18 @@ interface Waiter {
   readonly settle: (worker: ConnectedWorker | undefined) => void;
 }
 
-interface Suspension {
-  readonly untilMs: number;
-  readonly reason: string;
-}
-
 /** How long a call waits while no worker would take it. Workers reconnect well within this time. */
-export const PATIENCE_MS = 30_000;
+const PATIENCE_MS = 30_000;
 const TICK_MS = 250;
-/** How long a worker gets no calls of a skill after each failure in a row. */
-const PENALTY = { minMs: 1_000, maxMs: 300_000, jitterRatio: 0.2 };
-const TRACKED_MAX = 100_000;
+const SKILLS_MAX = 1_000;
 
 export class Scheduler {
   readonly #ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
   #workers: readonly ConnectedWorker[] = [];
   /** The calls of this node that each worker has. */
   readonly #inFlight = new Map<NodeId, number>();
-  /** These two are keyed by skill and worker. */
-  readonly #suspensions = new Map<string, Suspension>();
-  readonly #failures = new Map<string, number>();
+  /** By the content hash of a skill. */
+  readonly #suspensions = new Map<string, Suspensions>();
   /** Calls with the same demand share a queue, so that each queue needs only one search. */
   readonly #queues = new Map<string, Waiter[]>();
   #ticker: TimerHandle | undefined;
@@ -83,10 +75,13 @@ export class Scheduler {
 
   /** Returns the workers that could start a call now. */
   free(demand: Demand): readonly ConnectedWorker[] {
-    return this.#workers.filter(
-      (worker) =>
-        this.#loadOf(worker) < 1 && meets(worker, demand) && !this.#suspensionOf(worker, demand),
-    );
+    return this.#available(demand).filter((worker) => this.#loadOf(worker) < 1);
+  }
+
+  suspensionsOf({ skill }: Demand): Suspensions {
+    const suspensions = this.#suspensions.get(skill) ?? new Suspensions(this.#ports);
+    keepNewest(this.#suspensions, skill, suspensions, SKILLS_MAX);
+    return suspensions;
   }
 
   take({ node }: ConnectedWorker): void {
@@ -100,33 +95,15 @@ export class Scheduler {
     this.#assign();
   }
 
-  /** Gives a worker no calls of the skill for a while. It does not shorten a suspension. */
-  suspend(worker: ConnectedWorker, demand: Demand, forMs: number, reason: string): void {
-    const untilMs = this.#ports.clock.monotonicMs() + forMs;
-    if (untilMs < (this.#suspensionOf(worker, demand)?.untilMs ?? 0)) return;
-    keepNewest(this.#suspensions, keyOf(worker, demand), { untilMs, reason }, TRACKED_MAX);
-  }
-
-  /** Suspends a worker, for twice as long as after its previous failure. */
-  failed(worker: ConnectedWorker, demand: Demand, reason: string): void {
-    const count = (this.#failures.get(keyOf(worker, demand)) ?? 0) + 1;
-    keepNewest(this.#failures, keyOf(worker, demand), count, TRACKED_MAX);
-    this.suspend(worker, demand, backoffDelayMs(PENALTY, count, this.#ports.random), reason);
-  }
-
-  succeeded(worker: ConnectedWorker, demand: Demand): void {
-    this.#failures.delete(keyOf(worker, demand));
-  }
-
   /** Explains why no worker has taken a call. */
   explain(demand: Demand): string {
-    const able = this.#workers.filter((worker) => meets(worker, demand));
+    const able = this.#suitable(demand);
     const labels = Object.entries(demand.labels).map((label) => label.join('='));
     const having = labels.length > 0 ? ` with the labels ${labels.join(', ')}` : '';
     if (able.length === 0)
       return `no worker of tenant ${demand.tenant}${having} is connected; start one with \`skein worker\``;
     const reasons = able.flatMap((worker) => {
-      const reason = this.#suspensions.get(keyOf(worker, demand))?.reason;
+      const reason = this.suspensionsOf(demand).reasonOf(worker);
       return reason === undefined ? [] : `worker ${worker.node} was skipped: ${reason}`;
     });
     return reasons.slice(0, 3).join('; ') || 'all workers were busy until the call timed out';
@@ -174,7 +151,8 @@ export class Scheduler {
     const nowMs = this.#ports.clock.monotonicMs();
     for (const queue of this.#queues.values()) {
       const demand = queue[0]?.applicant.demand;
-      if (!demand || !this.#hasBusyWorker(demand)) continue;
+      const available = demand ? this.#available(demand) : [];
+      if (!available.some(({ node }) => this.#inFlight.has(node))) continue;
       for (const { applicant } of queue) applicant.hopefulAtMs = nowMs;
     }
     this.drop(({ untilMs, hopefulAtMs }) => nowMs >= Math.min(untilMs, hopefulAtMs + PATIENCE_MS));
@@ -182,30 +160,21 @@ export class Scheduler {
     this.#assign();
   }
 
-  #hasBusyWorker(demand: Demand): boolean {
-    return this.#workers.some(
+  #suitable({ tenant, labels }: Demand): readonly ConnectedWorker[] {
+    const wanted = Object.entries(labels);
+    return this.#workers.filter(
       (worker) =>
-        this.#inFlight.has(worker.node) &&
-        meets(worker, demand) &&
-        !this.#suspensionOf(worker, demand),
+        worker.tenant === tenant && wanted.every(([name, value]) => worker.labels[name] === value),
     );
+  }
+
+  /** Returns the suitable workers that are not suspended, whether busy or free. */
+  #available(demand: Demand): readonly ConnectedWorker[] {
+    const [suspensions, nowMs] = [this.suspensionsOf(demand), this.#ports.clock.monotonicMs()];
+    return this.#suitable(demand).filter((worker) => !suspensions.has(worker, nowMs));
   }
 
   #loadOf({ node, slots }: ConnectedWorker): number {
     return (this.#inFlight.get(node) ?? 0) / slots;
   }
-
-  #suspensionOf(worker: ConnectedWorker, demand: Demand): Suspension | undefined {
-    if (this.#suspensions.size === 0) return undefined;
-    const suspension = this.#suspensions.get(keyOf(worker, demand));
-    return suspension && suspension.untilMs > this.#ports.clock.monotonicMs()
-      ? suspension
-      : undefined;
-  }
 }
-
-const keyOf = ({ node }: ConnectedWorker, { skill }: Demand): string => `${node} ${skill}`;
-
-const meets = (worker: ConnectedWorker, { tenant, labels }: Demand): boolean =>
-  worker.tenant === tenant &&
-  Object.entries(labels).every(([name, value]) => worker.labels[name] === value);

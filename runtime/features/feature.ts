@@ -100,6 +100,8 @@ export interface FeatureContext {
   readonly isDecidedHere: (invocation: Invocation) => boolean;
   /** Returns the node's guard of delegated calls. */
   readonly delegationGuard: () => DelegationGuard;
+  /** Reads the admission rules of a data directory. */
+  readonly readJoinGuard: ReadJoinGuard;
   readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
   readonly notify: Notify;

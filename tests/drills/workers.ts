@@ -12,10 +12,11 @@ import { parseArgs } from 'node:util';
 import { RemoteApi } from '../../api/index.ts';
 import { sleep, valueIn } from '../../contracts/index.ts';
 import { connectTo } from '../../features/workers/worker/connect.ts';
-import { Worker } from '../../features/workers/worker/worker.ts';
+import { WorkerClient } from '../../features/workers/worker/worker-client.ts';
 import { realPorts } from '../../host/index.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
-import { freePort } from '../support/ports.ts';
+import { freePortRange } from '../support/ports.ts';
+import { metricAt } from '../support/scrape.ts';
 import { dataDir, finished, skein, startSkein, startSkeinGroup } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
 import { until } from '../support/until.ts';
@@ -152,10 +153,17 @@ async function real(): Promise<void> {
   };
   const command = async (...args: string[]) =>
     JSON.parse((await skein([...args, '--json'], data)).stdout);
-  const port = await freePort();
+  const port = await freePortRange(4);
   const url = `http://127.0.0.1:${port}`;
   const terms = write('terms.yaml', JSON.stringify(TERMS));
-  const group = await startSkeinGroup(data, ['--http-port', `${port}`, '--terms', terms]);
+  const group = await startSkeinGroup(data, [
+    '--http-port',
+    `${port}`,
+    '--metrics-port',
+    `${port + 1}`,
+    '--terms',
+    terms,
+  ]);
   await command('accounts', 'deposit', 'tenant:default', `${FUNDS}`);
   const keyOf = async (name: string) =>
     (await skein(['keys', 'create', name, '--role', 'worker'], data)).stdout.trim();
@@ -177,25 +185,22 @@ async function real(): Promise<void> {
 
   const manifest = { name: 'primes', input: true, output: true, resources: { cpuMs: 2_000 } };
   await command('skills', 'add', skills.make(manifest, { 'index.ts': PRIMES }));
-  const step = { id: 'count', skill: 'primes', input: '${item}', place: { worker: true } };
-  const steps = [{ ...step, forEach: { items: '${input}', inFlight: count } }];
-  const plan = write('plan.yaml', JSON.stringify({ plan: 'primes', steps }));
-  const limits = Array.from({ length: count * 25 }, () => 100_000);
-  const load = async (title: string): Promise<void> => {
+  const load = async (title: string, calls = count * 75, inFlight = count): Promise<void> => {
+    const step = { id: 'count', skill: 'primes', input: '${item}', place: { worker: true } };
+    const steps = [{ ...step, forEach: { items: '${input}', inFlight } }];
+    const plan = write('plan.yaml', JSON.stringify({ plan: 'primes', steps }));
+    const args = ['run', plan, '--input', JSON.stringify(Array(calls / 3).fill(20_000))];
     const startMs = performance.now();
-    const runs = await Promise.all(
-      [1, 2, 3].map(() => command('run', plan, '--input', JSON.stringify(limits))),
-    );
-    const right = runs
-      .flatMap(({ value = [] }) => value)
-      .filter((each) => each.count === 9_592).length;
+    const runs = await Promise.all([1, 2, 3].map(() => skein(args, data)));
     const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-    const errors = runs.flatMap(({ error }) => error?.message ?? []).join('; ');
-    print(
-      `  ${title}: ${right} of ${limits.length * 3} results are right, in ${seconds} s ${errors}`,
-      right === limits.length * 3,
-    );
+    const outputs = runs.flatMap(({ code, stdout }) => (code === 0 ? JSON.parse(stdout) : []));
+    const right = outputs.filter((each) => each.count === 2_262).length;
+    print(`  ${title}: ${right} of ${calls} results are right, in ${seconds} s`, right === calls);
   };
+  const completedAt = (at: number) =>
+    metricAt(`http://127.0.0.1:${port + at}/metrics`, 'skein_worker_calls_total', {
+      outcome: 'completed',
+    });
   const balances = async () => {
     const accounts = await command('accounts');
     const of = (prefix: string) =>
@@ -204,11 +209,14 @@ async function real(): Promise<void> {
         .map(({ balance }) => Number(balance));
     return { earned: of('earned:'), held: sum(of('held')) };
   };
+  // Twenty sandboxes that start at once would starve each other on one small machine.
+  await load('warming up', count * 9, 1);
   await load('undisturbed');
+  const paidCalls = sum((await Promise.all([1, 2, 3].map(completedAt))).map((calls) => calls ?? 0));
   const first = await balances();
   print(
-    `  ${first.earned.length} workers earned ${sum(first.earned)} units`,
-    first.earned.length === count && sum(first.earned) === limits.length * 3 * PRICE,
+    `  ${first.earned.length} workers earned ${sum(first.earned)} units for ${paidCalls} calls`,
+    first.earned.length === count && sum(first.earned) === paidCalls * PRICE,
   );
   const disturbed = load(`with ${count / 4} workers and a node killed`);
   await until(
@@ -233,7 +241,7 @@ async function real(): Promise<void> {
   const startMs = performance.now();
   const crowd = Array.from({ length: Number(values.connections) }, () => {
     const key = nodeKeyOf(realPorts.random.bytes(32));
-    return new Worker({ ports: realPorts, key, answer: async () => 'nonsense' }, options);
+    return new WorkerClient({ ports: realPorts, key, answer: async () => 'nonsense' }, options);
   });
   for (const worker of crowd) void worker.run();
   await untilConnected(workers.length + crowd.length);

@@ -170,6 +170,7 @@ const STAGES: readonly Rule[] = [
       'actors/module/pool-call.ts': 'runs a packaged actor’s turns through the pool',
       'features/accounts/spot-checks.ts':
         're-executes another node’s call from its effect log, through the same pool',
+      'features/workers/index.ts': 'passes a cluster’s call to the pool of the worker’s own node',
       'actors/verification/verifier-actor.ts':
         're-executes from the effect log, through the same pool',
     },
@@ -229,6 +230,8 @@ const STAGES: readonly Rule[] = [
       'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
       'contracts/exact-number.ts': 'reads the JSON text of a number, not a skill',
       'features/ai/models/verbatim-json.ts': 'reads the JSON text of a number, not a skill',
+      'features/workers/dispatcher.ts': 'sends it to a worker',
+      'features/workers/worker/executor.ts': 'verifies it against its content hash',
       'runs/code/call-sites.ts': 'reads the lines of submitted code, and executes nothing',
       'runs/code/code-run.ts': 'makes a package of the code runner for each set of grants',
       'runtime/services/node-code.ts': 'puts submitted code into the request for its run',

@@ -14,9 +14,10 @@ import {
 } from '../../contracts/index.ts';
 import { delegationGuard } from '../../features/accounts/delegation-guard.ts';
 import { Jobs } from '../../features/accounts/jobs.ts';
+import { judgeWorkers, NO_PROGRESS } from '../../features/cohorts/cohorts.ts';
 import { feature, type NodeWorkers } from '../../features/workers/index.ts';
 import { Executor } from '../../features/workers/worker/executor.ts';
-import { Worker } from '../../features/workers/worker/worker.ts';
+import { WorkerClient } from '../../features/workers/worker/worker-client.ts';
 import { settled } from '../../testing.ts';
 import { nodeKeyOf } from '../../transport/index.ts';
 import { delegationHarness, type HarnessSkill } from './delegation-harness.ts';
@@ -75,7 +76,7 @@ export async function workerHarness(
 ) {
   const hooks = new Map<string, NodeWorkers>();
   const stops = new Map<string, () => void>();
-  const controls = { isHalted: false, isPermitted: true };
+  const controls = { isHalted: false, isPermitted: true, cohorts: undefined };
   const pure = Object.entries(skills).map(([name, skill]) => [
     name,
     { ...skill, manifest: { capabilities: {}, ...skill.manifest } },
@@ -102,7 +103,14 @@ export async function workerHarness(
     const guard = delegationGuard(world.node(name).audits);
     const attached = feature.attach({
       node: { system: cluster.node(name).system },
-      options: { terms },
+      options: { terms, dataDir: 'memory' },
+      readJoinGuard: () =>
+        success(
+          controls.cohorts && {
+            judgeWorkers: (places) =>
+              judgeWorkers(places, { file: controls.cohorts, seen: NO_PROGRESS }, nodes),
+          },
+        ),
       membership: { members: () => [...world.members.values()] },
       metrics: { meter },
       registry: { refusal: () => undefined },
@@ -147,7 +155,7 @@ export async function workerHarness(
       seen.orders.push(order);
       return rewrite(await executor.answer(order));
     };
-    const worker = new Worker(
+    const worker = new WorkerClient(
       { ports: system, key, answer },
       {
         slots,

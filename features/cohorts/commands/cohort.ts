@@ -11,7 +11,7 @@ import {
 } from '../../../cli/shared/output.ts';
 import { printTable } from '../../../cli/shared/table.ts';
 import { memberListsOf } from '../../../cluster/index.ts';
-import { failure } from '../../../contracts/index.ts';
+import { counted, failure } from '../../../contracts/index.ts';
 import {
   COHORTS_FILE,
   type CohortObservation,
@@ -19,7 +19,7 @@ import {
   readCohorts,
   seatsTaken,
 } from '../cohorts.ts';
-import { aliveIn } from './monitor.ts';
+import { aliveIn, workersIn } from './monitor.ts';
 
 export async function cohortStatusCommand({ data, json }: GlobalOptions): Promise<number> {
   const read = readCohorts(data);
@@ -35,12 +35,22 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   const { file, seen } = read.value;
   const open = openCohort(file, seen);
   const { own, all } = memberListsOf(data);
-  const [taken, alive = null] = [seatsTaken(own, all), await aliveIn(data)];
+  const workers = await workersIn(data);
+  const [taken, alive = null] = [seatsTaken(own, all) + workers, await aliveIn(data)];
   const invited = own.filter(({ seats }) => seats !== undefined).length;
   const watch = seen.watch?.cohort === open.name ? seen.watch : undefined;
   const { kept, refused } = seen;
   if (json) {
-    printJson({ open, taken, guests: invited, alive, watch: watch ?? null, kept, refused });
+    printJson({
+      open,
+      taken,
+      guests: invited,
+      workers,
+      alive,
+      watch: watch ?? null,
+      kept,
+      refused,
+    });
     return 0;
   }
   for (const each of kept) {
@@ -54,7 +64,7 @@ export async function cohortStatusCommand({ data, json }: GlobalOptions): Promis
   printLine(`${bold(open.name)} is open`);
   row(
     'seats',
-    `${taken} of ${open.nodes} taken, by ${invited} invited member${invited === 1 ? '' : 's'} and the cluster itself`,
+    `${taken} of ${open.nodes} taken, by ${counted(invited, 'invited member')}${workers > 0 ? `, ${counted(workers, 'worker')}` : ''} and the cluster itself`,
   );
   row(
     'alive',

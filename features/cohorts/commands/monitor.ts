@@ -13,11 +13,22 @@ import {
   saveProgress,
 } from '../cohorts.ts';
 
+/** Counts the workers that are connected to the cluster. */
+export async function workersIn(dataDir: string): Promise<number> {
+  const workers = await new ControlClient(dataDir).get<readonly object[]>('/v1/workers');
+  return workers.ok ? workers.value.length : 0;
+}
+
 /**
- * Counts the live cluster members that this directory's nodes see. Returns undefined if none is
+ * Counts the live members and workers that this directory's nodes see. Returns undefined if none is
  * running.
  */
 export async function aliveIn(dataDir: string): Promise<number | undefined> {
+  const members = await membersIn(dataDir);
+  return members === undefined ? undefined : members + (await workersIn(dataDir));
+}
+
+async function membersIn(dataDir: string): Promise<number | undefined> {
   const status = await new ControlClient(dataDir).get<GroupStatus | NodeStatus>('/v1/status');
   if (!status.ok) return undefined;
   if ('nodes' in status.value)

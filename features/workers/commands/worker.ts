@@ -61,7 +61,7 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
     onConnected: (hub) =>
       report(
         { connected: { worker: node.id, url: api.url, hub, slots } },
-        `Worker ${node.id} is connected to ${api.url} with ${counted(slots, 'slot')}. Press Ctrl-C to stop.`,
+        `Connected to ${api.url} as worker ${node.id}, with ${counted(slots, 'slot')}. Press Ctrl-C to stop.`,
       ),
     onDisconnected: (error, retryInMs) =>
       report(

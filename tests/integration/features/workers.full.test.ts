@@ -164,6 +164,16 @@ withNats.describe('a real worker', { timeout: 180_000 }, () => {
     expect((await run('hello', { name: 'Again' })).on).toBe(worker.id);
   });
 
+  it('takes a seat of the open cohort, so that the next worker is refused', async () => {
+    const cohorts = { cohorts: [{ name: 'canary', nodes: 3 }], keptFor: '1d' };
+    const data = nodes.dataDir('hub', { 'cohorts.yaml': JSON.stringify(cohorts) });
+    const { stdout } = await skein(['cohort', 'status', '--json'], data);
+    expect(JSON.parse(stdout)).toMatchObject({ taken: 3, workers: 1, alive: 3 });
+    const args = ['worker', hub.httpUrl, '--key-file', join(skills.root, 'key')];
+    const { stderr } = await skein(args, join(skills.root, 'late'));
+    expect(stderr).toContain('all 3 seats of cohort canary are taken');
+  });
+
   it('is in the audit log, and exits when its key is revoked', async () => {
     expect((await skein(['audit'], nodes.dataDir('hub'))).stdout).toContain('connectWorker');
     valueIn(keys.revoke('ada'));

@@ -189,6 +189,33 @@ describe('a call for a worker', () => {
   });
 });
 
+describe('a cohort', () => {
+  async function admit(limits, addresses: readonly string[]) {
+    const world = await open();
+    world.controls.cohorts = { cohorts: [{ name: 'canary', nodes: 7 }], keptFor: '1d', ...limits };
+    const refusals = [];
+    for (const address of addresses)
+      void world.startWorker({ address }).ended.then(({ error }) => refusals.push(error.message));
+    await world.wait(sleep(world.cluster.time.timers, 10_000));
+    return { refusals, seated: valueIn(await world.wait(world.workersOf().list())).length };
+  }
+
+  it('has no more workers than free seats, although they reach two hubs at once', async () => {
+    const { refusals, seated } = await admit({}, Array(9).fill('192.0.2.1'));
+    expect(seated).toBe(5);
+    expect(refusals).toEqual(
+      Array(4).fill(expect.stringContaining('all 7 seats of cohort canary')),
+    );
+  });
+
+  it('limits the workers of one address and of one network', async () => {
+    const addresses = ['192.0.2.1', '192.0.2.1', '192.0.2.2', '192.0.2.3', '198.51.100.1'];
+    const { refusals, seated } = await admit({ nodesPerDevice: 1, nodesPerNetwork: 2 }, addresses);
+    expect([seated, refusals.length]).toEqual([3, 2]);
+    expect(refusals.join()).toMatch(/per device|per network/);
+  });
+});
+
 describe('the loss of', () => {
   it.each([
     ['a worker that stops', (worker) => worker.stop()],
@@ -214,6 +241,19 @@ describe('the loss of', () => {
     world.declareDead('n-2');
     expect(nodeOf(await world.wait(call))).toBe(second.id);
     expect(world.cluster.time.clock.monotonicMs() - sinceMs).toBeLessThan(1_000);
+  });
+
+  it('a connection with many calls counts as one failure', async () => {
+    const world = await open();
+    let isStuck = true;
+    const worker = await world.connect({ slots: 20, tamper: (own) => (isStuck ? never() : own) });
+    const calls = Array.from({ length: 20 }, (_, at) => world.start('add', at));
+    await world.wait(sleep(world.cluster.time.timers, 2_000));
+    isStuck = false;
+    worker.cut();
+    expect(new Set((await world.wait(Promise.all(calls))).map(nodeOf))).toEqual(
+      new Set([worker.id]),
+    );
   });
 
   it('a connection makes the worker reconnect', async () => {
@@ -329,12 +369,13 @@ describe('a worker cannot', () => {
     expect((await forger.make('add', 1)).isAudited).toBeUndefined();
   });
 
-  it('keep attracting calls that it fails', async () => {
+  it.each([1, 40])('keep attracting calls that it fails, with %i identities', async (count) => {
     const world = await open();
-    const broken = await world.connect({ operator: 'broken', rewrite: () => 'nonsense' });
+    const setup = { operator: 'broken', rewrite: () => 'nonsense' };
+    const broken = Array.from({ length: count }, () => world.startWorker(setup));
     await world.connect();
     for (let at = 0; at < 100; at++) expect(outputOf(await world.make('add', at))).toBe(at + 1);
-    expect(broken.orders.length).toBeLessThan(6);
+    expect(broken.flatMap(({ orders }) => orders).length).toBeLessThan(10);
   });
 
   /** Speaks the protocol by hand, and returns what the hub has sent by the time that it disconnects. */

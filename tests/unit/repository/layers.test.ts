@@ -128,7 +128,7 @@ describe('features', () => {
 
   it('do not load each other inside a node', () => {
     const modules = sourceFiles().filter((file) => /^features\/[^/]+\/index\.ts$/.test(file));
-    expect(modules).toHaveLength(6);
+    expect(modules).toHaveLength(7);
     for (const module of modules) {
       const features = [...loadedBy(module)].filter((file) => layerOf(file) === 'features');
       expect(features.filter((file) => !file.startsWith(`${path.dirname(module)}/`))).toEqual([]);

@@ -44,7 +44,7 @@ const STABLE_MS = 10_000;
 /** Nodes reject a signature that is dated 30 s ahead. */
 const CLOCK_AHEAD_MS = 20_000;
 
-export class Worker {
+export class WorkerClient {
   readonly #parts: WorkerParts;
   readonly #options: WorkerOptions;
   readonly #stopped = Promise.withResolvers<undefined>();
