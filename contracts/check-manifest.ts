@@ -50,10 +50,15 @@ function wrongMessage(
  * Finds what makes a value unusable as JSON data in Skein: more than 128 levels, a non-finite
  * number, a lone surrogate, or a `__proto__` key. Use it for values that no schema describes.
  */
-export const invalidJson = (value: unknown): Mismatch | undefined => invalidAt(value, '', 0);
+export function invalidJson(value: unknown): Mismatch | undefined {
+  const mismatch = invalidAt(value, 0);
+  return mismatch && { ...mismatch, pointer: mismatch.pointer || '/' };
+}
 
-function invalidAt(value: unknown, pointer: string, depth: number): Mismatch | undefined {
-  const is = (found: string, expected: string) => ({ pointer: pointer || '/', found, expected });
+const is = (found: string, expected: string): Mismatch => ({ pointer: '', found, expected });
+
+/** The pointer is built only for a mismatch, because that would take most of the time. */
+function invalidAt(value: unknown, depth: number): Mismatch | undefined {
   if (typeof value === 'number')
     return Number.isFinite(value) ? undefined : is(String(value), 'a finite number');
   if (typeof value === 'string')
@@ -61,25 +66,25 @@ function invalidAt(value: unknown, pointer: string, depth: number): Mismatch | u
   if (typeof value === 'boolean' || value === null) return undefined;
   if (typeof value !== 'object') return is(`a ${typeof value}`, 'JSON data');
   if (depth >= DEPTH_MAX) return is('deeper nesting', `at most ${DEPTH_MAX} levels`);
-  if (Array.isArray(value)) return firstOf(value.entries(), pointer, depth);
+  if (Array.isArray(value)) return firstOf(value.entries(), depth);
   if (Object.getPrototypeOf(value) !== Object.prototype) return is('a class instance', 'JSON data');
   const keys = Object.keys(value);
   if (keys.includes('__proto__')) return is('the key __proto__', 'any other key');
   if (!keys.every((key) => key.isWellFormed())) return is(`a key with ${LONE_SURROGATE}`, 'text');
-  return firstOf(Object.entries(value), pointer, depth);
+  return firstOf(Object.entries(value), depth);
 }
 
 const LONE_SURROGATE = 'a lone surrogate (half of a Unicode character)';
 
 function firstOf(
   entries: Iterable<readonly [string | number, unknown]>,
-  pointer: string,
   depth: number,
 ): Mismatch | undefined {
   for (const [key, part] of entries) {
+    const mismatch = invalidAt(part, depth + 1);
+    if (!mismatch) continue;
     const name = String(key).replaceAll('~', '~0').replaceAll('/', '~1');
-    const mismatch = invalidAt(part, `${pointer}/${name}`, depth + 1);
-    if (mismatch) return mismatch;
+    return { ...mismatch, pointer: `/${name}${mismatch.pointer}` };
   }
   return undefined;
 }

@@ -148,6 +148,7 @@ export type {
   NodeFrame,
   RunFrame,
 } from './protocol/frames.ts';
+export { exceededBound } from './protocol/json-measure.ts';
 export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';

@@ -276,6 +276,7 @@ function activityOf({ name, attributes }: SpanRecord): Activity {
     return ['calling', `calling ${String(detail).split(' ', 1)}`];
   if (name.startsWith(HOST_CALL)) return ['calling', `calling ${name.slice(HOST_CALL.length)}`];
   if (/^(sandbox|plain) call /.test(name)) return ['computing', 'running in the sandbox'];
+  if (attributes['skein.worker']) return ['computing', `on worker ${attributes['skein.worker']}`];
   return ['overhead', 'Skein overhead'];
 }
 

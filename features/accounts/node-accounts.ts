@@ -104,13 +104,20 @@ export class NodeAccounts {
 
   /** Periodically completes the work that a crash or a full disk interrupted. */
   async sweep(): Promise<void> {
-    const { clock, timers } = this.#parts.node.system;
+    const { clock } = this.#parts.node.system;
     if (this.#parts.options.resumesRuns === false) return;
     const { prices, audit } = this.jobs.parts.terms;
     for (const dispute of this.#unrevoked.values()) await this.#revoke(dispute);
     if (prices) await this.ledger.releaseDue(clock.wallMs());
-    if (!this.#isClosed && (prices || audit))
-      this.#sweeper = timers.after(SWEEP_MS, () => void this.sweep());
+    if (prices || audit) this.#scheduleSweep();
+  }
+
+  #scheduleSweep(): void {
+    if (this.#isClosed) return;
+    this.#sweeper ??= this.#parts.node.system.timers.after(SWEEP_MS, () => {
+      this.#sweeper = undefined;
+      void this.sweep();
+    });
   }
 
   async close(): Promise<void> {
@@ -234,6 +241,7 @@ export class NodeAccounts {
       : ofRun;
     if (revoked.ok) return void this.#unrevoked.delete(dispute.id);
     this.#unrevoked.set(dispute.id, dispute);
+    this.#scheduleSweep();
     const facts = { dispute: dispute.id, reason: revoked.error.message };
     this.#parts.node.system.log.error(
       'revoking the consequences of a wrong result failed; will retry',

@@ -82,10 +82,8 @@ export class SpotChecks {
     const { system, terms } = this.jobs.parts;
     const { auditRatio, confidence } = job.quote;
     const { claim } = work;
-    // A node that reports hitting a limit is never convicted, so its result is never accepted
-    // unchecked either.
     const isDoubtful = (answer: SignedAnswer) =>
-      confidence > 0 && (answer.claim.limitTouched || this.#isOnProbation(answer));
+      confidence > 0 && (this.#mayBeUnprovable(answer) || this.#isOnProbation(answer));
     const isDue = isDoubtful(work) || system.random.next() < auditRatio;
     if (!isDue) return this.#accept(job, [work]);
     this.checked++;
@@ -117,7 +115,8 @@ export class SpotChecks {
     if (!operator || typeof node !== 'string' || !operatorOf(node as NodeId)) return;
     const bucket = this.#warnings.get(operator) ?? new TokenBucket(WARNINGS, nowMs);
     keepNewest(this.#warnings, operator, bucket, TRACKED_MAX);
-    if (!this.#suspectFor.get(node) && bucket.take(nowMs)) this.#suspect(node);
+    const isSuspect = this.#suspectFor.get(this.jobs.partyOf(node));
+    if (!isSuspect && bucket.take(nowMs)) this.#suspect(node);
   }
 
   /** Puts a restarted node back on probation. */
@@ -127,25 +126,31 @@ export class SpotChecks {
       if (key.startsWith(`${node} `)) this.#correctStreak.delete(key);
   }
 
+  /**
+   * A result for which no node could be convicted is never accepted unchecked. That holds if it has
+   * hit a limit, and for a worker's effect log, which can be written so that a replay hits one.
+   */
+  #mayBeUnprovable({ claim, question }: SignedAnswer): boolean {
+    const isOfWorker = this.jobs.partyOf(claim.node) !== claim.node;
+    return claim.limitTouched === true || (isOfWorker && question.tape.effects.length > 0);
+  }
+
   #isOnProbation(answer: SignedAnswer): boolean {
     const { probationCalls = 10 } = this.jobs.parts.terms;
     const isNew = (this.#correctStreak.get(keyOf(answer)) ?? 0) < probationCalls;
-    const { claim, question } = answer;
-    // A call may have been in flight when another worker of the same operator was caught.
-    const isBarred = this.jobs.isBarred(claim.node, { contentHash: question.package });
-    return isNew || isBarred || Boolean(this.#suspectFor.get(claim.node));
+    return isNew || Boolean(this.#suspectFor.get(this.jobs.partyOf(answer.claim.node)));
   }
 
   #count(answer: SignedAnswer, isRight: boolean): void {
-    const [key, { node }] = [keyOf(answer), answer.claim];
+    const [key, party] = [keyOf(answer), this.jobs.partyOf(answer.claim.node)];
     keepNewest(
       this.#correctStreak,
       key,
       isRight ? (this.#correctStreak.get(key) ?? 0) + 1 : 0,
       TRACKED_MAX,
     );
-    const left = this.#suspectFor.get(node);
-    if (left && isRight) this.#suspectFor.set(node, left - 1);
+    const left = this.#suspectFor.get(party);
+    if (left && isRight) this.#suspectFor.set(party, left - 1);
   }
 
   async #accept(job: Job, answers: AcceptedResult['answers']): Promise<Result<SpotCheckResult>> {
@@ -238,11 +243,11 @@ export class SpotChecks {
 
   /**
    * Marks a node as suspect and rechecks its unchecked results, newest first and one at a time. For
-   * a worker, it rechecks those of all workers of its operator.
+   * a worker, both apply to all workers of its operator.
    */
   #suspect(node: string): void {
-    keepNewest(this.#suspectFor, node, SUSPECT_CALLS, TRACKED_MAX);
     const party = this.jobs.partyOf(node);
+    keepNewest(this.#suspectFor, party, SUSPECT_CALLS, TRACKED_MAX);
     const involvesNode = ({ answers }: AcceptedResult) =>
       answers.some(({ claim }) => this.jobs.partyOf(claim.node) === party);
     for (const accepted of [...this.#accepted].filter(involvesNode).reverse()) {
@@ -284,12 +289,7 @@ const TRIES_MAX = 4;
  * Failures that the skill itself causes. A halt, policy or limit on this node is no evidence about
  * another node.
  */
-const SKILL_FAILURES = [
-  'SKILL_THREW',
-  'TAPE_DIVERGED',
-  'SKILL_INPUT_INVALID',
-  'SKILL_OUTPUT_INVALID',
-];
+const SKILL_FAILURES = ['SKILL_THREW', 'TAPE_DIVERGED', 'INPUT_INVALID', 'SKILL_OUTPUT_INVALID'];
 
 /**
  * Re-executes a call, and returns its outcome and the results that are certainly wrong. A

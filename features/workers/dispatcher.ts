@@ -61,6 +61,8 @@ interface Setback {
 
 /** After this many workers were lost during a call, the node executes it itself. */
 const LOSSES_MAX = 3;
+/** One tenant may fill only half of the queue. */
+const CALLS_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 /** Allows a worker to start a sandbox host, and a slow line to carry a megabyte each way. */
 const GRACE_MS = 20_000;
 /** The slowest line for which a large input is given time. */
@@ -73,6 +75,7 @@ export class Dispatcher {
   readonly #parts: DispatcherParts;
   /** The calls that have not finished, and whether their runs still want them. */
   readonly #calls = new Map<Applicant, boolean>();
+  readonly #openByTenant = new Map<string, number>();
 
   constructor(parts: DispatcherParts) {
     this.#parts = parts;
@@ -83,19 +86,23 @@ export class Dispatcher {
     const { skill, tenant, place, task = '', timeLeftMs = ATTEMPT_MS } = call.invocation;
     // A replica for `verify` is only worth something if this node can trust it.
     if (call.invocation.tape || call.invocation.resumes) return call.here();
-    if (this.#calls.size >= LIMITS.waitingCalls)
-      return this.#unplaced(call, `${this.#calls.size} calls already wait for workers`);
+    const open = this.#openByTenant.get(tenant) ?? 0;
+    if (open >= CALLS_PER_TENANT_MAX || this.#calls.size >= LIMITS.waitingCalls)
+      return this.#unplaced(call, 'too many calls already wait for workers');
     const demand = { tenant, labels: place?.labels ?? {}, skill: skill.contentHash };
     const nowMs = system.clock.monotonicMs();
     const [run = ''] = task.split('/');
     const untilMs = nowMs + timeLeftMs;
-    const applicant = { demand, run, sinceMs: nowMs, untilMs, hopefulAtMs: nowMs };
+    const mayLeave = (): boolean => this.#parts.mayLeave(call.invocation);
+    const applicant = { demand, run, sinceMs: nowMs, untilMs, hopefulAtMs: nowMs, mayLeave };
     const invocation = { confidence, ...call.invocation };
     this.#calls.set(applicant, true);
+    this.#openByTenant.set(tenant, open + 1);
     try {
       return await this.#place({ ...call, invocation, demand }, applicant);
     } finally {
       this.#calls.delete(applicant);
+      this.#openByTenant.set(tenant, (this.#openByTenant.get(tenant) ?? 1) - 1);
     }
   }
 
@@ -108,13 +115,16 @@ export class Dispatcher {
   }
 
   async #place(call: Dispatch, applicant: Applicant): Promise<Execution> {
-    const { system, scheduler, guard, mayLeave } = this.#parts;
+    const { system, scheduler, guard } = this.#parts;
+    const { mayLeave } = applicant;
     const { invocation, demand } = call;
     const isWanted = (): boolean =>
       this.#calls.get(applicant) === true && system.clock.monotonicMs() < applicant.untilMs;
     let losses = 0;
     while (isWanted()) {
-      if (!mayLeave(invocation) || losses === LOSSES_MAX) return call.here();
+      const isLast =
+        losses === LOSSES_MAX || (losses > 0 && scheduler.available(demand).length === 0);
+      if (isLast || !mayLeave()) return call.here();
       const worker = await scheduler.acquire(applicant);
       if (!worker) break;
       const slot = await this.#reserve(worker, demand);
@@ -123,7 +133,7 @@ export class Dispatcher {
         continue;
       }
       // A halt may have begun while the call was waiting.
-      if (!isWanted() || !mayLeave(invocation)) {
+      if (!isWanted() || !mayLeave()) {
         slot.release();
         continue;
       }
@@ -142,7 +152,8 @@ export class Dispatcher {
       losses++;
       applicant.hopefulAtMs = system.clock.monotonicMs();
     }
-    return losses > 0 && isWanted() ? call.here() : this.#unplaced(call, scheduler.explain(demand));
+    const isForHere = isWanted() && (losses > 0 || !mayLeave());
+    return isForHere ? call.here() : this.#unplaced(call, scheduler.explain(demand));
   }
 
   #unplaced({ invocation }: WorkerCall, reason: string): Execution {
@@ -215,11 +226,11 @@ export class Dispatcher {
       : { outcome: 'doubted', reason: judged.error.message };
   }
 
-  /** Executes a call here after a worker's failure or lie. The worker is excused if it fails here too. */
+  /** Executes a call here after a worker's failure or lie. The worker is excused if it goes badly here too. */
   async #takeOver(call: Dispatch, worker: ConnectedWorker, setback: Setback): Promise<Execution> {
     const { system, scheduler } = this.#parts;
     const execution = await call.here();
-    if (!execution.result.ok) return execution;
+    if (!execution.result.ok || execution.limitTouched) return execution;
     const { outcome, reason } = setback;
     scheduler.suspensionsOf(call.demand).failed(worker, reason);
     if (outcome === 'failed') {
@@ -237,6 +248,7 @@ export class Dispatcher {
     const { worker, ticket } = slot;
     const named = { task: invocation.task ?? seed, skill: task.skill };
     const span = trace && startDelegationSpan(named, worker.node, trace, system);
+    span?.setAttribute('skein.worker', worker.node);
     const send = (order: Order) => {
       const text = JSON.stringify(order);
       const workMs = resources.cpuMs * CPU_ALLOWANCE_FACTOR + resources.wallMs;
@@ -252,7 +264,8 @@ export class Dispatcher {
         package: { manifest: skill.manifest, source: skill.source },
       });
     // The worker is suspended first, or the next call in the queue would get it.
-    if ('lost' in delivery) scheduler.suspensionsOf(demand).failed(worker, delivery.lost);
+    if ('lost' in delivery && delivery.isOfWorker)
+      scheduler.suspensionsOf(demand).failed(worker, delivery.lost);
     slot.release();
     const reply =
       'lost' in delivery ? delivery.lost : readReply(delivery.text, worker.node, invocation);

@@ -33,8 +33,8 @@ export const SLOTS_MAX = 64;
 /** The reply of a worker that needs the order again, with the skill's package. */
 export const NEEDS_PACKAGE = 'package';
 
-/** The room that a reply has for the effect log and the signature. */
-const REPLY_OVERHEAD_BYTES = 8 * 1024 * 1024;
+/** The room that a reply has for the effect log and the signature. The node's main thread parses it. */
+const REPLY_OVERHEAD_BYTES = 256 * 1024;
 /** Returns the size limit of the reply to a call. */
 export const replyBytesOf = ({ outputBytes }: ResourceContract): number =>
   outputBytes + REPLY_OVERHEAD_BYTES;
@@ -73,7 +73,7 @@ export const WorkerSchema = Type.Object({
   key: word,
   /** The node that it is connected to. */
   hub: Type.Unsafe<NodeId>(word),
-  /** `worker/` and the name of its API key. */
+  /** `worker/`, the tenant unless it is the default one, and the name of its API key. */
   operator: word,
   /** The tenant of its API key. It gets only that tenant's calls. */
   tenant: word,

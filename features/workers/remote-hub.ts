@@ -99,7 +99,9 @@ export class RemoteHub implements HubAccess {
     const asked = system.ask(delegateOf(system, member), 'workers', request, { timeoutMs });
     const answer = await this.#losses.unlessLost(member, asked);
     if (answer.kind !== 'answered') return { lost: answer.error.message };
-    const { text, lost } = Object(answer.value);
-    return typeof lost === 'string' ? { lost } : textOf(system, member, text);
+    const { text, lost, isOfWorker } = Object(answer.value);
+    return typeof lost === 'string'
+      ? { lost, isOfWorker: isOfWorker === true }
+      : textOf(system, member, text);
   }
 }

@@ -1,7 +1,7 @@
 /** A worker's reply: its signed claim as one line of JSON, and then the execution as JSON. */
 import { checkedExecution, type Execution, type Invocation } from '../../actors/index.ts';
 import { NO_USAGE, type NodeId, printable } from '../../contracts/index.ts';
-import { WAIT } from '../../sandbox/index.ts';
+import { exceededBound, WAIT } from '../../sandbox/index.ts';
 
 /** A successful execution whose form is valid. Its value has not been checked. */
 export interface Reply {
@@ -36,9 +36,14 @@ export function readReply(text: string, worker: NodeId, invocation: Invocation):
     invocation,
   );
   if (!result.ok) return printable(result.error.message.slice(0, REASON_CHARACTERS));
+  // Such a result proves nothing, so a worker could claim that to escape a conviction.
+  if (limitTouched) return 'the call has reached a limit';
   const { resources } = invocation;
-  const outputBytes = Buffer.byteLength(JSON.stringify(result.value));
-  if (outputBytes > resources.outputBytes) return `the output has ${outputBytes} bytes`;
+  const output = Buffer.from(JSON.stringify(result.value));
+  const outputBytes = output.byteLength;
+  const bounds = { depth: resources.outputDepth, nodes: resources.outputNodes };
+  if (outputBytes > resources.outputBytes || exceededBound(output, bounds))
+    return "the output exceeds the call's limits";
   const hostCalls = tape.effects.length;
   if (hostCalls > resources.hostCalls || tape.effects.some(({ name }) => !INERT_CALLS.has(name)))
     return 'the effect log has host calls that the skill cannot make';

@@ -22,6 +22,8 @@ export interface Applicant {
   readonly sinceMs: number;
   /** When it stops waiting, even for workers that are only busy. */
   readonly untilMs: number;
+  /** False once the call may no longer go to a worker. Calls with the same demand agree on that. */
+  readonly mayLeave: () => boolean;
   /** When it last knew of a worker that would take it. The scheduler updates this. */
   hopefulAtMs: number;
 }
@@ -75,7 +77,7 @@ export class Scheduler {
 
   /** Returns the workers that could start a call now. */
   free(demand: Demand): readonly ConnectedWorker[] {
-    return this.#available(demand).filter((worker) => this.#loadOf(worker) < 1);
+    return this.available(demand).filter((worker) => this.#loadOf(worker) < 1);
   }
 
   suspensionsOf({ skill }: Demand): Suspensions {
@@ -149,13 +151,19 @@ export class Scheduler {
 
   #tick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
+    const recalled = new Set<Applicant>();
     for (const queue of this.#queues.values()) {
-      const demand = queue[0]?.applicant.demand;
-      const available = demand ? this.#available(demand) : [];
-      if (!available.some(({ node }) => this.#inFlight.has(node))) continue;
-      for (const { applicant } of queue) applicant.hopefulAtMs = nowMs;
+      const [first] = queue;
+      if (!first) continue;
+      const { demand, mayLeave } = first.applicant;
+      if (!mayLeave()) for (const { applicant } of queue) recalled.add(applicant);
+      else if (this.available(demand).some(({ node }) => this.#inFlight.has(node)))
+        for (const { applicant } of queue) applicant.hopefulAtMs = nowMs;
     }
-    this.drop(({ untilMs, hopefulAtMs }) => nowMs >= Math.min(untilMs, hopefulAtMs + PATIENCE_MS));
+    this.drop(
+      (each) =>
+        recalled.has(each) || nowMs >= Math.min(each.untilMs, each.hopefulAtMs + PATIENCE_MS),
+    );
     this.#ticker = undefined;
     this.#assign();
   }
@@ -169,7 +177,7 @@ export class Scheduler {
   }
 
   /** Returns the suitable workers that are not suspended, whether busy or free. */
-  #available(demand: Demand): readonly ConnectedWorker[] {
+  available(demand: Demand): readonly ConnectedWorker[] {
     const [suspensions, nowMs] = [this.suspensionsOf(demand), this.#ports.clock.monotonicMs()];
     return this.#suitable(demand).filter((worker) => !suspensions.has(worker, nowMs));
   }

@@ -12,8 +12,10 @@ import {
   signedBytesOf,
 } from './protocol.ts';
 
-/** The reply to an order, or why there is none. */
-export type Delivery = { readonly text: string } | { readonly lost: string };
+/** The reply to an order, or why there is none. Without `isOfWorker`, the fault is the cluster's. */
+export type Delivery =
+  | { readonly text: string }
+  | { readonly lost: string; readonly isOfWorker?: boolean };
 
 export interface OrderLimits {
   readonly replyBytes: number;
@@ -64,7 +66,7 @@ export class WorkerLink {
       onClose: (reason) => {
         this.#closedFor = reason;
         this.#deadline.cancel();
-        for (const { settle } of this.#open.values()) settle({ lost: reason });
+        for (const { settle } of this.#open.values()) settle({ lost: reason, isOfWorker: true });
         for (const settle of this.#waiting) settle(false);
         events.onClose(reason);
       },
@@ -112,7 +114,8 @@ export class WorkerLink {
 
   /** Sends an order. A worker that misses the timeout is disconnected, so no late reply is read. */
   order(text: string, limits: OrderLimits): Promise<Delivery> {
-    if (this.#closedFor !== undefined) return Promise.resolve({ lost: this.#closedFor });
+    if (this.#closedFor !== undefined)
+      return Promise.resolve({ lost: this.#closedFor, isOfWorker: true });
     const id = ++this.#orders;
     return new Promise((resolve) => {
       const timer = this.#ports.timers.after(limits.timeoutMs, () =>

@@ -73,6 +73,8 @@ export const seedOf = (runId: string, { step, call, attempt }: OfAttempt): strin
 export const invocationOf = (made: Attempt): Invocation => {
   const { runId, tenant, step, skill, contract, call, attempt, input, startWallMs } = made;
   const { cpuMs } = made.short ?? contract.resources;
+  // A worker's wrong result would otherwise fail the step, when the replicas disagree with it.
+  const confidence = step.place?.worker && step.verify?.replicas ? 1 : step.verify?.confidence;
   return {
     skill: made.executes ?? skill,
     tenant,
@@ -85,7 +87,7 @@ export const invocationOf = (made: Attempt): Invocation => {
     task: `${runId}/${step.id}/${call}`,
     ...(skill.manifest.reuseContext && !step.verify ? { mayReuseContext: true } : {}),
     ...(step.place ? { place: step.place } : {}),
-    ...(step.verify?.confidence ? { confidence: step.verify.confidence } : {}),
+    ...(confidence ? { confidence } : {}),
   };
 };
 

@@ -7,7 +7,13 @@ import { isIP } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
 import { WORKER_OPERATOR } from '../../../actors/index.ts';
 import { type HttpContext, permit, type SocketExchange } from '../../../api/http/index.ts';
-import { failure, type Result, success, TokenBucket } from '../../../contracts/index.ts';
+import {
+  DEFAULT_TENANT,
+  failure,
+  type Result,
+  success,
+  TokenBucket,
+} from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { Origin } from '../protocol.ts';
 import { CHUNK_BYTES, chunked } from '../websocket-stream.ts';
@@ -45,7 +51,9 @@ export class WorkerGateway {
     if (!permitted.ok) return permitted;
     // The ledger accepts only these characters in a name.
     const name = /^[\w.@+-]+$/.test(caller.name) ? caller.name : caller.id;
-    const origin: Origin = { operator: WORKER_OPERATOR + name, tenant: caller.tenant, address };
+    const { tenant } = caller;
+    const operator = `${WORKER_OPERATOR}${tenant === DEFAULT_TENANT ? '' : `${tenant}/`}${name}`;
+    const origin: Origin = { operator, tenant, address };
     const hub = await node.openWorkerStream(new URLSearchParams(origin));
     if (!hub) return failure('NODE_AWAY', { reason: 'no node accepts workers now' });
     await relay(exchange, hub);

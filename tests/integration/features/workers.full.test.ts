@@ -107,6 +107,11 @@ withNats.describe('a real worker', { timeout: 180_000 }, () => {
     expect(outcome.value.text === text).toBe(true);
   });
 
+  it('runs the first execution of a step with replicas', async () => {
+    const outcome = await run('hello', { name: 'Ada' }, { verify: { replicas: 2, quorum: 2 } });
+    expect([outcome.error, outcome.on]).toEqual([undefined, worker.id]);
+  });
+
   it('runs the calls of a workflow', async () => {
     const file = workflows.make(
       `return ctx.call('hello', { name: 'Workflow' }, { place: { worker: true, labels: { os: 'test' } } });`,

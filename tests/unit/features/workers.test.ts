@@ -130,6 +130,14 @@ describe('a call for a worker', () => {
     expect(worker.orders).toEqual([]);
   });
 
+  it('stops waiting for a worker when it is halted', async () => {
+    const world = await open();
+    const call = world.start('add', 1, { timeLeftMs: 5_000 });
+    await world.wait(sleep(world.cluster.time.timers, 1_000));
+    world.controls.isHalted = true;
+    expect(nodeOf(await world.wait(call))).toBe('main');
+  });
+
   it('is refused if its skill requests a capability', async () => {
     const world = await open();
     const worker = await world.connect();
@@ -223,12 +231,22 @@ describe('the loss of', () => {
   ])('%s moves its call to another worker, and only that one is paid', async (_, lose) => {
     const world = await open({ terms: PAID });
     await world.put('tenant:default', 100);
-    const first = await world.connect({ tamper: () => Promise.resolve(lose(first)).then(never) });
+    const first = await world.connect({ tamper: never });
     const call = world.start('add', 1);
     await world.wait(sleep(world.cluster.time.timers, 500));
     const second = await world.connect();
+    await world.wait(sleep(world.cluster.time.timers, 500));
+    lose(first);
     expect(nodeOf(await world.wait(call))).toBe(second.id);
     expect([await world.balance('tenant:default'), await world.balance('held')]).toEqual([90, 0]);
+  });
+
+  it('the only worker leaves its call to the node, before a short timeout', async () => {
+    const world = await open();
+    const worker = await world.connect({
+      tamper: () => Promise.resolve(worker.stop()).then(never),
+    });
+    expect(nodeOf(await world.make('add', 1, { timeLeftMs: 2_000 }))).toBe('main');
   });
 
   it('a hub moves its calls to the workers of another', async () => {
@@ -237,6 +255,7 @@ describe('the loss of', () => {
     const call = world.start('add', 1);
     await world.wait(sleep(world.cluster.time.timers, 1_000));
     const second = await world.connect({ hub: 'n-1' });
+    await world.wait(sleep(world.cluster.time.timers, 500));
     const sinceMs = world.cluster.time.clock.monotonicMs();
     world.declareDead('n-2');
     expect(nodeOf(await world.wait(call))).toBe(second.id);
@@ -251,9 +270,8 @@ describe('the loss of', () => {
     await world.wait(sleep(world.cluster.time.timers, 2_000));
     isStuck = false;
     worker.cut();
-    expect(new Set((await world.wait(Promise.all(calls))).map(nodeOf))).toEqual(
-      new Set([worker.id]),
-    );
+    await world.wait(Promise.all(calls));
+    expect(nodeOf(await world.make('add', 1))).toBe(worker.id);
   });
 
   it('a connection makes the worker reconnect', async () => {
@@ -323,9 +341,14 @@ describe('a worker cannot', () => {
       },
     ],
     ['an oversized output', { tamper: (own) => withOutput(own, 'x'.repeat(1_100_000)) }],
+    ['a limit that it claims to have hit', { tamper: (own) => ({ ...own, limitTouched: true }) }],
+    [
+      'an output that is nested too deeply',
+      { tamper: (own) => withOutput(own, JSON.parse('['.repeat(100) + ']'.repeat(100))) },
+    ],
     ['a reply that is not JSON', { rewrite: () => '{\n{' }],
     ['an endless request for the package', { rewrite: () => 'package' }],
-    ['a reply that exceeds the size limit', { rewrite: () => 'x'.repeat(10_000_000) }],
+    ['a reply that exceeds the size limit', { rewrite: () => 'x'.repeat(2_000_000) }],
     ['no reply', { tamper: never }],
   ])('fail a call with %s, even without spot checks', async (_, setup) => {
     const world = await open({ terms: { ...PAID, ...UNCHECKED } });
@@ -345,6 +368,27 @@ describe('a worker cannot', () => {
     expect(outputOf(await world.make('add', 13, { ...on('b'), confidence: 1 }))).toBe(14);
     await world.wait(sleep(world.cluster.time.timers, 1_000));
     expect(world.disputes.filter(({ isLate }) => isLate)).toMatchObject([{ task: 'run-0/add/0' }]);
+  });
+
+  it('get a lie accepted with an effect log that no replay can finish', async () => {
+    const world = await open({ terms: { audit: { low: 1e-9 }, probationCalls: 0 } });
+    const answer = failure('SKILL_CPU_EXCEEDED', { limit: 1, used: 2, unit: 'ms' });
+    const effects = [{ seq: 1, name: 'clock.now', args: [], answer }];
+    await world.connect({
+      tamper: (own) => withOutput({ ...own, tape: { ...own.tape, effects } }, 0),
+    });
+    expect(outputOf(await world.make('add', 1))).toBe(2);
+  });
+
+  it('lie to another node under a new identity, after one node has caught it', async () => {
+    const world = await open({ terms: { audit: { low: 1e-9 }, probationCalls: 0 } });
+    const liar = await world.connect({ tamper: liesAt13 });
+    await world.make('add', 1, {}, 'n-2');
+    await world.make('add', 13, { confidence: 1 });
+    liar.stop();
+    await world.connect({ tamper: liesAt13 });
+    await world.wait(sleep(world.cluster.time.timers, 1_000));
+    expect(outputOf(await world.make('add', 13, {}, 'n-2'))).toBe(14);
   });
 
   it('be paid for a result that it did not sign', async () => {
