@@ -230,7 +230,7 @@ const STAGES: readonly Rule[] = [
       'cli/authoring/import-tools.ts': 'writes generated source into new skill folders',
       'contracts/exact-number.ts': 'reads the JSON text of a number, not a skill',
       'features/ai/models/verbatim-json.ts': 'reads the JSON text of a number, not a skill',
-      'features/workers/dispatcher.ts': 'sends it to a worker',
+      'features/workers/slot.ts': 'sends it to a worker',
       'features/workers/worker/executor.ts': 'verifies it against its content hash',
       'runs/code/call-sites.ts': 'reads the lines of submitted code, and executes nothing',
       'runs/code/code-run.ts': 'makes a package of the code runner for each set of grants',
