@@ -26,7 +26,7 @@ export type {
 export { WORKER_OPERATOR } from './delegation/guard.ts';
 export { NodeLossWatcher } from './delegation/node-loss-watcher.ts';
 export { hasLabels } from './delegation/placement.ts';
-export { costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
+export { confidenceOf, costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
 export type { JobTerms, SignedTask, SkillName, Task } from './delegation/task.ts';
 export { QuestionSchema, SignedTaskSchema, skillNameOf } from './delegation/task.ts';
 export {

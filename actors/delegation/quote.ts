@@ -2,7 +2,7 @@
  * Computes the terms of a delegated call: how often it is spot-checked, by whom, and what it may
  * cost. This module is pure.
  */
-import { LIMITS, type Price, type Terms } from '../../contracts/index.ts';
+import { LIMITS, type Price, type Step, type Terms } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { Invocation } from '../execution.ts';
 import { hasSideEffects, isOnce } from '../side-effects.ts';
@@ -27,6 +27,9 @@ export interface Quote {
   readonly held: string;
 }
 
+/** Workers are strangers, so their results are checked unless the terms say otherwise. */
+const WORKER_CONFIDENCE = 0.05;
+
 /**
  * Returns the terms for a call. Its confidence is the higher of the step's and the operator's
  * setting for the skill's risk.
@@ -35,11 +38,13 @@ export function quoteOf(
   {
     skill,
     resources,
+    place,
     confidence: asked = 0,
-  }: Pick<Invocation, 'skill' | 'resources' | 'confidence'>,
+  }: Pick<Invocation, 'skill' | 'resources' | 'confidence' | 'place'>,
   terms: Terms,
 ): Quote {
-  const { audit: { low = 0, medium = low, high = medium } = {} } = terms;
+  const usual = place?.worker ? WORKER_CONFIDENCE : 0;
+  const { audit: { low = usual, medium = low, high = medium } = {} } = terms;
   const { name, sandbox } = skill.manifest;
   const byRisk = isOnce(skill) ? high : hasSideEffects(skill) ? medium : low;
   const confidence = isHeldHere(skill) && sandbox !== false ? Math.max(asked, byRisk) : 0;
@@ -74,3 +79,10 @@ export const costOf = ({ call = 0, cpuSecond = 0 }: Price, cpuMs: number): bigin
 /** Returns the setting for a skill by name, or else the one for `*`. */
 export const forSkill = <T>(settings: Readonly<Record<string, T>> | undefined, name: string) =>
   settings?.[Object.hasOwn(settings, name) ? name : '*'];
+
+/**
+ * Returns the confidence that a step requires. With replicas, a worker's wrong result would fail the
+ * step, so it is always checked first.
+ */
+export const confidenceOf = ({ place, verify }: Pick<Step, 'place' | 'verify'>) =>
+  place?.worker && verify?.replicas ? 1 : verify?.confidence;

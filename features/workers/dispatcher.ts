@@ -23,8 +23,6 @@ export interface DispatcherParts extends SlotParts {
   readonly guard: () => DelegationGuard;
   /** False if this node must decide about the call itself, as for a halt or an approval. */
   readonly mayLeave: (invocation: Invocation) => boolean;
-  /** The confidence of a call whose step sets none. */
-  readonly confidence: number | undefined;
   readonly count: (outcome: Outcome) => void;
 }
 
@@ -46,7 +44,7 @@ export class Dispatcher {
   }
 
   async execute(call: WorkerCall): Promise<Execution> {
-    const { system, confidence } = this.#parts;
+    const { system } = this.#parts;
     const { skill, tenant, place, task = '', timeLeftMs = ATTEMPT_MS } = call.invocation;
     // A replica for `verify` is only worth something if this node can trust it.
     if (call.invocation.tape || call.invocation.resumes) return call.here();
@@ -59,11 +57,10 @@ export class Dispatcher {
     const untilMs = nowMs + timeLeftMs;
     const mayLeave = (): boolean => this.#parts.mayLeave(call.invocation);
     const applicant = { demand, run, sinceMs: nowMs, untilMs, hopefulAtMs: nowMs, mayLeave };
-    const invocation = { confidence, ...call.invocation };
     this.#calls.set(applicant, true);
     this.#openByTenant.set(tenant, open + 1);
     try {
-      return await this.#place({ ...call, invocation, demand }, applicant);
+      return await this.#place({ ...call, demand }, applicant);
     } finally {
       this.#calls.delete(applicant);
       this.#openByTenant.set(tenant, (this.#openByTenant.get(tenant) ?? 1) - 1);

@@ -12,12 +12,7 @@ import {
 import { success } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
-import {
-  delegationTermsOf,
-  type FeatureContext,
-  type FeatureModule,
-  type WorkersApi,
-} from '../../runtime/index.ts';
+import type { FeatureContext, FeatureModule, WorkersApi } from '../../runtime/index.ts';
 import { counterOf, gaugeOf } from '../../telemetry/index.ts';
 import { identityOf, unseated } from './admission.ts';
 import { Directory } from './directory.ts';
@@ -35,8 +30,6 @@ export interface NodeWorkers extends WorkerDelegation, WorkersApi {
   createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): WorkerClient;
 }
 
-/** Strangers are never trusted blindly: this applies unless the terms or the step set a confidence. */
-const DEFAULT_CONFIDENCE = 0.05;
 const NO_CLUSTER = 'the node is in no cluster; start it with `skein up`';
 
 export const feature: FeatureModule = {
@@ -58,7 +51,6 @@ export const feature: FeatureModule = {
     const hub = new Hub(system, refusalOf);
     const directory = new Directory({ system, hub, members: () => membership?.members() ?? [] });
     const scheduler = new Scheduler(system);
-    const { audit } = delegationTermsOf(context.options);
     const calls = metrics && counterOf(metrics.meter, 'skein_worker_calls_total');
     const dispatcher = new Dispatcher({
       system,
@@ -66,7 +58,6 @@ export const feature: FeatureModule = {
       hubOf: (member) => directory.hubOf(member),
       guard: delegationGuard,
       mayLeave: (invocation) => mayLeave(invocation, context),
-      confidence: audit?.low === undefined ? DEFAULT_CONFIDENCE : undefined,
       count: (outcome) => calls?.add(1, { outcome }),
     });
     if (metrics) {

@@ -3,6 +3,7 @@
 import type { CallContract, Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
 import {
   ATTEMPT_MS,
+  confidenceOf,
   type Execution,
   executionOf,
   failedWith,
@@ -73,8 +74,7 @@ export const seedOf = (runId: string, { step, call, attempt }: OfAttempt): strin
 export const invocationOf = (made: Attempt): Invocation => {
   const { runId, tenant, step, skill, contract, call, attempt, input, startWallMs } = made;
   const { cpuMs } = made.short ?? contract.resources;
-  // A worker's wrong result would otherwise fail the step, when the replicas disagree with it.
-  const confidence = step.place?.worker && step.verify?.replicas ? 1 : step.verify?.confidence;
+  const confidence = confidenceOf(step);
   return {
     skill: made.executes ?? skill,
     tenant,

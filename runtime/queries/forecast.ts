@@ -3,7 +3,7 @@
  * whether its budget suffices.
  */
 import { isIP } from 'node:net';
-import { contractOf, isOnce, type Quote, quoteOf } from '../../actors/index.ts';
+import { confidenceOf, contractOf, isOnce, type Quote, quoteOf } from '../../actors/index.ts';
 import {
   type Budget,
   type CapabilityGrants,
@@ -178,14 +178,15 @@ const unknownAbout = ({ manifest }: SkillPackage): string =>
   `The calls of workflow ${manifest.name} cannot be forecast, because its code chooses them as it runs. The tools, actors, skills and children that it calls by name are not checked, and its totals come only from earlier runs.`;
 
 function quoted(
-  { verify }: Step,
+  { place, verify }: Step,
   skill: SkillPackage,
   { terms }: Pick<RunDefinition, 'terms'>,
   options: NodeOptions,
 ): Pick<ForecastStep, 'quote'> {
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok || skill.peer) return {};
-  const quote = quoteOf({ skill, ...contract.value, ...verify }, delegationTermsOf(options));
+  const call = { skill, ...contract.value, place, confidence: confidenceOf({ place, verify }) };
+  const quote = quoteOf(call, delegationTermsOf(options));
   // Each replica is a paid call.
   const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;
   return quote.confidence > 0 || held !== '0' ? { quote: { ...quote, held } } : {};

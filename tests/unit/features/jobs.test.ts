@@ -68,6 +68,12 @@ describe('a quote', () => {
     confidence,
   });
 
+  it('checks 5% of the results of workers, unless the terms set the rate', () => {
+    const onWorker = { ...call('none'), place: { worker: true } };
+    const terms = [{}, { audit: { high: 1 } }, { audit: { low: 0 } }];
+    expect(terms.map((each) => quoteOf(onWorker, each).confidence)).toEqual([0.05, 0.05, 0]);
+  });
+
   it.each([
     [0.05, 1, 0.0556, '24'],
     [0.9, 1, 1, '24'],
