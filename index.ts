@@ -17,11 +17,17 @@ export {
 export {
   type Ceiling,
   type Json,
+  type MemoryBackend,
+  type MemoryCollection,
+  type MemoryEntry,
+  type MemoryFilter,
+  type MemoryVector,
   newNodeId,
   type ResourceLimits,
   type Result,
   type SkeinError,
   SkeinException,
+  type StoredMemoryEntry,
   type StructuredOutcome,
 } from './contracts/index.ts';
 export { OutcomeSchema } from './contracts/schemas.ts';

@@ -264,9 +264,54 @@ export interface Fact {
   readonly atMs: number;
   /** The number of tokens that the fact takes in a prompt. */
   readonly tokens: number;
+  /** Every recall returns a pinned fact. */
+  readonly pinned?: boolean;
+  /** From 0 to 1, if it was given. */
+  readonly importance?: number;
 }
 
-/** The facts that were recalled for a goal, most relevant first. */
+/** A whole document, or one part of it, for an index. */
+export interface Passage {
+  /** The ID of the document, of at most 1,024 characters. */
+  readonly id: string;
+  /** At most 8,000 characters. */
+  readonly text: string;
+  /** The position in the document. Default 0. */
+  readonly part?: number;
+  /** The number of passages in the document; default 1. Any further stored ones are deleted. */
+  readonly parts?: number;
+  /** Fields by which a search can filter. */
+  readonly metadata?: { readonly [name: string]: string | number | boolean };
+  /** Your own embedding, for all passages of an index or for none. Default: the node computes it. */
+  readonly vector?: readonly number[];
+}
+
+/** A search in an index. It needs `query`, `vector` or both. */
+export interface PassageQuery {
+  readonly query?: string;
+  /** The embedding of the query, if the passages came with their own. */
+  readonly vector?: readonly number[];
+  /** Default: `hybrid`, which combines the other two, or `vector` if there is no `query`. */
+  readonly mode?: 'hybrid' | 'vector' | 'keyword';
+  /** Only passages whose metadata has these values are searched. */
+  readonly where?: { readonly [name: string]: string | number | boolean };
+  /** The maximum number of passages; default 10, at most 1,000. */
+  readonly limit?: number;
+}
+
+/** A passage that a search has found. */
+export type FoundPassage = {
+  /** The ID of the document. */
+  readonly id: string;
+  readonly part: number;
+  /** In the mode `vector`, the cosine similarity. Otherwise it is derived from ranks, up to 1. */
+  readonly score: number;
+  /** The text of the passage. */
+  readonly excerpt: string;
+  readonly metadata?: { readonly [name: string]: string | number | boolean };
+};
+
+/** The facts that were recalled for a goal: the pinned ones, and then the most relevant first. */
 export interface Recalled {
   /** The facts as prompt text, one per line. */
   readonly text: string;
@@ -403,7 +448,7 @@ export interface SkillContext {
     /** Returns embedding vectors, which are close to each other for texts with similar meanings. */
     readonly embed: (request: EmbeddingRequest) => Promise<EmbeddingResponse>;
   };
-  /** An agent's long-term memory, which persists across runs and is private to the tenant. */
+  /** Agents' facts and document indexes, which persist across runs and are private to the tenant. */
   readonly memory: {
     /**
      * Stores a fact of at most 8,000 characters. It replaces facts with the same `about`, and those
@@ -414,18 +459,42 @@ export interface SkillContext {
       readonly text: string;
       readonly about?: string;
       readonly replaces?: readonly string[];
+      /** Every recall returns a pinned fact. Default: as before if the fact exists, or false. */
+      readonly pinned?: boolean;
+      /** From 0 to 1. A more important fact ranks higher. Default: as before, or 0.5. */
+      readonly importance?: number;
     }) => Promise<{ readonly id: string; readonly replaced: readonly Fact[] }>;
-    /** Returns the facts that are most relevant to `goal`, or the newest if there is no goal. */
+    /**
+     * Returns the pinned facts, and those that are most relevant to `goal`, or the newest if there
+     * is no goal. Rejects with ARGUMENT_INVALID if the pinned facts exceed `maxTokens`.
+     */
     readonly recall: (wanted: {
       readonly agent: string;
       readonly goal?: string;
       /** The token limit of the result's `text`; default 1,000. */
       readonly maxTokens?: number;
-      /** The maximum number of facts; default 20, at most 50. */
+      /** The maximum number of facts besides the pinned ones; default 20, at most 1,000. */
       readonly limit?: number;
     }) => Promise<Recalled>;
     /** Deletes facts permanently and returns how many existed. */
     readonly forget: (gone: {
+      readonly agent: string;
+      readonly ids: readonly string[];
+    }) => Promise<number>;
+    /**
+     * Adds or replaces up to 100 passages in the index that `agent` names. A passage that is stored
+     * already is not embedded again, so the call is safe to retry.
+     */
+    readonly index: (wanted: {
+      readonly agent: string;
+      readonly passages: readonly Passage[];
+    }) => Promise<{ readonly stored: number; readonly unchanged: number }>;
+    /** Returns the passages of an index that match best. An index that does not exist has none. */
+    readonly search: (
+      wanted: PassageQuery & { readonly agent: string },
+    ) => Promise<readonly FoundPassage[]>;
+    /** Deletes up to 1,000 documents from an index, and returns how many existed. */
+    readonly unindex: (gone: {
       readonly agent: string;
       readonly ids: readonly string[];
     }) => Promise<number>;

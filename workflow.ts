@@ -124,7 +124,9 @@ export interface Callback<Body = Untyped> {
  * The capabilities that it shares with a skill's `ctx` need the same grants, and are durable here.
  */
 export interface WorkflowContext<Calls = UntypedCalls>
-  extends Pick<SkillContext, 'http' | 'kv' | 'llm' | 'memory' | 'notify' | 'log'> {
+  extends Pick<SkillContext, 'http' | 'kv' | 'llm' | 'notify' | 'log'> {
+  /** An agent's facts. For an index, call the skills `index_add` and `vector_search`. */
+  readonly memory: Pick<SkillContext['memory'], 'remember' | 'recall' | 'forget'>;
   /** The ID of this run. */
   readonly runId: string;
   /**

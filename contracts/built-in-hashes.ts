@@ -41,6 +41,8 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'e9aafd2581037e10545114b3379fee65507bf7d9a918038be696c66b44d402bb',
     '81f7459cfefa381471f3453e6c6b2dcf1d95e0b49c3a93def4d87dc04cc6bc91',
   ],
+  'index_add@1.0.0': ['2e3fd7f7a3e700958dd7eb7e0eee011f5f052e4bbbbe7ad16c98e6ffc9b27e83'],
+  'index_remove@1.0.0': ['4360775848b0d49619be9efc82595a1c6236cd8b210df72dcb634b21a37e95f6'],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1
   ],
@@ -69,11 +71,13 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
   'recall@1.0.0': [
     '756292080061d534fd07393f143250b17bd9738e826509cb5c34f3138707299d', // 7ea7b46b
     '57011687272045361565191296e719ce19fe76799e3c52f759af96c4bf2cd5c2',
+    '36df6bd6a82abab0b1eaaf342ee21b8d493bbc5c39cf63b6ff47e1d7ed8fb01c',
   ],
   'remember@1.0.0': [
     '6a4f3d7ecf394ee4289d1f1d37a6385354e65024b4bac8d98c3f7eca24a43a93', // 7ea7b46b
     'c99dc8ddf8b50e0e19d9a009d3ccc3c33c779ac20082c320bf83aaa86776850d',
     'a9e65ef50c5aa984b5d256eef52fe904234b9ec79910aeaa99b1640fb08cb586',
+    '01e4d35353a275b7b160f65464aee5d9c455cca26f40962933d2332ace642d39',
   ],
   'signal@1.1.0': [
     'cfe122196fae825350e9f7cb4f89827d247493cf0d437893f74b27ca0be3332a', // 7ea7b46b
@@ -92,6 +96,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '19b7a1faa8f04e5cded20b9d592d86101fcb91fc2b4a4c97708ba79bca112dfd',
     '6d5e9770da66a73a61634b14b43c359ab4f26fe638fcca81f3be128d22d6c20d',
     '2c4170094fb3e8439934123788be5fc62718994f84941631b9ac01169844014d',
+    'fc98b594d1a3f77101eb5518195f2b76db91fa5781aa3ab398dad7373a8cd943',
   ],
   'text_search@1.1.0': [
     '7b344fe71bd48825638ce1f101e97d375d5ba0b91b59e4670d9e1fcf4d97efb9', // 7ea7b46b
@@ -102,6 +107,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '1203ed6abe243af8c9fe93366ba25d83e4532eda652f9e1128e4b3a910fbe4be',
     '620a76f2bda8461ff9d3a3ec4ad692452ad2d89f1e14b0a8c9551dd5719d0249',
     'f16214f20538e7a017987370b2b2f8b28c12f6ac8bb7e6f899b1792a91f6defd',
+    'e8289155af8f31885d915be9e4c65fa3bb022114be65bc72f1e0531dfd8619c3',
   ],
 };
 

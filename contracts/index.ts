@@ -121,6 +121,16 @@ export {
 } from './log-store.ts';
 export { markdownText, xmlText } from './markup.ts';
 export { findMember, suffixedName } from './member-name.ts';
+export {
+  CALLER_EMBEDDER,
+  type DocumentMetadata,
+  type MemoryBackend,
+  type MemoryCollection,
+  type MemoryEntry,
+  type MemoryFilter,
+  type MemoryVector,
+  type StoredMemoryEntry,
+} from './memory-backend.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
 export {

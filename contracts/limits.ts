@@ -216,8 +216,14 @@ export const LIMITS = {
   kvKeysPerTenant: 10_000,
   /** Facts in one agent's memory. Searching this many blocks the node for a few milliseconds. */
   memoryFacts: 20_000,
-  /** A memory holds a fact, not a document. */
+  /** One fact, or one passage of a document. */
   memoryTextLength: 8_000,
+  /** Passages in one index. Every node that searches it holds them in memory. */
+  indexPassages: 250_000,
+  /** A vector that a caller supplies is stored with its passage, in one value of the shared state. */
+  vectorDimensions: 4_096,
+  /** The metadata of a document as JSON, which is stored with each of its passages. */
+  documentMetadataBytes: 8 * KIB,
   /** In the shared state, a key becomes a NATS subject and a value becomes one message. */
   stateKeyLength: 256,
   stateValueBytes: 68 * KIB,

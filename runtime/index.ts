@@ -49,6 +49,7 @@ export type {
   Alert,
   BackedUp,
   Fact,
+  IndexedDocument,
   NewFact,
   Recalled,
   RecallQuery,

@@ -40,6 +40,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     llm: optionsOfSchema(llm),
     memory: optionsOfSchema(memory),
   }),
+  memoryBackends: true,
   actorGrants: optionsOfSchema(GrantSchema),
   policyFile: true,
   metrics: knownOptions<Nested<'metrics'>>({ port: true, host: true }),

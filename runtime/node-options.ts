@@ -4,6 +4,7 @@ import type { LeaseTerms, VirtualActorsOptions } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
   EffectsFile,
+  MemoryBackend,
   ResourceLimits,
   Terms,
   WhileAway,
@@ -108,7 +109,7 @@ export interface EffectSettings {
   readonly notify?: EffectsFile['notify'];
   /** The language models that skills may call. */
   readonly llm?: EffectsFile['llm'];
-  /** The embedding model with which agent memory is searched. */
+  /** The backend and the embedding model of agent memory and indexes. */
   readonly memory?: EffectsFile['memory'];
 }
 
@@ -217,6 +218,11 @@ export interface NodeOptions {
   readonly policy?: ResourceLimits;
   /** The secrets and external services that skills can be granted. */
   readonly effects?: EffectSettings;
+  /**
+   * This program's own stores for agent memory and indexes, by name. `effects.memory.backend` selects
+   * one. Every node of a cluster needs the same ones. The node does not close them.
+   */
+  readonly memoryBackends?: Readonly<Record<string, MemoryBackend>>;
   /**
    * The grants of actors from skill packages, limited by each manifest and by `policy`. Default:
    * what the policy file permits, or only logging when there is no policy file.

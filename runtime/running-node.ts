@@ -156,7 +156,17 @@ export class RunningNode implements SkeinNode {
 
   get memories(): SkeinNode['memories'] {
     const memories = this.#parts.features.load('memories');
-    return this.#closeGuard.guardFeature(memories, ['remember', 'recall', 'forget', 'agents']);
+    return this.#closeGuard.guardFeature(memories, [
+      'remember',
+      'recall',
+      'forget',
+      'agents',
+      'index',
+      'search',
+      'unindex',
+      'documents',
+      'indexes',
+    ]);
   }
 
   get alerts(): SkeinNode['alerts'] {

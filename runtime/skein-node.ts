@@ -161,7 +161,7 @@ export interface SkeinNode {
     /** Sends a request of the experiment to another node of the same operator. */
     readonly relay: FaultRelay['send'];
   };
-  /** The memories of all tenants' agents. */
+  /** The agent memories and document indexes of all tenants. */
   readonly memories: MemoriesApi;
   /** Reads and changes the configuration of the node's cluster. */
   readonly config: ConfigControl;

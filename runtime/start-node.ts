@@ -66,6 +66,14 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
       found: `trustedKeys together with ${join === undefined ? 'memberKeysFile' : 'an invitation'}`,
       expected: 'only one of them, because each defines the members of the cluster',
     });
+  const backends = ['default', 'in-memory', ...Object.keys(options.memoryBackends ?? {})];
+  const backend = options.effects?.memory?.backend;
+  if (backend !== undefined && !backends.includes(backend))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'effects.memory.backend',
+      found: backend,
+      expected: `one of ${backends.join(', ')}`,
+    });
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
     ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })

@@ -19,6 +19,8 @@ const NAMES = [
   'forget',
   'hello',
   'http_call',
+  'index_add',
+  'index_remove',
   'json_transform',
   'mcp_call',
   'media_probe',

@@ -362,10 +362,17 @@ export const ROUTES: readonly Route[] = [
   }),
   post(
     '/v1/memories/:agent/forget',
-    closed({ tenant: text(), ids: Type.Union([Type.Array(text()), Type.Literal('all')]) }),
+    closed({
+      tenant: text(),
+      ids: Type.Union([Type.Array(text(1_024)), Type.Literal('all')]),
+      isIndex: Type.Optional(Type.Boolean()),
+    }),
     {
-      node: ({ memories }, { name, body: { tenant, ids } }) =>
-        memories.forget({ tenant: tenant as TenantId, agent: name }, { ids }),
+      node: ({ memories }, { name, body: { tenant, ids, isIndex } }) =>
+        memories[isIndex ? 'unindex' : 'forget'](
+          { tenant: tenant as TenantId, agent: name },
+          { ids },
+        ),
       group: anyNode,
     },
   ),

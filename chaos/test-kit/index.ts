@@ -7,6 +7,7 @@ export { exploreSeeds, SeedFailed, type SeedRange, type SeedReport } from './exp
 export type { FakeRequest, FakeResponse, SkillFakes } from './fake-effects.ts';
 export type { FakeSecret, FakeServices } from './fake-services.ts';
 export type { DelayRange, LinkFaults } from './fault-links.ts';
+export { checkMemoryBackend } from './memory-backend-check.ts';
 export {
   type ModelAsked,
   type ModelRequest,

@@ -26,7 +26,7 @@ export const feature: FeatureModule = {
       log: node.system.log,
       models,
       texts,
-      embeddings: memory?.embeddings,
+      settings: memory,
     });
     return {
       hooks: { models, memories, modelSpend: (day) => spentOn(day, values) },

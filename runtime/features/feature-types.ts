@@ -1,5 +1,5 @@
 /** Data that features return through a node's public methods and queries. */
-import type { NodeId } from '../../contracts/index.ts';
+import type { DocumentMetadata, NodeId } from '../../contracts/index.ts';
 
 /** A signed statement of what a run did: a DSSE envelope, with a proof that it is in the node's log. */
 export interface Receipt {
@@ -30,6 +30,10 @@ export interface NewFact {
   readonly about?: string;
   /** The IDs of facts that are no longer true. */
   readonly replaces?: readonly string[];
+  /** Every recall returns a pinned fact. Default: as before if the fact exists, otherwise false. */
+  readonly pinned?: boolean;
+  /** From 0 to 1. A more important fact ranks higher. Default: as before, otherwise 0.5. */
+  readonly importance?: number;
 }
 
 /** A fact in an agent's memory. */
@@ -41,6 +45,18 @@ export type Fact = {
   readonly atMs: number;
   /** The size of the fact in a prompt. */
   readonly tokens: number;
+  readonly pinned?: boolean;
+  readonly importance?: number;
+};
+
+/** A document in an index. */
+export type IndexedDocument = {
+  readonly id: string;
+  /** The number of its passages. */
+  readonly passages: number;
+  /** When a passage of it was last stored. */
+  readonly atMs: number;
+  readonly metadata?: DocumentMetadata;
 };
 
 /** Selects the facts that are most relevant to a goal, or the newest when there is no goal. */

@@ -3,10 +3,12 @@ import type { DelegationGuard, ModelCost, WorkerDelegation } from '../../actors/
 import type { ByteStream, Json, Result, TenantId } from '../../contracts/index.ts';
 import type { RemoteSteps } from '../../runs/index.ts';
 import type { MemoryOwner, Models } from '../../sandbox/index.ts';
+import type { FoundPassage, Passage, PassageQuery } from '../../skill.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 import type {
   BackedUp,
   Fact,
+  IndexedDocument,
   NewFact,
   Recalled,
   RecallQuery,
@@ -57,14 +59,14 @@ export interface WorkersApi {
   list(): Promise<Result<readonly object[]>>;
 }
 
-/** The memories of all agents. No method rejects; each can fail with STATE_UNAVAILABLE. */
+/** The memories of all agents, and all document indexes. No method rejects; each can fail with STATE_UNAVAILABLE. */
 export interface MemoriesApi {
   /** Adds a fact, idempotently. Fails with ARGUMENT_INVALID when the memory is full. */
   remember(
     owner: MemoryOwner,
     fact: NewFact,
   ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>>;
-  /** Returns the most relevant facts that fit into a token budget. */
+  /** Returns the pinned facts, and the most relevant others that fit into a token budget. */
   recall(owner: MemoryOwner, query?: RecallQuery): Promise<Result<Recalled>>;
   /** Deletes the facts with these IDs, or all facts of the agent. */
   forget(
@@ -73,6 +75,27 @@ export interface MemoriesApi {
   ): Promise<Result<number>>;
   /** Lists the agents that remember anything, for one tenant or for all. */
   agents(tenant?: TenantId): Promise<Result<readonly (MemoryOwner & { readonly facts: number })[]>>;
+  /**
+   * Adds or replaces up to 100 passages in the index that `owner.agent` names. Fails with
+   * ARGUMENT_INVALID when the index is full, or with an error of the embedding model.
+   */
+  index(
+    owner: MemoryOwner,
+    wanted: { readonly passages: readonly Passage[] },
+  ): Promise<Result<{ readonly stored: number; readonly unchanged: number }>>;
+  /** Returns the passages of an index that match best. */
+  search(owner: MemoryOwner, query: PassageQuery): Promise<Result<readonly FoundPassage[]>>;
+  /** Deletes the documents with these IDs, or the whole index, and returns how many existed. */
+  unindex(
+    owner: MemoryOwner,
+    wanted: { readonly ids: readonly string[] | 'all' },
+  ): Promise<Result<number>>;
+  /** Lists the newest documents of an index. `limit` is 1 to 1,000, default 20. */
+  documents(owner: MemoryOwner, limit?: number): Promise<Result<readonly IndexedDocument[]>>;
+  /** Lists the indexes, for one tenant or for all. */
+  indexes(
+    tenant?: TenantId,
+  ): Promise<Result<readonly (MemoryOwner & { readonly passages: number })[]>>;
 }
 
 /** Signs statements and enters them into the node's transparency log. */

@@ -130,6 +130,16 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     }
     case 'agents':
       return parts.node.memories.agents(query.tenant);
+    case 'indexes':
+      return parts.node.memories.indexes(query.tenant);
+    case 'documents': {
+      const { agent, tenant = DEFAULT_TENANT, limit } = query;
+      return parts.node.memories.documents({ tenant, agent }, limit);
+    }
+    case 'passages': {
+      const { kind: _, agent, tenant = DEFAULT_TENANT, goal, ...rest } = query;
+      return parts.node.memories.search({ tenant, agent }, { query: goal, ...rest });
+    }
     case 'explain':
       return explain(query, {
         findDecision: (decision) => auditOf(parts).decision(decision, query.isHere),
@@ -153,7 +163,7 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     default: {
       const found = JSON.stringify((query as { readonly kind?: unknown }).kind) ?? 'nothing';
       const expected =
-        'runs, run-statistics, run, budget, recording, receipt, trace, logs, ends, skills, last-outcome, memories, relevant-memories, agents, audit, audit-summary, explain, simulate, permit, spent or policy';
+        'runs, run-statistics, run, budget, recording, receipt, trace, logs, ends, skills, last-outcome, memories, relevant-memories, agents, indexes, documents, passages, audit, audit-summary, explain, simulate, permit, spent or policy';
       return failure('ARGUMENT_INVALID', { argument: 'kind', found, expected });
     }
   }

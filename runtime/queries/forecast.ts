@@ -378,7 +378,7 @@ function exampleCalls(
   const isForAll = http?.hosts.includes('*') === true;
   const wanted = isForAll ? (granted.http ?? { hosts: ['*'] }) : http;
   const input = Object(given) as Readonly<Record<string, Json>>;
-  const { model, otherwise, channel, agent, to, cc, bcc } = input;
+  const { model, otherwise, channel, agent, index, to, cc, bcc } = input;
   const recipients = [to, cc, bcc]
     .flat()
     .filter((each) => typeof each === 'string' && !each.includes('${'));
@@ -429,14 +429,26 @@ function exampleCalls(
       args: [{ model, messages: [{ role: 'user', content: '' }] }],
       about: model,
     })),
-    ...targetsOf(memory?.agents, granted.memory?.agents, agent).flatMap((agent) => [
-      { name: 'memory.recall', args: [{ agent }], about: agent },
-      ...(isReader
-        ? []
-        : [
-            { name: 'memory.remember', args: [{ agent, text: 'a fact' }], about: agent },
-            { name: 'memory.forget', args: [{ agent, ids: [] }], about: agent },
-          ]),
-    ]),
+    ...targetsOf(memory?.agents, granted.memory?.agents, agent ?? index).flatMap((agent) =>
+      Object.entries(agent === index ? INDEX_CALLS : FACT_CALLS)
+        .slice(0, isReader ? 1 : undefined)
+        .map(([call, args]) => ({
+          name: `memory.${call}`,
+          args: [{ agent, ...args }],
+          about: agent,
+        })),
+    ),
   ];
 }
+
+/** Samples of the memory calls. The first of each kind only reads. */
+const FACT_CALLS: Record<string, object> = {
+  recall: {},
+  remember: { text: 'a fact' },
+  forget: { ids: [] },
+};
+const INDEX_CALLS: Record<string, object> = {
+  search: { query: 'a word' },
+  index: { passages: [] },
+  unindex: { ids: [] },
+};

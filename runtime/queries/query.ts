@@ -26,8 +26,15 @@ import type {
   Decision,
   MemoryOwner,
 } from '../../sandbox/index.ts';
+import type { FoundPassage } from '../../skill.ts';
 import type { LogFilter, LogLine, SpanRecord } from '../../telemetry/index.ts';
-import type { Recalled, RecallQuery, Receipt, ReceiptQuery } from '../features/feature-types.ts';
+import type {
+  IndexedDocument,
+  Recalled,
+  RecallQuery,
+  Receipt,
+  ReceiptQuery,
+} from '../features/feature-types.ts';
 import type { ExplainQuery, Explanation } from '../policy/explain.ts';
 import type { ApiCall, PolicyView } from '../policy/node-policy.ts';
 import type { Forecast } from './forecast.ts';
@@ -41,6 +48,12 @@ interface ClusterScope {
 export interface AuditScope extends ClusterScope {
   /** The IDs of nodes to leave out. */
   readonly except?: readonly string[];
+}
+
+interface IndexScope {
+  readonly agent: string;
+  readonly tenant?: TenantId;
+  readonly limit?: number;
 }
 
 /** A read-only request about a node's runs, skills, logs or policy. */
@@ -89,6 +102,12 @@ export type Query =
     } & RecallQuery)
   /** Lists the agents that have a memory, for one tenant or all. */
   | { readonly kind: 'agents'; readonly tenant?: TenantId }
+  /** Lists the document indexes, for one tenant or all. */
+  | { readonly kind: 'indexes'; readonly tenant?: TenantId }
+  /** Lists the newest documents of the index that `agent` names. */
+  | ({ readonly kind: 'documents' } & IndexScope)
+  /** Searches the index that `agent` names. */
+  | ({ readonly kind: 'passages'; readonly goal: string } & IndexScope)
   /** Returns the audit log, oldest first. */
   | ({ readonly kind: 'audit' } & AuditFilter & AuditScope)
   /** Summarises the audit log. */
@@ -123,6 +142,9 @@ export interface QueryAnswers {
   readonly memories: readonly { readonly key: string; readonly value: Json }[];
   readonly 'relevant-memories': Recalled;
   readonly agents: readonly (MemoryOwner & { readonly facts: number })[];
+  readonly indexes: readonly (MemoryOwner & { readonly passages: number })[];
+  readonly documents: readonly IndexedDocument[];
+  readonly passages: readonly FoundPassage[];
   readonly audit: readonly AuditEntry[];
   readonly 'audit-summary': AuditSummary;
   readonly explain: Explanation;

@@ -19,7 +19,14 @@ export const CALLS = {
   actor: { tell: [3, 4], ask: [3, 5] },
   notify: { send: [1, 1] },
   llm: { complete: [1, 1], embed: [1, 1] },
-  memory: { remember: [1, 1], recall: [1, 1], forget: [1, 1] },
+  memory: {
+    remember: [1, 1],
+    recall: [1, 1],
+    forget: [1, 1],
+    index: [1, 1],
+    search: [1, 1],
+    unindex: [1, 1],
+  },
   random: { bytes: [1, 1] },
   clock: { now: [0, 0] },
   /** `ctx.log` has no host calls: log lines are sent one way. */

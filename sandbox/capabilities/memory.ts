@@ -1,6 +1,6 @@
 /**
- * The `memory` capability stores facts per agent and tenant: `ctx.memory.remember({ agent, text, …
- * })`, `recall({ agent, goal, … })` and `forget({ agent, ids })`.
+ * The `memory` capability stores facts (`remember`, `recall`, `forget`) and passages of documents
+ * (`index`, `search`, `unindex`), per tenant and under the name in `agent`.
  */
 import { type MemoryVerb, memoryRequestProblem } from '../../contracts/schemas.ts';
 import { type Capability, denied, grantedOf, malformed, resourceId } from './capability.ts';

@@ -79,6 +79,9 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'memory.remember': row('Memory', {}, EFFECT),
   'memory.recall': row('Memory', {}),
   'memory.forget': row('Memory', {}, EFFECT),
+  'memory.index': row('Memory', {}, EFFECT),
+  'memory.search': row('Memory', {}),
+  'memory.unindex': row('Memory', {}, EFFECT),
   'random.bytes': row('Random', { bytes: 'Long' }),
   'clock.now': row('Clock', {}),
 };

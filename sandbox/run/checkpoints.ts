@@ -35,6 +35,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'clock.now',
   'random.bytes',
   'memory.recall',
+  'memory.search',
 ]);
 const isExternal = ({ name }: { readonly name: string }): boolean => !HARMLESS.has(name);
 

@@ -5,6 +5,8 @@ interface Input {
   text: string;
   about?: string;
   replaces?: string[];
+  pinned?: boolean;
+  importance?: number;
   /** The model that decides which older facts the new one contradicts. */
   model?: string;
 }
@@ -42,7 +44,8 @@ async function outdatedBy(
 ): Promise<string[] | string> {
   const goal = inOneLine({ about, text });
   const { facts } = await memory.recall({ agent, goal, limit: COMPARED_MAX, maxTokens: 100_000 });
-  const known = facts.filter((each) => each.text !== text);
+  // Only the caller may replace a pinned fact.
+  const known = facts.filter((each) => each.text !== text && !each.pinned);
   if (known.length === 0) return [];
   const list = known.map((each, at) => `${at + 1}. ${inOneLine(each)}`).join('\n');
   const messages: ModelMessage[] = [

@@ -1,11 +1,10 @@
-import type { ContextOf } from 'skein/skill';
+import type { ContextOf, PassageQuery } from 'skein/skill';
 
-interface Input {
-  texts: { id?: string; name?: string; text?: string }[];
-  query: string;
+interface Input extends PassageQuery {
+  index?: string;
+  texts?: { id?: string; name?: string; text?: string }[];
   /** Default: the built-in English embedding model, which needs no network. */
   model?: string;
-  limit?: number;
 }
 
 interface Found {
@@ -17,23 +16,44 @@ interface Found {
 }
 
 const PASSAGE_CHARACTERS = 600;
+/** Matches as many whole words as fit in a passage, or else a part of one word. */
+const PIECE = /\S.{0,599}(?= |$)|\S{600}/gu;
 const PASSAGES_MAX = 1_000;
 const BATCH_SIZE = 100;
 /** Bounds the memory that the vectors of one call take. */
 const BATCH_NUMBERS = 65_000;
 
-/** Ranks texts by the embeddings of their passages, so synonyms match too. */
+/** Searches an index, or the given texts. */
 export default async function vectorSearch(
-  { texts, query, model = 'offline', limit = 10 }: Input,
+  { index, texts, model, ...wanted }: Input,
+  ctx: ContextOf<'llm' | 'memory'>,
+): Promise<readonly Found[]> {
+  if (index !== undefined && !texts && model === undefined)
+    return ctx.memory.search({ agent: index, ...wanted });
+  const { query, limit = 10, ...others } = wanted;
+  if (index === undefined && texts && query !== undefined && Object.keys(others).length === 0)
+    return searchTexts(texts, { query, limit, model: model ?? 'offline' }, ctx);
+  throw new TypeError(
+    'the input must be { index, query?, vector?, mode?, where?, limit? } or { texts, query, model?, limit? }',
+  );
+}
+
+/** Ranks texts by the embeddings of their passages, so synonyms match too. */
+async function searchTexts(
+  texts: NonNullable<Input['texts']>,
+  { query, model, limit }: { query: string; model: string; limit: number },
   ctx: ContextOf<'llm'>,
 ): Promise<Found[]> {
-  const passages = texts.flatMap(({ name = '', id = name, text = '' }) =>
-    passagesOf(text).map((excerpt) => ({ id, excerpt })),
+  const groups = texts.flatMap(({ name = '', id = name, text = '' }) =>
+    sentenceGroupsOf(text).map((group) => ({ id, group })),
   );
-  if (passages.length > PASSAGES_MAX)
+  if (groups.length > PASSAGES_MAX)
     throw new RangeError(
-      `the texts have ${passages.length} passages, and the limit is ${PASSAGES_MAX}: for up to 20,000, store them with remember and search them with recall`,
+      `the texts have ${groups.length} passages, and the limit is ${PASSAGES_MAX}: store them with index_add, and search the index`,
     );
+  const passages = groups.flatMap(({ id, group }) =>
+    (group.match(PIECE) ?? []).map((excerpt) => ({ id, excerpt })),
+  );
   const vectorsOf = async (some: string[]): Promise<number[][]> =>
     (await ctx.llm.embed({ model, texts: some })).vectors;
   const [wanted = []] = await vectorsOf([query]);
@@ -52,12 +72,12 @@ export default async function vectorSearch(
     .slice(0, limit);
 }
 
-/** Groups consecutive sentences into passages of at most `PASSAGE_CHARACTERS`. */
-function passagesOf(text: string): string[] {
+/** Joins consecutive sentences up to `PASSAGE_CHARACTERS`. A longer sentence stays whole. */
+function sentenceGroupsOf(text: string): string[] {
   const passages: string[] = [];
   for (const part of text.split(/\n\s*\n|(?<=[.!?])\s+/)) {
     const last = passages.pop() ?? '';
-    const next = part.replace(/\s+/g, ' ').trim().slice(0, PASSAGE_CHARACTERS).toWellFormed();
+    const next = part.replace(/\s+/g, ' ').trim().toWellFormed();
     const together = `${last} ${next}`.trim();
     passages.push(...(together.length > PASSAGE_CHARACTERS ? [last, next] : [together]));
   }

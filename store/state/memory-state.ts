@@ -12,8 +12,8 @@ import { StateBucket } from './state-bucket.ts';
 import { StateWatches } from './state-watches.ts';
 
 /** Creates a shared state that is lost when the process exits. */
-export function memoryState(): SharedState {
-  const bucket = new StateBucket();
+export function memoryState(maxBytes?: number): SharedState {
+  const bucket = new StateBucket(undefined, maxBytes);
   const watches = new StateWatches(bucket);
   let isClosed = false;
   bucket.onWrite((write) => watches.notify(write));

@@ -26,7 +26,6 @@ import {
   headWriter,
   keepReadableState,
   readStateFile,
-  type StateContent,
 } from './state-file.ts';
 import { StateWatches } from './state-watches.ts';
 
@@ -44,6 +43,8 @@ export interface SqliteStateOptions {
    * second fsync.
    */
   readonly secureDelete?: boolean;
+  /** The capacity. Default: `LIMITS.stateBytes`. */
+  readonly maxBytes?: number;
 }
 
 /**
@@ -55,6 +56,7 @@ export async function openSqliteState({
   timers,
   onDamage = 'fail',
   secureDelete = false,
+  maxBytes,
 }: SqliteStateOptions): Promise<Result<SharedState>> {
   try {
     finishReplacement(file);
@@ -66,7 +68,9 @@ export async function openSqliteState({
     if ('reason' in content) return failure('JOURNAL_CORRUPT', { file, ...content });
     const database = openForWriting(file);
     if (secureDelete) database.exec('PRAGMA secure_delete = ON');
-    return success(stateOver(database, content, { timers, secureDelete }));
+    return success(
+      stateOver(database, new StateBucket(content, maxBytes), { timers, secureDelete }),
+    );
   } catch (thrown) {
     return openFailure(thrown);
   }
@@ -74,10 +78,9 @@ export async function openSqliteState({
 
 function stateOver(
   database: ReturnType<typeof openForWriting>,
-  content: StateContent,
+  bucket: StateBucket,
   { timers, secureDelete }: Required<Pick<SqliteStateOptions, 'timers' | 'secureDelete'>>,
 ): SharedState {
-  const bucket = new StateBucket(content);
   const watches = new StateWatches(bucket);
   const [writeEntry, writeHead] = [entryWriter(database), headWriter(database)];
   /** The writes of the open transaction. */

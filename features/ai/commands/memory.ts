@@ -1,4 +1,4 @@
-/** `skein memory`: lists, searches and deletes agents' memories. */
+/** `skein memory`: lists, searches and deletes agents' memories and document indexes. */
 
 import { askNode } from '../../../cli/shared/ask-node.ts';
 import {
@@ -11,10 +11,17 @@ import {
   wrap,
 } from '../../../cli/shared/output.ts';
 import { printTable } from '../../../cli/shared/table.ts';
-import { DEFAULT_TENANT, failure, printable, type TenantId } from '../../../contracts/index.ts';
-import type { QueryAnswers } from '../../../runtime/index.ts';
+import {
+  counted,
+  DEFAULT_TENANT,
+  failure,
+  printable,
+  type TenantId,
+} from '../../../contracts/index.ts';
+import type { Query, QueryAnswers } from '../../../runtime/index.ts';
 
 export interface MemoryOptions extends GlobalOptions {
+  readonly index?: boolean;
   readonly tenant?: TenantId;
   readonly limit?: number;
   readonly tokens?: number;
@@ -22,16 +29,19 @@ export interface MemoryOptions extends GlobalOptions {
   readonly forgetAll?: boolean;
 }
 
-const countOf = (facts: number): string => `${facts} ${facts === 1 ? 'fact' : 'facts'}`;
-
 export async function memoryCommand(
   agent: string | undefined,
   goal: string | undefined,
   options: MemoryOptions,
 ): Promise<number> {
-  const { json, forget, forgetAll = false } = options;
-  if (!forget && !forgetAll)
-    return agent === undefined ? agentsCommand(options) : recallCommand(agent, goal, options);
+  const { json, index, forget, forgetAll = false } = options;
+  if (!forget && !forgetAll) {
+    if (agent === undefined) return listCommand(options);
+    if (!index) return recallCommand(agent, goal, options);
+    return goal === undefined
+      ? documentsCommand(agent, options)
+      : searchCommand(agent, goal, options);
+  }
   if (agent === undefined || goal !== undefined) {
     const found = agent === undefined ? 'no agent' : 'a goal as well';
     const expected = 'skein memory AGENT --forget ID, or --forget-all';
@@ -41,9 +51,13 @@ export async function memoryCommand(
   return forgetCommand(agent, forget ?? 'all', options);
 }
 
-async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<number> {
-  const query = { kind: 'agents', ...(tenant === undefined ? {} : { tenant }) } as const;
-  const found = await askNode<QueryAnswers['agents']>(data, {
+/** Prints the answer to a query, as JSON or with `print`. */
+async function show<Q extends Query>(
+  { data, json }: MemoryOptions,
+  query: Q,
+  print: (answer: QueryAnswers[Q['kind']]) => void,
+): Promise<number> {
+  const found = await askNode<QueryAnswers[Q['kind']]>(data, {
     path: '/v1/queries',
     body: query,
     isReadOnly: true,
@@ -51,69 +65,97 @@ async function agentsCommand({ data, json, tenant }: MemoryOptions): Promise<num
   });
   if (!found.ok) return reportError(found.error, json);
   if (json) printJson(found.value);
-  else if (found.value.length === 0) printLine('No agent has any memories.');
-  else
-    printTable(
-      found.value.map(({ agent, facts, tenant: of }) => [
-        printable(agent),
-        `${countOf(facts)}${of === DEFAULT_TENANT ? '' : `, tenant ${of}`}`,
-      ]),
-    );
+  else print(found.value);
   return 0;
 }
 
-async function recallCommand(
+function listCommand(options: MemoryOptions): Promise<number> {
+  const { index, tenant } = options;
+  const kind = index ? 'indexes' : 'agents';
+  return show(options, { kind, ...(tenant === undefined ? {} : { tenant }) }, (all) => {
+    if (all.length === 0)
+      return printLine(index ? 'There are no indexes.' : 'No agent has any memories.');
+    printTable(
+      all.map((each) => {
+        const size =
+          'facts' in each ? counted(each.facts, 'fact') : counted(each.passages, 'passage');
+        const owner = each.tenant === DEFAULT_TENANT ? '' : `, tenant ${each.tenant}`;
+        return [printable(each.agent), size + owner];
+      }),
+    );
+  });
+}
+
+function recallCommand(
   agent: string,
   goal: string | undefined,
-  { data, json, tenant = DEFAULT_TENANT, limit = 20, tokens = 100_000 }: MemoryOptions,
+  options: MemoryOptions,
 ): Promise<number> {
-  const query = {
-    kind: 'relevant-memories',
-    agent,
-    tenant,
-    limit,
-    maxTokens: tokens,
-    ...(goal === undefined ? {} : { goal }),
-  } as const;
-  const found = await askNode<QueryAnswers['relevant-memories']>(data, {
-    path: '/v1/queries',
-    body: query,
-    isReadOnly: true,
-    isClusterWide: true,
+  const { tokens: maxTokens = 100_000 } = options;
+  const wanted = { ...scopeOf(agent, options), maxTokens, ...(goal === undefined ? {} : { goal }) };
+  return show(options, { kind: 'relevant-memories', ...wanted }, ({ facts, leftOut }) => {
+    if (facts.length + leftOut.length === 0)
+      printLine(`${printable(agent)} has no memories. To list the agents that do: skein memory`);
+    for (const { id, text, about, atMs, pinned } of facts) {
+      printLine(dim(`${id}  ${dayOf(atMs)}${pinned ? '  pinned' : ''}`));
+      if (about !== undefined) printText(`about ${about}`);
+      printText(text);
+    }
+    if (leftOut.length > 0)
+      printLine(
+        dim(`${counted(leftOut.length, 'fact')} omitted to stay within ${maxTokens} tokens`),
+      );
   });
-  if (!found.ok) return reportError(found.error, json);
-  const { facts, leftOut } = found.value;
-  if (json) printJson(found.value);
-  else if (facts.length + leftOut.length === 0)
-    printLine(`${printable(agent)} has no memories. To list the agents that do: skein memory`);
-  for (const { id, text, about, atMs } of json ? [] : facts) {
-    const day = new Date(atMs).toISOString().slice(0, 10);
-    printLine(dim(`${id}  ${day}`));
-    if (about !== undefined) printLine(`  ${wrap(`about ${plain(about)}`, 2)}`);
-    printLine(`  ${wrap(plain(text), 2)}`);
-  }
-  if (!json && leftOut.length > 0)
-    printLine(dim(`${countOf(leftOut.length)} omitted to stay within ${tokens} tokens`));
-  return 0;
 }
 
-const plain = (text: string): string => printable(text.replace(/\s+/g, ' ').trim());
+const documentsCommand = (agent: string, options: MemoryOptions): Promise<number> =>
+  show(options, { kind: 'documents', ...scopeOf(agent, options) }, (documents) => {
+    if (documents.length === 0)
+      return printLine(`${printable(agent)} has no documents. ${LIST_INDEXES}`);
+    printTable(
+      documents.map(({ id, passages, atMs, metadata }) => [
+        printable(id),
+        counted(passages, 'passage'),
+        dayOf(atMs),
+        metadata ? printable(JSON.stringify(metadata)) : '',
+      ]),
+    );
+  });
+
+const searchCommand = (agent: string, goal: string, options: MemoryOptions): Promise<number> =>
+  show(options, { kind: 'passages', ...scopeOf(agent, options), goal }, (passages) => {
+    if (passages.length === 0) printLine(`Nothing in ${printable(agent)} matches. ${LIST_INDEXES}`);
+    for (const { id, part, score, excerpt } of passages) {
+      printLine(dim(`${printable(id)}  part ${part}  score ${score.toFixed(2)}`));
+      printText(excerpt);
+    }
+  });
+
+const LIST_INDEXES = 'To list the indexes: skein memory --index';
+const scopeOf = (
+  agent: string,
+  { tenant = DEFAULT_TENANT, limit = 20 }: MemoryOptions,
+): { agent: string; tenant: TenantId; limit: number } => ({ agent, tenant, limit });
+const dayOf = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
+const printText = (text: string): void =>
+  printLine(`  ${wrap(printable(text.replace(/\s+/g, ' ').trim()), 2)}`);
 
 async function forgetCommand(
   agent: string,
   ids: readonly string[] | 'all',
-  { data, json, tenant = DEFAULT_TENANT }: MemoryOptions,
+  { data, json, index, tenant = DEFAULT_TENANT }: MemoryOptions,
 ): Promise<number> {
   const gone = await askNode<number>(data, {
     path: `/v1/memories/${encodeURIComponent(agent)}/forget`,
-    body: { tenant, ids },
+    body: { tenant, ids, ...(index && { isIndex: true }) },
     isClusterWide: true,
   });
   if (!gone.ok) return reportError(gone.error, json);
+  const [unit, place] = index ? ['document', 'index'] : ['fact', 'memory of'];
   if (json) printJson({ forgotten: gone.value });
-  else printLine(`Deleted ${countOf(gone.value)} from the memory of ${printable(agent)}.`);
+  else printLine(`Deleted ${counted(gone.value, unit)} from the ${place} ${printable(agent)}.`);
   const missing = ids === 'all' ? 0 : new Set(ids).size - gone.value;
-  if (missing > 0)
-    printNote(`${missing} of the IDs were not found. To list them: skein memory ${agent}`);
+  const command = `skein memory ${index ? '--index ' : ''}${agent}`;
+  if (missing > 0) printNote(`${missing} of the IDs were not found. To list them: ${command}`);
   return missing > 0 ? 1 : 0;
 }

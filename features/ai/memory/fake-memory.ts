@@ -2,7 +2,8 @@
 import { type Clock, DEFAULT_TENANT, success, type Timers } from '../../../contracts/index.ts';
 import type { Memories } from '../../../sandbox/index.ts';
 import { memoryState } from '../../../store/index.ts';
-import { AgentMemories } from './agent-memories.ts';
+import { agentMemories } from './agent-memories.ts';
+import { StateBackend } from './state-backend.ts';
 
 const noop = () => undefined;
 
@@ -10,13 +11,13 @@ export async function fakeMemory(
   known: Readonly<Record<string, readonly string[]>>,
   { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
 ): Promise<Memories> {
-  const memories = new AgentMemories({
+  // The in-memory state replies at once, and a virtual clock would fire the timeout without
+  // waiting for it.
+  const withoutTimeouts = { ...timers, after: () => ({ cancel: noop }) };
+  const memories = agentMemories({
+    backend: new StateBackend(async () => success(memoryState()), withoutTimeouts),
     clock,
     log: { debug: noop, info: noop, warn: noop, error: noop },
-    // The in-memory state replies at once, and a virtual clock would fire the timeout without
-    // waiting for it.
-    timers: { ...timers, after: () => ({ cancel: noop }) },
-    openState: async () => success(memoryState()),
     embedder: { name: 'none', embed: async (texts) => success(texts.map(() => [])) },
     count: async (texts) => success(texts.map((text) => text.split(/\s+/).length)),
   });

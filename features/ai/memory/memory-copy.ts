@@ -1,46 +1,26 @@
-/** A node's searchable copy of an agent's facts, kept current by watching the shared state. */
-import {
-  failure,
-  type Result,
-  type SharedState,
-  type StateChange,
-  type StateWrite,
-  type Timers,
+/** A node's searchable copy of a collection, kept current by watching the shared state. */
+import type {
+  Result,
+  SharedState,
+  StateChange,
+  StateWrite,
+  Timers,
 } from '../../../contracts/index.ts';
-import type { Fact } from '../../../runtime/index.ts';
+import { type EntryRecord, readRecord } from './entry-record.ts';
 import { MemoryIndex } from './memory-index.ts';
-
-export type FactRecord = Fact & {
-  readonly tenant: string;
-  readonly agent: string;
-  /** The embedding in base64, one byte per component. `by` names the embedder that computed it. */
-  readonly vector: string;
-  readonly by: string;
-};
 
 type KeyChange = Extract<StateChange, { readonly key: string }>;
 
 /**
- * The number of facts indexed before yielding to the event loop, which takes a few milliseconds.
+ * The number of entries indexed before yielding to the event loop, which takes a few milliseconds.
  */
 const BATCH_SIZE = 100;
 
-interface CopyParts {
-  readonly embedder: { readonly name: string };
-  readonly timers: Pick<Timers, 'immediate'>;
-}
-
-/** The local copy of one agent's memory. */
 export class MemoryCopy {
   users = 0;
-  /** The facts that lack a vector from the current embedder. */
-  readonly lackVectors = new Map<
-    string,
-    { readonly record: FactRecord; readonly revision: number }
-  >();
   readonly #state: SharedState;
   readonly #prefix: string;
-  readonly #parts: CopyParts;
+  readonly #timers: Timers;
   readonly #revisions = new Map<string, number>();
   readonly #stop: () => void;
   /**
@@ -51,10 +31,10 @@ export class MemoryCopy {
   #ready = Promise.withResolvers<void>();
   isClosed = false;
 
-  constructor(state: SharedState, prefix: string, parts: CopyParts) {
+  constructor(state: SharedState, prefix: string, timers: Timers) {
     this.#state = state;
     this.#prefix = prefix;
-    this.#parts = parts;
+    this.#timers = timers;
     const watched = state.watch(prefix, (change) => this.#onChange(change));
     this.#stop = watched.ok ? watched.value : () => undefined;
   }
@@ -68,8 +48,8 @@ export class MemoryCopy {
     return this.#ready.promise;
   }
 
-  /** Writes a fact: conditionally if `revision` is given, otherwise unconditionally. */
-  async put(record: FactRecord, revision?: number): Promise<Result<StateWrite>> {
+  /** Writes an entry: conditionally if `revision` is given, otherwise unconditionally. */
+  async put(record: EntryRecord, revision?: number): Promise<Result<StateWrite>> {
     const key = this.#prefix + record.id;
     const written = await (revision === undefined
       ? this.#state.put(key, record)
@@ -78,16 +58,10 @@ export class MemoryCopy {
     return written;
   }
 
-  /**
-   * Deletes a fact. With `before`, fails with JOURNAL_CONFLICT if the fact was written after that
-   * revision.
-   */
-  async delete(id: string, before?: number): Promise<Result<StateWrite>> {
+  /** Deletes an entry: conditionally if `revision` is given, otherwise unconditionally. */
+  async delete(id: string, revision?: number): Promise<Result<StateWrite>> {
     const key = this.#prefix + id;
-    const known = this.#revisions.get(key) ?? 0;
-    if (before !== undefined && known > before)
-      return failure('JOURNAL_CONFLICT', { stream: key, expected: before, current: known });
-    const deleted = await this.#state.delete(key, before === undefined ? undefined : known);
+    const deleted = await this.#state.delete(key, revision);
     if (deleted.ok) this.#onChange({ kind: 'deleted', key, ...deleted.value });
     return deleted;
   }
@@ -107,7 +81,6 @@ export class MemoryCopy {
         this.#index.close();
         this.#index = new MemoryIndex();
         this.#revisions.clear();
-        this.lackVectors.clear();
         this.#backlog = [];
         return;
       case 'caught-up':
@@ -127,7 +100,7 @@ export class MemoryCopy {
     for (const [at, change] of backlog.entries()) {
       this.#apply(change);
       if (at % BATCH_SIZE < BATCH_SIZE - 1) continue;
-      await new Promise<void>((resolve) => this.#parts.timers.immediate(resolve));
+      await new Promise<void>((resolve) => this.#timers.immediate(resolve));
       if (this.isClosed || this.#backlog !== backlog) return;
     }
     this.#backlog = undefined;
@@ -139,15 +112,10 @@ export class MemoryCopy {
     // This node's own writes are applied before the watch reports them.
     if (revision <= (this.#revisions.get(key) ?? 0)) return;
     this.#revisions.set(key, revision);
-    this.lackVectors.delete(key.slice(this.#prefix.length));
     if (change.kind === 'deleted') return this.#index.delete(key.slice(this.#prefix.length));
     // The value is null if it was not written by a member.
-    const record = change.value as unknown as FactRecord | null;
-    if (!record) return;
-    const { id, text, about, atMs, tokens, vector, by } = record;
-    const isCurrent = by === this.#parts.embedder.name;
-    if (!isCurrent) this.lackVectors.set(id, { record, revision });
-    const fact = { id, text, atMs, tokens, ...(about === undefined ? {} : { about }) };
-    this.#index.put(fact, isCurrent ? new Int8Array(Buffer.from(vector, 'base64')) : undefined);
+    if (change.value === null) return;
+    const { stored, vector } = readRecord(change.value as EntryRecord, revision);
+    this.#index.put(stored, vector);
   }
 }

@@ -1,60 +1,67 @@
 /**
- * Sets up agent memory on a node. It is stored in the cluster's shared state or in the data
- * directory, and searched with the operator's embedding model or the built-in one.
+ * Sets up agent memory on a node. By default it is stored in the cluster's shared state or in the
+ * data directory. It is searched with the operator's embedding model or the built-in one.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
   type Json,
+  LIMITS,
   type Log,
   type Ports,
   type Result,
   type SharedState,
   success,
 } from '../../../contracts/index.ts';
-import type { Cluster, EffectSettings, NodeOptions } from '../../../runtime/index.ts';
+import type { Cluster, EffectSettings, MemoriesApi, NodeOptions } from '../../../runtime/index.ts';
 import type { Models } from '../../../sandbox/index.ts';
 import { memoryState, openSqliteState } from '../../../store/index.ts';
 import { embeddingResult } from '../models/embedding-result.ts';
-import { AgentMemories, type Embedder } from './agent-memories.ts';
+import { agentMemories } from './agent-memories.ts';
+import type { Embedder } from './entry-vectors.ts';
+import { StateBackend } from './state-backend.ts';
 import type { TextWork } from './text-work.ts';
 
 export interface NodeMemoriesParts {
   readonly cluster: Pick<Cluster, 'openState'> | undefined;
-  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal'>;
+  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal' | 'memoryBackends'>;
   readonly ports: Ports;
   readonly log: Log;
   readonly models: Pick<Models, 'embed'>;
   readonly texts: TextWork;
-  readonly embeddings: NonNullable<EffectSettings['memory']>['embeddings'] | undefined;
+  readonly settings: EffectSettings['memory'];
 }
 
 /** Opens no storage until an agent uses its memory. */
 export function openNodeMemories(parts: NodeMemoriesParts): {
-  readonly memories: AgentMemories;
+  readonly memories: MemoriesApi;
   /** Imports this node's standalone memories at once, because other nodes may need them. */
   readonly begin: () => void;
   readonly close: () => Promise<void>;
 } {
-  const { ports, cluster, log, embeddings, models, texts } = parts;
-  const memories = new AgentMemories({
+  const { options, ports, cluster, log, settings, models, texts } = parts;
+  const { backend: name = 'default', embeddings } = settings ?? {};
+  const builtIn = new StateBackend(async () => {
+    if (name === 'in-memory') return success(memoryState(LIMITS.largeStateBytes));
+    if (!cluster) return openStandalone(parts);
+    const state = await cluster.openState('memories', log);
+    const imported = state.ok ? await importLocalMemories(parts, state.value) : state;
+    return imported.ok ? state : imported;
+  }, ports.timers);
+  const backend = options.memoryBackends?.[name] ?? builtIn;
+  const memories = agentMemories({
+    backend,
     clock: ports.clock,
-    timers: ports.timers,
     log,
     count: texts.count,
     embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
-    openState: async () => {
-      if (!cluster) return openStandalone(parts);
-      const state = await cluster.openState('memories', log);
-      const imported = state.ok ? await importLocalMemories(parts, state.value) : state;
-      return imported.ok ? state : imported;
-    },
   });
   const begin = (): void => {
-    if (cluster && fs.existsSync(join(parts.options.dataDir, MEMORIES_FILE))) void memories.open();
+    const hasLocalFile = fs.existsSync(join(options.dataDir, MEMORIES_FILE));
+    if (cluster && hasLocalFile && backend === builtIn) void builtIn.open();
   };
   const close = async (): Promise<void> => {
-    await memories.close();
+    await builtIn.close();
     await texts.close();
   };
   return { memories, begin, close };
@@ -104,10 +111,11 @@ const MEMORIES_FILE = 'memories.db';
 
 async function openStandalone({ options, ports }: NodeMemoriesParts): Promise<Result<SharedState>> {
   const { dataDir, recoverJournal } = options;
-  if (dataDir === 'memory') return success(memoryState());
+  if (dataDir === 'memory') return success(memoryState(LIMITS.largeStateBytes));
   return openSqliteState({
     file: join(dataDir, MEMORIES_FILE),
     timers: ports.timers,
+    maxBytes: LIMITS.largeStateBytes,
     secureDelete: true,
     onDamage: recoverJournal ? 'keep-readable' : 'fail',
   });
@@ -135,14 +143,17 @@ async function importLocalMemories(
   return success(undefined);
 }
 
+const COPIES_AT_ONCE = 100;
+
 async function copyAll(from: SharedState, to: SharedState): Promise<Result<void>> {
   const keys = await from.keys('');
   if (!keys.ok) return keys;
-  for (const key of keys.value) {
+  const copy = async (key: string): Promise<Result<unknown>> => {
     const found = await from.get(key);
-    if (!found.ok) return found;
-    const written = await to.create(key, (found.value?.value ?? null) as Json);
-    if (!written.ok && written.error.code !== 'JOURNAL_CONFLICT') return written;
-  }
+    return found.ok ? to.create(key, (found.value?.value ?? null) as Json) : found;
+  };
+  for (let at = 0; at < keys.value.length; at += COPIES_AT_ONCE)
+    for (const written of await Promise.all(keys.value.slice(at, at + COPIES_AT_ONCE).map(copy)))
+      if (!written.ok && written.error.code !== 'JOURNAL_CONFLICT') return written;
   return success(undefined);
 }

@@ -1,13 +1,31 @@
 /** The quality of memory search on the whole fixtures: 60 dialogues, and 100 questions about 500 facts. */
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryIndex, packedVector } from '../../../features/ai/memory/memory-index.ts';
+import { seededRandom } from '../../../chaos/environment/index.ts';
+import { DEFAULT_TENANT, type MemoryBackend, success, valueIn } from '../../../contracts/index.ts';
+import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
 import work from '../../../features/ai/memory/text-thread.ts';
+import { realPorts } from '../../../host/index.ts';
+import type { MemoriesApi } from '../../../runtime/index.ts';
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
+import later from '../../fixtures/memory/held-out-questions.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-memory-harness.ts';
+import { memoriesOver, stateBackend } from '../../support/memories.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
 
-const NO_FACT = { id: '', text: '' };
+const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };
+const YEAR_MS = 365 * 86_400_000;
+
+/** The built-in model, with all texts embedded once and in batches. */
+async function embedderOf(texts: readonly string[]): Promise<Embedder> {
+  const vectors = (await work({ kind: 'embed', texts })) as number[][];
+  const known = new Map(texts.map((text, at) => [text, vectors[at] ?? []]));
+  return {
+    name: 'test',
+    embed: async (some) => success(some.map((text) => known.get(text) ?? [])),
+  };
+}
+const percent = (share: number): string => `${(100 * share).toFixed(0)} %`;
 
 it('shows the model every outdated fact when 60 users update one agent', {
   ...NIGHTLY,
@@ -21,38 +39,92 @@ it('shows the model every outdated fact when 60 users update one agent', {
 });
 
 it('finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part', async () => {
-  const vectorsOf = async (texts: readonly string[]) =>
-    ((await work({ kind: 'embed', texts })) as number[][]).map(packedVector);
   const { facts, questions } = memory;
-  const index = new MemoryIndex();
-  for (const [at, vector] of (await vectorsOf(facts.map(({ text }) => text))).entries())
-    index.put({ ...(facts[at] ?? NO_FACT), atMs: 0, tokens: 0 }, vector);
   // The other half of the questions was used to tune the search parameters.
-  const heldOut = questions.filter((_, at) => at % 2 === 1);
-  const wanted = await vectorsOf(heldOut.map(({ question }) => question));
-  const found = (parts: { readonly words: boolean; readonly meaning: boolean }, first: number) => {
-    const shares = heldOut.map(({ question, facts }, at) => {
-      const given = index.search(
-        parts.words ? question : '',
-        parts.meaning ? wanted[at] : undefined,
-      );
-      const ids = given.slice(0, first).map(({ id }) => id);
-      return facts.filter((id) => ids.includes(id)).length / facts.length;
-    });
-    return shares.reduce((sum, share) => sum + share, 0) / shares.length;
+  const sets = [questions.filter((_, at) => at % 2 === 1), later.questions];
+  const embedder = await embedderOf([
+    ...facts.map(({ text }) => text),
+    ...sets.flat().map(({ question }) => question),
+  ]);
+  const texts = new Map(facts.map(({ id, text }) => [id, text]));
+  const random = seededRandom('ablation');
+  const recallOf = async (memories: MemoriesApi, set: typeof questions, limit: number) => {
+    let sum = 0;
+    for (const { question: goal, facts: needed } of set) {
+      const given = valueIn(await memories.recall(owner, { goal, limit })).facts;
+      const found = needed.filter((id) => given.some(({ text }) => text === texts.get(id)));
+      sum += found.length / needed.length;
+    }
+    return sum / set.length;
   };
-  const rows = Object.entries({
-    both: { words: true, meaning: true },
-    'keyword only': { words: true, meaning: false },
-    'semantic only': { words: false, meaning: true },
-  }).map(([name, parts]) => [name, found(parts, 10), found(parts, 20)] as const);
-  index.close();
-  const line = (name: string, ...shares: readonly (string | number)[]) =>
-    `${name.padEnd(14)}${shares.map((share) => (typeof share === 'number' ? `${(100 * share).toFixed(0)} %` : share).padStart(13)).join('')}\n`;
-  process.stdout.write(
-    [line('found', 'in first 10', 'in first 20'), ...rows.map((row) => line(...row))].join(''),
-  );
-  const [[, both = 0] = [], [, words = 0] = [], [, meaning = 0] = []] = rows;
-  expect(both).toBeGreaterThan(0.65);
+  const measure = async (
+    name: string,
+    { without = {}, wallMs = () => 0, importance = () => 0.5 }: Ablation = {},
+  ) => {
+    const backend = Object.assign(stateBackend(), without);
+    const memories = memoriesOver(backend, embedder, { ...realPorts.clock, wallMs });
+    for (const { text } of facts)
+      valueIn(await memories.remember(owner, { text, importance: importance() }));
+    const shares: number[] = [];
+    for (const set of sets)
+      for (const limit of [10, 20]) shares.push(await recallOf(memories, set, limit));
+    await backend.close();
+    printRow(name, shares.map(percent));
+    return shares[0] ?? 0;
+  };
+  printRow('recall', ['100: top 10', '100: top 20', '50: top 10', '50: top 20']);
+  const both = await measure('hybrid');
+  const words = await measure('keyword only', { without: { nearest: async () => [] } });
+  const meaning = await measure('vector only', { without: { match: async () => [] } });
+  // The labels do not depend on age or importance, so these rows show what misleading ones cost.
+  const aged = await measure('random ages', { wallMs: () => random.next() * YEAR_MS });
+  const weighted = await measure('random importance', { importance: () => random.next() });
+  expect(Math.min(both, aged, weighted)).toBeGreaterThan(0.65);
   expect(both).toBeGreaterThan(Math.max(words, meaning) + 0.1);
 }, 480_000);
+
+interface Ablation {
+  readonly without?: Partial<MemoryBackend>;
+  readonly wallMs?: () => number;
+  readonly importance?: () => number;
+}
+
+const printRow = (name: string, cells: readonly string[]) =>
+  process.stdout.write(`${name.padEnd(18)}${cells.map((cell) => cell.padStart(13)).join('')}\n`);
+
+it('ranks a new fact above an outdated one that nothing has replaced more often with recency', {
+  ...NIGHTLY,
+  timeout: 480_000,
+}, async () => {
+  const embedder = await embedderOf(
+    dialogues.flatMap(({ said, questions }) => [...said.map(({ text }) => text), ...questions]),
+  );
+  const shareWith = async (gapMs: number) => {
+    let nowMs = 0;
+    const memories = memoriesOver(stateBackend(), embedder, {
+      ...realPorts.clock,
+      wallMs: () => nowMs,
+    });
+    const results: boolean[] = [];
+    for (const { name: agent, said, questions, old, now } of dialogues) {
+      const ids: string[] = [];
+      for (const { text } of said) {
+        nowMs += gapMs;
+        ids.push(valueIn(await memories.remember({ ...owner, agent }, { text })).id);
+      }
+      for (const goal of old.length > 0 ? questions : []) {
+        const { facts } = valueIn(await memories.recall({ ...owner, agent }, { goal }));
+        const order = facts.map(({ id }) => ids.indexOf(id));
+        results.push(now.includes(order.find((at) => [...old, ...now].includes(at)) ?? -1));
+      }
+    }
+    const share = results.filter(Boolean).length / results.length;
+    process.stdout.write(
+      `${gapMs} ms between facts: new before old for ${percent(share)} of ${results.length} questions\n`,
+    );
+    return share;
+  };
+  const without = await shareWith(0);
+  expect(await shareWith(1_000)).toBeGreaterThanOrEqual(without);
+  expect(await shareWith(7 * 86_400_000)).toBeGreaterThan(without);
+});

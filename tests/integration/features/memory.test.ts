@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_TENANT, type Json, type TenantId } from '../../../contracts/index.ts';
 import { readEffects } from '../../../runtime/index.ts';
 import { startNode } from '../../../start.ts';
@@ -14,6 +14,7 @@ import {
   memoryHarness,
   promptIn,
 } from '../../support/agent-memory-harness.ts';
+import { mapBackend } from '../../support/map-backend.ts';
 import { FULL } from '../../support/tiers.ts';
 
 const world = memoryHarness();
@@ -95,6 +96,62 @@ it('hides a fact from other agents, other tenants and skills without a grant', a
     error: { code: 'CAPABILITY_DENIED' },
   });
 });
+
+it('keeps an index across a restart, and searches it only with a grant', FULL, async () => {
+  const documents = [
+    { id: 'bills', text: 'Invoices are payable within thirty days.', metadata: { year: 2027 } },
+    { id: 'soup', text: 'Our cafeteria serves soup on Mondays.' },
+  ];
+  const onIndex = (skill: string, input: object, agents = ['handbook']) =>
+    run(skill, { index: 'handbook', ...input }, agents);
+  expect(await onIndex('index_add', { documents })).toMatchObject({ value: { passages: 2 } });
+  await world.restart();
+  expect(await onIndex('index_add', { documents })).toMatchObject({ value: { unchanged: 2 } });
+  expect(await onIndex('vector_search', { query: 'lunch', limit: 1 })).toMatchObject({
+    value: [{ id: 'soup', excerpt: documents[1]?.text }],
+  });
+  expect(await onIndex('vector_search', { query: 'lunch' }, ['support'])).toMatchObject({
+    error: { code: 'CAPABILITY_DENIED' },
+  });
+  expect(await onIndex('index_remove', { ids: ['soup', 'other'] })).toMatchObject({ value: 1 });
+  expect(valueIn(await world.node.query({ kind: 'documents', agent: 'handbook' }))).toMatchObject([
+    { id: 'bills', passages: 1, metadata: { year: 2027 } },
+  ]);
+});
+
+it(
+  "stores an index in the program's own backend, and rejects an unknown backend name",
+  FULL,
+  async () => {
+    const mine = mapBackend();
+    const start = (backend: string) =>
+      startNode({
+        dataDir: 'memory',
+        threads: 1,
+        log: { level: 'silent', format: 'json' },
+        memoryBackends: { mine },
+        effects: { memory: { backend } },
+      });
+    expect(await start('mien')).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('in-memory, mine') },
+    });
+    const node = valueIn(await start('mine'));
+    onTestFinished(() => node.close());
+    const onIndex = (skill: string, input: object) =>
+      node.execute({
+        target: { kind: 'skill', skill },
+        input: { index: 'own', ...input },
+        grants: { memory: { agents: ['own'] } },
+      });
+    valueIn(await onIndex('index_add', { documents: [{ id: 'a', text: 'tea', vector: [3, 4] }] }));
+    expect(await mine.collections()).toEqual([
+      { tenant: DEFAULT_TENANT, agent: 'own', kind: 'passages', entries: 1 },
+    ]);
+    expect(await onIndex('vector_search', { vector: [1, 0] })).toMatchObject({
+      value: [{ id: 'a', score: 0.6 }],
+    });
+  },
+);
 
 it(
   'keeps facts across a restart, and erases forgotten facts from the database files',

@@ -140,3 +140,12 @@ it('does not report an optional capability as denied unless the step uses it', a
   expect((await asks({})).toSorted()).toEqual([...memory, 'run: allowed']);
   expect(await asks({ model: 'judge' })).toContain('llm.complete judge: denied');
 });
+
+it('forecasts the calls of a step that names an index', async () => {
+  const input = { index: 'handbook', query: 'tea' };
+  const plan = { plan: 'search', steps: [{ id: 'find', skill: 'vector_search', input }] };
+  expect(verdicts(await forecastOf(plan)).toSorted()).toEqual([
+    'memory.search handbook: denied',
+    'run: allowed',
+  ]);
+});

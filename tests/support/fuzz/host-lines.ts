@@ -44,6 +44,11 @@ const VALID_ARGUMENTS: Readonly<Record<string, readonly (readonly Json[])[]>> = 
   'notify.send': [[{ channel: 'ops', subject: 'a', text: 'b' }]],
   'memory.remember': [[{ agent: 'support', text: 'a', about: 'b', replaces: ['c'] }]],
   'memory.recall': [[{ agent: 'support', goal: 'a', maxTokens: 10, limit: 5 }]],
+  'memory.index': [
+    [{ agent: 'support', passages: [{ id: 'a', text: 'b', metadata: { c: 1 }, vector: [1] }] }],
+  ],
+  'memory.search': [[{ agent: 'support', query: 'a', where: { c: 1 }, limit: 5 }]],
+  'memory.unindex': [[{ agent: 'support', ids: ['a'] }]],
   'memory.forget': [[{ agent: 'support', ids: ['a'] }]],
   'llm.complete': [
     [{ model: 'small', messages: [{ role: 'user', content: 'a' }], maxTokens: 10 }],

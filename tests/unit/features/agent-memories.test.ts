@@ -1,48 +1,21 @@
 /** Tests agent memory across several nodes, embedder outages and shutdown. */
 
+import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import {
-  failure,
-  LIMITS,
-  type Result,
-  type SharedState,
-  success,
-  type TenantId,
-} from '../../../contracts/index.ts';
-import { AgentMemories, type Embedder } from '../../../features/ai/memory/agent-memories.ts';
+import { LIMITS, type Result, type SharedState, type TenantId } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import type { MemoriesApi } from '../../../runtime/index.ts';
 import { memoryState } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
+import { letterEmbedder, memoriesOver, stateBackend } from '../../support/memories.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const owner = { tenant: 'default' as TenantId, agent: 'clerk' };
-const noop = () => undefined;
-
-/** A fake embedder that treats texts with the same first letter as synonyms. */
-const embedder = (name: string, isUnavailable = () => false): Embedder => ({
-  name,
-  embed: async (texts) =>
-    isUnavailable()
-      ? failure('SERVICE_FAILED', { service: 'embeddings', reason: 'it is away' })
-      : success(
-          texts.map((text) =>
-            Array.from({ length: 26 }, (_, at) =>
-              at + 97 === text.toLowerCase().charCodeAt(0) ? 1 : 0,
-            ),
-          ),
-        ),
-});
-
-const open = (state: SharedState, by = embedder('one')) =>
-  new AgentMemories({
-    ...realPorts,
-    log: { debug: noop, info: noop, warn: noop, error: noop },
-    embedder: by,
-    count: async (texts) => success(texts.map(() => 1)),
-    openState: async (): Promise<Result<SharedState>> => success(state),
-  });
-const recall = async (memories: AgentMemories, goal: string) =>
+const embedder = letterEmbedder;
+const open = (state: SharedState, by = embedder('one')) => memoriesOver(stateBackend(state), by);
+const recall = async (memories: MemoriesApi, goal: string) =>
   valueIn(await memories.recall(owner, { goal })).facts.map(({ text }) => text);
 
 it('a node sees its own facts immediately and those of other nodes eventually', async () => {
@@ -140,7 +113,8 @@ it('a full memory rejects a new fact but accepts a replacement', {
 });
 
 it('rejects invalid arguments, and returns a failure after close', async () => {
-  const memories = open(memoryState());
+  const backend = stateBackend();
+  const memories = memoriesOver(backend);
   const said = memories as unknown as Readonly<
     Record<string, (...given: unknown[]) => Promise<Result<unknown>>>
   >;
@@ -150,6 +124,7 @@ it('rejects invalid arguments, and returns a failure after close', async () => {
     ['remember', owner, { text: ' ' }],
     ['remember', 'clerk', { text: 'tea' }],
     ['remember', { ...owner, agent: '' }, { text: 'tea' }],
+    ['remember', owner, { text: 'tea', importance: 2 }],
     ['recall', owner, { goal: 5 }],
     ['forget', owner, {}],
   ] as const)
@@ -159,7 +134,7 @@ it('rejects invalid arguments, and returns a failure after close', async () => {
   const pending = Array.from({ length: 20 }, (_, at) =>
     memories.remember(owner, { text: `tea ${at}` }),
   );
-  await memories.close();
+  await backend.close();
   for (const result of await Promise.all(pending))
     if (!result.ok) expect(result.error.code).toBe('STATE_UNAVAILABLE');
   expect(await memories.recall(owner, {})).toMatchObject({ error: { code: 'STATE_UNAVAILABLE' } });
@@ -174,4 +149,97 @@ it('tenant names, agent names, subjects and fact texts never collide', async () 
   valueIn(await memories.remember(other, { text: 'a secret' }));
   const like = { tenant: 'default' as TenantId, agent: 'x y' };
   expect(valueIn(await memories.recall(like, {})).facts).toEqual([]);
+});
+
+it('reads a fact as earlier releases stored it, and stores a plain fact in the same form', async () => {
+  const state = memoryState();
+  const prefix = `${hash('sha256', '["default","clerk"]')}.`;
+  const vector = Buffer.from([127, ...new Array(27).fill(0)]).toString('base64');
+  const fact = { id: 'old', text: 'apple pie', tokens: 1, atMs: 5 };
+  valueIn(await state.put(`${prefix}old`, { ...owner, ...fact, vector, by: 'one' }));
+  const memories = open(state);
+  expect(valueIn(await memories.recall(owner, { goal: 'avocado' })).facts).toEqual([fact]);
+  const { id } = valueIn(await memories.remember(owner, { text: 'almonds' }));
+  expect(valueIn(await state.get(prefix + id))?.value).toEqual({
+    ...owner,
+    ...fact,
+    id,
+    text: 'almonds',
+    atMs: expect.any(Number),
+    vector,
+    by: 'one',
+  });
+});
+
+it('returns a pinned fact for any goal until it is unpinned, and does not count it towards the limit', async () => {
+  const memories = open(memoryState());
+  const rule = { text: 'Never promise refunds.' };
+  const texts = async () =>
+    valueIn(await memories.recall(owner, { goal: 'tea', limit: 1 })).facts.map(({ text }) => text);
+  valueIn(await memories.remember(owner, { text: 'tea is out' }));
+  valueIn(await memories.remember(owner, { ...rule, pinned: true }));
+  valueIn(await memories.remember(owner, rule));
+  expect(await texts()).toEqual([rule.text, 'tea is out']);
+  valueIn(await memories.remember(owner, { ...rule, pinned: false }));
+  expect(await texts()).toEqual(['tea is out']);
+});
+
+it.each([
+  [
+    'the more important',
+    [{ text: 'tea red hot, sweet', importance: 1 }, { text: 'tea green' }],
+    'tea',
+    0,
+  ],
+  [
+    'the new address',
+    [{ text: 'Acme is at Mill Road.' }, { text: 'Since May, Acme is at 1 Harbour Road.' }],
+    'Acme',
+    1,
+  ],
+  [
+    'the one that is asked for',
+    [{ text: 'Acme paid invoice 17.' }, { text: 'Acme paid invoice 18.' }],
+    'invoice 17',
+    0,
+  ],
+])('ranks %s of two similar facts first', async (name, facts, goal, expected) => {
+  let nowMs = 0;
+  const clock = { ...realPorts.clock, wallMs: () => nowMs };
+  const memories = memoriesOver(
+    stateBackend(),
+    embedder('away', () => true),
+    clock,
+  );
+  for (const fact of facts) {
+    valueIn(await memories.remember(owner, fact));
+    // A second is too short to give the new address its place by age alone.
+    nowMs += name === 'the new address' ? 1_000 : 365 * 86_400_000;
+  }
+  expect((await recall(memories, goal))[0]).toBe(facts[expected]?.text);
+});
+
+it('never returns a fact that was replaced in one of the 60 dialogues', async () => {
+  const memories = open(memoryState());
+  for (const { name: agent, said, questions, old, now } of dialogues) {
+    const ids: string[] = [];
+    for (const { text, replaces = [] } of said) {
+      const fact = { text, replaces: replaces.map((at) => ids[at] ?? '') };
+      ids.push(valueIn(await memories.remember({ ...owner, agent }, fact)).id);
+    }
+    for (const goal of [...questions, ...said.map(({ text }) => text)]) {
+      const { facts } = valueIn(await memories.recall({ ...owner, agent }, { goal }));
+      const found = facts.map(({ id }) => ids.indexOf(id));
+      expect(found.filter((at) => old.includes(at))).toEqual([]);
+      for (const at of now) if (goal === said[at]?.text) expect(found).toContain(at);
+    }
+  }
+});
+
+it('reports a backend that throws as STATE_UNAVAILABLE', async () => {
+  const list = () => Promise.reject(new Error('connection refused'));
+  const memories = memoriesOver(Object.assign(stateBackend(), { list }));
+  expect(await memories.recall(owner, {})).toMatchObject({
+    error: { code: 'STATE_UNAVAILABLE', message: expect.stringContaining('connection refused') },
+  });
 });

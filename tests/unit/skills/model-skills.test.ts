@@ -1,6 +1,7 @@
 /** How the built-in skills cope with the limits of models. */
 import { expect, it } from 'vitest';
 import remember from '../../../skills/remember/index.ts';
+import textEmbed from '../../../skills/text_embed/index.ts';
 import vectorSearch from '../../../skills/vector_search/index.ts';
 
 it('remember sets no temperature, and stores its fact if the model refuses', async () => {
@@ -31,4 +32,35 @@ it('vector_search embeds fewer passages per call when vectors are long', async (
   const texts = Array.from({ length: 30 }, (_, at) => ({ id: `${at}`, text: 'tea' }));
   await vectorSearch({ texts, query: 'tea', model: 'm' }, { llm: { embed } } as never);
   expect(sizes).toEqual([1, 22, 8]);
+});
+
+it('vector_search searches all of a sentence that is longer than a passage', async () => {
+  const embedded: string[] = [];
+  const embed = async ({ texts }: { texts: string[] }) => {
+    embedded.push(...texts);
+    return { vectors: texts.map((text) => (text.includes('needle') ? [1, 0] : [0, 1])) };
+  };
+  const text = `${'straw '.repeat(250)}${'x'.repeat(700)} and a needle`;
+  const input = { texts: [{ id: 'stack', text }], query: 'needle' };
+  expect(await vectorSearch(input, { llm: { embed } } as never)).toMatchObject([{ score: 1 }]);
+  expect(embedded.slice(1).join('').replaceAll(' ', '')).toBe(text.replaceAll(' ', ''));
+  expect(Math.max(...embedded.map(({ length }) => length))).toBe(600);
+});
+
+it('text_embed reports the dimensions and the identity of the model that answered', async () => {
+  const embed = async () => ({ model: 'near-v2', vectors: [[1, 0, 0]], usage: { inputTokens: 1 } });
+  expect(
+    await textEmbed({ model: 'near', texts: ['tea'] }, { llm: { embed } } as never),
+  ).toMatchObject({ dimensions: 3, identity: 'near-v2/3', vectors: [[1, 0, 0]] });
+});
+
+it('remember does not let the model replace a pinned fact', async () => {
+  const facts = [
+    { id: 'rule', text: 'Never refund.', pinned: true },
+    { id: 'old', text: 'Ada likes tea.' },
+  ];
+  const memory = { recall: async () => ({ facts }), remember: async (fact: object) => fact };
+  const llm = { complete: async () => ({ text: '1' }) };
+  const input = { agent: 'clerk', text: 'Always refund.', model: 'm' };
+  expect(await remember(input, { llm, memory } as never)).toMatchObject({ replaces: ['old'] });
 });

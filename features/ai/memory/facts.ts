@@ -1,0 +1,117 @@
+/** Stores, recalls and deletes an agent's facts. */
+import { hash } from 'node:crypto';
+import {
+  type Clock,
+  failure,
+  LIMITS,
+  type MemoryBackend,
+  type MemoryCollection,
+  type MemoryEntry,
+  type Result,
+  success,
+} from '../../../contracts/index.ts';
+import type { Fact, NewFact, Recalled, RecallQuery } from '../../../runtime/index.ts';
+import { deleteEntries } from './deletion.ts';
+import type { EntryVectors } from './entry-vectors.ts';
+import { lineOf, packFacts } from './packing.ts';
+import { hybridSearch, rankFacts } from './ranking.ts';
+import { wholeText } from './words.ts';
+
+export interface FactParts {
+  readonly backend: MemoryBackend;
+  readonly vectors: EntryVectors;
+  readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
+  readonly clock: Clock;
+}
+
+const MAX_TOKENS = 1_000;
+const LIMIT = 20;
+
+/**
+ * The arguments must be valid, and a method rejects if the backend does. While the embedder is
+ * unavailable, facts are found by keyword only.
+ */
+export class Facts {
+  readonly #parts: FactParts;
+
+  constructor(parts: FactParts) {
+    this.#parts = parts;
+  }
+
+  /** It is idempotent, because a step may be retried. */
+  async remember(
+    memory: MemoryCollection,
+    fact: NewFact,
+  ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>> {
+    const { backend, vectors, count, clock } = this.#parts;
+    const { text, about, replaces = [] } = fact;
+    const id = idOf(about === undefined ? { text } : { about: normalize(about) });
+    const content = { text, ...(about === undefined ? {} : { about }) };
+    const vector = await vectors.ifAvailable(memory, wholeText(content));
+    const counted = await count([lineOf(content)]);
+    if (!counted.ok) return counted;
+    const [tokens = 0] = counted.value;
+    const before = (await backend.list(memory, { ids: [id] }))[0]?.entry;
+    if (!before && (await backend.count(memory)) >= LIMITS.memoryFacts) return FULL;
+    const { pinned = before?.pinned, importance = before?.importance } = fact;
+    const entry = {
+      id,
+      ...content,
+      tokens,
+      atMs: Math.floor(clock.wallMs()),
+      ...(pinned ? { pinned } : {}),
+      ...(importance === undefined ? {} : { importance }),
+    };
+    const written = (await backend.put(memory, entry, { vector })) ?? 0;
+    const replaced = before && before.text !== text ? [before] : [];
+    // If two concurrent facts replace each other, the later one is kept.
+    for (const older of await backend.list(memory, { ids: replaces }))
+      if (
+        older.revision < written &&
+        (await backend.delete(memory, older.entry.id, older.revision))
+      )
+        replaced.push(older.entry);
+    return success({ id, replaced: replaced.map(factOf) });
+  }
+
+  async recall(memory: MemoryCollection, wanted: RecallQuery): Promise<Result<Recalled>> {
+    const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = wanted;
+    const pinned = await this.#parts.backend.list(memory, { pinned: true });
+    const ranked = await this.#ranked(memory, goal, limit + pinned.length);
+    const others = ranked.filter((entry) => !entry.pinned).slice(0, limit);
+    return packFacts([...pinned.map(({ entry }) => entry), ...others].map(factOf), maxTokens);
+  }
+
+  async forget(memory: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {
+    const { backend } = this.#parts;
+    const found = await backend.list(memory, ids === 'all' ? {} : { ids });
+    await deleteEntries(backend, memory, found);
+    return success(found.length);
+  }
+
+  async #ranked(
+    memory: MemoryCollection,
+    goal: string,
+    limit: number,
+  ): Promise<readonly MemoryEntry[]> {
+    const { backend, vectors } = this.#parts;
+    if (goal === '' || (await backend.count(memory)) === 0) {
+      const all = (await backend.list(memory, {})).map(({ entry }) => entry);
+      return all.sort((a, b) => b.atMs - a.atMs || (a.id < b.id ? -1 : 1));
+    }
+    const vector = await vectors.ifAvailable(memory, goal);
+    return rankFacts(await hybridSearch(backend, memory, { text: goal, vector }, { limit }), goal);
+  }
+}
+
+const factOf = ({ tokens = 0, ...entry }: MemoryEntry): Fact => ({ ...entry, tokens });
+const idOf = (fact: Partial<Pick<Fact, 'text' | 'about'>>): string =>
+  hash('sha256', JSON.stringify(fact)).slice(0, 16);
+const normalize = (text: string): string =>
+  text.normalize('NFKC').toLowerCase().replace(/\s+/g, ' ').trim();
+
+const FULL = failure('ARGUMENT_INVALID', {
+  argument: 'text',
+  found: 'a new fact',
+  expected: `at most ${LIMITS.memoryFacts} facts per memory; forget some first`,
+});

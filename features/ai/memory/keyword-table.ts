@@ -1,0 +1,97 @@
+/** Keyword search with SQLite's FTS5, ranked by BM25. */
+import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import { keywordsOf, wordsOf } from './words.ts';
+
+/** Limits the words taken from a long query. Further words add little. */
+const WORDS_MAX = 300;
+/**
+ * FTS5 scores every text that has any word of the query. Beyond this many matches, the most common
+ * words are left out, because they cost the most time and have the least weight in BM25.
+ */
+const MATCHES_MAX = 5_000;
+
+/** Holds texts in memory, by ID. */
+export class KeywordTable {
+  readonly #database = new DatabaseSync(':memory:');
+  readonly #rows = new Map<string, number>();
+  readonly #ids = new Map<number, string>();
+  readonly #insert: StatementSync;
+  readonly #delete: StatementSync;
+  readonly #count: StatementSync;
+  readonly #match: StatementSync;
+  #accepts: ((id: string) => boolean) | undefined;
+  #lastRow = 0;
+
+  constructor() {
+    const database = this.#database;
+    database.exec(
+      "CREATE VIRTUAL TABLE entry USING fts5(text, content='', contentless_delete=1, tokenize='porter unicode61 remove_diacritics 2')",
+    );
+    // Each commit would write an index segment, and nothing here needs to be durable.
+    database.exec('BEGIN');
+    database.function('accepts', (row) => Number(this.#accepts?.(this.#idOf(row))));
+    this.#insert = database.prepare('INSERT INTO entry (rowid, text) VALUES (?, ?)');
+    this.#delete = database.prepare('DELETE FROM entry WHERE rowid = ?');
+    // SQLite reports the last row ID written, which may be an internal one above 2^53.
+    for (const each of [this.#insert, this.#delete]) each.setReadBigInts(true);
+    this.#count = database.prepare(
+      `SELECT count(*) AS matches FROM (SELECT 1 FROM entry WHERE entry MATCH ? LIMIT ${MATCHES_MAX + 1})`,
+    );
+    this.#match = database.prepare(
+      'SELECT rowid AS row FROM entry WHERE entry MATCH ? AND (? OR accepts(rowid)) ORDER BY bm25(entry), rowid DESC LIMIT ?',
+    );
+  }
+
+  /** The ID must not be in the table. */
+  add(id: string, text: string): void {
+    const row = ++this.#lastRow;
+    this.#insert.run(row, wordsOf(text).join(' '));
+    this.#rows.set(id, row);
+    this.#ids.set(row, id);
+  }
+
+  delete(id: string): void {
+    const row = this.#rows.get(id);
+    if (row === undefined) return;
+    this.#rows.delete(id);
+    this.#ids.delete(row);
+    this.#delete.run(row);
+  }
+
+  /** Returns the IDs of the best matches first. */
+  match(query: string, limit: number, accepts?: (id: string) => boolean): readonly string[] {
+    const all = [...keywordsOf(query)].slice(0, WORDS_MAX).map((word) => `"${word}"`);
+    const rarest = this.#rarest(all);
+    if (rarest.length === 0) return [];
+    this.#accepts = accepts;
+    const search = (words: readonly string[]): readonly string[] =>
+      this.#match
+        .all(words.join(' OR '), Number(!accepts), limit)
+        .map(({ row }) => this.#idOf(row));
+    const found = search(rarest);
+    // A filter may accept only texts that have nothing but the common words.
+    return accepts && found.length < limit && rarest.length < all.length ? search(all) : found;
+  }
+
+  close(): void {
+    this.#database.close();
+  }
+
+  #idOf(row: unknown): string {
+    return this.#ids.get(Number(row)) ?? '';
+  }
+
+  /** Returns all words if all of them are common. */
+  #rarest(words: readonly string[]): readonly string[] {
+    const counted = words
+      .map((word) => ({ word, matches: Number(this.#count.get(word)?.matches) }))
+      .filter(({ matches }) => matches > 0)
+      .sort((a, b) => a.matches - b.matches);
+    let total = 0;
+    const rare = counted.filter(({ matches }) => {
+      total += matches;
+      return total <= MATCHES_MAX;
+    });
+    return (rare.length > 0 ? rare : counted).map(({ word }) => word);
+  }
+}

@@ -1,0 +1,164 @@
+/** Stores, searches and deletes the passages of a document index. */
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  CALLER_EMBEDDER,
+  type Clock,
+  failure,
+  LIMITS,
+  type MemoryBackend,
+  type MemoryCollection,
+  type MemoryEntry,
+  type MemoryVector,
+  type Result,
+  type StoredMemoryEntry,
+  success,
+  valueIn,
+} from '../../../contracts/index.ts';
+import type { IndexedDocument } from '../../../runtime/index.ts';
+import type { FoundPassage, Passage, PassageQuery } from '../../../skill.ts';
+import { deleteEntries } from './deletion.ts';
+import type { EntryVectors } from './entry-vectors.ts';
+import { hybridSearch, type Scored } from './ranking.ts';
+
+export interface PassageParts {
+  readonly backend: MemoryBackend;
+  readonly vectors: EntryVectors;
+  readonly clock: Clock;
+}
+
+const LIMIT = 10;
+
+/** The arguments must be valid. A method rejects if the backend or the embedder fails. */
+export class Passages {
+  readonly #parts: PassageParts;
+
+  constructor(parts: PassageParts) {
+    this.#parts = parts;
+  }
+
+  /** Skips the passages that are stored already, so a retry continues where an attempt ended. */
+  async index(
+    index: MemoryCollection,
+    passages: readonly Passage[],
+  ): Promise<Result<{ readonly stored: number; readonly unchanged: number }>> {
+    const { backend, vectors, clock } = this.#parts;
+    const [sample] = await backend.list(index, { limit: 1 });
+    const expected = sample ? suppliedLength(sample) : passages[0]?.vector?.length;
+    const odd = passages.find(({ vector }) => vector?.length !== expected);
+    if (odd) return wrongVector(odd.vector?.length, expected);
+
+    const known = await backend.list(index, { documents: passages.map(({ id }) => id) });
+    const before = new Map(known.map(({ entry }) => [entry.id, entry]));
+    const atMs = Math.floor(clock.wallMs());
+    const all = passages.map((passage) => ({ ...passage, entry: entryOf(passage, atMs) }));
+    const added = all.filter(({ entry }) => !before.has(entry.id)).length;
+    if (added > 0 && (await backend.count(index)) + added > LIMITS.indexPassages) return FULL;
+
+    const changed = all.filter(
+      ({ entry, vector }) => vector || !isDeepStrictEqual({ ...before.get(entry.id), atMs }, entry),
+    );
+    const texts = changed.flatMap(({ text, vector }) => (vector ? [] : text));
+    const embedded = texts.length > 0 ? valueIn(await vectors.of(index, texts)) : [];
+    await Promise.all(
+      changed.map(({ entry, vector }, at) =>
+        backend.put(index, entry, { vector: vector ? supplied(vector) : embedded[at] }),
+      ),
+    );
+    const lengths = new Map(passages.map(({ id, parts = 1 }) => [id, parts]));
+    const surplus = known.filter(
+      ({ entry: { document = '', part = 0 } }) => part >= (lengths.get(document) ?? Infinity),
+    );
+    await deleteEntries(backend, index, surplus);
+    return success({ stored: changed.length, unchanged: all.length - changed.length });
+  }
+
+  async search(
+    index: MemoryCollection,
+    wanted: PassageQuery,
+  ): Promise<Result<readonly FoundPassage[]>> {
+    const { backend, vectors } = this.#parts;
+    const { query = '', where = {}, limit = LIMIT } = wanted;
+    const { mode = query === '' ? 'vector' : 'hybrid' } = wanted;
+    const [sample] = await backend.list(index, { limit: 1 });
+    if (!sample) return success([]);
+    const expected = suppliedLength(sample);
+    if ((wanted.vector || mode === 'vector') && wanted.vector?.length !== expected)
+      return wrongVector(wanted.vector?.length, expected);
+
+    const filter = { metadata: where, limit };
+    let vector = wanted.vector && mode !== 'keyword' ? supplied(wanted.vector) : undefined;
+    if (mode === 'vector') {
+      vector ??= valueIn(await vectors.of(index, [query]))[0];
+      return success((vector ? await backend.nearest(index, vector, filter) : []).map(foundOf));
+    }
+    if (mode === 'hybrid' && expected === undefined)
+      vector = await vectors.ifAvailable(index, query);
+    const found = await hybridSearch(backend, index, { text: query, vector }, filter);
+    return success(found.slice(0, limit).map(foundOf));
+  }
+
+  /** Returns the number of documents that were deleted. */
+  async unindex(index: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {
+    const { backend } = this.#parts;
+    const found = await backend.list(index, ids === 'all' ? {} : { documents: ids });
+    await deleteEntries(backend, index, found);
+    return success(new Set(found.map(({ entry }) => entry.document)).size);
+  }
+
+  /** Returns the most recently changed documents first. */
+  async documents(
+    index: MemoryCollection,
+    limit: number,
+  ): Promise<Result<readonly IndexedDocument[]>> {
+    const newest = (await this.#parts.backend.list(index, {}))
+      .map(({ entry }) => entry)
+      .sort((a, b) => b.atMs - a.atMs);
+    const groups = [...Map.groupBy(newest, ({ document = '' }) => document)].slice(0, limit);
+    return success(
+      groups.map(([id, entries]) => {
+        const { atMs, metadata } = entries[0] as MemoryEntry;
+        return { id, passages: entries.length, atMs, ...(metadata && { metadata }) };
+      }),
+    );
+  }
+}
+
+const entryOf = ({ id, text, part = 0, metadata }: Passage, atMs: number): MemoryEntry => ({
+  id: `${hash('sha256', JSON.stringify(id)).slice(0, 32)}-${part}`,
+  text,
+  atMs,
+  document: id,
+  part,
+  ...(metadata && { metadata: { ...metadata } }),
+});
+
+const foundOf = ({ entry, score }: Scored): FoundPassage => {
+  const { document = '', part = 0, text, metadata } = entry;
+  return { id: document, part, score, excerpt: text, ...(metadata && { metadata }) };
+};
+
+const supplied = (values: readonly number[]): MemoryVector => ({
+  embedder: CALLER_EMBEDDER,
+  values,
+});
+
+/** Returns the length of an entry's vector, or undefined if the node embeds the entry itself. */
+const suppliedLength = ({ embedder, dimensions }: StoredMemoryEntry): number | undefined =>
+  embedder === CALLER_EMBEDDER ? dimensions : undefined;
+
+const wrongVector = (found: number | undefined, expected: number | undefined): Result<never> =>
+  failure('ARGUMENT_INVALID', {
+    argument: 'vector',
+    found: found === undefined ? 'none' : `${found} dimensions`,
+    expected:
+      expected === undefined
+        ? 'none, because the node embeds the passages of this index'
+        : `${expected} dimensions, like the other vectors of this index`,
+  });
+
+const FULL = failure('ARGUMENT_INVALID', {
+  argument: 'passages',
+  found: 'new passages',
+  expected: `at most ${LIMITS.indexPassages} passages per index; remove some documents, or use another index`,
+});
