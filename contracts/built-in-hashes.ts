@@ -41,7 +41,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     'e9aafd2581037e10545114b3379fee65507bf7d9a918038be696c66b44d402bb',
     '81f7459cfefa381471f3453e6c6b2dcf1d95e0b49c3a93def4d87dc04cc6bc91',
   ],
-  'index_add@1.0.0': ['2e3fd7f7a3e700958dd7eb7e0eee011f5f052e4bbbbe7ad16c98e6ffc9b27e83'],
+  'index_add@1.0.0': ['2457e8755163c00b81909aa3966015e2868479abec7034ce784fc4e4e3ddb5b3'],
   'index_remove@1.0.0': ['4360775848b0d49619be9efc82595a1c6236cd8b210df72dcb634b21a37e95f6'],
   'json_transform@1.0.0': [
     'b7afff7588f929f67fb5dd78809d238dff80642fb2485db86b0c60c2308163de', // 10e3ca1

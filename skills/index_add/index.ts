@@ -22,8 +22,6 @@ interface Output {
   skipped: string[];
 }
 
-/** A character takes up to three bytes, and a host call carries at most 1 MiB. */
-const BATCH_CHARACTERS = 300_000;
 const PROGRESS_LINES_MAX = 100;
 /** A passage ends at the best of these in its second half: a paragraph, a sentence or a word. */
 const BREAKS = [/^[\s\S]*\n[^\S\n]*\n/, /^[\s\S]*(?:[.!?]\s|[。！？\n])/, /^[\s\S]*\s/];
@@ -52,7 +50,8 @@ export default async function indexAdd(
   }
   const all = [...byId.values()].flat();
   let [done, logged, unchanged] = [0, 0, 0];
-  for (const passages of batchesOf(all, batchSize)) {
+  while (done < all.length) {
+    const passages = all.slice(done, done + batchSize);
     unchanged += (await ctx.memory.index({ agent: index, passages })).unchanged;
     done += passages.length;
     if (done < all.length && done - logged >= all.length / PROGRESS_LINES_MAX) {
@@ -77,19 +76,4 @@ function split(text: string, most: number): string[] {
     at += length;
   }
   return [...passages, text.slice(at).trim()];
-}
-
-function* batchesOf(passages: Passage[], size: number): Generator<Passage[]> {
-  let batch: Passage[] = [];
-  let characters = 0;
-  for (const passage of passages) {
-    const { length } = JSON.stringify(passage);
-    if (batch.length === size || characters + length > BATCH_CHARACTERS) {
-      yield batch;
-      [batch, characters] = [[], 0];
-    }
-    batch.push(passage);
-    characters += length;
-  }
-  if (batch.length > 0) yield batch;
 }

@@ -23,6 +23,11 @@ const count = () => ok(['run', 'keep_count', '--yes', '--input', '"tea"']);
 const FACT = 'The harbour closes on Monday.';
 const remember = (text: string, at: string) =>
   skein(['run', 'remember', '--yes', '--input', JSON.stringify({ agent: 'clerk', text })], at);
+async function addDocument(id: string, text: string, at: string): Promise<void> {
+  const input = JSON.stringify({ index: 'notes', documents: [{ id, text }] });
+  const { code, stderr } = await skein(['run', 'index_add', '--yes', '--input', input], at);
+  expect(code, stderr).toBe(0);
+}
 const take = () => ok(['actors', 'ask', 'limiter', 'k', 'take', '{"perMinute":1}']);
 
 withNats.describe('the data directory of a single node', { timeout: 240_000 }, () => {
@@ -33,6 +38,7 @@ withNats.describe('the data directory of a single node', { timeout: 240_000 }, (
     expect(await count()).toBe('1');
     expect(await take()).toBe('true');
     expect((await remember(FACT, data.path)).code).toBe(0);
+    await addDocument('port', FACT, data.path);
     const plan = join(data.path, 'nap.yaml');
     writeFileSync(plan, NAP);
     const run = /^run-\w+/.exec(await ok(['run', plan, '--detach', '--yes']))?.[0] ?? '';
@@ -55,6 +61,16 @@ withNats.describe('the data directory of a single node', { timeout: 240_000 }, (
     await until('n2 has the fact that was stored on n1', async () =>
       /Gulls/.test((await skein(['memory', 'clerk'], n2)).stdout),
     );
+    await addDocument('birds', 'Gulls are no pets.', n1);
+    await until('n2 finds the document that was added on n1', async () =>
+      /^birds /.test((await skein(['memory', '--index', 'notes', 'gulls'], n2)).stdout),
+    );
+    expect(await ok(['memory', '--index'])).toMatch(/^notes +2 passages$/);
+    expect(await ok(['memory', '--index', 'notes'])).toMatch(
+      /^birds +1 passage.*\nport +1 passage/,
+    );
+    expect(await ok(['memory', '--index', 'notes', '--forget-all'])).toContain('2 documents');
+    expect(await ok(['memory', '--index'])).toBe('There are no indexes.');
     group.up.kill('SIGINT');
     await group.ended;
   });

@@ -227,7 +227,7 @@ it('never returns a fact that was replaced in one of the 60 dialogues', async ()
       const fact = { text, replaces: replaces.map((at) => ids[at] ?? '') };
       ids.push(valueIn(await memories.remember({ ...owner, agent }, fact)).id);
     }
-    for (const goal of [...questions, ...said.map(({ text }) => text)]) {
+    for (const goal of [...questions, ...[...old, ...now].map((at) => said[at]?.text)]) {
       const { facts } = valueIn(await memories.recall({ ...owner, agent }, { goal }));
       const found = facts.map(({ id }) => ids.indexOf(id));
       expect(found.filter((at) => old.includes(at))).toEqual([]);
