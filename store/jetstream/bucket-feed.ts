@@ -44,6 +44,8 @@ export interface FeedOptions {
 const POLL_MS = 1_000;
 /** How many messages are fetched concurrently. */
 const READ_CONCURRENCY = 256;
+/** How many messages of a snapshot are delivered before yielding to the event loop. */
+const DELIVERY_BATCH_SIZE = 1_000;
 
 /** Shares one subscription among all followers of a bucket on one connection. */
 export class BucketFeed {
@@ -83,7 +85,7 @@ export class BucketFeed {
     { prefix }: FollowOptions,
     live: LiveWrites,
   ): Promise<void> {
-    const { jsm, bucket } = this.#options;
+    const { jsm, bucket, timers } = this.#options;
     try {
       const { state } = await jsm.streams.info(bucket.stream, { subjects_filter: `${prefix}>` });
       const found: BucketMessage[] = [];
@@ -95,7 +97,7 @@ export class BucketFeed {
         });
         await Promise.all(requests);
       }
-      follower.begin(found, state.last_seq);
+      await follower.begin(found, state.last_seq, timers);
       follower.reached(live.last);
     } catch (thrown) {
       live.remove(follower);
@@ -133,14 +135,19 @@ class Follower {
   }
 
   /** Delivers the snapshot. `last` is the bucket's last sequence when its keys were listed. */
-  begin(found: readonly BucketMessage[], last: number): void {
+  async begin(found: readonly BucketMessage[], last: number, timers: Timers): Promise<void> {
+    const before = found.filter(({ seq }) => seq <= this.#from).sort((a, b) => a.seq - b.seq);
+    for (const [at, message] of before.entries()) {
+      if (at > 0 && at % DELIVERY_BATCH_SIZE === 0)
+        await new Promise<void>((resolve) => timers.immediate(resolve));
+      if (this.hasEnded) return;
+      this.#options.onMessage(message);
+    }
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;
     // A key written during the snapshot is delivered when its live write arrives.
     this.#caughtUpAt = found.reduce((most, { seq }) => Math.max(most, seq), last);
-    const before = found.filter(({ seq }) => seq <= this.#from);
-    for (const message of [...before.sort((a, b) => a.seq - b.seq), ...waiting])
-      this.receive(message);
+    for (const message of waiting) this.receive(message);
   }
 
   /** Records that all writes up to `seq` have arrived. */

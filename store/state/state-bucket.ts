@@ -87,7 +87,8 @@ export class StateBucket {
   }
 
   keys(prefix: string): readonly string[] {
-    return this.entries(prefix)
+    return [...this.#last.values()]
+      .filter(({ key, text }) => text !== undefined && key.startsWith(prefix))
       .map(({ key }) => key)
       .sort();
   }

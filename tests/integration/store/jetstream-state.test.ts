@@ -17,6 +17,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 import { dialTest, openTestState } from '../../support/jetstream.ts';
 import { pauseProcess } from '../../support/processes.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -233,6 +234,31 @@ withNats.describe('a shared state bucket', () => {
       ['end', true],
     ]);
   });
+
+  it(
+    'yields to the event loop while it delivers many entries, and keeps their order',
+    FULL,
+    async () => {
+      const state = await openTestState(await dial(await start(await folder())), 'large');
+      for (let first = 0; first < 1_200; first += 100)
+        await Promise.all(Array.from({ length: 100 }, (_, at) => state.put(`k${first + at}`, at)));
+      const revisions: number[] = [];
+      let seenAtYield = 0;
+      valueIn(
+        state.watch('', (change) => {
+          if (change.kind === 'entry') revisions.push(change.revision);
+          if (change.kind !== 'begin') return;
+          void state.put('later', 1);
+          setImmediate(() => {
+            seenAtYield = revisions.length;
+          });
+        }),
+      );
+      await until('all entries have arrived', () => revisions.length === 1_201);
+      expect(revisions).toEqual(revisions.map((_, at) => at + 1));
+      expect(seenAtYield).toBeLessThan(1_200);
+    },
+  );
 
   it('is recreated after it has been deleted', async () => {
     const nats = await dial(await start(await folder()));
