@@ -172,27 +172,25 @@ export const EffectsFileSchema = Type.Object(
     memory: Type.Optional(
       Type.Object(
         {
-          embeddings: Type.Optional(
-            Type.String({
-              minLength: 1,
-              description:
-                'The embedding model under `llm` that is used to search memories and indexes.',
-            }),
-          ),
-          backend: Type.Optional(
-            Type.String({
-              minLength: 1,
-              description:
-                'Where memories and indexes are stored: `default`, `in-memory`, or a name in the node option `memoryBackends`.',
-            }),
-          ),
+          embeddings: Type.String({
+            minLength: 1,
+            description:
+              'The embedding model under `llm` that is used to search memories and indexes.',
+          }),
         },
         {
           ...closed,
           description:
-            'How memories and indexes are stored and searched. Default: by keywords and built-in English embeddings.',
+            'How memories are searched. Default: by keywords and built-in English embeddings.',
         },
       ),
+    ),
+    memoryBackend: Type.Optional(
+      Type.String({
+        minLength: 1,
+        description:
+          'Where memories and indexes are stored: `default`, `in-memory`, or a name in the node option `memoryBackends`.',
+      }),
     ),
   },
   { ...closed, $id: 'https://skein.dev/schemas/effects.json', title: 'Effects' },

@@ -39,6 +39,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     notify: optionsOfSchema(notify),
     llm: optionsOfSchema(llm),
     memory: optionsOfSchema(memory),
+    memoryBackend: true,
   }),
   memoryBackends: true,
   actorGrants: optionsOfSchema(GrantSchema),

@@ -109,8 +109,10 @@ export interface EffectSettings {
   readonly notify?: EffectsFile['notify'];
   /** The language models that skills may call. */
   readonly llm?: EffectsFile['llm'];
-  /** The backend and the embedding model of agent memory and indexes. */
+  /** The embedding model with which agent memory and indexes are searched. */
   readonly memory?: EffectsFile['memory'];
+  /** Where they are stored: `default`, `in-memory`, or a name in the option `memoryBackends`. */
+  readonly memoryBackend?: string;
 }
 
 /** The timing of a node's lease, and whether the shared state can lose it. */
@@ -219,7 +221,7 @@ export interface NodeOptions {
   /** The secrets and external services that skills can be granted. */
   readonly effects?: EffectSettings;
   /**
-   * This program's own stores for agent memory and indexes, by name. `effects.memory.backend` selects
+   * This program's own stores for agent memory and indexes, by name. `effects.memoryBackend` selects
    * one. Every node of a cluster needs the same ones. The node does not close them.
    */
   readonly memoryBackends?: Readonly<Record<string, MemoryBackend>>;

@@ -67,10 +67,10 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
       expected: 'only one of them, because each defines the members of the cluster',
     });
   const backends = ['default', 'in-memory', ...Object.keys(options.memoryBackends ?? {})];
-  const backend = options.effects?.memory?.backend;
+  const backend = options.effects?.memoryBackend;
   if (backend !== undefined && !backends.includes(backend))
     return failure('ARGUMENT_INVALID', {
-      argument: 'effects.memory.backend',
+      argument: 'effects.memoryBackend',
       found: backend,
       expected: `one of ${backends.join(', ')}`,
     });

@@ -41,9 +41,6 @@ const EAST = { embedder: CALLER_EMBEDDER, values: [2, 0, 0] };
 /**
  * Tests an implementation of `MemoryBackend`, and rejects with `ExpectationFailed` at the first rule
  * that it breaks. It writes to tenants named `backend-check…`, and deletes its entries if it passes.
- *
- * @example
- * test('the backend keeps its contract', () => checkMemoryBackend(new PostgresBackend(url)));
  */
 export async function checkMemoryBackend(backend: MemoryBackend): Promise<void> {
   const first = (await backend.put(MINE, TEA, { vector: EAST })) ?? Number.NaN;

@@ -11,7 +11,7 @@ import { spentOn, withTenantQuotas } from './tenant-quotas.ts';
 export const feature: FeatureModule = {
   openFakeMemory: fakeMemory,
   attach: ({ node, options, ports, values, metrics, cluster, tenants, secrets }) => {
-    const { llm = {}, memory } = options.effects ?? {};
+    const { llm = {} } = options.effects ?? {};
     const { clock, timers, http } = ports;
     const texts = openTextWork();
     const onUse = tokenCounter(metrics);
@@ -26,7 +26,6 @@ export const feature: FeatureModule = {
       log: node.system.log,
       models,
       texts,
-      settings: memory,
     });
     return {
       hooks: { models, memories, modelSpend: (day) => spentOn(day, values) },

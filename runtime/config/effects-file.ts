@@ -35,7 +35,7 @@ export async function readEffects(file: string): Promise<Result<EffectSettings>>
   if (!effects.ok) return effects;
   const { secrets, ...rest } = effects.value;
   const { memory, llm = {} } = rest;
-  if (memory?.embeddings !== undefined && !Object.hasOwn(llm, memory.embeddings)) {
+  if (memory && !Object.hasOwn(llm, memory.embeddings)) {
     const expected = `a model name under llm: ${Object.keys(llm).join(', ') || 'none is configured'}`;
     const mismatch = { pointer: '/memory/embeddings', found: memory.embeddings, expected };
     return failure('CONFIG_INVALID', { file, ...mismatch });

@@ -69,6 +69,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'cli/authoring/pack.ts': 'lists it among the globals that a skill may use',
       'cli/authoring/type-check.ts': 'declares its types as text',
       'contracts/skill.ts': 'mentions it in a description',
+      'features/ai/memory/dot-products.ts':
+        'a fixed module without imports that multiplies vectors',
       'skills/file_parse/packages.d.ts': 'declares its types',
       'skills/file_parse/pictures.ts': 'is skill code, which runs in the sandbox',
     },

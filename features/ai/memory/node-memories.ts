@@ -13,7 +13,7 @@ import {
   type SharedState,
   success,
 } from '../../../contracts/index.ts';
-import type { Cluster, EffectSettings, MemoriesApi, NodeOptions } from '../../../runtime/index.ts';
+import type { Cluster, MemoriesApi, NodeOptions } from '../../../runtime/index.ts';
 import type { Models } from '../../../sandbox/index.ts';
 import { memoryState, openSqliteState } from '../../../store/index.ts';
 import { embeddingResult } from '../models/embedding-result.ts';
@@ -24,12 +24,11 @@ import type { TextWork } from './text-work.ts';
 
 export interface NodeMemoriesParts {
   readonly cluster: Pick<Cluster, 'openState'> | undefined;
-  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal' | 'memoryBackends'>;
+  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal' | 'effects' | 'memoryBackends'>;
   readonly ports: Ports;
   readonly log: Log;
   readonly models: Pick<Models, 'embed'>;
   readonly texts: TextWork;
-  readonly settings: EffectSettings['memory'];
 }
 
 /** Opens no storage until an agent uses its memory. */
@@ -39,8 +38,8 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
   readonly begin: () => void;
   readonly close: () => Promise<void>;
 } {
-  const { options, ports, cluster, log, settings, models, texts } = parts;
-  const { backend: name = 'default', embeddings } = settings ?? {};
+  const { options, ports, cluster, log, models, texts } = parts;
+  const { memoryBackend: name = 'default', memory } = options.effects ?? {};
   const builtIn = new StateBackend(async () => {
     if (name === 'in-memory') return success(memoryState(LIMITS.largeStateBytes));
     if (!cluster) return openStandalone(parts);
@@ -54,7 +53,8 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
     clock: ports.clock,
     log,
     count: texts.count,
-    embedder: embeddings === undefined ? texts.embedder : embedderOf(embeddings, models),
+    embedder:
+      memory?.embeddings === undefined ? texts.embedder : embedderOf(memory.embeddings, models),
   });
   const begin = (): void => {
     const hasLocalFile = fs.existsSync(join(options.dataDir, MEMORIES_FILE));

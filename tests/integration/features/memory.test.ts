@@ -130,7 +130,7 @@ it(
         threads: 1,
         log: { level: 'silent', format: 'json' },
         memoryBackends: { mine },
-        effects: { memory: { backend } },
+        effects: { memoryBackend: backend },
       });
     expect(await start('mien')).toMatchObject({
       error: { code: 'ARGUMENT_INVALID', message: expect.stringContaining('in-memory, mine') },

@@ -52,7 +52,7 @@ describe('the catalog', () => {
     expect(
       skills.every((skill) => skill.ok && /^[0-9a-f]{64}$/.test(skill.value.contentHash)),
     ).toBe(true);
-    expect(skills).toHaveLength(17);
+    expect(skills).toHaveLength(19);
   });
 });
 
