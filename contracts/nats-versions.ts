@@ -6,6 +6,8 @@ export const NATS_VERSIONS = {
   safePurge: '2.9.18',
   /** Earlier servers can accept two competing conditional writes to a replicated stream (#4320). */
   atomicWrites: '2.9.21',
+  /** Earlier servers misread the files of 2.10 and newer, and so corrupt their streams. */
+  readsNewerStorage: '2.9.22',
   /** Has the setting `sync_interval`. */
   syncInterval: '2.10.0',
   /** Can start a replicated stream at a given sequence, as a restore does. */

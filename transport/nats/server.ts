@@ -29,6 +29,7 @@ import {
 import { backoffDelayMs } from '../backoff.ts';
 import type { MemberLine } from '../identity/member-keys.ts';
 import { keyText, nodeKeyOf } from '../identity/node-key.ts';
+import { refuseDowngrade } from './downgrade.ts';
 import { lastPort, writeServerConfig, writeUsers } from './server-config.ts';
 import { type SlowConsumerCount, SlowConsumers } from './slow-consumers.ts';
 import type { ServerAccess } from './users.ts';
@@ -100,6 +101,8 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
   const { dataDir, access, clock, log } = options;
   try {
     makeFolder(dataDir);
+    const tooOld = await refuseDowngrade(options.program, dataDir);
+    if (tooOld) return tooOld;
     if (access) writeUsers(dataDir, access);
     const last = options.port ?? (await lastPort(dataDir));
     const { file, isKept } = await writeServerConfig({ dataDir, port: last ?? -1, access });

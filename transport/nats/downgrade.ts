@@ -1,0 +1,25 @@
+/** Keeps an old nats-server away from JetStream files that it would corrupt. */
+import { globSync } from 'node:fs';
+import { type Failure, failure, NATS_VERSIONS } from '../../contracts/index.ts';
+import { runProgram } from '../../host/index.ts';
+import { isNatsOlder } from './versions.ts';
+
+/** Only nats-server 2.10 and newer write this file. */
+const NEWER_STORAGE = 'jetstream/jetstream/*/streams/*/msgs/index.db';
+const VERSION_MS = 10_000;
+
+/**
+ * Returns NATS_FAILED if `program` is too old for the files in `dataDir`. That happens unnoticed
+ * when another `PATH` finds another server.
+ */
+export async function refuseDowngrade(
+  program: string,
+  dataDir: string,
+): Promise<Failure | undefined> {
+  if (globSync(NEWER_STORAGE, { cwd: dataDir }).length === 0) return undefined;
+  const run = { file: program, args: ['--version'], cwd: '.', timeoutMs: VERSION_MS };
+  const [version = ''] = /\d+\.\d+\.\d+/.exec((await runProgram(run)).output) ?? [];
+  if (!isNatsOlder(version, NATS_VERSIONS.readsNewerStorage)) return undefined;
+  const reason = `${program} is version ${version}, which would corrupt the data that a newer nats-server has written to ${dataDir}; put that server first on the PATH`;
+  return failure('NATS_FAILED', { reason });
+}
