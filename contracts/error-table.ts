@@ -522,7 +522,7 @@ export const ERROR_TABLE = {
     'retryable',
   )<{ skill: string; reason: string }>(
     (d) => `no other node can run ${d.skill}: ${d.reason}`,
-    'Check `skein status`: another node must be ready, have the skill, and match the step’s labels. Run `skein skills ls` on that node’s data directory: a published skill runs there only if its own trusted-signers.yaml lists the signer. `skein audit --denied` shows nodes that were skipped because of a rate limit, too little collateral, or an earlier wrong result.',
+    'For a step with `place: { worker: true }`, check `skein workers`. For any other, check `skein status`: another node must be ready, have the skill, and match the step’s labels. Run `skein skills ls` on that node’s data directory: a published skill runs there only if its own trusted-signers.yaml lists the signer. `skein audit --denied` shows nodes that were skipped because of a rate limit, too little collateral, or an earlier wrong result.',
   ),
   DELEGATION_UNKNOWN: runError<{ skill: string; node: string; reason: string }>(
     (d) =>

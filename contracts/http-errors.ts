@@ -40,7 +40,7 @@ export const HTTP_ERRORS = {
   ),
   WORKER_REFUSED: denied<{ reason: string }>(
     (d) => `the cluster refused this worker: ${d.reason}`,
-    'If no seat is free, try again when the next cohort has opened. If the hello is invalid, install the release of Skein that the cluster runs.',
+    'Trying again will not help until the cluster changes. Pass the message on to its operator.',
   ),
   QUOTA_EXCEEDED: row(
     'input',

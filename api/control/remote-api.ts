@@ -32,6 +32,19 @@ export interface SendOptions {
 }
 
 const CONNECT_MS = 10_000;
+/** Explains the usual mistakes. The patterns match the scheme, the error's code and its message. */
+const HINTS: readonly (readonly [RegExp, (message: string) => string])[] = [
+  [/ EPROTO .*wrong version number/, () => 'it does not use TLS; try http://'],
+  [/^http ECONNRESET socket hang up/, (message) => `${message}; if it uses TLS, try https://`],
+  [
+    /certificate required/,
+    () => 'it requires a client certificate; set SKEIN_CLIENT_CERT and SKEIN_CLIENT_KEY',
+  ],
+  [
+    / (UNABLE_TO_VERIFY_LEAF_SIGNATURE|\w*SELF_SIGNED_CERT)/,
+    (message) => `${message.split(';', 1)}; set SKEIN_CA_FILE to the certificate of its authority`,
+  ],
+];
 
 /** Sends requests with an API key. */
 export class RemoteApi {
@@ -84,10 +97,9 @@ export class RemoteApi {
   /** Returns API_UNREACHABLE for an error of the connection. */
   failureOfThrown(thrown: unknown): Failure {
     const { code, message } = thrown as NodeJS.ErrnoException;
-    const isPlain = code === 'EPROTO' && message.includes('wrong version number');
-    return this.unreachable(
-      isPlain ? 'it does not use TLS; try http://' : message || reasonOf(thrown),
-    );
+    const text = `${this.url.split(':', 1)} ${code} ${message}`;
+    const hint = HINTS.find(([pattern]) => pattern.test(text))?.[1];
+    return this.unreachable(hint?.(message) ?? (message || reasonOf(thrown)));
   }
 
   unreachable(reason: string): Failure {

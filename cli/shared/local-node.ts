@@ -34,6 +34,8 @@ export interface LocalNodeOptions
   readonly isMember?: boolean;
   /** Ctrl-C is the command's normal end, so the process does not exit when the node has closed. */
   readonly endsByInterrupt?: boolean;
+  /** SIGTERM closes the node without a drain. */
+  readonly skipsDrain?: boolean;
   /** Awaited after Ctrl-C, before the node closes, so that a run can finish its compensation. */
   readonly beforeClose?: (() => Promise<unknown>) | undefined;
   /** Ignores SIGINT, which a terminal sends to the whole group and only the supervisor handles. */
@@ -74,7 +76,8 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
       Promise.resolve()
         .then(() => options.beforeClose?.())
         .then(close, close);
-    const closed = signal === 'SIGTERM' ? drainAndClose(node) : interrupted();
+    const closed =
+      signal === 'SIGTERM' && !options.skipsDrain ? drainAndClose(node) : interrupted();
     if (signal === 'SIGINT') printNote('Stopping. Press Ctrl-C again to stop immediately.');
     if (!options.endsByInterrupt) void closed.then(() => process.exit(code));
   };

@@ -14,12 +14,12 @@ const LOOPBACK = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 const TLS_VARIABLES = { ca: 'SKEIN_CA_FILE', cert: 'SKEIN_CLIENT_CERT', key: 'SKEIN_CLIENT_KEY' };
 
 /** @throws SkeinException with ARGUMENT_INVALID or FILE_UNREADABLE */
-export function openRemote({ url: given, keyFile }: RemoteOptions): RemoteApi {
+export function openRemote({ url: given, keyFile }: RemoteOptions, argument = '--url'): RemoteApi {
   const url = URL.parse(given);
   if (url?.username || url?.password)
-    refuse('--url', 'a URL with credentials', 'the API key in SKEIN_API_KEY or --key-file');
+    refuse(argument, 'a URL with credentials', 'the API key in SKEIN_API_KEY or --key-file');
   if (!url || !/^https?:$/.test(url.protocol) || url.search || url.hash)
-    return refuse('--url', given.slice(0, 100), 'a URL such as https://skein.example.com:7420');
+    return refuse(argument, given.slice(0, 100), 'a URL such as https://skein.example.com:7420');
   const key = (keyFile === undefined ? process.env.SKEIN_API_KEY : read(keyFile))?.trim() ?? '';
   if (!/^[!-~]+$/.test(key))
     refuse(

@@ -33,16 +33,16 @@ export async function checkedWork(
     : { outcome: 'doubted', reason: judged.error.message };
 }
 
-/** The verifiers are free workers that could have been given the call itself. */
+/** The verifiers are workers that could have been given the call itself. A vote goes ahead of queued calls. */
 function verifiersOf(parts: SlotParts, call: Dispatch, job: GuardedJob): Verifiers {
   const { system, scheduler } = parts;
-  let free: readonly ConnectedWorker[] = [];
+  let able: readonly ConnectedWorker[] = [];
   const candidates = (): readonly NodeId[] => {
-    free = scheduler.free(call.demand);
-    return free.map(({ node }) => node);
+    able = scheduler.available(call.demand);
+    return able.map(({ node }) => node);
   };
   const ask: Verifiers['ask'] = async (node, { tape, resources }) => {
-    const worker = free.find((each) => each.node === node);
+    const worker = able.find((each) => each.node === node);
     if (!worker) return undefined;
     scheduler.take(worker);
     const slot = await Slot.reserve(parts, call, worker);

@@ -11,6 +11,7 @@ import {
   type WorkerCall,
 } from '../../actors/index.ts';
 import { failure, LIMITS, type SkeinError } from '../../contracts/index.ts';
+import { recordPause } from '../../kernel/index.ts';
 import { checkedWork } from './checked-work.ts';
 import type { ConnectedWorker } from './protocol.ts';
 import type { Applicant } from './scheduler.ts';
@@ -86,7 +87,9 @@ export class Dispatcher {
       const isLast =
         losses === LOSSES_MAX || (losses > 0 && scheduler.available(demand).length === 0);
       if (isLast || !mayLeave()) return call.here();
+      const sinceMs = system.clock.wallMs();
       const worker = await scheduler.acquire(applicant);
+      recordPause(call.trace, 'for a worker', sinceMs, system.clock.wallMs());
       if (!worker) break;
       const slot = await Slot.reserve(this.#parts, call, worker);
       if (!slot) {

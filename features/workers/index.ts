@@ -9,7 +9,7 @@ import {
   type skillPoolActor,
   type WorkerDelegation,
 } from '../../actors/index.ts';
-import { success } from '../../contracts/index.ts';
+import { failure, success } from '../../contracts/index.ts';
 import { groupDirOf } from '../../data-directory/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import type { FeatureContext, FeatureModule, WorkersApi } from '../../runtime/index.ts';
@@ -30,7 +30,13 @@ export interface NodeWorkers extends WorkerDelegation, WorkersApi {
   createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): WorkerClient;
 }
 
-const NO_CLUSTER = 'the node is in no cluster; start it with `skein up`';
+const NO_CLUSTER =
+  'the node is in no cluster; its operator must start it with `skein up --nodes 1`';
+const NO_LIST = failure('ARGUMENT_INVALID', {
+  argument: '--data',
+  found: 'a node that is in no cluster, such as a worker',
+  expected: 'the data directory of a cluster, as `skein up --nodes 1` starts one',
+});
 
 export const feature: FeatureModule = {
   attach: (context) => {
@@ -82,7 +88,7 @@ export const feature: FeatureModule = {
       memberGone: (member) => directory.memberGone(member),
       answer: (member, request) => answerMember({ system, hub }, member, request),
       accept: (stream, origin) => hub.accept(stream, Object.fromEntries(origin) as Origin),
-      list: async () => success(await directory.list()),
+      list: async () => (membership ? success(await directory.list()) : NO_LIST),
       createWorker: (options) => workerOf(context, options),
     };
     const stop = (): void => {
@@ -117,7 +123,8 @@ function workerOf(
     },
     sign: (keeper, task, execution) => delegationGuard().sign(keeper, task, execution),
     limits: options.policy,
-    onCall,
+    // A call that the stop has interrupted has not failed.
+    onCall: (execution) => stopping.aborted || onCall?.(execution),
   });
   const worker = new WorkerClient(
     { ports: system, key, answer: (order) => executor.answer(order) },

@@ -75,11 +75,6 @@ export class Scheduler {
     return promise;
   }
 
-  /** Returns the workers that could start a call now. */
-  free(demand: Demand): readonly ConnectedWorker[] {
-    return this.available(demand).filter((worker) => this.#loadOf(worker) < 1);
-  }
-
   suspensionsOf({ skill }: Demand): Suspensions {
     const suspensions = this.#suspensions.get(skill) ?? new Suspensions(this.#ports);
     keepNewest(this.#suspensions, skill, suspensions, SKILLS_MAX);
@@ -143,7 +138,8 @@ export class Scheduler {
   #choose(demand: Demand): ConnectedWorker | undefined {
     const anyOf = <T>(all: readonly T[]): T | undefined =>
       all[Math.floor(this.#ports.random.next() * all.length)];
-    const byOperator = Map.groupBy(this.free(demand), ({ operator }) => operator);
+    const free = this.available(demand).filter((worker) => this.#loadOf(worker) < 1);
+    const byOperator = Map.groupBy(free, ({ operator }) => operator);
     const workers = anyOf([...byOperator.values()]) ?? [];
     const least = workers.reduce((load, worker) => Math.min(load, this.#loadOf(worker)), 1);
     return anyOf(workers.filter((worker) => this.#loadOf(worker) === least));

@@ -137,10 +137,11 @@ export class WorkerLink {
 }
 
 function verified(hello: Hello | string, challenge: string): Hello | string {
-  if (typeof hello === 'string') return `the hello is invalid (${hello})`;
+  if (typeof hello === 'string')
+    return `its release of Skein may not match the cluster's (${hello})`;
   const key = parseKeyText(hello.key);
   const signature = Buffer.from(hello.signature, 'base64url');
   return key && isSignedBy(key, signedBytesOf(challenge), signature)
     ? hello
-    : 'the hello is not signed with the key that it names';
+    : 'it has not proved that it holds its key';
 }

@@ -191,7 +191,7 @@ export async function findSkills(
       continue;
     }
     if (step.place && !findElsewhere) {
-      const reason = `step ${step.id} sets \`place\`, but this node is not in a cluster`;
+      const reason = `step ${step.id} sets \`place\`, but this node is not in a cluster; start it with \`skein up --nodes 1\``;
       return failure('DELEGATION_FAILED', { skill: step.skill, reason });
     }
     const held = await findSkill(step.skill, folder, registry);

@@ -202,7 +202,9 @@ export class CallTargets {
     if (verify && (sandbox === false || !isHeldHere(skill)))
       return refuse('verification needs a sandboxed skill that this node has');
     if (place && !this.#run.args.lookup.findElsewhere)
-      return refuse('the call sets `place`, but this node is not in a cluster');
+      return refuse(
+        'the call sets `place`, but this node is not in a cluster; start it with `skein up --nodes 1`',
+      );
     const wanted = this.#keyOf(target);
     this.pin(wanted, skill);
     return success({ skill, input, wanted });

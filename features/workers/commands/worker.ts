@@ -10,7 +10,9 @@ import {
   reportError,
 } from '../../../cli/shared/output.ts';
 import { openRemote } from '../../../cli/shared/remote-options.ts';
-import { counted, printable, type Settings, success } from '../../../contracts/index.ts';
+import { isInCluster } from '../../../cluster/index.ts';
+import { counted, failure, printable, type Settings, success } from '../../../contracts/index.ts';
+import { groupDirOf } from '../../../data-directory/index.ts';
 import { realPorts, VERSION } from '../../../host/index.ts';
 import type { NodeWorkers } from '../index.ts';
 import { SLOTS_MAX } from '../protocol.ts';
@@ -24,15 +26,26 @@ export interface WorkerCommandOptions extends GlobalOptions, Settings {
 
 /** Progress is printed at most this often, and only if there were calls. */
 const PROGRESS_MS = 10_000;
+const ERROR_CHARACTERS = 300;
+const KEY_ADVICE =
+  "Ask the cluster's operator for a key from `skein keys create NAME --role worker`.";
 
 export async function workerCommand(url: string, options: WorkerCommandOptions): Promise<number> {
   const { data, json, keyFile, label: labels = {} } = options;
   const { concurrency: slots = Math.min(availableParallelism(), SLOTS_MAX) } = options;
-  const api = openRemote({ url, keyFile });
+  const api = openRemote({ url, keyFile }, 'url');
+  if (isInCluster(data) || groupDirOf(data) !== undefined) {
+    const [found, expected] = [`${data}, which belongs to a cluster`, 'a directory of its own'];
+    return reportError(
+      failure('ARGUMENT_INVALID', { argument: '--data', found, expected }).error,
+      json,
+    );
+  }
   const started = await startLocalNode({
     dataDir: data,
     settings: { ...settingsAmong(options), threads: 1, slots },
     endsByInterrupt: true,
+    skipsDrain: true,
     keepsRules: true,
     // Runs that the directory has from other commands are none of a worker's business.
     resumesRuns: false,
@@ -47,11 +60,17 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
   const report = (event: object, line: string): void =>
     json ? printJson(event) : printLine(printable(line));
   const calls = { succeeded: 0, failed: 0 };
+  let lastError: string | undefined;
   let isProgressDue = false;
   const reportCalls = (): void => {
     isProgressDue = false;
     const { succeeded, failed } = calls;
-    report({ calls }, `${counted(succeeded + failed, 'call')} so far, of which ${failed} failed.`);
+    const why = lastError === undefined ? '' : ` Last error: ${lastError}`;
+    report(
+      { calls, lastError },
+      `${counted(succeeded + failed, 'call')} so far, of which ${failed} failed.${why}`,
+    );
+    lastError = undefined;
   };
   const worker = (node.workers as NodeWorkers).createWorker({
     slots,
@@ -70,6 +89,7 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
       ),
     onCall: ({ result }) => {
       calls[result.ok ? 'succeeded' : 'failed']++;
+      if (!result.ok) lastError = result.error.message.slice(0, ERROR_CHARACTERS);
       if (!isProgressDue) realPorts.timers.after(PROGRESS_MS, reportCalls);
       isProgressDue = true;
     },
@@ -77,5 +97,10 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
   const ended = await worker.run();
   await node.close();
   if (isProgressDue) reportCalls();
-  return ended.ok ? 0 : reportError(ended.error, json);
+  if (ended.ok) return 0;
+  return reportError(
+    ended.error,
+    json,
+    ended.error.code === 'API_KEY_REFUSED' ? KEY_ADVICE : undefined,
+  );
 }

@@ -30,7 +30,8 @@ export function connectTo(api: RemoteApi): Promise<Result<ByteStream>> {
   return promise;
 }
 
-const NOT_UPGRADED = 'a proxy did not forward the request as a WebSocket';
+const NOT_UPGRADED =
+  'the URL has a wrong path, or a proxy did not forward the request as a WebSocket';
 
 /** Whether the API has taken the request for an ordinary one, to which a worker has no access. */
 const isPlainRequest = ({ error }: Failure): boolean =>

@@ -159,6 +159,11 @@ withNats.describe('a real worker', { timeout: 180_000 }, () => {
     ).toEqual([]);
   });
 
+  it("does not start on a cluster's data directory", async () => {
+    const args = ['worker', hub.httpUrl, '--key-file', join(skills.root, 'key')];
+    expect((await skein(args, nodes.dataDir('other'))).stderr).toContain('belongs to a cluster');
+  });
+
   it('reconnects under the same ID', async () => {
     const [before] = await listed();
     for (const socket of sockets) socket.destroy();

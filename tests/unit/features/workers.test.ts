@@ -186,6 +186,21 @@ describe('a call for a worker', () => {
     );
   });
 
+  it('is verified by other workers while all are busy', async () => {
+    const terms = {
+      verifiers: 'others',
+      audit: { low: 0.9 },
+      probationCalls: 0,
+      knownAnswerRatio: 0,
+    };
+    const world = await open({ terms });
+    for (const operator of ['a', 'b']) await world.connect({ operator });
+    await world.wait(sleep(world.cluster.time.timers, 1_000));
+    const calls = Array.from({ length: 30 }, (_, at) => world.start('add', at));
+    const executions = await world.wait(Promise.all(calls));
+    expect(executions.filter(({ verifiedBy }) => verifiedBy?.length === 1)).toHaveLength(30);
+  });
+
   it("gets the skill's own error, and the worker is not penalised for it", async () => {
     const world = await open();
     const worker = await world.connect();
@@ -448,7 +463,7 @@ describe('a worker cannot', () => {
     };
     const { refusal } = await converse((messages) => messages.send(0, JSON.stringify(hello)));
     expect(refusal).toEqual({
-      reason: 'the hello is not signed with the key that it names',
+      reason: 'it has not proved that it holds its key',
       isFinal: true,
     });
   });
