@@ -107,7 +107,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '1203ed6abe243af8c9fe93366ba25d83e4532eda652f9e1128e4b3a910fbe4be',
     '620a76f2bda8461ff9d3a3ec4ad692452ad2d89f1e14b0a8c9551dd5719d0249',
     'f16214f20538e7a017987370b2b2f8b28c12f6ac8bb7e6f899b1792a91f6defd',
-    'e8289155af8f31885d915be9e4c65fa3bb022114be65bc72f1e0531dfd8619c3',
+    'ba6861b651dcfdeaa43d4f946cca99c6329fbd718811cefd795c4e2f9c352539',
   ],
 };
 

@@ -378,7 +378,10 @@ function exampleCalls(
   const isForAll = http?.hosts.includes('*') === true;
   const wanted = isForAll ? (granted.http ?? { hosts: ['*'] }) : http;
   const input = Object(given) as Readonly<Record<string, Json>>;
-  const { model, otherwise, channel, agent, index, to, cc, bcc } = input;
+  const { model, otherwise, channel, agent, index, texts, to, cc, bcc } = input;
+  // `vector_search` uses no index if it is given texts.
+  const memories =
+    texts !== undefined && index === undefined && agent === undefined ? undefined : memory?.agents;
   const recipients = [to, cc, bcc]
     .flat()
     .filter((each) => typeof each === 'string' && !each.includes('${'));
@@ -429,8 +432,8 @@ function exampleCalls(
       args: [{ model, messages: [{ role: 'user', content: '' }] }],
       about: model,
     })),
-    ...targetsOf(memory?.agents, granted.memory?.agents, agent ?? index).flatMap((agent) =>
-      Object.entries(agent === index ? INDEX_CALLS : FACT_CALLS)
+    ...targetsOf(memories, granted.memory?.agents, agent ?? index).flatMap((agent) =>
+      Object.entries(index === undefined ? FACT_CALLS : INDEX_CALLS)
         .slice(0, isReader ? 1 : undefined)
         .map(([call, args]) => ({
           name: `memory.${call}`,

@@ -76,10 +76,14 @@ export class Facts {
 
   async recall(memory: MemoryCollection, wanted: RecallQuery): Promise<Result<Recalled>> {
     const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = wanted;
-    const pinned = await this.#parts.backend.list(memory, { pinned: true });
+    const listed = await this.#parts.backend.list(memory, { pinned: true });
+    const pinned = listed.map(({ entry }) => factOf(entry));
+    // This also bounds the search, whose cost grows with the number of pinned facts.
+    const fitting = packFacts(pinned, maxTokens);
+    if (!fitting.ok) return fitting;
     const ranked = await this.#ranked(memory, goal, limit + pinned.length);
     const others = ranked.filter((entry) => !entry.pinned).slice(0, limit);
-    return packFacts([...pinned.map(({ entry }) => entry), ...others].map(factOf), maxTokens);
+    return packFacts([...pinned, ...others.map(factOf)], maxTokens);
   }
 
   async forget(memory: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {

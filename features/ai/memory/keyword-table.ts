@@ -9,6 +9,8 @@ const WORDS_MAX = 300;
  * words are left out, because they cost the most time and have the least weight in BM25.
  */
 const MATCHES_MAX = 5_000;
+/** If the rare words find too little, this many of the common ones are added. Each can match every text. */
+const COMMON_WORDS_MAX = 3;
 
 /** Holds texts in memory, by ID. */
 export class KeywordTable {
@@ -61,16 +63,18 @@ export class KeywordTable {
   /** Returns the IDs of the best matches first. */
   match(query: string, limit: number, accepts?: (id: string) => boolean): readonly string[] {
     const all = [...keywordsOf(query)].slice(0, WORDS_MAX).map((word) => `"${word}"`);
-    const rarest = this.#rarest(all);
-    if (rarest.length === 0) return [];
+    const { rare, common } = this.#byFrequency(all);
     this.#accepts = accepts;
     const search = (words: readonly string[]): readonly string[] =>
       this.#match
         .all(words.join(' OR '), Number(!accepts), limit)
         .map(({ row }) => this.#idOf(row));
-    const found = search(rarest);
+    const found = rare.length > 0 ? search(rare) : [];
     // A filter may accept only texts that have nothing but the common words.
-    return accepts && found.length < limit && rarest.length < all.length ? search(all) : found;
+    const isTooLittle = rare.length === 0 || (accepts !== undefined && found.length < limit);
+    return isTooLittle && common.length > 0
+      ? search([...rare, ...common.slice(0, COMMON_WORDS_MAX)])
+      : found;
   }
 
   close(): void {
@@ -81,8 +85,8 @@ export class KeywordTable {
     return this.#ids.get(Number(row)) ?? '';
   }
 
-  /** Returns all words if all of them are common. */
-  #rarest(words: readonly string[]): readonly string[] {
+  /** Leaves out the words that match nothing. Both lists start with the rarest word. */
+  #byFrequency(words: readonly string[]): Record<'rare' | 'common', readonly string[]> {
     const counted = words
       .map((word) => ({ word, matches: Number(this.#count.get(word)?.matches) }))
       .filter(({ matches }) => matches > 0)
@@ -92,6 +96,7 @@ export class KeywordTable {
       total += matches;
       return total <= MATCHES_MAX;
     });
-    return (rare.length > 0 ? rare : counted).map(({ word }) => word);
+    const ordered = counted.map(({ word }) => word);
+    return { rare: ordered.slice(0, rare.length), common: ordered.slice(rare.length) };
   }
 }

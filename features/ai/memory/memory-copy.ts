@@ -29,6 +29,7 @@ export class MemoryCopy {
   #backlog: KeyChange[] | undefined;
   #index = new MemoryIndex();
   #ready = Promise.withResolvers<void>();
+  #isCurrent = false;
   isClosed = false;
 
   constructor(state: SharedState, prefix: string, timers: Timers) {
@@ -81,18 +82,22 @@ export class MemoryCopy {
         this.#index.close();
         this.#index = new MemoryIndex();
         this.#revisions.clear();
-        this.#backlog = [];
-        return;
+        return this.#fallBehind();
       case 'caught-up':
         return void this.#applyBacklog();
       case 'lost':
-        this.#ready.resolve();
-        this.#ready = Promise.withResolvers<void>();
-        return;
+        return this.#fallBehind();
       default:
         if (this.#backlog) this.#backlog.push(change);
         else this.#apply(change);
     }
+  }
+
+  /** Makes callers wait, including those that wait already. A new backlog ends the loading of the old one. */
+  #fallBehind(): void {
+    if (this.#isCurrent) this.#ready = Promise.withResolvers<void>();
+    this.#isCurrent = false;
+    this.#backlog = [];
   }
 
   async #applyBacklog(): Promise<void> {
@@ -104,6 +109,7 @@ export class MemoryCopy {
       if (this.isClosed || this.#backlog !== backlog) return;
     }
     this.#backlog = undefined;
+    this.#isCurrent = true;
     this.#ready.resolve();
   }
 

@@ -5,6 +5,7 @@ import {
   CALLER_EMBEDDER,
   type Clock,
   failure,
+  KeyedMutex,
   LIMITS,
   type MemoryBackend,
   type MemoryCollection,
@@ -32,6 +33,8 @@ const LIMIT = 10;
 /** The arguments must be valid. A method rejects if the backend or the embedder fails. */
 export class Passages {
   readonly #parts: PassageParts;
+  /** Orders this node's writes to an index. Embedding happens outside it. */
+  readonly #writes = new KeyedMutex();
 
   constructor(parts: PassageParts) {
     this.#parts = parts;
@@ -43,12 +46,11 @@ export class Passages {
     passages: readonly Passage[],
   ): Promise<Result<{ readonly stored: number; readonly unchanged: number }>> {
     const { backend, vectors, clock } = this.#parts;
-    const [sample] = await backend.list(index, { limit: 1 });
-    const expected = sample ? suppliedLength(sample) : passages[0]?.vector?.length;
-    const odd = passages.find(({ vector }) => vector?.length !== expected);
-    if (odd) return wrongVector(odd.vector?.length, expected);
+    const odd = await this.#oddVector(index, passages);
+    if (odd) return odd;
 
-    const known = await backend.list(index, { documents: passages.map(({ id }) => id) });
+    const documents = passages.map(({ id }) => id);
+    const known = await backend.list(index, { documents });
     const before = new Map(known.map(({ entry }) => [entry.id, entry]));
     const atMs = Math.floor(clock.wallMs());
     const all = passages.map((passage) => ({ ...passage, entry: entryOf(passage, atMs) }));
@@ -60,17 +62,33 @@ export class Passages {
     );
     const texts = changed.flatMap(({ text, vector }) => (vector ? [] : text));
     const embedded = texts.length > 0 ? valueIn(await vectors.of(index, texts)) : [];
-    await Promise.all(
-      changed.map(({ entry, vector }, at) =>
-        backend.put(index, entry, { vector: vector ? supplied(vector) : embedded[at] }),
-      ),
-    );
     const lengths = new Map(passages.map(({ id, parts = 1 }) => [id, parts]));
-    const surplus = known.filter(
-      ({ entry: { document = '', part = 0 } }) => part >= (lengths.get(document) ?? Infinity),
-    );
-    await deleteEntries(backend, index, surplus);
-    return success({ stored: changed.length, unchanged: all.length - changed.length });
+    return this.#writes.take(JSON.stringify([index.tenant, index.agent]), async () => {
+      // Another call may have written the first passages of the index meanwhile.
+      const late = await this.#oddVector(index, passages);
+      if (late) return late;
+      await Promise.all(
+        changed.map(({ entry, vector }, at) =>
+          backend.put(index, entry, { vector: vector ? supplied(vector) : embedded[at] }),
+        ),
+      );
+      const surplus = (await backend.list(index, { documents })).filter(
+        ({ entry: { document = '', part = 0 } }) => part >= (lengths.get(document) ?? Infinity),
+      );
+      await deleteEntries(backend, index, surplus);
+      return success({ stored: changed.length, unchanged: all.length - changed.length });
+    });
+  }
+
+  /** Returns ARGUMENT_INVALID unless all vectors, or their absence, are like those of the index. */
+  async #oddVector(
+    index: MemoryCollection,
+    passages: readonly Passage[],
+  ): Promise<Result<never> | undefined> {
+    const [sample] = await this.#parts.backend.list(index, { limit: 1 });
+    const expected = sample ? suppliedLength(sample) : passages[0]?.vector?.length;
+    const odd = passages.find(({ vector }) => vector?.length !== expected);
+    return odd && wrongVector(odd.vector?.length, expected);
   }
 
   async search(
@@ -85,6 +103,8 @@ export class Passages {
     const expected = suppliedLength(sample);
     if ((wanted.vector || mode === 'vector') && wanted.vector?.length !== expected)
       return wrongVector(wanted.vector?.length, expected);
+
+    if (wanted.vector?.every((value) => value === 0)) return ZERO_VECTOR;
 
     const filter = { metadata: where, limit };
     let vector = wanted.vector && mode !== 'keyword' ? supplied(wanted.vector) : undefined;
@@ -156,6 +176,12 @@ const wrongVector = (found: number | undefined, expected: number | undefined): R
         ? 'none, because the node embeds the passages of this index'
         : `${expected} dimensions, like the other vectors of this index`,
   });
+
+const ZERO_VECTOR = failure('ARGUMENT_INVALID', {
+  argument: 'vector',
+  found: 'only zeros',
+  expected: 'an embedding, because a vector without a direction is similar to nothing',
+});
 
 const FULL = failure('ARGUMENT_INVALID', {
   argument: 'passages',

@@ -73,19 +73,23 @@ export function rankFacts(found: readonly Scored[], goal: string): readonly Memo
 /**
  * Moves a fact in front of an older one that it seems to restate, such as a new address. It must
  * have at least half of the older fact's keywords, including all that are in the goal, and must not
- * be less important.
+ * be less important. Each fact is in at most one such pair, or many facts of the same form would bury
+ * the best match.
  */
 function restatementsFirst(ranked: readonly MemoryEntry[], goal: string): readonly MemoryEntry[] {
   const wanted = keywordsOf(goal);
   const ordered: { readonly entry: MemoryEntry; readonly words: ReadonlySet<string> }[] = [];
+  const paired = new Set<MemoryEntry | undefined>();
   for (const entry of ranked) {
     const words = keywordsOf(wholeText(entry));
     const at = ordered.findIndex((older) => {
+      if (paired.has(older.entry)) return false;
       if (older.entry.atMs >= entry.atMs || importanceOf(older.entry) > importanceOf(entry))
         return false;
       const lacking = [...older.words].filter((word) => !words.has(word));
       return lacking.length <= older.words.size / 2 && !lacking.some((word) => wanted.has(word));
     });
+    if (at >= 0) paired.add(entry).add(ordered[at]?.entry);
     ordered.splice(at < 0 ? ordered.length : at, 0, { entry, words });
   }
   return ordered.map(({ entry }) => entry);

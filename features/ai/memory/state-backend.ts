@@ -19,11 +19,10 @@ import { MemoryCopy } from './memory-copy.ts';
 
 /** The number of copies that a node keeps open. The least recently used one is closed first. */
 const OPEN_MAX = 50;
-/**
- * A copy with more entries stays open, because it takes seconds to load. The capacity of the state
- * bounds the total size of such copies.
- */
+/** A copy with more entries takes seconds to load, so it is closed only to keep within `ENTRIES_MAX`. */
 const CLOSABLE_SIZE = 20_000;
+/** The entries of all open copies. Each takes at least 1 kB of the heap. */
+const ENTRIES_MAX = 750_000;
 /** This is shorter than the timeout of a host call. Loading continues after it. */
 const LOAD_TIMEOUT_MS = 20_000;
 
@@ -121,9 +120,12 @@ export class StateBackend implements MemoryBackend {
   }
 
   #closeOldest(): void {
+    let entries = this.#copies.values().reduce((sum, { index }) => sum + index.size, 0);
     for (const [prefix, copy] of this.#copies) {
-      if (this.#copies.size <= OPEN_MAX) return;
-      if (copy.users > 0 || copy.index.size > CLOSABLE_SIZE) continue;
+      const isTooLarge = entries > ENTRIES_MAX;
+      if (this.#copies.size <= OPEN_MAX && !isTooLarge) return;
+      if (copy.users > 0 || (copy.index.size > CLOSABLE_SIZE && !isTooLarge)) continue;
+      entries -= copy.index.size;
       copy.close();
       this.#copies.delete(prefix);
     }

@@ -149,3 +149,9 @@ it('forecasts the calls of a step that names an index', async () => {
     'run: allowed',
   ]);
 });
+
+it('forecasts no memory call for a search in given texts', async () => {
+  const steps = [{ id: 'find', skill: 'vector_search', input: { texts: [], query: 'tea' } }];
+  const plan = { plan: 'search', grants: { memory: { agents: ['clerk'] } }, steps };
+  expect(verdicts(await forecastOf(plan)).join()).not.toContain('memory.');
+});

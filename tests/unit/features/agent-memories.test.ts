@@ -219,6 +219,22 @@ it.each([
   expect((await recall(memories, goal))[0]).toBe(facts[expected]?.text);
 });
 
+it('does not let many newer facts of the same form bury the best match', async () => {
+  let nowMs = 0;
+  const clock = { ...realPorts.clock, wallMs: () => (nowMs += 1_000) };
+  const memories = memoriesOver(
+    stateBackend(),
+    embedder('away', () => true),
+    clock,
+  );
+  const first = 'The customer Anna is allergic to peanuts';
+  const others = Array.from({ length: 22 }, (_, at) => `The customer C${at} is allergic to F${at}`);
+  for (const text of [first, ...others]) valueIn(await memories.remember(owner, { text }));
+  expect((await recall(memories, 'Which customer has a peanut allergy?')).slice(0, 2)).toContain(
+    first,
+  );
+});
+
 it('never returns a fact that was replaced in one of the 60 dialogues', async () => {
   const memories = open(memoryState());
   for (const { name: agent, said, questions, old, now } of dialogues) {

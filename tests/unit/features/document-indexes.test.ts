@@ -176,3 +176,38 @@ it('rejects invalid requests, and new passages for a full index', async () => {
   await expect(add(SHOP)).rejects.toThrow(/remove some documents/);
   expect(await add([{ ...passage, text: 'coffee' }])).toMatchObject({ passages: 1, unchanged: 0 });
 });
+
+it('keeps one version of a document that two calls write at once', async () => {
+  const { add, search } = open();
+  const version = (word: string, parts: number) =>
+    add([{ id: 'a', text: `${word} `.repeat(parts * 20) }], { passageCharacters: 100 });
+  await Promise.all([version('older', 4), version('newer', 2)]);
+  expect(await search({ query: 'older', mode: 'keyword' })).toEqual([]);
+});
+
+it('accepts the dimensions of only one of two first writers, and no query without a direction', async () => {
+  const { add, search } = open();
+  const added = await Promise.allSettled(
+    [
+      [1, 0, 0, 0],
+      [1, 0, 0],
+    ].map((vector, at) => add([{ id: `${at}`, text: 'a', vector }])),
+  );
+  expect(added.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+  await expect(search({ vector: [0, 0, 0, 0] })).rejects.toThrow('only zeros');
+});
+
+it('does not search a copy whose loading was interrupted', async () => {
+  const state = memoryState();
+  await open({ state }).add(SHOP);
+  let resume: () => void;
+  const watch = (prefix, onChange) => {
+    for (const kind of ['begin', 'lost']) void Promise.resolve().then(() => onChange({ kind }));
+    resume = () => state.watch(prefix, onChange);
+    return { ok: true, value: () => undefined };
+  };
+  const found = open({ state: { ...state, watch } }).ids({ query: 'pie', mode: 'keyword' });
+  await until('the watch has started', () => resume);
+  resume();
+  expect(await found).toEqual(['pie']);
+});
