@@ -9,7 +9,7 @@ export function addCommands(program: CliCommand): void {
   const worker = program
     .add('worker', "Run another cluster's skill calls on this machine")
     .helpGroup(HELP_GROUPS.federation)
-    .example('skein worker https://skein.example.com:7420 --key-file worker.key')
+    .example('skein worker https://skein.example.com:7420')
     .argument('<url>', "the cluster's HTTP API")
     .option('--key-file <file>', 'file with an API key of the role worker; default: $SKEIN_API_KEY')
     .option(

@@ -222,8 +222,10 @@ it('calls that wait for a slot when the pool fails are retried', async () => {
   const spy = vi
     .spyOn(pool as NonNullable<typeof pool>, 'deliver')
     .mockImplementation((...args) => {
-      spy.mockRestore();
       const result = (deliver as NonNullable<typeof deliver>)(...args);
+      // A message about an earlier run may arrive first.
+      if (args[0].type !== 'invoke') return result;
+      spy.mockRestore();
       node.system.tell(refOf('skills'), 'invoke', undefined);
       return result;
     });
