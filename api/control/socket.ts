@@ -92,8 +92,9 @@ export async function listenForControl(
     upgraded.add(socket);
     socket.once('close', () => upgraded.delete(socket));
     if (handle) serveChannel(socket as Socket, handle);
+    else take?.(streamOver(socket as Socket));
     // The sockets of an HTTP server stay half open when the other side closes.
-    else take?.(streamOver(socket.once('end', () => socket.destroy()) as Socket));
+    if (url?.startsWith(WORKER_STREAM_PATH)) socket.once('end', () => socket.destroy());
   });
   try {
     await new Promise<void>((listening, failed) => {
