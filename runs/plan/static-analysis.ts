@@ -154,7 +154,8 @@ class PlanAnalysis {
   }
 
   /** Checks the input that a step passes to its skill, for each of its items. */
-  checkInput(id: string, { skill, input = {}, forEach }: Step, scope: Scope): Failure | undefined {
+  checkInput(id: string, step: Step, scope: Scope): Failure | undefined {
+    const { skill, input = {}, forEach, mayFail } = step;
     const manifest = this.#skills.get(skill)?.manifest;
     const references = readIn(input);
     for (const item of forEach ? this.#itemsOf(forEach) : [undefined]) {
@@ -165,7 +166,9 @@ class PlanAnalysis {
         const wanted = scope.isPart
           ? { ...(Object(manifest?.input) as object), required: [] }
           : manifest?.input;
-        if (manifest) this.#fit({ value: input, scope: own }, wanted, '');
+        // With `mayFail`, an invalid item fails only its own call.
+        const isExempt = mayFail && scope.own === undefined && item && 'value' in item;
+        if (manifest) this.#fit({ value: input, scope: isExempt ? scope : own }, wanted, '');
       } catch (thrown) {
         if (!(thrown instanceof InputMismatch)) throw thrown;
         const isAlone = this.#steps.size === 1 && scope.own === undefined;

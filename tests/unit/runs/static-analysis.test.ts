@@ -203,3 +203,17 @@ test('comparing a number with a string is rejected', () => {
     expect(codeOf(valid), valid).toBeUndefined();
   expect(codeOf('steps.a.n == null || size(steps.a.t) > 3')).toBeUndefined();
 });
+
+test('with mayFail, an invalid item is left to its own call, but a wrong template is rejected', () => {
+  const input = { ...closed({ n: { type: 'number' } }), required: ['n'] };
+  const known = new Map([
+    ['half', { manifest: { name: 'half', input } } as unknown as SkillPackage],
+  ]);
+  const codeOf = (more: object) => {
+    const step = { id: 'a', skill: 'half', forEach: { items: [1, 'x'] }, input: { n: '${item}' } };
+    return analysePlan({ plan: 'p', steps: [{ ...step, ...more }] }, {}, known)?.error.code;
+  };
+  expect(codeOf({})).toBe('INPUT_INVALID');
+  expect(codeOf({ mayFail: true })).toBeUndefined();
+  expect(codeOf({ mayFail: true, input: { m: '${item}' } })).toBe('INPUT_INVALID');
+});
