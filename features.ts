@@ -138,5 +138,8 @@ export async function loadChecks(): Promise<readonly ValidationCheck[]> {
 /** Loads direct access to blob stores, for `skein backup` and `skein restore`. */
 export const loadBlobBackends = () => import('./features/blob-store/backends.ts');
 
+/** Loads the search behind `skein skills evolve`. */
+export const loadEvolution = () => import('./features/evolution/evolve.ts');
+
 /** Loads the planner behind `skein plan --model`. */
 export const loadModelPlanner = () => import('./features/ai/model-planner.ts');

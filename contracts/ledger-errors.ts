@@ -56,6 +56,10 @@ export const LEDGER_ERRORS = {
     (d) => `${d.skill} cannot be promoted: ${d.reason}`,
     'Fix the cause in a new version of the skill. If the message names a dispute (a contested result of this version), review or dismiss it with `skein dispute`.',
   ),
+  EVALUATION_FAILED: runError<{ skill: string; reason: string }>(
+    (d) => `${d.skill} cannot be scored: ${d.reason}`,
+    'Nothing was promoted. If a service or the oracle failed, correct that and repeat the command. docs/guides/evolution.md says which skills can be scored.',
+  ),
   LINEAGE_BROKEN: runError<{ skill: string; reason: string }>(
     (d) => `the promoted version of ${d.skill} cannot be determined: ${d.reason}`,
     'You can still run NAME@VERSION. Roll back, or promote another version. Restore a damaged file from a backup instead of deleting it: without the file, the name resolves to the highest version, even a rejected one.',

@@ -189,6 +189,9 @@ export const LIMITS = {
   workflowMemoryMiB: 128,
   retryAttempts: 10,
   verifyReplicas: 9,
+  /** The examples of one evolution, and the size of their file. */
+  examples: 100_000,
+  examplesBytes: 256 * MIB,
   /** A waiting run costs about 200 KiB. Its computation is limited separately, by slots. */
   concurrentRuns: 500,
   /** The total in-memory size of the inputs of active runs. */

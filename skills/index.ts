@@ -29,7 +29,14 @@ export {
 } from './packages/skill-package.ts';
 export { loadForRegistry } from './packages/unbundled-source.ts';
 export { SkillCatalog } from './registry/catalog.ts';
-export { type Generation, Lineages, type Promotion, PromotionSchema } from './registry/lineage.ts';
+export {
+  type Evaluation,
+  type Generation,
+  Lineages,
+  PROMOTION_RECEIPTS_MAX,
+  type Promotion,
+  PromotionSchema,
+} from './registry/lineage.ts';
 export {
   folderPackageStore,
   memoryPackageStore,

@@ -6,6 +6,7 @@ import { addSettings, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AskOptions } from './actors.ts';
 import type { DevOptions } from './dev.ts';
+import type { EvolveOptions } from './evolve.ts';
 import type { ListOptions, ShowOptions } from './inspect-actors.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
@@ -167,7 +168,36 @@ function addRegistry(program: CliCommand, skills: CliCommand): void {
 }
 
 function addPromotions(skills: CliCommand): void {
-  const commands = () => import('./promote.ts');
+  const lineage = () => import('./lineage.ts');
+  skills
+    .add('evolve', 'Score candidates against examples, and promote the best')
+    .example('skein skills evolve slug ./fixes --examples slugs.jsonl')
+    .argument('<name>', 'registered skill')
+    .argument('[candidates...]', 'skill folders, folders of them, or NAME@VERSION')
+    .option('--examples <file>', 'JSON Lines of inputs and results (default: those in skill.json)')
+    .option('--oracle <skill>', 'skill or folder that judges each output')
+    .option('--model <name>', 'have this language model write candidates')
+    .option(
+      '--rounds <n>',
+      'most candidates to ask the model for (default: 5)',
+      wholeNumber(1, 500),
+    )
+    .option(
+      '--seed <n>',
+      'chooses the examples that the model sees (default: 1)',
+      wholeNumber(0, 2 ** 32),
+    )
+    .option('--out <folder>', "folder for the model's candidates (default: NAME-candidates)")
+    .option(
+      '--replicas <n>',
+      'executions that must agree on each output (default: 3)',
+      wholeNumber(2, LIMITS.verifyReplicas),
+    )
+    .option('--dry-run', 'score the candidates without promoting')
+    .option('--yes', 'grant the declared capabilities without asking')
+    .handle(async (options: EvolveOptions, name: string, candidates: string[]) =>
+      (await import('./evolve.ts')).evolveCommand(name, candidates, options),
+    );
   skills
     .add('promote', 'Make a version the default if run receipts show it is better')
     .example('skein skills promote greeter@0.2.0 --dry-run')
@@ -175,20 +205,20 @@ function addPromotions(skills: CliCommand): void {
     .option('--dry-run', 'compare the versions without promoting')
     .option('--force <reason>', 'promote regardless of the comparison, and record this reason')
     .handle(async (options: PromoteOptions, skill: string) =>
-      (await commands()).promoteCommand(skill, options),
+      (await import('./promote.ts')).promoteCommand(skill, options),
     );
   skills
     .add('lineage', 'Show the promotion history of a skill')
     .example('skein skills lineage greeter')
     .argument('<name>', 'skill name')
-    .handle(async (options, name: string) => (await commands()).lineageCommand(name, options));
+    .handle(async (options, name: string) => (await lineage()).lineageCommand(name, options));
   skills
     .add('rollback', 'Make an earlier promoted version the default again')
     .example('skein skills rollback greeter')
     .argument('<name>', 'skill name')
     .argument('[generation]', 'version or generation hash prefix (default: the previous one)')
     .handle(async (options, name: string, to?: string) =>
-      (await commands()).rollbackCommand(name, to, options),
+      (await lineage()).rollbackCommand(name, to, options),
     );
 }
 

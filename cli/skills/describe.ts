@@ -50,7 +50,8 @@ export async function findManifest(
   return found.ok ? { ok: true, value: found.value.manifest } : found;
 }
 
-async function findSkill(wanted: string, dataDir: string): Promise<Result<SkillPackage>> {
+/** Loads a package from its folder or from the registry. */
+export async function findSkill(wanted: string, dataDir: string): Promise<Result<SkillPackage>> {
   if (wanted.includes('/')) return (await import('../../skills/index.ts')).loadSkillPackage(wanted);
   const remote = await clientOf(dataDir).get<SkillPackage>(
     `/v1/skills/${encodeURIComponent(wanted)}`,

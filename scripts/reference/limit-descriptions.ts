@@ -105,6 +105,8 @@ export const DESCRIBED_LIMITS: Readonly<
     modelTools: ['Tools in one request to a model', 'HOST_CALL_INVALID'],
     retryAttempts: ['Attempts in a retry policy', 'PLAN_INVALID'],
     verifyReplicas: ['Replicas of a verified step', 'PLAN_INVALID'],
+    examples: ['Examples of `skein skills evolve`', 'CONFIG_INVALID'],
+    examplesBytes: ['A file of examples', 'FILE_UNREADABLE'],
     runWallMs: ['Execution time of a plan', 'BUDGET_EXCEEDED'],
     untakenSignals: ['Signals that a run has not consumed', 'ARGUMENT_INVALID'],
     spansPerTrace: ['Spans of a trace', 'further spans are dropped'],

@@ -18,7 +18,27 @@ import {
 import { fileStamp, makeFolder } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 
+/** The most run receipts that a promotion records. */
+export const PROMOTION_RECEIPTS_MAX = 1_000;
 const text = Type.String({ maxLength: 300 });
+const count = Type.Integer({ minimum: 0 });
+const EvaluationSchema = Type.Object({
+  /** The hash of the examples, and of the oracle's content if there was one. */
+  evaluator: text,
+  examples: count,
+  /** The number of examples that the version got right. */
+  correct: count,
+  /** The same for the version that it replaced. */
+  correctBefore: count,
+  /** The number of executions that agreed on each output. */
+  replicas: count,
+  /** Set if a model wrote the version. `ancestors` are content hashes, nearest first. */
+  proposal: Type.Optional(
+    Type.Object({ model: text, seed: count, ancestors: Type.Array(text, { maxItems: 1_000 }) }),
+  ),
+});
+/** How a version scored against examples. */
+export type Evaluation = Static<typeof EvaluationSchema>;
 /** The schema of a decision to promote a skill version. */
 export const PromotionSchema = Type.Object(
   {
@@ -30,7 +50,8 @@ export const PromotionSchema = Type.Object(
     /** The hash of the generation that was current when the decision was made. */
     parent: Type.Union([text, Type.Null()]),
     /** The evidence for the decision: the hash of each run receipt, by run ID. */
-    receipts: Type.Record(text, text, { maxProperties: 1_000 }),
+    receipts: Type.Record(text, text, { maxProperties: PROMOTION_RECEIPTS_MAX }),
+    evaluation: Type.Optional(EvaluationSchema),
   },
   { additionalProperties: false },
 );

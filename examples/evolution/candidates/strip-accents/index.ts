@@ -1,0 +1,6 @@
+export default (title: string): string => {
+  const plain = title.normalize('NFD').replace(/\p{Mark}/gu, '');
+  const words = plain.toLowerCase().match(/[a-z0-9]+/g);
+  if (!words) throw new Error('the title has no words');
+  return words.join('-');
+};
