@@ -220,6 +220,23 @@ const ExampleSchema = Type.Object(
   closed,
 );
 
+const CostSchema = Type.Object(
+  {
+    amount: Type.Optional(
+      Type.Number({
+        minimum: 0,
+        description: 'Money, such as the fee of a service that it calls.',
+      }),
+    ),
+    tokens: Type.Optional(Type.Integer({ minimum: 0, description: 'Tokens of language models.' })),
+    wallMs: Type.Optional(Type.Number({ minimum: 0, description: 'Elapsed time.' })),
+  },
+  {
+    ...closed,
+    description: 'What a typical call costs. Forecasts add it up. It is not charged or enforced.',
+  },
+);
+
 const WorkflowSchema = Type.Object(
   {
     budget: Type.Optional(BudgetSchema),
@@ -260,6 +277,7 @@ export const ManifestSchema = Type.Object(
     workflow: Type.Optional(WorkflowSchema),
     capabilities: Type.Optional(CapabilitySchema),
     resources: Type.Optional(ResourceSchema),
+    cost: Type.Optional(CostSchema),
     effects: Type.Optional(
       Type.Union(
         [

@@ -79,7 +79,8 @@ export {
 } from './policy/explain.ts';
 export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
 export type { ActorPage, ActorTypes, ActorViewer } from './queries/actor-browser.ts';
-export type { Forecast, ForecastStep, Span } from './queries/forecast.ts';
+export type { Forecast, ForecastStep } from './queries/forecast.ts';
+export type { Percentiles, Span } from './queries/forecast-estimates.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';
 export { askStoppedNode } from './queries/stopped-node.ts';
 export {

@@ -160,6 +160,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   trace: true,
   untilMs: true,
   withinMs: true,
+  withDecisions: true,
   withLabels: true,
   withoutCancelled: true,
   withoutExperiments: true,

@@ -14,7 +14,11 @@ export interface Backoff {
  * doubles from `minMs` up to `maxMs`. Jitter is then added, so that clients that failed together do
  * not retry together. Without jitter, 100..1000 gives 100, 200, 400, 800, 1000, 1000.
  */
-export function backoffDelayMs(backoff: Backoff, attempt: number, random: Random): number {
+export function backoffDelayMs(
+  backoff: Backoff,
+  attempt: number,
+  random: Pick<Random, 'next'>,
+): number {
   invariant(
     attempt >= 1 && backoff.minMs <= backoff.maxMs,
     'the attempt is at least 1 and minMs does not exceed maxMs',

@@ -13,6 +13,20 @@ const span = Type.Array(Type.Number(), {
 });
 const spanOrNull = Type.Union([span, Type.Null()]);
 
+const percentiles = Type.Optional(
+  Type.Object(
+    {
+      p50: Type.Number(),
+      p95: Type.Union([Type.Number(), Type.Null()], {
+        description: 'Null for fewer than 19 runs.',
+      }),
+      runs: Type.Integer({ description: 'The number of runs behind the two values.' }),
+    },
+    closed,
+  ),
+);
+const total = Type.Optional(Type.Number());
+
 export const PlanTextSchema = Type.Object(
   {
     text: Type.String({
@@ -61,6 +75,22 @@ export const ForecastSchema = Type.Object(
     elapsedMs: spanOrNull,
     tokens: spanOrNull,
     cost: spanOrNull,
+    percentiles: Type.Optional(
+      Type.Object(
+        { elapsedMs: percentiles, tokens: percentiles, cost: percentiles },
+        { ...closed, description: 'Absent without earlier runs.' },
+      ),
+    ),
+    stated: Type.Optional(
+      Type.Object(
+        { amount: total, tokens: total, wallMs: total, uncounted: texts },
+        {
+          ...closed,
+          description:
+            'The totals of the costs that manifests state. `uncounted` lists steps with an unknown number of calls.',
+        },
+      ),
+    ),
     problems: Type.Array(text, {
       description: 'Budgets that are too small, and values that may be missing.',
     }),
@@ -87,6 +117,16 @@ export const forecastOf = (plan: Plan, forecast: Forecast): ForecastView => ({
   elapsedMs: pair(forecast.expected.wallMs),
   tokens: pair(forecast.expected.tokens),
   cost: pair(forecast.expected.cost),
+  ...(forecast.percentiles && {
+    percentiles: {
+      elapsedMs: forecast.percentiles.wallMs,
+      tokens: forecast.percentiles.tokens,
+      cost: forecast.percentiles.cost,
+    },
+  }),
+  ...(forecast.stated && {
+    stated: { ...forecast.stated, uncounted: [...forecast.stated.uncounted] },
+  }),
   problems: [
     ...forecast.risks.map(
       ({ step, reference }) => `${step} reads ${reference}, which may be missing`,

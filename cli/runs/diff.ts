@@ -22,7 +22,8 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
-import { nameOfCall, recordingFor, stepsOf } from './replay.ts';
+import { recordingFor, stepsOf } from './replay.ts';
+import { nameOfCall } from './replay-tally.ts';
 import { shortened } from './replay-text.ts';
 
 /** A difference, with the part of the run in which it was found. */

@@ -19,7 +19,6 @@ import {
 import { makeFolder, realPorts, realProcesses } from '../../host/index.ts';
 import {
   type Forked,
-  firstDifference,
   isPackageCall,
   type RecordedCall,
   Replay,
@@ -38,21 +37,19 @@ import { writeNewJson } from '../shared/files.ts';
 import { readInput } from '../shared/input.ts';
 import {
   bold,
-  dim,
   type GlobalOptions,
   green,
   printJson,
   printLine,
   printNote,
-  red,
   reportError,
   shortTime,
   wrap,
 } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
-import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
-import { labelOf, listed, textOf } from './replay-text.ts';
+import { BAD, nameOfCall, Tally } from './replay-tally.ts';
+import { listed } from './replay-text.ts';
 import { showWorkflowReplay } from './replay-workflow.ts';
 import { requestOf } from './run.ts';
 import { followCommand } from './runs.ts';
@@ -100,7 +97,7 @@ export async function exportCommand(
 /** `run` is a run ID or a file from `skein export`. */
 export async function replayRunCommand(run: string, options: ReplayRunOptions): Promise<number> {
   const { json, step, with: folder, keep, inspect } = options;
-  const recording = await recordingFor(run, options.data);
+  const recording = await recordingFor(run, options.data, { withDecisions: true });
   if (!recording.ok) return reportError(recording.error, json);
   if (folder === undefined && (keep || inspect)) {
     const argument = keep ? '--keep' : '--inspect';
@@ -211,14 +208,22 @@ export async function forkCommand(id: string, options: ForkOptions): Promise<num
 }
 
 /** `wanted` is a run ID or a file from `skein export`. */
-export const recordingFor = (wanted: string, data: string): Promise<Result<RunRecording>> =>
+export const recordingFor = (
+  wanted: string,
+  data: string,
+  more: Parameters<typeof recordingOn>[2] = {},
+): Promise<Result<RunRecording>> =>
   /[./]/.test(wanted) || existsSync(wanted)
     ? readRecording(resolve(wanted))
-    : recordingOn(data, wanted);
+    : recordingOn(data, wanted, more);
 
 /** In a cluster, the run may be known here while its event history is on another machine. */
-export async function recordingOn(data: string, run: string): Promise<Result<RunRecording>> {
-  const found = await askJournals(data, { kind: 'recording', run });
+export async function recordingOn(
+  data: string,
+  run: string,
+  more: { readonly withDecisions?: boolean } = {},
+): Promise<Result<RunRecording>> {
+  const found = await askJournals(data, { kind: 'recording', run, ...more });
   if (found.ok || found.error.code !== 'RUN_NOT_FOUND') return found;
   const report = await askJournals(data, { kind: 'run', run });
   if (!report.ok) return found;
@@ -294,9 +299,7 @@ function showRun({ plan, startedAtMs, outcome }: RunRecording): void {
   printLine(wrap(label, 2));
 }
 
-const SHOWN_MAX = 20;
 const PROGRESS_MS = 5_000;
-const BAD = ['different', 'not repeated', 'cannot tell'] as const;
 const many = (calls: number): string => counted(calls, 'call');
 
 /** Returns the steps that a workflow issued, or a plan's steps and any compensation steps that ran. */
@@ -308,65 +311,3 @@ export const stepsOf = ({
   workflow?.steps.map(({ step }) => step) ?? [
     ...new Set([...plan.steps.map(({ id }) => id), ...calls.map(({ step }) => step)]),
   ];
-
-/** Names a call as `fetch, item 3, attempt 2`, omitting the parts that are not needed. */
-export function nameOfCall({ plan }: RunRecording, { step, call, attempt }: RecordedCall): string {
-  // A compensation step has as many calls as the step that it compensates.
-  const own = plan.steps.find(({ id }) => id === step || step.endsWith(`:${id}`));
-  const isOfMany = own?.forEach !== undefined;
-  const item = isOfMany ? `, item ${call}` : own?.tools ? `, call ${call}` : '';
-  return `${step}${item}${attempt > 1 ? `, attempt ${attempt}` : ''}`;
-}
-
-/** Counts verdicts, and prints each call that did not succeed with the recorded result. */
-class Tally {
-  readonly #recording: RunRecording;
-  readonly #isJson: boolean;
-  readonly #hasReplacement: boolean;
-  readonly #counts = new Map<string, number>();
-  #reported = 0;
-
-  constructor(recording: RunRecording, isJson: boolean, hasReplacement: boolean) {
-    this.#recording = recording;
-    this.#isJson = isJson;
-    this.#hasReplacement = hasReplacement;
-  }
-
-  get isGood(): boolean {
-    return !BAD.some((label) => this.#counts.has(label));
-  }
-
-  add(made: RecordedCall, { verdict, now }: Replayed): void {
-    const { step, call, attempt, result: then } = made;
-    const isFixed = !then.ok && now.ok && verdict === 'different';
-    const hasDiverged = this.#hasReplacement && !now.ok && now.error.code === 'TAPE_DIVERGED';
-    const label = isFixed ? 'mended' : hasDiverged ? 'cannot tell' : verdict;
-    this.#counts.set(label, (this.#counts.get(label) ?? 0) + 1);
-    if (this.#isJson) return printJson({ step, call, attempt, verdict: label, then, now });
-    if ((label === 'same' && then.ok) || ++this.#reported > SHOWN_MAX) return;
-    const paint = label === 'different' ? red : label === 'mended' ? green : dim;
-    printLine(`${nameOfCall(this.#recording, made)}: ${paint(labelOf(label))}`);
-    if (label === 'same') return printLine(`  ${wrap(textOf(then), 2)}`);
-    printTable(
-      [
-        ['recorded', textOf(then)],
-        ['replayed', textOf(now)],
-      ],
-      { indent: 2, fit: 'wrap' },
-    );
-    const place = then.ok && now.ok ? firstDifference(then.value, now.value) : undefined;
-    if (place) printLine(`  first difference at ${printable(place.pointer || '/')}`);
-  }
-
-  end(): void {
-    if (this.#isJson) return;
-    if (this.#reported > SHOWN_MAX) printLine(`… ${this.#reported - SHOWN_MAX} more`);
-    const calls = [...this.#counts.values()].reduce((sum, count) => sum + count, 0);
-    const counts = [...this.#counts].map(([label, count]) => `${count} ${labelOf(label)}`);
-    const left = this.#counts.get('not repeated') ?? 0;
-    const all = left === 0 ? many(calls) : `${calls - left} of ${many(calls)}`;
-    printLine(`${all} replayed without external effects: ${counts.join(', ')}`);
-    if (this.#counts.has('cannot tell'))
-      printNote('inconclusive: the skill made a host call that has no recorded response');
-  }
-}

@@ -84,7 +84,8 @@ const UNITS = {
   cost: 'cost',
 } as const;
 
-function show({ plan, steps, runs, expected, short, risks, unknown = [] }: Forecast): void {
+function show(forecast: Forecast): void {
+  const { plan, steps, runs, short, risks, unknown = [] } = forecast;
   const from =
     runs === 0
       ? 'no successful runs to estimate from'
@@ -95,12 +96,31 @@ function show({ plan, steps, runs, expected, short, risks, unknown = [] }: Forec
   for (const sentence of unknown) printLine(wrap(printable(sentence), 0));
   for (const { step, reference } of risks)
     printLine(wrap(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
-  const totals = Object.entries(expected) as [keyof typeof UNITS, Span][];
-  printTable(totals.map(([figure, span]) => [UNITS[figure], between(span, figure)]));
+  showTotals(forecast);
   for (const { figure, most, isCertain } of short) {
     const budget = `${UNITS[figure]}: the budget of ${formatAmount(most, figure)}`;
     printLine(isCertain ? red(`${budget} is not enough`) : `${budget} may not be enough`);
   }
+}
+
+function showTotals({ expected, percentiles, stated }: Forecast): void {
+  const rows = (Object.entries(expected) as [keyof typeof UNITS, Span][]).map(([figure, span]) => {
+    const { p50, p95 } = percentiles?.[figure] ?? {};
+    const shown = [p50, p95].map((value) =>
+      typeof value === 'number' ? formatAmount(value, figure) : '',
+    );
+    return [UNITS[figure], between(span, figure), ...(percentiles ? shown : [])];
+  });
+  printTable(rows, percentiles ? { header: ['', 'range', 'p50', 'p95'], right: [2, 3] } : {});
+  if (!stated) return;
+  const { amount, tokens, wallMs, uncounted } = stated;
+  const parts = [
+    ...(amount === undefined ? [] : [`a cost of ${formatAmount(amount, 'cost')}`]),
+    ...(tokens === undefined ? [] : [`${tokens} tokens`]),
+    ...(wallMs === undefined ? [] : [formatDuration(wallMs)]),
+    ...(uncounted.length === 0 ? [] : [`a cost for each call of ${uncounted.join(', ')}`]),
+  ];
+  if (parts.length > 0) printLine(wrap(`The manifests state ${parts.join(', ')}.`, 2));
 }
 
 const VERDICTS = {
@@ -151,4 +171,4 @@ const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {
 const formatAmount = (value: number, figure: keyof typeof UNITS): string =>
   figure === 'wallMs' || figure === 'cpuMs'
     ? formatDuration(value)
-    : String(figure === 'cost' ? Number(value.toFixed(4)) : Math.round(value));
+    : String(figure === 'cost' ? Number(value.toPrecision(4)) : Math.round(value));

@@ -3,9 +3,11 @@
 import { isOnce } from '../../actors/index.ts';
 import {
   type Json,
+  type Random,
   type Retry,
   type SkeinError,
   type SkillPackage,
+  type Step,
   skeinError,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -143,10 +145,10 @@ export function retryDelayMs(
     skill,
     attempt,
     retriesThrown,
-  }: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown'>,
+  }: Pick<Attempt, 'skill' | 'attempt' | 'retriesThrown'> & { readonly step: Pick<Step, 'retry'> },
   error: SkeinError,
   { lost = 0, excused = 0 }: Partial<CallRecord>,
-  { random }: ActorSystem,
+  { random }: { readonly random: Pick<Random, 'next'> },
   rule?: FailureRule,
 ): number | null {
   // The peer cluster has already applied the retry policy, and only it knows whether the call may

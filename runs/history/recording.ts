@@ -14,6 +14,7 @@ import {
   type Plan,
   type RecordedEvent,
   type Result,
+  type Retry,
   type RunId,
   type SkillPackage,
   type Step,
@@ -37,6 +38,7 @@ import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/st
 import { targetOfCall } from '../engine/tool-calls.ts';
 import type { Scope } from '../plan/references.ts';
 import { codeKeyOf } from '../workflow/definition.ts';
+import { type AttemptDecisions, decisionsIn } from './attempt-decisions.ts';
 import type { RunEvent } from './events.ts';
 import { type LoadedRun, loadRun, outcomeOf, readRun } from './load-run.ts';
 import type { RunTable } from './run-table.ts';
@@ -84,6 +86,8 @@ export interface RunRecording {
   readonly workflow?: RecordedWorkflow;
   /** Null if the run has not finished. */
   readonly outcome: StructuredOutcome | null;
+  /** Set on request. An exported recording does not have them. */
+  readonly decisions?: readonly AttemptDecisions[];
 }
 
 /** Returns the name of the skill, tool, actor, child or host call that a call reached, if any. */
@@ -172,6 +176,7 @@ export async function recordingOf(
   id: string,
   journal: JournalReader,
   runs: Pick<RunTable, 'find'>,
+  { withDecisions = false }: { readonly withDecisions?: boolean } = {},
 ): Promise<Result<RunRecording>> {
   const found = await runs.find(id);
   if (!found.ok) return found;
@@ -194,6 +199,8 @@ export async function recordingOf(
   const reader = new CallReader(origins, journal);
   const calls = await reader.read(events.value);
   if (!calls.ok) return calls;
+  const policies = withDecisions ? await retryPoliciesOf(loaded.value, journal) : undefined;
+  if (policies?.ok === false) return policies;
   return success({
     format: RECORDING,
     runId,
@@ -208,7 +215,23 @@ export async function recordingOf(
     waited: reader.waited,
     ...(code.value && { workflow: { ...code.value, code: reader.indexOf(codeKeyOf(definition)) } }),
     outcome: outcome.value,
+    ...(policies && { decisions: decisionsIn(events.value, policies.value, outcome.value) }),
   });
+}
+
+/** Returns the retry policy of each step, from the plan or from the calls of a workflow. */
+async function retryPoliciesOf(
+  loaded: LoadedRun,
+  journal: JournalReader,
+): Promise<Result<ReadonlyMap<string, Retry | undefined>>> {
+  const policies = new Map(new CallInputs(loaded).steps.map(({ id, retry }) => [id, retry]));
+  for (const [step, { via, stored }] of loaded.past.record.workflow?.commands ?? []) {
+    if (via !== 'skill') continue;
+    const command = await loadValue(stored, journal);
+    if (!command.ok) return command;
+    policies.set(step, Object(Object(command.value).options).retry);
+  }
+  return success(policies);
 }
 
 function parsed(text: string): unknown {

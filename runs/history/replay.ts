@@ -13,13 +13,19 @@ import {
 } from '../../contracts/index.ts';
 import { grantsPolicy, type RunQueue, type Sandbox } from '../../sandbox/index.ts';
 import { seedOf } from '../engine/attempt.ts';
+import {
+  type AttemptDecisions,
+  compareDecisions,
+  type DecisionComparison,
+} from './attempt-decisions.ts';
 import { isPackageCall, type RecordedCall, type RunRecording } from './recording.ts';
 
 /**
  * The result of a replay. `cut off` means that the original call was ended externally or by a
- * limit, which says nothing about its code.
+ * limit, which says nothing about its code. If the result is the same and the recording has
+ * `decisions`, those are compared too.
  */
-export interface Replayed {
+export interface Replayed extends DecisionComparison {
   readonly verdict: 'same' | 'different' | 'cut off' | 'not repeated';
   readonly now: Result<Json>;
 }
@@ -60,15 +66,20 @@ export const isCutOff = (code: string): boolean =>
  */
 const CPU_ALLOWANCE_FACTOR = 4;
 
+const keyOf = ({ step, call, attempt }: Pick<RecordedCall, 'step' | 'call' | 'attempt'>): string =>
+  `${step}/${call}/${attempt}`;
+
 /** Replays the calls of one recorded run. */
 export class Replay {
   readonly #recording: RunRecording;
   readonly #sandbox: Pick<Sandbox, 'queue'>;
+  readonly #decisions: ReadonlyMap<string, AttemptDecisions>;
   readonly #queues = new Map<SkillPackage, RunQueue>();
 
   constructor(recording: RunRecording, sandbox: Pick<Sandbox, 'queue'>) {
     this.#recording = recording;
     this.#sandbox = sandbox;
+    this.#decisions = new Map(recording.decisions?.map((each) => [keyOf(each), each]));
   }
 
   /** Replays one call. Never rejects. `replacement` is run instead of the recorded skill. */
@@ -103,8 +114,11 @@ export class Replay {
       resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
       tape: { seed, startWallMs, effects },
     });
-    const isSame = isSameResult(now, result);
-    return { now, verdict: isSame ? 'same' : isCut ? 'cut off' : 'different' };
+    if (!isSameResult(now, result)) return { now, verdict: isCut ? 'cut off' : 'different' };
+    const decisions = isCut ? undefined : this.#decisions.get(keyOf(made));
+    const compared = decisions && compareDecisions(decisions, { skill, result: now, effects });
+    const isOther = compared?.retry?.isSame === false || compared?.cost?.isSame === false;
+    return { now, verdict: isOther ? 'different' : 'same', ...compared };
   }
 
   close(): void {

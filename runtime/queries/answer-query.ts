@@ -72,7 +72,7 @@ export async function answerFromJournal(
     case 'run':
       return reportRun(query.run, journal, runs, query);
     case 'recording':
-      return recordingOf(query.run, journal, runs);
+      return recordingOf(query.run, journal, runs, query);
     case 'trace':
       return success(await traceIn(journal, runs, query.trace));
     case 'ends':

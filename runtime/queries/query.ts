@@ -67,7 +67,11 @@ export type Query =
   /** Reports a run's budget and usage. */
   | ({ readonly kind: 'budget'; readonly runId: RunId } & ClusterScope)
   /** Returns everything needed to replay a run, by its ID or correlation ID. */
-  | ({ readonly kind: 'recording'; readonly run: string } & ClusterScope)
+  | ({
+      readonly kind: 'recording';
+      readonly run: string;
+      readonly withDecisions?: boolean;
+    } & ClusterScope)
   /** Returns the signed receipt of a finished run or of one of its steps. */
   | ({ readonly kind: 'receipt' } & ReceiptQuery & ClusterScope)
   /** Returns the stored spans of a trace, by its correlation ID. */

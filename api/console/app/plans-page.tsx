@@ -51,6 +51,7 @@ function Permissions({ steps }: { steps: ForecastView['steps'] }) {
 }
 
 function Forecast({ forecast }: { forecast: ForecastView }) {
+  const time = forecast.percentiles?.elapsedMs;
   const steps = forecast.steps.map((step) => ({ ...step, state: 'not begun' }));
   return (
     <>
@@ -66,6 +67,21 @@ function Forecast({ forecast }: { forecast: ForecastView }) {
         <dl class="facts">
           <dt>Duration</dt>
           <dd>{between(forecast.elapsedMs)}</dd>
+          {time && (
+            <>
+              <dt>Median</dt>
+              <dd>
+                {span(time.p50)}
+                {time.p95 !== null && `; 95% finish within ${span(time.p95)}`}
+              </dd>
+            </>
+          )}
+          {forecast.stated?.amount !== undefined && (
+            <>
+              <dt>Stated cost</dt>
+              <dd>{Number(forecast.stated.amount.toPrecision(4))}</dd>
+            </>
+          )}
           <dt>Cost</dt>
           <dd>
             {forecast.cost ? `${forecast.cost[0]} to ${forecast.cost[1]}` : 'no metered cost'}
