@@ -10,7 +10,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [install, newest-node, nats-versions, long, rounds, sweeps, runbooks, drills]
+        part:
+          [
+            install,
+            newest-node,
+            nats-versions,
+            long,
+            rounds,
+            sweeps,
+            profiles,
+            soak,
+            runbooks,
+            drills,
+          ]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

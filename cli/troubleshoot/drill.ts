@@ -62,6 +62,9 @@ interface DrillResult {
  * reader.
  */
 const DATA = '.skein';
+const THREE_NODES = 'skein up --nodes 3 --threads 1 --unsupervised 5s';
+/** A runbook that needs other settings starts the nodes itself. */
+const STARTS_NODES = /^skein up\b.*&$/;
 const PREFIX = 'skein-drill-';
 const DAY_MS = 86_400_000;
 const COMMAND_MS = 180_000;
@@ -151,12 +154,10 @@ class Drill {
     const { name, title, Look, Mend, Practise } = this.#runbook;
     const none = { name, toldAfterMs: null, wellAfterMs: null, problems: this.#problems };
     this.#print(`${bold(title)}`);
-    this.#log(`starting three nodes in ${this.#folder}`);
-    this.#group = this.#start('skein up --nodes 3 --threads 1 --unsupervised 5s');
-    if ((await this.#run('skein status --wait 2m')).exitCode !== 0) {
-      this.#problems.push(`the nodes did not start: ${this.#group.stderr()}`);
-      return none;
-    }
+    const hasOwnCluster = Practise.some(
+      (step) => 'command' in step && STARTS_NODES.test(step.command),
+    );
+    if (!hasOwnCluster && !(await this.#startNodes(THREE_NODES))) return none;
     if (!(await this.#inject(Practise))) return none;
     const injectedMs = this.#nowMs();
     const toldAfterMs = await this.#waitForAlert(injectedMs);
@@ -183,12 +184,25 @@ class Drill {
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 });
   }
 
+  /** @returns whether the nodes are ready */
+  async #startNodes(command: string): Promise<boolean> {
+    this.#log(`starting nodes in ${this.#folder}`);
+    this.#group = this.#start(command);
+    const isReady = (await this.#run('skein status --wait 2m')).exitCode === 0;
+    if (!isReady) this.#problems.push(`the nodes did not start: ${this.#group.stderr()}`);
+    return isReady;
+  }
+
   /** @returns whether the problem was injected */
   async #inject(steps: readonly RunbookStep[]): Promise<boolean> {
     for (const step of steps) {
       if ('byHand' in step) continue;
       const { command } = step;
       this.#log(`cause: ${command}`);
+      if (STARTS_NODES.test(command)) {
+        if (await this.#startNodes(command.slice(0, -1))) continue;
+        return false;
+      }
       if (command.endsWith('&')) {
         this.#load = this.#start(`${command.slice(0, -1)} --json > load.json`);
         if (await this.#load.waitForOutput(FAULTS_STARTED)) continue;

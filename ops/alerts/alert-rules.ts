@@ -141,7 +141,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
     summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
-    advice: 'skein dispute; if the skill is deterministic, remove the node from member-keys',
+    advice: 'skein dispute, and skein runbook reward-mismatch',
   }));
   const broken = {
     name: 'a rules file is invalid',

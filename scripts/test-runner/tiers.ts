@@ -87,12 +87,14 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
   const {
     install = [],
     sweeps = [],
+    profiles = [],
+    soak = [],
     runbooks = [],
     drills = [],
     long = [],
   } = Object.groupBy(
     filesOf('nightly'),
-    (file) => /\/(install|sweeps|runbooks|drills)\b/.exec(file)?.[1] ?? 'long',
+    (file) => /\/(install|sweeps|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ?? 'long',
   );
   const sandbox = filesOf('gate').filter(
     (file) =>
@@ -117,6 +119,8 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     long: [stage('long tests in shared files', filesTagged('nightly')), stage('long tests', long)],
     rounds: [{ title: 'randomized tests with all rounds', files: randomized, allRounds: true }],
     sweeps: [stage('simulator sweeps', sweeps)],
+    profiles: [stage('fault profiles', profiles)],
+    soak: [stage('delegation soak', soak)],
     runbooks: [stage('runbooks', runbooks)],
     drills: [stage('drills', drills)],
   };

@@ -151,7 +151,10 @@ export async function checkCommand(file: string, options: CheckOptions): Promise
 }
 
 const LATER_MS = 86_400_000;
-const [PAID, LATER] = ['paid', 'newer than these books'];
+const [PAID, NOT_PAID, LATER] = ['paid', 'not paid', 'newer than these books'];
+
+const unitsOf = (bills: readonly Bill[]): string =>
+  `${bills.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`;
 
 /** Tracks the payment status of each job in a ledger. */
 class JobStatuses {
@@ -170,7 +173,7 @@ class JobStatuses {
     const job = order.kind === 'settle' ? order.claim.job : order.job;
     this.#statuses.set(
       job,
-      `not paid: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
+      `${NOT_PAID}: ${order.kind === 'release' ? order.note : 'the vote did not count'}`,
     );
     for (const { to } of moves) this.#statuses.set(`${job} ${to}`, PAID);
     if (order.kind === 'settle' && order.feeBasisPoints)
@@ -205,7 +208,11 @@ const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptio
       fate,
       bills: all.length,
       jobs: all.map(({ job }) => job),
-      units: `${all.reduce((sum, { cost }) => sum + BigInt(cost), 0n)}`,
+      units: unitsOf(all),
+      accounts: [...Map.groupBy(all, ({ node }) => `earned:${node}`)].map(([account, own]) => ({
+        account,
+        units: unitsOf(own),
+      })),
     }));
     const isGood = ({ fate }: (typeof rows)[number]) => fate.startsWith(PAID) || fate === LATER;
     if (options.json) printJson(rows);
@@ -216,6 +223,8 @@ const compareBills = (keeper: string, statuses: JobStatuses, options: CheckOptio
     for (const row of options.json ? [] : rows) {
       const text = `${row.bills} for ${row.units} units: ${row.fate.replace('these books', 'this ledger')}`;
       printLine(`  ${isGood(row) ? text : red(wrap(`${text}; use --json to list the jobs`, 4))}`);
+      for (const { account, units } of row.fate.startsWith(NOT_PAID) ? row.accounts : [])
+        printLine(`    unpaid: ${account} ${units}`);
     }
     const own = new Set(bills.map(({ node }) => node));
     const taken = statuses.taken.filter(({ from }) => own.has(from.replace(/^\w+:/, '')));
