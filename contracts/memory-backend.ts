@@ -95,6 +95,11 @@ export interface MemoryBackend {
     vector: MemoryVector,
     filter: MemoryFilter,
   ): Promise<readonly { readonly entry: MemoryEntry; readonly score: number }[]>;
+  /**
+   * Resolves once the writes that other nodes have completed are visible here. Only a backend that
+   * reads from a copy needs it. The node calls it before it decides what is unchanged or absent.
+   */
+  sync?(collection: MemoryCollection): Promise<void>;
   /** Lists the collections of all tenants that have entries. */
   collections(): Promise<readonly (MemoryCollection & { readonly entries: number })[]>;
 }

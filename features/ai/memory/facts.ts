@@ -88,6 +88,7 @@ export class Facts {
 
   async forget(memory: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {
     const { backend } = this.#parts;
+    await backend.sync?.(memory);
     const found = await backend.list(memory, ids === 'all' ? {} : { ids });
     await deleteEntries(backend, memory, found);
     return success(found.length);

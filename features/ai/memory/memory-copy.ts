@@ -16,6 +16,9 @@ type KeyChange = Extract<StateChange, { readonly key: string }>;
  */
 const BATCH_SIZE = 100;
 
+/** No entry has this ID. Deleting it puts a marker into the stream of changes. */
+const MARKER_ID = 'sync=marker';
+
 export class MemoryCopy {
   users = 0;
   readonly #state: SharedState;
@@ -23,6 +26,10 @@ export class MemoryCopy {
   readonly #timers: Timers;
   readonly #revisions = new Map<string, number>();
   readonly #stop: () => void;
+  /** The revision of the last change that the watch has reported. */
+  #watched = 0;
+  /** The calls of `sync` that wait for the watch to report a revision. */
+  readonly #syncing = new Set<{ readonly revision: number; readonly resolve: () => void }>();
   /**
    * The changes buffered during the initial load, in order. Undefined once the copy has caught up.
    */
@@ -67,10 +74,34 @@ export class MemoryCopy {
     return deleted;
   }
 
+  /** Resolves when the copy has every write that was complete at the time of the call. */
+  async sync(): Promise<Result<unknown>> {
+    const key = this.#prefix + MARKER_ID;
+    const index = this.#index;
+    const marked = await this.#state.delete(key);
+    // A full state refuses the marker, but must still let entries be deleted.
+    if (!marked.ok) return this.#state.get(key);
+    const { revision } = marked.value;
+    const hasReloaded = this.#index !== index;
+    if (this.#watched < revision && !hasReloaded && !this.isClosed)
+      await new Promise<void>((resolve) => this.#syncing.add({ revision, resolve }));
+    await this.isReady;
+    return marked;
+  }
+
+  #endSyncs(upTo: number): void {
+    for (const waiting of this.#syncing) {
+      if (waiting.revision > upTo) continue;
+      this.#syncing.delete(waiting);
+      waiting.resolve();
+    }
+  }
+
   close(): void {
     this.isClosed = true;
     // Wakes the waiting callers, which then see that the copy is closed.
     this.#ready.resolve();
+    this.#endSyncs(Infinity);
     this.#stop();
     this.#index.close();
   }
@@ -82,7 +113,10 @@ export class MemoryCopy {
         this.#index.close();
         this.#index = new MemoryIndex();
         this.#revisions.clear();
-        return this.#fallBehind();
+        this.#watched = 0;
+        this.#fallBehind();
+        // The entries that follow are current, but need not include a marker.
+        return this.#endSyncs(Infinity);
       case 'caught-up':
         return void this.#applyBacklog();
       case 'lost':
@@ -90,6 +124,8 @@ export class MemoryCopy {
       default:
         if (this.#backlog) this.#backlog.push(change);
         else this.#apply(change);
+        this.#watched = change.revision;
+        this.#endSyncs(change.revision);
     }
   }
 

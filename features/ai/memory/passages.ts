@@ -46,6 +46,7 @@ export class Passages {
     passages: readonly Passage[],
   ): Promise<Result<{ readonly stored: number; readonly unchanged: number }>> {
     const { backend, vectors, clock } = this.#parts;
+    await backend.sync?.(index);
     const odd = await this.#oddVector(index, passages);
     if (odd) return odd;
 
@@ -121,6 +122,7 @@ export class Passages {
   /** Returns the number of documents that were deleted. */
   async unindex(index: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {
     const { backend } = this.#parts;
+    await backend.sync?.(index);
     const found = await backend.list(index, ids === 'all' ? {} : { documents: ids });
     await deleteEntries(backend, index, found);
     return success(new Set(found.map(({ entry }) => entry.document)).size);

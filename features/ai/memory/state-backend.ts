@@ -65,6 +65,12 @@ export class StateBackend implements MemoryBackend {
   readonly nearest: MemoryBackend['nearest'] = (collection, vector, filter) =>
     this.#withCopy(collection, ({ index }) => index.nearest(vector, filter));
 
+  readonly sync = (collection: MemoryCollection): Promise<void> =>
+    this.#withCopy(collection, async (copy) => {
+      const synced = await within(this.#timers, LOAD_TIMEOUT_MS, copy.sync());
+      valueIn(synced === 'late' ? LOADING : synced);
+    });
+
   readonly collections: MemoryBackend['collections'] = async () => {
     const state = valueIn(await this.open());
     const keys = valueIn(await state.keys(''));
@@ -111,7 +117,7 @@ export class StateBackend implements MemoryBackend {
     copy.users++;
     try {
       if ((await within(this.#timers, LOAD_TIMEOUT_MS, copy.isReady)) === 'late')
-        return valueIn(memoryUnavailable('the memory is still loading; try again'));
+        return valueIn(LOADING);
       return copy.isClosed ? valueIn(CLOSED) : await work(copy);
     } finally {
       copy.users--;
@@ -144,3 +150,4 @@ const memoryUnavailable = (reason: string): Result<never> =>
     mayHaveHappened: false,
   });
 const CLOSED = memoryUnavailable('agent memory is closed');
+const LOADING = memoryUnavailable('the memory is still loading; try again');

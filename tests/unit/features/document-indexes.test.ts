@@ -211,3 +211,29 @@ it('does not search a copy whose loading was interrupted', async () => {
   resume();
   expect(await found).toEqual(['pie']);
 });
+
+it("does not skip a change or a deletion that follows another node's", async () => {
+  const state = memoryState();
+  // This node's watch reports nothing new until the node itself writes.
+  let held: (() => void)[] | undefined;
+  const watch = (prefix, onChange) =>
+    state.watch(prefix, (change) => (held ? held.push(() => onChange(change)) : onChange(change)));
+  const remove = (key, revision) => {
+    for (const report of held?.splice(0) ?? []) report();
+    held = undefined;
+    return state.delete(key, revision);
+  };
+  const [one, late] = [open({ state }), open({ state: { ...state, watch, delete: remove } })];
+  await late.add([{ id: 'pie', text: 'apple pie' }]);
+
+  held = [];
+  await one.add([{ id: 'pie', text: 'cherry pie' }]);
+  expect(await late.add([{ id: 'pie', text: 'apple pie' }])).toMatchObject({ unchanged: 0 });
+
+  held = [];
+  await one.add([{ id: 'soup', text: 'tomato soup' }]);
+  await late.remove(['soup']);
+  expect(await open({ state }).search({ query: 'pie soup', mode: 'keyword' })).toMatchObject([
+    { excerpt: 'apple pie' },
+  ]);
+});
