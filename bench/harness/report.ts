@@ -49,7 +49,8 @@ function introduction(lines: readonly Recorded[]): string {
 Measured on ${machines}. Each suite names the commit at which it was measured, and its command, which needs a checkout of the repository.
 
 Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
-highest sample, and a ratio is Skein's median divided by the baseline's. A result without a range was measured once or did not vary.
+highest sample, which for five independent rounds is a 94% confidence interval of the median.
+A ratio is Skein's median divided by the baseline's. A result without a range was measured once or did not vary.
 Higher is better for rates, and lower for times and sizes. Ratios vary by 10 to 40% between runs. Absolute results on a shared
 virtual machine vary by a factor of two or more, so compare only within a row.
 
