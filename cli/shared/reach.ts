@@ -15,10 +15,13 @@ export interface Reach {
   readonly nodes?: readonly NodeReach[];
 }
 
-/** Has the running node pass on a change to its data directory, and prints the result to stderr. */
+/** Has the running node pass on a change to its data directory. */
+export const sendChange = (data: string, ...names: readonly string[]) =>
+  clientOf(data).post<readonly NodeReach[]>('/v1/config/sync', { names, by: userName() });
+
+/** Sends a change, and prints to stderr which nodes have it. */
 export async function shareChange(data: string, ...names: readonly string[]): Promise<Reach> {
-  const body = { names, by: userName() };
-  const synced = await clientOf(data).post<readonly NodeReach[]>('/v1/config/sync', body);
+  const synced = await sendChange(data, ...names);
   if (!isInCluster(data)) return { isComplete: true };
   if (synced.ok) {
     if (synced.value.length === 0)

@@ -1,7 +1,7 @@
 /** `skein skills evolve`: scores candidates against examples, and promotes the best one. */
 
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { resolve, sep } from 'node:path';
 import { compare, inc } from 'semver';
 import type { RunAnswer } from '../../api/control/client.ts';
 import { isInCluster } from '../../cluster/index.ts';
@@ -19,7 +19,7 @@ import { type Generation, PROMOTION_RECEIPTS_MAX } from '../../skills/index.ts';
 import { followAcrossRestarts } from '../runs/run.ts';
 import { type NodeClients, withNodes } from '../shared/each-node.ts';
 import { type GlobalOptions, printJson, printNote } from '../shared/output.ts';
-import { shareChange } from '../shared/reach.ts';
+import { sendChange, shareChange } from '../shared/reach.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { grantsFor } from './consent.ts';
@@ -105,7 +105,7 @@ async function hostOf([{ ask }]: NodeClients, data: string) {
         ? valueIn(await client.post<Receipt>('/v1/queries', query))
         : ask<Receipt>('/v1/queries', query);
     },
-    note: (line: string) => printNote(printable(line)),
+    note: (line: string) => printNote(printable(line.replace(` ${resolve()}${sep}`, ' '))),
   };
 }
 
@@ -169,13 +169,13 @@ async function promote(
   const parent = current.parent ?? (await recordFirst(nodes, versionOf(current.skill)));
   const item = `promotions/${skill.manifest.name}`;
   if (target !== idOf(skill)) {
-    if (!current.parent) await shareChange(data, item);
+    if (!current.parent) await sendChange(data, item);
     for (const { ask } of nodes) {
       const added = await ask<SkillPackage>('/v1/skills', { folder: target, by: userName() });
       if (added.contentHash !== skill.contentHash)
         await refuse(`${target} changed after it was scored`);
     }
-    await shareChange(data, `skills/${idOf(skill)}`);
+    await sendChange(data, `skills/${idOf(skill)}`);
   }
   const generation = await recordPromotion(nodes, versionOf(skill), {
     parent: parent.hash,
@@ -183,7 +183,7 @@ async function promote(
     receipts: Object.fromEntries(Object.entries(receipts).slice(0, PROMOTION_RECEIPTS_MAX)),
     evaluation,
   });
-  await shareChange(data, item);
+  await shareChange(data, item, `skills/${idOf(skill)}`);
   return generation;
 }
 
