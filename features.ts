@@ -141,5 +141,5 @@ export const loadBlobBackends = () => import('./features/blob-store/backends.ts'
 /** Loads the search behind `skein skills evolve`. */
 export const loadEvolution = () => import('./features/evolution/evolve.ts');
 
-/** Loads the planner behind `skein plan --model`. */
-export const loadModelPlanner = () => import('./features/ai/model-planner.ts');
+/** Loads the planning of goals, which is a client of a node and provides no hooks to it. */
+export const loadPlanning = () => import('./features/planning/goals.ts');

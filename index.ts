@@ -15,7 +15,11 @@ export {
   type VirtualHandle,
 } from './cluster/index.ts';
 export {
+  type AgentProfile,
   type Ceiling,
+  type Goal,
+  type GoalOptions,
+  type GoalOutcome,
   type Json,
   type MemoryBackend,
   type MemoryCollection,
@@ -23,14 +27,23 @@ export {
   type MemoryFilter,
   type MemoryVector,
   newNodeId,
+  type PlannedGoal,
+  type Planner,
+  type PlannerMessage,
+  type PlanningContext,
+  type PlanningReport,
+  type PlanningRequest,
+  type Proposal,
   type ResourceLimits,
   type Result,
   type SkeinError,
   SkeinException,
+  type SkillExperience,
   type StoredMemoryEntry,
   type StructuredOutcome,
 } from './contracts/index.ts';
-export { OutcomeSchema } from './contracts/schemas.ts';
+export { AgentProfileSchema, OutcomeSchema } from './contracts/schemas.ts';
+export { modelPlanner, planGoal, runGoal } from './goals.ts';
 export { realPorts } from './host/index.ts';
 export {
   type ActorContext,
@@ -49,7 +62,7 @@ export {
   type StartGroupOptions,
 } from './ops/index.ts';
 export { declarationsOf, searchTools, type ToolDescription } from './runs/code/index.ts';
-export { type ExecuteRequest, type Goal, planFor } from './runs/index.ts';
+export { type ExecuteRequest, planFor, rulePlanner } from './runs/index.ts';
 export type {
   CodeOutcome,
   NodeOptions,

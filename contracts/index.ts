@@ -22,6 +22,7 @@ export type {
 } from './actor-module.ts';
 export { type Address, formatAddress, parseAddress } from './address.ts';
 export { adviceFor, requesterOf } from './advice.ts';
+export type { AgentProfile } from './agent-profile.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
 export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';
@@ -53,6 +54,7 @@ export {
 } from './errors.ts';
 export { isExactNumber, parseKeepingDigits } from './exact-number.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
+export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './goal.ts';
 export { checkIdempotencyKey, keyReused } from './idempotency.ts';
 export {
   type CorrelationId,
@@ -151,6 +153,15 @@ export { parseForm, refuseUndecodable } from './parse-form.ts';
 export { INVALID_JSON, jsonArgumentError, parseJson } from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
+export type {
+  Goal,
+  Planner,
+  PlannerMessage,
+  PlanningContext,
+  PlanningRequest,
+  Proposal,
+  SkillExperience,
+} from './planner.ts';
 export type {
   ByteStream,
   Clock,

@@ -4,6 +4,7 @@
  */
 
 export { StorageReadSchema, TurnOutputSchema } from './actor-module.ts';
+export { AgentProfileSchema } from './agent-profile.ts';
 export { BudgetSchema } from './budget.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';
 export { checkManifest, invalidJson } from './check-manifest.ts';

@@ -40,12 +40,13 @@ export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
 export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
 export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
+export { BUDGET_UNITS } from './engine/run-budget.ts';
 export type { FoundCallback, RetryRun, RunControl, Upgraded } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
 export type { RunCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
-export { toolsOf } from './engine/tool-calls.ts';
+export { skillsOf, toolsOf } from './engine/tool-calls.ts';
 export { FlowControl } from './flow/flow-control.ts';
 export { type Difference, differences, firstDifference } from './history/differences.ts';
 export type { RunEvent, RunStarted } from './history/events.ts';
@@ -100,10 +101,15 @@ export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-tr
 export { ValueMover } from './history/value-mover.ts';
 export type { RecordedStep, RecordedWorkflow } from './history/workflow-recording.ts';
 export { referencesOf } from './plan/conditions.ts';
-export { checkPlan, mergeInput, readPlan, unreadInputWarning } from './plan/plan-file.ts';
+export {
+  checkPlan,
+  mergeInput,
+  missingInputProblem,
+  readPlan,
+  unreadInputWarning,
+} from './plan/plan-file.ts';
 export { dependenciesOf } from './plan/plan-graph.ts';
-export type { Goal } from './plan/planner.ts';
-export { planFor, unplannedWords } from './plan/planner.ts';
+export { planFor, rulePlanner } from './plan/planner.ts';
 export { referencesIn, resolveReferences, stepOf } from './plan/references.ts';
 export type { PeerRules } from './plan/remote-steps.ts';
 export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';

@@ -16,6 +16,7 @@ export {
   type ModelServer,
   startModelServer,
 } from './model-server.ts';
+export { checkPlanner, type PlannerCheckOptions } from './planner-check.ts';
 export { Probe, type ProbedMessage, type ProbeOptions, probe } from './probe.ts';
 export { ReplayDiffered, replaySkill, replayTape } from './replay-skill.ts';
 export type { SkillHandler } from './skill-host.ts';

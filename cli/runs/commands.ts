@@ -29,15 +29,21 @@ export function addRunCommands(program: CliCommand): void {
 
 function addRun(program: CliCommand): void {
   const run = program
-    .add('run', 'Run a workflow, a plan or a skill')
+    .add('run', 'Run a workflow, a plan, a skill or a goal')
     .remote()
     .helpGroup(HELP_GROUPS.common)
     .example(`skein run hello --input '{"name":"Ada"}'`)
     .argument(
-      '<target>',
+      '[target]',
       'workflow or plan file, skill folder, or name@range; a folder wins over a name',
     )
     .argument('[files...]', 'files to pass as input.files')
+    .addOption(
+      new Option(
+        '--goal <text>',
+        'plan this goal and run the result, instead of a target',
+      ).conflicts(['each', 'idempotencyKey']),
+    )
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')
     .option('--label <key=value...>', 'labels to attach to the run', labels)
@@ -45,12 +51,25 @@ function addRun(program: CliCommand): void {
     .option('--idempotency-key <key>', 'start one run for this key; a repeat attaches to it')
     .option('--detach', 'start the run, print its ID and exit')
     .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')
-    .option('--profile <file>', "YAML file that limits the run's skills, resources and grants")
+    .option(
+      '--profile <file>',
+      "YAML file that limits the run's skills, resources and grants; with --goal, an agent profile",
+    )
     .option('--quiet', 'print only the result or the error')
     .option('--yes', 'skip confirmation prompts for grants and external plans')
     .option('--local', 'use a temporary node even if the directory belongs to a stopped group');
-  addSettings(run, ...RULES).handle(async (options: RunOptions, target: string, files: string[]) =>
-    (await import('./run.ts')).runCommand(target, files, options),
+  addSettings(run, ...RULES).handle(
+    async (options: RunOptions, target: string | undefined, files: string[]) => {
+      if (options.goal !== undefined) {
+        const all = target === undefined ? [] : [target, ...files];
+        return (await import('./run-goal.ts')).runGoalCommand(options.goal, all, options);
+      }
+      if (target === undefined)
+        return run.error("error: missing required argument 'target'", {
+          code: 'commander.missingArgument',
+        });
+      return (await import('./run.ts')).runCommand(target, files, options);
+    },
   );
 }
 
@@ -177,7 +196,14 @@ function addPlanning(program: CliCommand): void {
       '<goal>',
       'clauses separated by "then", free text with --model, or a file such as order.ts',
     )
-    .option('--model <name>', 'generate the plan with this language model; the plan is not run');
+    .option('--model <name>', 'generate the plan with this language model; the plan is not run')
+    .option('--profile <file>', 'agent profile that selects the planner, memory, budget and limits')
+    .option('--input <json>', 'input to plan for, as JSON, @file, or - for standard input')
+    .option(
+      '--tenant <name>',
+      'tenant whose history and memory the planner sees (default: default)',
+    )
+    .option('--yes', 'skip the confirmation prompt for an external profile');
   addSettings(plan, 'effects', 'secrets').handle(async (options: PlanOptions, goal: string) =>
     (await import('./plan.ts')).planCommand(goal, options),
   );

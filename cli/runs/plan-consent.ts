@@ -1,7 +1,7 @@
 /**
- * Asks for confirmation before the first run of a plan from outside the working directory. A plan
- * can come from anywhere and declares its own grants, so the prompt lists the files and hosts that
- * it uses.
+ * Asks for confirmation before the first use of a plan or an agent profile from outside the working
+ * directory. Either can come from anywhere and declares its own grants, so the prompt lists the files
+ * and hosts that it uses.
  */
 
 import { realpath } from 'node:fs/promises';
@@ -18,21 +18,53 @@ export interface PlanFile {
   readonly input: Json | undefined;
 }
 
+export interface ProfileFile {
+  readonly file: string;
+  readonly grants: Plan['grants'];
+  /** The model of its planner. */
+  readonly model: string | undefined;
+}
+
 /** `isAgreed` means that `--yes` was passed. Fails like `confirmOnce`. */
-export async function confirmPlan(
+export function confirmPlan(
   { plan, file, input }: PlanFile,
   isAgreed: boolean,
 ): Promise<Result<void>> {
-  const access = accessOf(plan, input);
+  const access = [...listed('reads', filesOf(plan, input)), ...accessOf(plan.grants)];
+  return confirmAccess({ kind: 'a plan', file, content: plan, access }, isAgreed);
+}
+
+/** Like `confirmPlan`, for an agent profile. */
+export function confirmProfile(
+  { file, grants, model }: ProfileFile,
+  isAgreed: boolean,
+): Promise<Result<void>> {
+  const access = [...accessOf(grants), ...(model === undefined ? [] : [`plans with ${model}`])];
+  const content = { grants, model };
+  return confirmAccess({ kind: 'an agent profile', file, content, access }, isAgreed);
+}
+
+interface Subject {
+  readonly kind: string;
+  readonly file: string;
+  /** The user is asked again when this changes. */
+  readonly content: object;
+  readonly access: readonly string[];
+}
+
+async function confirmAccess(
+  { kind, file, content, access }: Subject,
+  isAgreed: boolean,
+): Promise<Result<void>> {
   if (access.length === 0 || (await isInWorkingFolder(file))) return success(undefined);
-  return confirmOnce(JSON.stringify(plan), {
+  return confirmOnce(JSON.stringify(content), {
     question: 'Run it? [y/N] ',
     isAgreed,
     lines: [
       `${bold(file)} is outside the current directory. It`,
       ...access.map((want) => `  ${want}`),
     ],
-    what: `a plan from outside the current directory that ${access.join('; ')}`,
+    what: `${kind} from outside the current directory that ${access.join('; ')}`,
   });
 }
 
@@ -46,26 +78,32 @@ const textsIn = (value: unknown): readonly string[] => {
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(textsIn) : [];
 };
 
-/** Describes the plan's access, as predicates of a sentence about it. */
-function accessOf({ steps, input, grants = {} }: Plan, given: Json | undefined): readonly string[] {
-  const { http, secret, notify, llm, memory } = grants;
+/** Returns the files that the plan reads, other than those that the user has named. */
+function filesOf({ steps, input }: Plan, given: Json | undefined): readonly string[] {
   const own = new Set(textsIn(given));
   // References are resolved as in the run. One that cannot be resolved fails there and reads
   // nothing.
   const scope = { input: mergeInput(input, given), steps: {} };
-  const files = steps.flatMap((step) => {
+  return steps.flatMap((step) => {
     const named = readsFiles(step) ? resolveReferences(step.forEach?.items, scope) : undefined;
     return named?.ok ? textsIn(named.value).filter((name) => !own.has(name)) : [];
   });
-  const all: readonly (readonly [string, readonly string[] | undefined])[] = [
-    ['reads', files],
-    ['reaches', http?.hosts],
-    ['uses the secrets', secret?.names],
-    ['writes to the channels', notify?.channels],
-    ['calls the models', llm?.models],
-    ['accesses the memory of', memory?.agents],
-  ];
-  return all.flatMap(([what, names = []]) =>
-    names.length === 0 ? [] : [`${what} ${names.join(', ')}`],
-  );
 }
+
+/** Describes what grants allow, as predicates of a sentence about their file. */
+const accessOf = ({
+  http,
+  secret,
+  notify,
+  llm,
+  memory,
+}: Plan['grants'] = {}): readonly string[] => [
+  ...listed('reaches', http?.hosts),
+  ...listed('uses the secrets', secret?.names),
+  ...listed('writes to the channels', notify?.channels),
+  ...listed('calls the models', llm?.models),
+  ...listed('accesses the memory of', memory?.agents),
+];
+
+const listed = (verb: string, names: readonly string[] = []): readonly string[] =>
+  names.length === 0 ? [] : [`${verb} ${names.join(', ')}`];

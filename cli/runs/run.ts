@@ -17,6 +17,7 @@ import {
   reasonOf,
   type Settings,
   type SkeinError,
+  type StructuredOutcome,
   skeinError,
   sleep,
   success,
@@ -52,6 +53,8 @@ export interface RunOptions extends GlobalOptions, Settings {
   /** Skips the confirmation prompts. */
   readonly yes?: boolean;
   readonly profile?: string;
+  /** A goal to plan and run, instead of a target. */
+  readonly goal?: string;
   readonly label?: Readonly<Record<string, string>>;
   /** Starts the run without waiting for it. */
   readonly detach?: boolean;
@@ -81,11 +84,12 @@ export async function runCommand(
   }
   const request = await requestOf(target, files, options.input, options.data);
   if (!request.ok) return reportError(request.error, options.json);
-  const localOnly = remoteOf() && whyLocalOnly(request.value, files, options);
+  const { target: asked } = request.value;
+  const ownFile = asked.kind === 'skill' && isAbsolute(asked.skill) ? [asked.skill] : [];
+  const localOnly = remoteOf() && whyLocalOnly([...ownFile, ...files], options);
   if (localOnly) return reportError(localOnly, options.json);
   const unwritable = options.out === undefined ? undefined : await whyUnwritable(options.out);
   if (unwritable) return reportError(unwritable.error, options.json);
-  const { target: asked } = request.value;
   if (asked.kind === 'plan') {
     const { confirmPlan } = await import('./plan-consent.ts');
     const plan = { plan: asked.plan as Plan, file: target, input: request.value.input };
@@ -99,7 +103,7 @@ export async function runCommand(
     options.profile === undefined
       ? success(undefined)
       : await (await import('../skills/contract.ts')).profileOf(options.profile);
-  if (!profile.ok) return reportError(profile.error, options.json);
+  if (!profile.ok) return reportError(withGoalHint(profile.error), options.json);
   const wanted = {
     ...allowed.value,
     ...(profile.value ? { profile: profile.value } : {}),
@@ -113,6 +117,21 @@ export async function runCommand(
       ? startDetached(wanted, options)
       : startEach(wanted, options.each, options);
   }
+  const { code, missing } = await executeAndShow(wanted, options);
+  // Like `cat`, the command fails if a named file could not be processed. A plan file allows such
+  // failures explicitly.
+  return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
+}
+
+/**
+ * Executes a run, and prints its progress and what `present` makes of its outcome.
+ * @returns the exit code, and the number of calls that failed without failing the run
+ */
+export async function executeAndShow(
+  wanted: ControlRun,
+  options: RunOptions,
+  present = (outcome: StructuredOutcome): StructuredOutcome => outcome,
+): Promise<{ readonly code: number; readonly missing: number }> {
   const { clock } = realPorts;
   const printProgress =
     options.json || options.quiet ? () => undefined : progressPrinter(clock.monotonicMs, printNote);
@@ -122,23 +141,26 @@ export async function runCommand(
     printProgress(event);
   };
   const answer = await retryWhileBusy(options.data, () => execute(wanted, options, onEvent));
-  if (!answer.ok) return reportError(answer.error, options.json);
-  const code = await showAnswer(answer.value, options);
+  if (!answer.ok) return { code: reportError(answer.error, options.json), missing: 0 };
+  const outcome = present(answer.value.outcome);
+  const code = await showAnswer({ ...answer.value, outcome }, options);
   if (missing > 0 && code === 0 && !options.json)
     printNote(red(`${counted(missing, 'call')} failed; see the output for details`));
-  // Like `cat`, the command fails if a named file could not be processed. A plan file allows such
-  // failures explicitly.
-  return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
+  return { code, missing };
+}
+
+/** Only a goal can use an agent profile's own fields, and a run must not ignore them. */
+function withGoalHint(error: SkeinError): SkeinError {
+  const isOfAgent = /^\/(planner|memory|budget)$/.test(Object(error.details).pointer);
+  return isOfAgent ? { ...error, message: `${error.message}. This field needs --goal` } : error;
 }
 
 /** A remote node cannot read this machine's files. */
-function whyLocalOnly(
-  { target }: ControlRun,
+export function whyLocalOnly(
   files: readonly string[],
   { local }: RunOptions,
 ): SkeinError | undefined {
-  const isFile = target.kind === 'skill' && isAbsolute(target.skill);
-  const found = local ? '--local' : isFile ? target.skill : files[0];
+  const found = local ? '--local' : files[0];
   if (found === undefined) return undefined;
   return skeinError('ARGUMENT_INVALID', {
     argument: '--url',
@@ -249,7 +271,7 @@ export async function execute(
 }
 
 /** Checks the output file before the run starts, so that the result has somewhere to go. */
-async function whyUnwritable(file: string) {
+export async function whyUnwritable(file: string) {
   const unwritable = (reason: string) => failure('FILE_UNWRITABLE', { file, reason });
   try {
     const found = await stat(file).catch(() => undefined);

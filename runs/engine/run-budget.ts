@@ -17,7 +17,8 @@ import {
 } from '../../contracts/index.ts';
 import { NOTHING_SPENT, type RunRecord, type Spent, sleptMs } from '../history/run-record.ts';
 
-const UNITS = {
+/** How BUDGET_EXCEEDED names each resource. */
+export const BUDGET_UNITS = {
   attempts: { unit: 'attempts', budget: 'attempts' },
   cpuMs: { unit: 'ms', budget: 'of CPU time' },
   egressBytes: { unit: 'bytes', budget: 'of network traffic' },
@@ -132,7 +133,7 @@ export class RunBudget {
    * some wait until it ends.
    */
   reserveAll({ call, go }: Omit<Reservation, 'wanted'>): void {
-    const limits = (Object.keys(UNITS) as Unit[]).map((name) => {
+    const limits = (Object.keys(BUDGET_UNITS) as Unit[]).map((name) => {
       return [
         name,
         Math.min(this.#left(name).limit, this.#left(name, stepOf(call)).limit),
@@ -184,7 +185,13 @@ export class RunBudget {
       if (left < amount && bounds.some((bound) => bound.left < amount && bound.mayGrow))
         return undefined;
       if (left < amount)
-        short = skeinError('BUDGET_EXCEEDED', { ...UNITS[name], limit, ...of, left, next: amount });
+        short = skeinError('BUDGET_EXCEEDED', {
+          ...BUDGET_UNITS[name],
+          limit,
+          ...of,
+          left,
+          next: amount,
+        });
       if (short && usable(name, left) === 0) return { ok: false, error: short };
       granted[name] = Math.min(amount, usable(name, left));
     }

@@ -1,51 +1,32 @@
 /** A rule-based planner that turns a goal in plain words into a plan. */
 import {
   failure,
-  type Json,
+  type Goal,
   knownOptions,
   type Plan,
+  type Planner,
   type Result,
   type SkillManifest,
   success,
   unknownOption,
 } from '../../contracts/index.ts';
-
-/** The input of `planFor`: a goal in plain words, and optionally the input of the first step. */
-export interface Goal {
-  readonly goal: string;
-  readonly input?: Json;
-}
+import { type Candidate, candidatesOf, chooseSkill } from './rules/choose-skill.ts';
+import { type Clause, clausesOf, splitAt, textOf } from './rules/clauses.ts';
+import { type Instruction, planSteps } from './rules/plan-steps.ts';
 
 const CLAUSES_MAX = 20;
-const GOAL_CHARACTERS_MAX = 2_000;
-/** A word in a skill's name counts more than one in its description. */
-const NAME_WEIGHT = 3;
-const FILLER = new Set([
-  'a',
-  'an',
-  'and',
-  'the',
-  'of',
-  'to',
-  'in',
-  'it',
-  'its',
-  'with',
-  'from',
-  'for',
-  'by',
-  'on',
-  'is',
-  'as',
-]);
+/** Matching takes time for every word and every skill. */
+const GOAL_CHARACTERS_MAX = 100_000;
+const PLAN_NAME_LENGTH = 200;
 
 /**
  * Builds a sequential plan for a goal from the given skills, without using a language model. The
  * goal is split into clauses at "then", ";" and line ends. Each clause becomes one step, which
- * calls the skill whose name and description share the most words with it, and receives the output
- * of the previous step. The function is pure: the same arguments always give the same plan.
- * Fails with ARGUMENT_INVALID if the goal has no clause or more than 20, and with SKILL_NOT_FOUND
- * if no skill matches a clause.
+ * calls the skill whose manifest best matches its words. The step's input comes from the URLs,
+ * capitalized names, quoted texts and numbers in the clause, from the previous step, and from the
+ * plan's input. The function is pure: the same arguments always give the same plan.
+ * Fails with ARGUMENT_INVALID if the goal has no clause, more than 20, or more than 100,000
+ * characters, and with SKILL_NOT_FOUND if no skill matches a clause.
  * @example
  * const goal = 'fetch the page, then count the words';
  * const plan = planFor({ goal, input: { url } }, manifests);
@@ -54,84 +35,54 @@ const FILLER = new Set([
 export function planFor(given: Goal, skills: readonly SkillManifest[]): Result<Plan> {
   const unknown = unknownOption('planFor', knownOptions<Goal>({ goal: true, input: true }), given);
   if (unknown) return unknown;
-  const { goal, input } = given;
-  const clauses = goal
-    .slice(0, GOAL_CHARACTERS_MAX)
-    .split(/\bthen\b|[;\n]/i)
-    .map((clause) => clause.trim())
-    .filter((clause) => clause !== '')
-    .flatMap((clause) => partsOf(clause, skills));
-  if (clauses.length === 0 || clauses.length > CLAUSES_MAX) {
-    const found = `${clauses.length} instructions`;
-    return failure('ARGUMENT_INVALID', {
-      argument: 'goal',
-      found,
-      expected: `1 to ${CLAUSES_MAX}, separated by "then", semicolons or line breaks`,
-    });
-  }
-  const steps: Plan['steps'] = [];
-  for (const [index, clause] of clauses.entries()) {
-    const skill = bestFor(clause, skills);
-    if (!skill) return failure('SKILL_NOT_FOUND', { skill: clause });
-    const before = steps.at(-1);
-    steps.push({
-      id: `step${index + 1}`,
-      skill: `${skill.name}@${skill.version}`,
-      input: before ? `\${steps.${before.id}}` : '${input}',
-    });
-  }
-  return success({ plan: goal.slice(0, 200), input, steps });
+  const made = planByRules(given, skills, undefined);
+  return made.ok ? success(made.value.plan) : made;
 }
 
-/**
- * Splits a clause such as "fetch it and count the words" if each part matches a different skill.
- */
-function partsOf(clause: string, skills: readonly SkillManifest[]): readonly string[] {
-  const parts = clause.split(/\s+and\s+/i);
-  const chosen = parts.map((part) => bestFor(part, skills)?.name);
+/** The planner `rules`, which plans like `planFor`, and warns of words that its plan does not cover. */
+export const rulePlanner: Planner = {
+  ignoresHistory: true,
+  plan: async (request) => {
+    const made = planByRules(request, request.skills, request.memory?.agent);
+    if (!made.ok) return made;
+    const { plan, unused } = made.value;
+    const words = [...new Set(unused)].join(', ');
+    const warning = `no skill in this plan matches ${words}. Check whether a step is missing.`;
+    return success({ kind: 'plan', plan, warnings: unused.length > 0 ? [warning] : [] });
+  },
+};
+
+function planByRules(
+  { goal, input: given }: Goal,
+  skills: readonly SkillManifest[],
+  agent: string | undefined,
+): Result<{ readonly plan: Plan; readonly unused: readonly string[] }> {
+  if (goal.length > GOAL_CHARACTERS_MAX)
+    return invalidGoal(`${goal.length} characters`, `at most ${GOAL_CHARACTERS_MAX}`);
+  const candidates = candidatesOf(skills);
+  const clauses = clausesOf(goal).flatMap((clause) => partsOf(clause, candidates));
+  if (clauses.length === 0 || clauses.length > CLAUSES_MAX)
+    return invalidGoal(
+      `${clauses.length} instructions`,
+      `1 to ${CLAUSES_MAX}, separated by "then", semicolons or line breaks`,
+    );
+  const instructions: Instruction[] = [];
+  for (const clause of clauses) {
+    const candidate = chooseSkill(clause, candidates);
+    if (!candidate) return failure('SKILL_NOT_FOUND', { skill: textOf(clause) });
+    instructions.push({ clause, candidate });
+  }
+  const { steps, input, unused } = planSteps(instructions, given, agent);
+  const name = goal.slice(0, PLAN_NAME_LENGTH).toWellFormed();
+  return success({ plan: { plan: name, input, steps }, unused });
+}
+
+const invalidGoal = (found: string, expected: string) =>
+  failure('ARGUMENT_INVALID', { argument: 'goal', found, expected });
+
+/** Splits a clause such as "fetch it and count the words" if each part matches a different skill. */
+function partsOf(clause: Clause, candidates: readonly Candidate[]): readonly Clause[] {
+  const parts = splitAt(clause, ['and']).filter((part) => part.length > 0);
+  const chosen = parts.map((part) => chooseSkill(part, candidates)?.skill.name);
   return chosen.includes(undefined) || new Set(chosen).size < parts.length ? [clause] : parts;
 }
-
-/**
- * Returns the words of the goal that no skill in the plan mentions. The plan may not cover what
- * they ask for.
- */
-export function unplannedWords(
-  goal: string,
-  { steps }: Plan,
-  skills: readonly SkillManifest[],
-): readonly string[] {
-  const chosen = new Set(steps.map(({ skill }) => skill));
-  const mentioned = skills
-    .filter(({ name, version }) => chosen.has(`${name}@${version}`))
-    .flatMap(({ name, description }) => [...wordsOf(name), ...wordsOf(description)]);
-  return [...wordsOf(goal.slice(0, GOAL_CHARACTERS_MAX))].filter(
-    (word) => word !== 'then' && !mentioned.some((each) => isNear(each, word)),
-  );
-}
-
-/** Matches a word with its plural, such as `count` and `counts`. */
-const isNear = (one: string, other: string): boolean =>
-  one === other || `${one}s` === other || one === `${other}s`;
-
-/**
- * Returns the skill with the highest score above 0. Ties go to the first by name, then to the
- * newest in the list.
- */
-function bestFor(clause: string, skills: readonly SkillManifest[]): SkillManifest | undefined {
-  const wanted = wordsOf(clause);
-  const scored = skills
-    .map((skill) => ({ skill, score: scoreOf(skill, wanted) }))
-    .filter(({ score }) => score > 0);
-  scored.sort((a, b) => b.score - a.score || (a.skill.name < b.skill.name ? -1 : 1));
-  return scored[0]?.skill;
-}
-
-function scoreOf({ name, description }: SkillManifest, wanted: ReadonlySet<string>): number {
-  const inName = [...wordsOf(name)].filter((word) => wanted.has(word)).length;
-  const inDescription = [...wordsOf(description)].filter((word) => wanted.has(word)).length;
-  return NAME_WEIGHT * inName + inDescription;
-}
-
-const wordsOf = (text: string): ReadonlySet<string> =>
-  new Set((text.toLowerCase().match(/[a-z0-9]+/g) ?? []).filter((word) => !FILLER.has(word)));

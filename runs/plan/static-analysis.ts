@@ -29,6 +29,8 @@ type Known =
   | { readonly schema: unknown; readonly of: string }
   | undefined;
 
+type Skills = ReadonlyMap<string, Pick<SkillPackage, 'manifest'>>;
+
 interface Scope {
   readonly item?: Known;
   /** The step that is being compensated. A reference to it means one of its calls. */
@@ -82,7 +84,7 @@ export function analysePlan(
   plan: Plan,
   /** Undefined if the input is not known yet. */
   input: Json | undefined,
-  skills: ReadonlyMap<string, SkillPackage>,
+  skills: Skills,
 ): Failure | undefined {
   const analysis = new PlanAnalysis(plan, input, skills);
   for (const step of plan.steps) {
@@ -116,10 +118,10 @@ const readIn = (template: unknown): readonly string[] =>
 class PlanAnalysis {
   readonly #steps: ReadonlyMap<string, Step>;
   readonly #input: Json | undefined;
-  readonly #skills: ReadonlyMap<string, SkillPackage>;
+  readonly #skills: Skills;
   #left = VALUES_MAX;
 
-  constructor({ steps }: Plan, input: Json | undefined, skills: ReadonlyMap<string, SkillPackage>) {
+  constructor({ steps }: Plan, input: Json | undefined, skills: Skills) {
     this.#steps = new Map(steps.map((step) => [step.id, step]));
     this.#input = input;
     this.#skills = skills;

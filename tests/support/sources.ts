@@ -30,6 +30,7 @@ export const LAYERS = [
 export const ENTRY_POINTS = [
   'index.ts',
   'start.ts',
+  'goals.ts',
   'features.ts',
   'plan.ts',
   'skill.ts',

@@ -1,10 +1,28 @@
 import { expect, it } from 'vitest';
-import { success } from '../../../contracts/index.ts';
-import { type AskModel, planByModel } from '../../../features/ai/model-planner.ts';
+import { type PlanningContext, type PlanningRequest, success } from '../../../contracts/index.ts';
+import { modelPlanner } from '../../../features/planning/model-planner.ts';
+import { validateProposal } from '../../../features/planning/validate-proposal.ts';
 import { loadBuiltIns } from '../../../skills/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 
-const skills = (await loadBuiltIns()).map(valueIn);
+type AskModel = PlanningContext['askModel'];
+
+const skills = (await loadBuiltIns()).map((skill) => valueIn(skill).manifest);
+
+function propose(given: Partial<PlanningRequest>, askModel: AskModel) {
+  const request = { goal: 'x', skills, experience: [], ...given };
+  const terms = { ...request, tenant: 'default', isInputFinal: false };
+  return modelPlanner.plan(request, {
+    askModel,
+    validate: (draft) => validateProposal(draft, terms),
+  });
+}
+
+async function planByModel(goal: Partial<PlanningRequest>, ask: AskModel) {
+  const proposal = await propose(goal, ask);
+  return proposal.ok ? success(proposal.value.plan) : proposal;
+}
+
 const planned = (skill: string, input: string): string =>
   `plan: p\ngrants: { kv: true }\nsteps:\n  - { id: a, skill: ${skill}, input: ${input} }\n`;
 
@@ -27,7 +45,7 @@ it('the model receives the validation errors of its plan, and its grants are dro
     planned('summarize', '{ txt: x }'),
     `Here it is:\n\`\`\`yaml\n${planned('summarize', '{ text: x }')}\`\`\``,
   );
-  const plan = valueIn(await planByModel({ goal: 'summarize it' }, skills, ask));
+  const plan = valueIn(await planByModel({ goal: 'summarize it' }, ask));
   expect(plan).toEqual({
     plan: 'p',
     steps: [{ id: 'a', skill: 'summarize', input: { text: 'x' } }],
@@ -44,11 +62,11 @@ it('fails after three invalid plans, and passes on an error of the model', async
     'I cannot',
     planned('hello', '{}'),
   );
-  const refused = await planByModel({ goal: 'x' }, skills, ask);
+  const refused = await planByModel({ goal: 'x' }, ask);
   expect([refused.ok, prompts.length]).toEqual([false, 3]);
   const error = { code: 'SERVICE_BUSY', message: '', retryable: true, details: {} } as never;
   const unavailable = { ok: false, error } as const;
-  expect(await planByModel({ goal: 'x' }, skills, async () => unavailable)).toBe(unavailable);
+  expect(await planByModel({ goal: 'x' }, async () => unavailable)).toBe(unavailable);
 });
 
 const fenced = (text: string): string => `\n\`\`\`yaml\n${text}\`\`\`\n`;
@@ -61,7 +79,7 @@ it.each([
   `${fenced(DRAFT)}no</think>Here:${fenced(FINAL)}`,
   `Run\n\`\`\`sh\nskein run\n\`\`\`\nwith${fenced(FINAL)}Again:${fenced(FINAL)}`,
 ])('finds the final plan in %j', async (reply) => {
-  const plan = valueIn(await planByModel({ goal: 'x' }, skills, modelOf(reply).ask));
+  const plan = valueIn(await planByModel({ goal: 'x' }, modelOf(reply).ask));
   expect(plan.steps[0]?.input).toEqual({ text: '<think>x</think>' });
 });
 
@@ -71,6 +89,22 @@ it.each([
   [`<think>${fenced(DRAFT)}`, 'That plan is refused'],
 ])('asks again instead of taking the draft in %j', async (reply, fault) => {
   const { ask, heard: prompts } = modelOf(reply, FINAL);
-  await planByModel({ goal: 'x' }, skills, ask);
+  await planByModel({ goal: 'x' }, ask);
   expect(prompts[1]).toContain(fault);
+});
+
+it.each([
+  ['return 1', 'found 0 code blocks'],
+  [`${fenced('return 1\n')}or${fenced('return 2\n')}`, 'found 2 code blocks'],
+  [`<think>${fenced('return 1\n')}</think>`, 'found 0 code blocks'],
+])('asks again unless %j has exactly one block of code', async (reply, fault) => {
+  const { ask, heard: prompts } = modelOf(reply);
+  await propose({ writes: 'code' }, ask);
+  expect(prompts[1]).toContain(`That code is refused: ${fault}`);
+});
+
+it('shows the model only the start of a large input', async () => {
+  const { ask, heard: prompts } = modelOf(FINAL);
+  await propose({ input: 'x'.repeat(10_000) }, ask);
+  expect(prompts[0]).toMatch(/ "x{3999}… \(6002 more characters\)$/);
 });

@@ -4,7 +4,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { SkillManifest } from '../../../contracts/index.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
-import { planFor, unplannedWords } from '../../../runs/plan/planner.ts';
+import { planFor, rulePlanner } from '../../../runs/plan/planner.ts';
+import { resolveReferences } from '../../../runs/plan/references.ts';
+import { loadBuiltIns } from '../../../skills/index.ts';
+import { valueIn } from '../../conformance/journal-suite.ts';
 
 const skill = (name: string, description: string): SkillManifest => ({
   name,
@@ -23,10 +26,16 @@ const hash = (value: unknown) =>
     .update(canonicalize(value) ?? '')
     .digest('hex');
 
+const builtIns = (await loadBuiltIns()).map((each) => valueIn(each).manifest);
+
+async function warningsOf(goal: string, skills: readonly SkillManifest[]) {
+  return valueIn(await rulePlanner.plan({ goal, skills, experience: [] })).warnings;
+}
+
 describe('the rule-based planner', () => {
   it('makes one step per clause, each fed by the previous one', () => {
-    const plan = planFor({ goal: 'call http, then sum the values; greet' }, SKILLS);
-    expect(plan).toMatchObject({ ok: false, error: { details: { skill: 'greet' } } });
+    const plan = planFor({ goal: 'call http, then sum the values; bake' }, SKILLS);
+    expect(plan).toMatchObject({ ok: false, error: { details: { skill: 'bake' } } });
     const whole = planFor({ goal: 'call http, then sum the values', input: { url: 'x' } }, SKILLS);
     expect(whole).toMatchObject({
       ok: true,
@@ -41,13 +50,15 @@ describe('the rule-based planner', () => {
     if (whole.ok) expect(checkPlan(whole.value)).toMatchObject({ ok: true });
   });
 
-  it('splits clauses at "and", and lists the words that no step covers', () => {
+  it('splits clauses at "and", and lists the words that no step covers', async () => {
     const goal = 'call http and sum the values quickly';
     const plan = planFor({ goal, input: { url: 'x' } }, SKILLS);
     if (!plan.ok) throw new Error(plan.error.message);
     const chosen = plan.value.steps.map((step) => step.skill);
     expect(chosen).toEqual(['http_call@1.0.0', 'json_transform@1.0.0']);
-    expect(unplannedWords(goal, plan.value, SKILLS)).toEqual(['quickly']);
+    expect(await warningsOf(goal, SKILLS)).toEqual([
+      'no skill in this plan matches quickly. Check whether a step is missing.',
+    ]);
   });
 
   it('gives the same plan for the same goal, whatever the order of the skills', () => {
@@ -61,6 +72,9 @@ describe('the rule-based planner', () => {
       'name',
       ';',
       'the',
+      'greet',
+      'Ada',
+      'fetch',
     );
     fc.assert(
       fc.property(
@@ -84,4 +98,99 @@ describe('the rule-based planner', () => {
       });
     },
   );
+});
+
+describe('the inputs of its steps', () => {
+  const object = (properties: object, required = Object.keys(properties)) => ({
+    type: 'object',
+    properties,
+    required,
+    additionalProperties: false,
+  });
+  const [text, count] = [{ type: 'string' }, { type: 'integer' }];
+  const own = [
+    {
+      ...skill('open_account', 'Opens an account for a company.'),
+      input: object({ company: text, seats: count }),
+      output: object({ account: text, seats: count }),
+    },
+    {
+      ...skill('invoice', 'Bills an account.'),
+      input: object({ account: text, days: count }, ['account']),
+    },
+  ];
+  const outputs = {
+    step1: { body: 'BODY', summary: 'SUMMARY', greeting: 'GREETING', account: 'ACCOUNT' },
+  };
+
+  /** Returns each step's skill with the input that it would get. */
+  function callsOf(goal: string, given?: object) {
+    const plan = valueIn(planFor({ goal, input: given }, [...builtIns, ...own]));
+    return valueIn(checkPlan(plan)).steps.map((step) => {
+      const input = resolveReferences(step.input, { input: plan.input, steps: outputs });
+      return [step.skill.split('@')[0], input.ok ? input.value : input.reason];
+    });
+  }
+
+  it.each([
+    ['greet Ada', ['hello', { name: 'Ada' }]],
+    ["Say hello to Jean-Luc O'Brien.", ['hello', { name: "Jean-Luc O'Brien" }]],
+    ['greet "me; then ${input.x}"', ['hello', { name: 'me; then ${input.x}' }]],
+    ['greet Ada then greet Bob', ['hello', { name: 'Ada' }], ['hello', { name: 'Bob' }]],
+    ['sleep for 5s, then greet Ada', ['sleep', { for: '5s' }], ['hello', { name: 'Ada' }]],
+    ['greet Ada; summarise it', ['hello', { name: 'Ada' }], ['summarize', { text: 'GREETING' }]],
+    [
+      'download http://localhost/a;b?then, and give a summary in 2 sentences',
+      ['http_call', { url: 'http://localhost/a;b?then' }],
+      ['summarize', { text: 'BODY', sentences: 2 }],
+    ],
+    [
+      'open an account for Acme Ltd with 5 seats, then bill it in 30 days',
+      ['open_account', { company: 'Acme Ltd', seats: 5 }],
+      ['invoice', { account: 'ACCOUNT', days: 30 }],
+    ],
+  ])('come from the goal %j', (goal, ...calls) => {
+    expect(callsOf(goal)).toEqual(calls);
+  });
+
+  it('come from the given input, and from the field of the previous output that fits', () => {
+    expect(callsOf('fetch the page then summarize it', { url: 'x', sentences: 1 })).toEqual([
+      ['http_call', { url: 'x' }],
+      ['summarize', { text: 'BODY', sentences: 1 }],
+    ]);
+  });
+
+  it('prefer the given input to a value in the goal', () => {
+    expect(callsOf('greet Ada', { name: 'Bob' })).toEqual([['hello', { name: 'Bob' }]]);
+  });
+
+  it('do not decide the order: a step waits for the previous one even if it reads nothing of it', () => {
+    const { steps } = valueIn(planFor({ goal: 'sleep for 5s then greet Ada' }, builtIns));
+    expect(steps[1]?.needs).toEqual(['step1']);
+  });
+
+  it.each([
+    ['greet Ada and Bob', 'Bob'],
+    ['summarize "x" in 1,000 sentences', '1,000'],
+    ['summarize Ada', 'Ada'],
+  ])('leave out a value of %j that fits no field, with a warning', async (goal, value) => {
+    expect(await warningsOf(goal, builtIns)).toEqual([expect.stringContaining(` ${value}. `)]);
+  });
+});
+
+it('a built-in skill is chosen by its name', () => {
+  for (const { name, version } of builtIns)
+    expect(valueIn(planFor({ goal: name }, builtIns)).steps[0]?.skill).toBe(`${name}@${version}`);
+});
+
+it('a skill with the word of the goal wins over one with a synonym', () => {
+  const skills = [...builtIns, skill('fetch_page', 'Fetches a page.')];
+  const { steps } = valueIn(planFor({ goal: 'fetch the page' }, skills));
+  expect(steps[0]?.skill).toBe('fetch_page@1.0.0');
+});
+
+it('a goal that is too long is refused instead of truncated', () => {
+  expect(planFor({ goal: `greet "${'a'.repeat(100_000)}"` }, builtIns)).toMatchObject({
+    error: { code: 'ARGUMENT_INVALID', details: { found: '100008 characters' } },
+  });
 });

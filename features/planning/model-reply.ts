@@ -1,5 +1,5 @@
-/** Finds the plan in a model's reply, which may also have reasoning, prose and code blocks. */
-import { failure, type Plan, type Result } from '../../contracts/index.ts';
+/** Finds the plan or the code in a model's reply, which may also have reasoning, prose and code blocks. */
+import { failure, type Plan, type Result, success } from '../../contracts/index.ts';
 import { readPlan } from '../../runs/index.ts';
 
 const FENCE = '```';
@@ -14,9 +14,9 @@ const PLAN_KEY = /^\s*(?:plan|steps):|"(?:plan|steps)"\s*:/m;
 
 /** Fails with PLAN_INVALID if the plan is invalid, or if the reply has several different plans. */
 export function planInReply(reply: string): Result<Plan> {
-  const answer = afterReasoning(reply);
+  const answer = afterReasoning(reply, (text) => readPlan(text).ok);
   const whole = readPlan(answer);
-  const blocks = [...answer.matchAll(FENCED)].map(({ groups }) => groups?.body ?? '');
+  const blocks = blocksIn(answer);
   if (whole.ok || blocks.length === 0) return whole;
   const parts = [...blocks, answer.replace(FENCED, '')].map((part) => part.trimEnd());
   const plans = [...new Set(parts.filter((part) => PLAN_KEY.test(part)))];
@@ -28,12 +28,24 @@ export function planInReply(reply: string): Result<Plan> {
   return readPlan(`${plans[0] ?? parts[0]}\n`);
 }
 
-/** Returns what follows the last reasoning block. A tag inside a plan is data. */
-function afterReasoning(reply: string): string {
+/** Fails with PLAN_INVALID unless the reply has one code block. Prose can be valid JavaScript. */
+export function codeInReply(reply: string): Result<string> {
+  const blocks = new Set(blocksIn(afterReasoning(reply, () => false)));
+  const [source] = blocks;
+  return source !== undefined && blocks.size === 1
+    ? success(source.trimEnd())
+    : failure('PLAN_INVALID', { found: `${blocks.size} code blocks`, expected: 'exactly one' });
+}
+
+const blocksIn = (text: string): readonly string[] =>
+  [...text.matchAll(FENCED)].map(({ groups }) => groups?.body ?? '');
+
+/** Returns what follows the last reasoning block. A tag inside a code block or a whole answer is data. */
+function afterReasoning(reply: string, isWhole: (answer: string) => boolean): string {
   let answer = reply;
   for (const { 0: text, index, groups } of reply.matchAll(FENCED_OR_REASONING)) {
     if (groups?.body !== undefined) continue;
-    if (readPlan(answer).ok) break;
+    if (isWhole(answer)) break;
     answer = reply.slice(index + text.length);
   }
   return answer;

@@ -1,0 +1,52 @@
+/** Lets planning use the running node, or else the data directory and temporary nodes. */
+import type { ControlRun } from '../../api/control/client.ts';
+import { type Result, type SkillManifest, success } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { JournalQuery } from '../../runtime/index.ts';
+import { askJournals, retryWhileBusy } from '../shared/ask-node.ts';
+import { remoteOf } from '../shared/remote.ts';
+import { clientOf } from '../shared/running.ts';
+import { findManifest } from '../skills/describe.ts';
+import { execute, type RunOptions } from './run.ts';
+
+export const goalHostOf = (options: RunOptions) => ({
+  clock: realPorts.clock,
+  timers: realPorts.timers,
+  skills: () => currentSkills(options.data),
+  query: <Q extends JournalQuery>(query: Q) => askJournals(options.data, query),
+  execute: async (request: ControlRun) => {
+    const answer = await retryWhileBusy(options.data, () =>
+      execute(request, { ...options, quiet: true }, () => undefined),
+    );
+    return answer.ok ? success(answer.value.outcome) : answer;
+  },
+});
+
+async function currentSkills(dataDir: string): Promise<Result<readonly SkillManifest[]>> {
+  const listed = await clientOf(dataDir).get<readonly SkillManifest[]>('/v1/skills');
+  if (listed.ok) return resolved(listed.value, (name) => findManifest(name, dataDir));
+  if (remoteOf()) return listed;
+  const registry = await (await import('../../runtime/index.ts')).openRegistry({ dataDir });
+  if (!registry.ok) return registry;
+  const held = registry.value.list().map(({ manifest }) => manifest);
+  return resolved(held, async (name) => {
+    const skill = registry.value.find(name);
+    return skill.ok ? success(skill.value.manifest) : skill;
+  });
+}
+
+/** The errors of a name whose versions are all yanked, or whose promoted version is. */
+const UNRESOLVED: readonly string[] = ['SKILL_NOT_FOUND', 'LINEAGE_BROKEN'];
+
+async function resolved(
+  versions: readonly SkillManifest[],
+  find: (name: string) => Promise<Result<SkillManifest>>,
+): Promise<Result<readonly SkillManifest[]>> {
+  const current: SkillManifest[] = [];
+  for (const name of new Set(versions.map((each) => each.name))) {
+    const found = await find(name);
+    if (found.ok) current.push(found.value);
+    else if (!UNRESOLVED.includes(found.error.code)) return found;
+  }
+  return success(current);
+}

@@ -1,0 +1,58 @@
+/** `skein run --goal`: plans a goal under an agent profile, and runs the result. */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { failure, type GoalOptions, type Result, success } from '../../contracts/index.ts';
+import { loadPlanning } from '../../features.ts';
+import { reportError } from '../shared/output.ts';
+import { remoteOf } from '../shared/remote.ts';
+import { goalHostOf } from './goal-host.ts';
+import { goalOptionsOf, printPlanning, printWarnings } from './goal-options.ts';
+import { executeAndShow, type RunOptions, whyLocalOnly, whyUnwritable } from './run.ts';
+
+/** `files` become `input.files`. */
+export async function runGoalCommand(
+  goal: string,
+  files: readonly string[],
+  options: RunOptions,
+): Promise<number> {
+  const localOnly = remoteOf() && whyLocalOnly(files, options);
+  if (localOnly) return reportError(localOnly, options.json);
+  const unwritable = options.out === undefined ? undefined : await whyUnwritable(options.out);
+  if (unwritable) return reportError(unwritable.error, options.json);
+  const read = await goalOptionsOf(goal, options);
+  const wanted = read.ok ? withFiles(read.value, files) : read;
+  if (!wanted.ok) return reportError(wanted.error, options.json);
+  const { prepareGoal, withoutLogs } = await loadPlanning();
+  const prepared = await prepareGoal(goalHostOf(options), wanted.value);
+  const { planning } = prepared;
+  if (!options.quiet && !options.json) printPlanning(planning);
+  if (!prepared.ok) return reportError(prepared.error, options.json);
+  const { proposal, request } = prepared.value;
+  if (!options.quiet) printWarnings(proposal);
+  if (options.detach) return (await import('./detached.ts')).startDetached(request, options);
+  const shown = await executeAndShow(request, options, (outcome) => ({
+    ...withoutLogs(outcome, proposal),
+    planning,
+    proposal,
+  }));
+  return shown.code;
+}
+
+/** A missing file is refused before planning spends anything. It is often meant as the run's target. */
+function withFiles(goal: GoalOptions, files: readonly string[]): Result<GoalOptions> {
+  if (files.length === 0) return success(goal);
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) {
+    const expected = 'a file for input.files, because --goal replaces the target';
+    return failure('ARGUMENT_INVALID', { argument: 'files', found: missing, expected });
+  }
+  const { input = {} } = goal;
+  if (typeof input !== 'object' || input === null || Array.isArray(input)) {
+    const problem = {
+      found: 'a value that is not an object',
+      expected: 'an object, to add files to',
+    };
+    return failure('ARGUMENT_INVALID', { argument: '--input', ...problem });
+  }
+  return success({ ...goal, input: { ...input, files: files.map((file) => resolve(file)) } });
+}

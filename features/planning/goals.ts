@@ -1,0 +1,99 @@
+/** Planning: turns a goal into a plan or code with the planner that an agent profile selects. */
+import {
+  type AgentProfile,
+  type GoalOptions,
+  NO_USAGE,
+  type PlannedGoal,
+  type PlanningReport,
+  type Proposal,
+  type Result,
+  type SkillManifest,
+  success,
+  within,
+} from '../../contracts/index.ts';
+import { askPlanner } from './ask-planner.ts';
+import { choiceOf } from './choose-planner.ts';
+import type { GoalHost, GoalRun } from './goal-host.ts';
+import { readGoal, type ValidGoal } from './goal-options.ts';
+import { runOf, underProfile } from './goal-run.ts';
+import { exhausted, PlanningRuns } from './planning-runs.ts';
+
+export { grantsOf, readAgentProfile } from './agent-profile.ts';
+export { isPlannerResult } from './ask-planner.ts';
+export { choiceOf } from './choose-planner.ts';
+export { withoutLogs } from './goal-run.ts';
+export { modelPlanner } from './model-planner.ts';
+export { validateProposal } from './validate-proposal.ts';
+
+type Reported<T> = Result<T> & { readonly planning: PlanningReport };
+
+interface Proposed {
+  readonly proposal: Proposal;
+  readonly goal: ValidGoal;
+  readonly skills: readonly SkillManifest[];
+  readonly runs: PlanningRuns;
+}
+
+const NOTHING_SPENT: PlanningReport = { runs: [], attempts: 0, usage: NO_USAGE, elapsedMs: 0 };
+
+/** Plans a goal for a later run, which has the whole budget. */
+export async function planGoal(host: GoalHost, options: GoalOptions): Promise<PlannedGoal> {
+  const proposed = await propose(host, options, false);
+  if (!proposed.ok) return proposed;
+  return { ...success(shown(proposed.value)), planning: proposed.planning };
+}
+
+/** Plans a goal, and returns the request that runs it with the rest of the budget. */
+export async function prepareGoal(
+  host: GoalHost,
+  options: GoalOptions,
+): Promise<Reported<{ readonly proposal: Proposal; readonly request: GoalRun }>> {
+  const proposed = await propose(host, options, true);
+  if (!proposed.ok) return proposed;
+  const { planning } = proposed;
+  const { proposal, goal, skills, runs } = proposed.value;
+  const budget = runs.left();
+  const request = budget.ok ? await runOf(proposal, goal, skills, budget.value) : budget;
+  if (!request.ok) return { ...request, planning };
+  return { ...success({ proposal: shown(proposed.value), request: request.value }), planning };
+}
+
+const shown = ({ proposal, goal }: Proposed): Proposal =>
+  proposal.kind === 'plan'
+    ? { ...proposal, plan: underProfile(proposal.plan, goal, goal.profile.budget) }
+    : proposal;
+
+async function propose(
+  host: GoalHost,
+  options: GoalOptions,
+  isInputFinal: boolean,
+): Promise<Reported<Proposed>> {
+  const read = readGoal(options);
+  if (!read.ok) return { ...read, planning: NOTHING_SPENT };
+  const goal = read.value;
+  const all = await host.skills();
+  if (!all.ok) return { ...all, planning: NOTHING_SPENT };
+  const skills = all.value.filter((skill) => isOffered(skill, goal.profile));
+  const runs = new PlanningRuns(host, goal);
+  const asked = askPlanner({ host, runs, goal, skills, isInputFinal });
+  const proposal = await inTime(asked, host, goal.profile.budget?.wallMs);
+  await runs.close();
+  const result = proposal.ok ? success({ proposal: proposal.value, goal, skills, runs }) : proposal;
+  return { ...result, planning: runs.report() };
+}
+
+/** A planner is offered neither itself, nor an actor that has no function. */
+function isOffered({ name, input }: SkillManifest, profile: AgentProfile): boolean {
+  const [planner] = choiceOf(profile).skill?.split('@') ?? [];
+  return input !== false && name !== planner && (profile.skills?.includes(name) ?? true);
+}
+
+async function inTime<T>(
+  work: Promise<Result<T>>,
+  { timers }: GoalHost,
+  wallMs: number | undefined,
+): Promise<Result<T>> {
+  if (wallMs === undefined) return work;
+  const result = await within(timers, wallMs, work);
+  return result === 'late' ? exhausted('wallMs', wallMs) : result;
+}

@@ -1,0 +1,63 @@
+/** The public functions that plan and run goals. They load the planning feature on first use. */
+import {
+  type GoalOptions,
+  type GoalOutcome,
+  type PlannedGoal,
+  type Planner,
+  success,
+} from './contracts/index.ts';
+import { loadPlanning } from './features.ts';
+import type { ExecuteRequest } from './runs/index.ts';
+import type { SkeinNode } from './runtime/index.ts';
+
+/**
+ * Turns a goal into a plan or into code, with the planner that the profile selects, and does not run
+ * it. A failure is returned, not thrown. An unknown planner fails with ARGUMENT_INVALID.
+ * @example
+ * const planned = await planGoal(node, { goal: 'greet Ada' });
+ * console.log(planned.ok ? planned.value : planned.error.message);
+ */
+export async function planGoal(node: SkeinNode, options: GoalOptions): Promise<PlannedGoal> {
+  return (await loadPlanning()).planGoal(hostOf(node), options);
+}
+
+/**
+ * Plans a goal like `planGoal`, and runs the result with the profile's grants and limits and with the
+ * budget that planning has left. The run is durable, but planning is not resumed after a crash.
+ * @example
+ * const profile = { name: 'greeter', skills: ['hello'], budget: { attempts: 5 } };
+ * const outcome = await runGoal(node, { goal: 'greet Ada', profile });
+ * console.log(outcome.ok ? outcome.value : outcome.error.message);
+ */
+export async function runGoal(node: SkeinNode, options: GoalOptions): Promise<GoalOutcome> {
+  const { prepareGoal, withoutLogs } = await loadPlanning();
+  const prepared = await prepareGoal(hostOf(node), options);
+  if (!prepared.ok) return prepared;
+  const { proposal, request } = prepared.value;
+  const run = withoutLogs(await node.execute(request), proposal);
+  const result = run.ok ? success(run.value) : { ok: run.ok, error: run.error };
+  return { ...result, planning: prepared.planning, proposal, run };
+}
+
+/**
+ * The planner `model`. It shows a model the skills, their earlier failures and costs, and the agent's
+ * facts, and lets it repair an invalid plan or invalid code twice. Your own planner can call it.
+ */
+export const modelPlanner: Planner = {
+  plan: async (request, context) => (await loadPlanning()).modelPlanner.plan(request, context),
+};
+
+function hostOf(node: SkeinNode) {
+  const skills = async () => {
+    const names = new Set(node.skills().map(({ manifest }) => manifest.name));
+    const found = await Promise.all([...names].map((name) => node.describe(name)));
+    return success(found.flatMap((skill) => (skill.ok ? skill.value.manifest : [])));
+  };
+  return {
+    clock: node.system.clock,
+    timers: node.system.timers,
+    skills,
+    query: node.query,
+    execute: async (request: ExecuteRequest) => success(await node.execute(request)),
+  };
+}
