@@ -92,7 +92,7 @@ async function propose(
   askModel: PlanningContext['askModel'],
 ): Promise<Result<Proposal>> {
   const { isPlannerResult, validateProposal } = await loadPlanning();
-  const terms = { skills: request.skills, tenant: DEFAULT_TENANT, isInputFinal: true };
+  const terms = { skills: request.skills, tenant: DEFAULT_TENANT, purpose: 'run' } as const;
   const validate = (proposal: Proposal) => validateProposal(proposal, terms);
   let result: unknown;
   try {

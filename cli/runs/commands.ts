@@ -56,7 +56,7 @@ function addRun(program: CliCommand): void {
       "YAML file that limits the run's skills, resources and grants; with --goal, an agent profile",
     )
     .option('--quiet', 'print only the result or the error')
-    .option('--yes', 'skip confirmation prompts for grants and external plans')
+    .option('--yes', 'skip confirmation prompts for grants, external plans and what a model plans')
     .option('--local', 'use a temporary node even if the directory belongs to a stopped group');
   addSettings(run, ...RULES).handle(
     async (options: RunOptions, target: string | undefined, files: string[]) => {

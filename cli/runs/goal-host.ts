@@ -2,12 +2,14 @@
 import type { ControlRun } from '../../api/control/client.ts';
 import { type Result, type SkillManifest, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { JournalQuery } from '../../runtime/index.ts';
+import type { JournalQuery, RegistryReport } from '../../runtime/index.ts';
 import { askJournals, retryWhileBusy } from '../shared/ask-node.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { findManifest } from '../skills/describe.ts';
 import { execute, type RunOptions } from './run.ts';
+
+type Resolver = (name: string) => Promise<Result<SkillManifest>>;
 
 export const goalHostOf = (options: RunOptions) => ({
   clock: realPorts.clock,
@@ -24,7 +26,7 @@ export const goalHostOf = (options: RunOptions) => ({
 
 async function currentSkills(dataDir: string): Promise<Result<readonly SkillManifest[]>> {
   const listed = await clientOf(dataDir).get<readonly SkillManifest[]>('/v1/skills');
-  if (listed.ok) return resolved(listed.value, (name) => findManifest(name, dataDir));
+  if (listed.ok) return resolved(listed.value, await resolverOf(listed.value, dataDir));
   if (remoteOf()) return listed;
   const registry = await (await import('../../runtime/index.ts')).openRegistry({ dataDir });
   if (!registry.ok) return registry;
@@ -35,12 +37,23 @@ async function currentSkills(dataDir: string): Promise<Result<readonly SkillMani
   });
 }
 
+/** Asks the node only about names with several versions or a yanked one, as there may be hundreds. */
+async function resolverOf(versions: readonly SkillManifest[], dataDir: string): Promise<Resolver> {
+  const report = await clientOf(dataDir).get<RegistryReport>('/v1/registry');
+  const entries = Map.groupBy(report.ok ? report.value.entries : [], ({ name }) => name);
+  return async (name) => {
+    const [entry, other] = entries.get(name) ?? [];
+    const only = entry?.yanked === null && !other && versions.find((each) => each.name === name);
+    return only ? success(only) : findManifest(name, dataDir);
+  };
+}
+
 /** The errors of a name whose versions are all yanked, or whose promoted version is. */
 const UNRESOLVED: readonly string[] = ['SKILL_NOT_FOUND', 'LINEAGE_BROKEN'];
 
 async function resolved(
   versions: readonly SkillManifest[],
-  find: (name: string) => Promise<Result<SkillManifest>>,
+  find: Resolver,
 ): Promise<Result<readonly SkillManifest[]>> {
   const current: SkillManifest[] = [];
   for (const name of new Set(versions.map((each) => each.name))) {

@@ -1,4 +1,5 @@
 /** Reads the flags that `skein plan` and `skein run --goal` share, and prints what planning reports. */
+import { stringify } from 'yaml';
 import {
   type AgentProfile,
   counted,
@@ -54,6 +55,10 @@ export function printPlanning({ runs, usage: { tokens, cost } }: PlanningReport)
   const money = cost ? `, cost ${Number(cost.toPrecision(3))}` : '';
   printNote(`Planning used ${counted(runs.length, 'run')}, ${counted(tokens, 'token')}${money}.`);
 }
+
+/** Returns the code, or the plan as YAML. */
+export const textOf = (proposal: Proposal): string =>
+  proposal.kind === 'code' ? proposal.source : stringify(proposal.plan).replace(/\n$/, '');
 
 export function printWarnings({ warnings = [] }: Proposal): void {
   for (const warning of warnings) printNote(`warning: ${printable(warning)}`);

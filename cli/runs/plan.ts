@@ -3,7 +3,6 @@
  * read it.
  */
 
-import { stringify } from 'yaml';
 import {
   failure,
   type GoalOptions,
@@ -24,7 +23,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { goalHostOf } from './goal-host.ts';
-import { goalOptionsOf, printPlanning, printWarnings } from './goal-options.ts';
+import { goalOptionsOf, printPlanning, printWarnings, textOf } from './goal-options.ts';
 import type { RunOptions } from './run.ts';
 
 export interface PlanOptions extends RunOptions {
@@ -42,11 +41,13 @@ export async function planCommand(goal: string, options: PlanOptions): Promise<n
   const read = await goalOptionsOf(goal, options);
   const wanted = read.ok ? withModel(read.value, options.model) : read;
   if (!wanted.ok) return reportError(wanted.error, options.json);
-  const planned = await (await loadPlanning()).planGoal(goalHostOf(options), wanted.value);
+  const { planGoal } = await loadPlanning();
+  const purpose = options.profile === undefined ? 'draft' : 'keep';
+  const planned = await planGoal(goalHostOf(options), wanted.value, purpose);
   if (!options.json) printPlanning(planned.planning);
   if (!planned.ok) return reportError(planned.error, options.json);
   printWarnings(planned.value);
-  if (options.model !== undefined && options.profile === undefined)
+  if (options.model !== undefined && purpose === 'draft')
     printNote(
       'The plan has not been run and has no grants. To see what it needs, use skein simulate.',
     );
@@ -76,7 +77,6 @@ function withModel(goal: GoalOptions, model: string | undefined): Result<GoalOpt
 
 function print(proposal: Proposal, { json }: GlobalOptions): number {
   if (json) printJson(proposal.kind === 'plan' ? proposal.plan : { source: proposal.source });
-  else if (proposal.kind === 'code') printValue(proposal.source);
-  else printValue(stringify(proposal.plan).replace(/\n$/, ''));
+  else printValue(textOf(proposal));
   return 0;
 }

@@ -3,10 +3,11 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { failure, type GoalOptions, type Result, success } from '../../contracts/index.ts';
 import { loadPlanning } from '../../features.ts';
-import { reportError } from '../shared/output.ts';
+import { type Consent, checkCanConfirm, confirm } from '../shared/confirm.ts';
+import { printNote, reportError } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { goalHostOf } from './goal-host.ts';
-import { goalOptionsOf, printPlanning, printWarnings } from './goal-options.ts';
+import { goalOptionsOf, printPlanning, printWarnings, textOf } from './goal-options.ts';
 import { executeAndShow, type RunOptions, whyLocalOnly, whyUnwritable } from './run.ts';
 
 /** `files` become `input.files`. */
@@ -22,13 +23,20 @@ export async function runGoalCommand(
   const read = await goalOptionsOf(goal, options);
   const wanted = read.ok ? withFiles(read.value, files) : read;
   if (!wanted.ok) return reportError(wanted.error, options.json);
-  const { prepareGoal, withoutLogs } = await loadPlanning();
+  const { choiceOf, prepareGoal, withoutLogs } = await loadPlanning();
+  const { profile } = wanted.value;
+  const consent = consentFor(profile && choiceOf(profile).model, options);
+  const possible = checkCanConfirm(consent);
+  if (!possible.ok) return reportError(possible.error, options.json);
   const prepared = await prepareGoal(goalHostOf(options), wanted.value);
   const { planning } = prepared;
   if (!options.quiet && !options.json) printPlanning(planning);
   if (!prepared.ok) return reportError(prepared.error, options.json);
   const { proposal, request } = prepared.value;
   if (!options.quiet) printWarnings(proposal);
+  if (!consent.isAgreed) printNote(textOf(proposal));
+  const agreed = await confirm(consent);
+  if (!agreed.ok) return reportError(agreed.error, options.json);
   if (options.detach) return (await import('./detached.ts')).startDetached(request, options);
   const shown = await executeAndShow(request, options, (outcome) => ({
     ...withoutLogs(outcome, proposal),
@@ -37,6 +45,14 @@ export async function runGoalCommand(
   }));
   return shown.code;
 }
+
+/** What a model has written needs confirmation each time, because its next answer may differ. */
+const consentFor = (model: string | undefined, { yes = false }: RunOptions): Consent => ({
+  isAgreed: yes || model === undefined,
+  lines: [`The model ${model} wrote this. It runs with the grants of the profile.`],
+  question: 'Run it? [y/N] ',
+  what: `running what the model ${model} writes`,
+});
 
 /** A missing file is refused before planning spends anything. It is often meant as the run's target. */
 function withFiles(goal: GoalOptions, files: readonly string[]): Result<GoalOptions> {

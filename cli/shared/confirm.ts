@@ -19,27 +19,32 @@ export interface Consent {
   readonly isAgreed: boolean;
 }
 
-/**
- * Asks for confirmation and remembers a yes permanently. Fails with ARGUMENT_INVALID if there is no
- * terminal, or RUN_CANCELLED if the user declines.
- */
+/** Fails with ARGUMENT_INVALID if a confirmation is needed and there is no terminal to ask on. */
+export function checkCanConfirm({ what, isAgreed }: Consent): Result<void> {
+  if (isAgreed || process.stdin.isTTY === true) return success(undefined);
+  return failure('ARGUMENT_INVALID', {
+    argument: '--yes',
+    found: 'no terminal for a confirmation prompt',
+    expected: `--yes to confirm: ${what}`,
+  });
+}
+
+/** Asks for confirmation. Fails like `checkCanConfirm`, or with RUN_CANCELLED if the user declines. */
+export async function confirm(consent: Consent): Promise<Result<void>> {
+  const { lines, question, what, isAgreed } = consent;
+  const possible = checkCanConfirm(consent);
+  if (!possible.ok || isAgreed || (await askUser(lines, question))) return possible;
+  return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
+}
+
+/** Like `confirm`, but remembers a yes permanently. */
 export async function confirmOnce(thing: string, consent: Consent): Promise<Result<void>> {
-  const { lines: shown, question, what, isAgreed } = consent;
   const hash = createHash('sha256').update(thing).digest('hex');
   const agreed = AGREED_FILE ? await readFile(AGREED_FILE, 'utf8').catch(() => '') : '';
   if (agreed.includes(hash)) return success(undefined);
-  if (!isAgreed) {
-    if (process.stdin.isTTY !== true)
-      return failure('ARGUMENT_INVALID', {
-        argument: '--yes',
-        found: 'no terminal for a confirmation prompt',
-        expected: `--yes to confirm: ${what}`,
-      });
-    if (!(await askUser(shown, question)))
-      return failure('RUN_CANCELLED', { reason: `you declined: ${what}` });
-  }
-  if (AGREED_FILE) await remember(AGREED_FILE, hash);
-  return success(undefined);
+  const confirmed = await confirm(consent);
+  if (confirmed.ok && AGREED_FILE) await remember(AGREED_FILE, hash);
+  return confirmed;
 }
 
 async function remember(file: string, hash: string): Promise<void> {

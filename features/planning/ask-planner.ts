@@ -1,6 +1,7 @@
 /** Gives a planner its request, and returns its validated proposal. */
 import {
   DEFAULT_TENANT,
+  ERROR_TABLE,
   failure,
   type Planner,
   type PlannerMessage,
@@ -18,7 +19,7 @@ import { experienceOf } from './experience.ts';
 import type { GoalHost } from './goal-host.ts';
 import type { ValidGoal } from './goal-options.ts';
 import type { PlanningRuns } from './planning-runs.ts';
-import { validateProposal } from './validate-proposal.ts';
+import { type Purpose, validateProposal } from './validate-proposal.ts';
 
 export interface Planning {
   readonly host: GoalHost;
@@ -26,8 +27,7 @@ export interface Planning {
   readonly goal: ValidGoal;
   /** The skills that the planner is offered. */
   readonly skills: readonly SkillManifest[];
-  /** The proposal will run at once, with the goal's input. */
-  readonly isInputFinal: boolean;
+  readonly purpose: Purpose;
 }
 
 /** `recall` accepts no longer goal. The start of a goal is enough to find related facts. */
@@ -35,11 +35,11 @@ const RECALL_CHARACTERS_MAX = 100_000;
 
 /** Fails as the planner does, with an error of the node, or like `validateProposal`. */
 export async function askPlanner(planning: Planning): Promise<Result<Proposal>> {
-  const { runs, goal, isInputFinal } = planning;
+  const { runs, goal, purpose } = planning;
   const planner = plannerOf(goal.profile, goal.planners, runs);
   const request = await requestFor(planner, planning);
   if (!request.ok) return request;
-  const terms = { ...request.value, tenant: goal.tenant ?? DEFAULT_TENANT, isInputFinal };
+  const terms = { ...request.value, tenant: goal.tenant ?? DEFAULT_TENANT, purpose };
   const context: PlanningContext = {
     askModel: (messages) => askModel(messages, planning),
     validate: (proposal) => validateProposal(proposal, terms),
@@ -54,16 +54,19 @@ async function resultOf(
   request: PlanningRequest,
   context: PlanningContext,
 ): Promise<Result<Proposal>> {
-  const expected = '{ ok: true, value: PROPOSAL } or { ok: false, error }';
+  const expected = '{ ok: true, value: PROPOSAL }, or { ok: false, error } with a code of Skein';
   try {
     const result = await planner.plan(request, context);
-    if (isPlannerResult(result)) return result;
+    if (isPlannerResult(result)) return { ...result };
     return failure('PLAN_INVALID', {
       found: `a planner that returned ${preview(result)}`,
       expected,
     });
   } catch (thrown) {
-    return failure('PLAN_INVALID', { found: `a planner that threw ${reasonOf(thrown)}`, expected });
+    return failure('PLAN_INVALID', {
+      found: `a planner that failed (${reasonOf(thrown)})`,
+      expected,
+    });
   }
 }
 
@@ -71,7 +74,8 @@ async function resultOf(
 export function isPlannerResult(result: unknown): result is Result<Proposal> {
   const { ok, error } = Object(result);
   const { code, message } = Object(error);
-  return ok === true || (ok === false && typeof code === 'string' && typeof message === 'string');
+  const isError = Object.hasOwn(ERROR_TABLE, code) && typeof message === 'string';
+  return ok === true || (ok === false && isError);
 }
 
 async function requestFor(

@@ -17,6 +17,7 @@ import type { GoalHost, GoalRun } from './goal-host.ts';
 import { readGoal, type ValidGoal } from './goal-options.ts';
 import { runOf, underProfile } from './goal-run.ts';
 import { exhausted, PlanningRuns } from './planning-runs.ts';
+import type { Purpose } from './validate-proposal.ts';
 
 export { grantsOf, readAgentProfile } from './agent-profile.ts';
 export { isPlannerResult } from './ask-planner.ts';
@@ -34,11 +35,17 @@ interface Proposed {
   readonly runs: PlanningRuns;
 }
 
+/** Ends a planner that hangs, if the profile has no `wallMs`. It leaves a slow model time for repairs. */
+const PLANNING_MS = 3_600_000;
 const NOTHING_SPENT: PlanningReport = { runs: [], attempts: 0, usage: NO_USAGE, elapsedMs: 0 };
 
 /** Plans a goal for a later run, which has the whole budget. */
-export async function planGoal(host: GoalHost, options: GoalOptions): Promise<PlannedGoal> {
-  const proposed = await propose(host, options, false);
+export async function planGoal(
+  host: GoalHost,
+  options: GoalOptions,
+  purpose: Exclude<Purpose, 'run'> = 'keep',
+): Promise<PlannedGoal> {
+  const proposed = await propose(host, options, purpose);
   if (!proposed.ok) return proposed;
   return { ...success(shown(proposed.value)), planning: proposed.planning };
 }
@@ -48,7 +55,7 @@ export async function prepareGoal(
   host: GoalHost,
   options: GoalOptions,
 ): Promise<Reported<{ readonly proposal: Proposal; readonly request: GoalRun }>> {
-  const proposed = await propose(host, options, true);
+  const proposed = await propose(host, options, 'run');
   if (!proposed.ok) return proposed;
   const { planning } = proposed;
   const { proposal, goal, skills, runs } = proposed.value;
@@ -66,7 +73,7 @@ const shown = ({ proposal, goal }: Proposed): Proposal =>
 async function propose(
   host: GoalHost,
   options: GoalOptions,
-  isInputFinal: boolean,
+  purpose: Purpose,
 ): Promise<Reported<Proposed>> {
   const read = readGoal(options);
   if (!read.ok) return { ...read, planning: NOTHING_SPENT };
@@ -75,8 +82,10 @@ async function propose(
   if (!all.ok) return { ...all, planning: NOTHING_SPENT };
   const skills = all.value.filter((skill) => isOffered(skill, goal.profile));
   const runs = new PlanningRuns(host, goal);
-  const asked = askPlanner({ host, runs, goal, skills, isInputFinal });
-  const proposal = await inTime(asked, host, goal.profile.budget?.wallMs);
+  const asked = askPlanner({ host, runs, goal, skills, purpose });
+  const { wallMs = PLANNING_MS } = goal.profile.budget ?? {};
+  const answer = await within(host.timers, wallMs, asked);
+  const proposal = answer === 'late' ? exhausted('wallMs', wallMs) : answer;
   await runs.close();
   const result = proposal.ok ? success({ proposal: proposal.value, goal, skills, runs }) : proposal;
   return { ...result, planning: runs.report() };
@@ -86,14 +95,4 @@ async function propose(
 function isOffered({ name, input }: SkillManifest, profile: AgentProfile): boolean {
   const [planner] = choiceOf(profile).skill?.split('@') ?? [];
   return input !== false && name !== planner && (profile.skills?.includes(name) ?? true);
-}
-
-async function inTime<T>(
-  work: Promise<Result<T>>,
-  { timers }: GoalHost,
-  wallMs: number | undefined,
-): Promise<Result<T>> {
-  if (wallMs === undefined) return work;
-  const result = await within(timers, wallMs, work);
-  return result === 'late' ? exhausted('wallMs', wallMs) : result;
 }

@@ -1,6 +1,12 @@
 /** The messages with which the model planner asks for a plan or for code. */
 import type { PlannerMessage, PlanningRequest } from '../../contracts/index.ts';
-import { declarationsOf, describeSkill, isCallableSkill } from '../../runs/code/index.ts';
+import {
+  declarationsOf,
+  describeSkill,
+  isCallableSkill,
+  searchTools,
+  type ToolDescription,
+} from '../../runs/code/index.ts';
 
 const PLAN_INSTRUCTIONS = `You write plans for a workflow engine. Answer with one YAML document and nothing else:
 
@@ -24,10 +30,15 @@ const CODE_INSTRUCTIONS = `You write code for a workflow engine. Answer with one
 
 The code is the body of an async function in TypeScript, and runs in a sandbox. Call skills with \`await tools.NAME(input)\`, read what the
 code is given from the variable \`input\`, and \`return\` the result. Use loops, conditions and Promise.all as needed. The code cannot import
-anything. Use no tool that is not declared below.`;
+anything. Use no tool that is not named below.`;
 
 const EXPERIENCE_INSTRUCTIONS =
   'Earlier runs of these skills. Where several skills can do the work, avoid one that often fails, and prefer one that costs less:';
+
+/** The schemas of hundreds of skills would fill a model's context. */
+const SKILLS_IN_FULL_MAX = 30;
+const SUMMARY_CHARACTERS_MAX = 80;
+const OTHER_SKILLS = 'You may also use these skills, whose schemas are left out:';
 
 /** A planner needs the shape of the input, and a large one would use up the budget. */
 const INPUT_CHARACTERS_MAX = 4_000;
@@ -35,8 +46,12 @@ const INPUT_CHARACTERS_MAX = 4_000;
 /** Facts and input go into the user's message, because they are data from outside. */
 export function promptFor(request: PlanningRequest): readonly PlannerMessage[] {
   const { goal, input, experience, memory, writes = 'plan' } = request;
+  const usable = writes === 'code' ? request.skills.filter(isCallableSkill) : request.skills;
+  const all = usable.map(describeSkill);
+  const inFull = all.length > SKILLS_IN_FULL_MAX ? searchTools(all, goal, SKILLS_IN_FULL_MAX) : all;
   const system = [
-    writes === 'code' ? codeInstructions(request) : planInstructions(request),
+    writes === 'code' ? codeInstructions(inFull) : planInstructions(inFull),
+    ...section(OTHER_SKILLS, all.filter((skill) => !inFull.includes(skill)).map(summaryOf)),
     ...section(
       EXPERIENCE_INSTRUCTIONS,
       experience.map((each) => JSON.stringify(each)),
@@ -54,13 +69,16 @@ export function promptFor(request: PlanningRequest): readonly PlannerMessage[] {
   ];
 }
 
-function planInstructions({ skills }: PlanningRequest): string {
-  const list = skills.map((skill) => JSON.stringify(describeSkill(skill)));
+function planInstructions(skills: readonly ToolDescription[]): string {
+  const list = skills.map((skill) => JSON.stringify(skill));
   return `${PLAN_INSTRUCTIONS}\n\nSkills:\n${list.join('\n')}`;
 }
 
-const codeInstructions = ({ skills }: PlanningRequest): string =>
-  `${CODE_INSTRUCTIONS}\n\n${declarationsOf(skills.filter(isCallableSkill).map(describeSkill))}`;
+const codeInstructions = (skills: readonly ToolDescription[]): string =>
+  `${CODE_INSTRUCTIONS}\n\n${declarationsOf(skills)}`;
+
+const summaryOf = ({ name, description }: ToolDescription): string =>
+  `${name}: ${description.replace(/\s+/g, ' ').slice(0, SUMMARY_CHARACTERS_MAX).toWellFormed()}`;
 
 const section = (heading: string, lines: readonly string[]): readonly string[] =>
   lines.length === 0 ? [] : [[heading, ...lines].join('\n')];

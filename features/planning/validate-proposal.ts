@@ -29,10 +29,16 @@ import {
   skillsOf,
 } from '../../runs/index.ts';
 
+/**
+ * What the caller does with a proposal. `run` runs it with the goal's input, so nobody can add what is
+ * missing. `keep` may run it later. `draft` gives it to a person to edit, without grants, so it may
+ * also name files, placements and labels.
+ */
+export type Purpose = 'run' | 'keep' | 'draft';
+
 export interface ProposalTerms extends Pick<PlanningRequest, 'skills' | 'input' | 'writes'> {
   readonly tenant: string;
-  /** The proposal will run with `input`, so no caller can add what is missing. */
-  readonly isInputFinal: boolean;
+  readonly purpose: Purpose;
 }
 
 const warnings = Type.Optional(Type.Array(Type.String(), { maxItems: 20 }));
@@ -45,6 +51,7 @@ const checkShape = checker(
 
 const GRANTS_DROPPED = 'the grants that the planner wrote were dropped. Only a profile can grant.';
 const FILES = '${input.files}';
+const NAMES_LISTED_MAX = 40;
 
 /**
  * Returns a copy of the proposal without grants. Fails with PLAN_INVALID, CODE_INVALID, or an error
@@ -68,7 +75,8 @@ export async function validateProposal(
   const read = checkPlan(proposal.plan);
   if (!read.ok) return read;
   const { grants, ...plan } = read.value;
-  const problem = overreachOf(plan, terms.input) ?? stepProblemOf(plan, terms);
+  const overreach = terms.purpose === 'draft' ? undefined : overreachOf(plan, terms.input);
+  const problem = overreach ?? stepProblemOf(plan, terms);
   const all = [...(proposal.warnings ?? []), ...(grants ? [GRANTS_DROPPED] : [])];
   return problem ?? success({ kind: 'plan', plan, ...(all.length > 0 && { warnings: all }) });
 }
@@ -108,11 +116,14 @@ function overreachOf(plan: Plan, input: Json | undefined): Failure | undefined {
   return undefined;
 }
 
+function choiceAmong(skills: readonly SkillManifest[]): string {
+  const isListed = skills.length > 0 && skills.length <= NAMES_LISTED_MAX;
+  const names = skills.map(({ name }) => name).join(', ');
+  return `one of ${isListed ? names : `the ${skills.length} offered skills`}`;
+}
+
 /** A name that is not offered could be a path, another version, or a skill that the profile excludes. */
-function stepProblemOf(
-  plan: Plan,
-  { skills, input, isInputFinal }: ProposalTerms,
-): Failure | undefined {
+function stepProblemOf(plan: Plan, { skills, input, purpose }: ProposalTerms): Failure | undefined {
   const offered = new Map<string, { readonly manifest: SkillManifest }>();
   for (const manifest of skills)
     for (const name of [manifest.name, `${manifest.name}@${manifest.version}`])
@@ -122,9 +133,9 @@ function stepProblemOf(
     const unknown = called.find((skill) => !offered.has(skill));
     if (unknown === undefined) continue;
     const pointer = unknown === step.skill ? `/steps/${at}/skill` : `/steps/${at}`;
-    return invalid(pointer, unknown, `one of ${skills.map(({ name }) => name).join(', ')}`);
+    return invalid(pointer, unknown, choiceAmong(skills));
   }
-  if (!isInputFinal) return analysePlan(plan, undefined, offered);
+  if (purpose !== 'run') return analysePlan(plan, undefined, offered);
   const missing = missingInputProblem(plan, input);
   if (missing) return failure('INPUT_INVALID', { of: `plan ${plan.plan}`, ...missing });
   return analysePlan(plan, mergeInput(plan.input, input), offered);

@@ -3,10 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { encodePackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { startModelServer } from '../../../testing.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { signedPackage, signerKey, signerLine, signersFile } from '../../support/packages.ts';
 import { skein } from '../../support/skein-command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-goals-'));
@@ -57,6 +59,24 @@ it('plans and runs code on a running node, and reports both as JSON', async () =
     proposal: { kind: 'code', source: CODE },
     planning: { attempts: 1 },
   });
+});
+
+it('offers the current version of a skill, and none that is yanked', async () => {
+  const [dataDir, signers, key] = [join(folder, 'versions'), join(folder, 'signers'), signerKey(1)];
+  writeFileSync(signers, signersFile(signerLine('ann', key)));
+  const node = valueIn(await startNode({ dataDir, signersFile: signers }));
+  onTestFinished(() => node.close());
+  const publish = async (version: string) => {
+    const signed = signedPackage(key, 'juggle', version, 'export default () => 1;');
+    valueIn(await node.publish(Buffer.from(encodePackage(signed)).toString()));
+  };
+  const planned = async () => (await skeinInProcess(['plan', 'juggle'], dataDir)).stdout;
+  await publish('1.0.0');
+  expect(await planned()).toContain('juggle@1.0.0');
+  valueIn(await node.yank('juggle', '1.0.0', 'It drops the balls.'));
+  expect(await planned()).toBe('');
+  await publish('2.0.0');
+  expect(await planned()).toContain('juggle@2.0.0');
 });
 
 it('gives a printed plan the grants and the budget of the profile', async () => {

@@ -11,7 +11,7 @@ const skills = (await loadBuiltIns()).map((skill) => valueIn(skill).manifest);
 
 function propose(given: Partial<PlanningRequest>, askModel: AskModel) {
   const request = { goal: 'x', skills, experience: [], ...given };
-  const terms = { ...request, tenant: 'default', isInputFinal: false };
+  const terms = { ...request, tenant: 'default', purpose: 'keep' };
   return modelPlanner.plan(request, {
     askModel,
     validate: (draft) => validateProposal(draft, terms),
@@ -102,6 +102,26 @@ it.each([
   await propose({ writes: 'code' }, ask);
   expect(prompts[1]).toContain(`That code is refused: ${fault}`);
 });
+
+it.each(['plan', 'code'])(
+  'asks for %s with only the matching schemas of a large catalogue, and the other names',
+  async (writes) => {
+    const many = Array.from({ length: 300 }, (_, at) => ({
+      name: `skill_${at}`,
+      version: '1.0.0',
+      description: at === 250 ? 'Archives a ticket.' : 'Lists orders.',
+      input: { type: 'object', properties: { [`field_${at}`]: { type: 'string' } } },
+      output: true,
+    }));
+    let system = '';
+    await propose({ goal: 'archive tickets', skills: many, writes }, async ([first]) => {
+      system = first.content;
+      return success('I cannot');
+    });
+    expect(system.match(/field_\d+/g)).toEqual(['field_250']);
+    expect(system).toContain('skill_299: Lists orders.');
+  },
+);
 
 it('shows the model only the start of a large input', async () => {
   const { ask, heard: prompts } = modelOf(FINAL);

@@ -19,7 +19,7 @@ const plan = (step: object, more = {}) => ({
   plan: { plan: 'p', steps: [step], ...more },
 });
 const validate = (proposal: unknown, terms = {}) =>
-  validateProposal(proposal, { skills, tenant: 'default', isInputFinal: true, ...terms });
+  validateProposal(proposal, { skills, tenant: 'default', purpose: 'run', ...terms });
 
 it.each([
   ['a skill that is not offered', plan({ ...GREET, skill: 'notify' }), '/steps/0/skill'],
@@ -49,6 +49,19 @@ it('accepts a plan that reads the files of its caller', async () => {
   expect(valueIn(await validate(proposal, { input: { files: ['notes.txt'] } }))).toEqual(proposal);
 });
 
+it('lets only a draft name files and labels', async () => {
+  const proposal = plan(parse(['notes.txt']), { labels: { team: 'a' } });
+  expect(valueIn(await validate(proposal, { purpose: 'draft' }))).toEqual(proposal);
+  expect(await validate(proposal, { purpose: 'keep' })).toMatchObject({ ok: false });
+});
+
+it('does not list a large catalogue in an error', async () => {
+  const many = Array.from({ length: 300 }, (_, at) => ({ ...skills[0], name: `skill_${at}` }));
+  expect(await validate(plan(GREET), { skills: many })).toMatchObject({
+    error: { message: '/steps/0/skill: found hello, expected one of the 300 offered skills' },
+  });
+});
+
 it('drops grants, with a warning', async () => {
   expect(valueIn(await validate(plan(GREET, { grants: { kv: true } })))).toEqual({
     ...plan(GREET),
@@ -59,7 +72,7 @@ it('drops grants, with a warning', async () => {
 it('refuses a missing input only if no caller can supply it later', async () => {
   const proposal = plan({ ...GREET, input: { name: '${input.who}' } });
   expect(await validate(proposal)).toMatchObject({ error: { code: 'INPUT_INVALID' } });
-  expect(await validate(proposal, { isInputFinal: false })).toMatchObject({ ok: true });
+  expect(await validate(proposal, { purpose: 'keep' })).toMatchObject({ ok: true });
 });
 
 it('refuses code if the profile requires a plan', async () => {

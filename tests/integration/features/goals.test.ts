@@ -8,9 +8,11 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { success } from '../../../contracts/index.ts';
+import { planGoal as planOnHost } from '../../../features/planning/goals.ts';
 import { type Planner, planGoal, runGoal, startNode } from '../../../index.ts';
 import { type ModelRequest, startModelServer } from '../../../testing.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const example = (path: string): string =>
   fileURLToPath(new URL(`../../../examples/${path}`, import.meta.url));
@@ -104,7 +106,7 @@ describe('a profile', () => {
     });
   });
 
-  it('grants a planner skill the model that it names, and counts its tokens', async () => {
+  it('grants a planner skill the model that it names, and counts its tokens', FULL, async () => {
     const manifest = {
       name: 'asking_planner',
       version: '1.0.0',
@@ -134,7 +136,7 @@ describe('a profile', () => {
     expect(await run({})).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
   });
 
-  it('selects the memory that the run writes and that a later planner is shown', async () => {
+  it('selects the memory that the run writes and that a later planner is shown', FULL, async () => {
     const memoryOf = (agent: string) => ({ name: agent, memory: { agent } });
     valueIn(await runGoal(node, { goal: 'remember "Ada likes tea."', profile: memoryOf('clerk') }));
     says = () => JSON.stringify(planOf([greet('a')]));
@@ -171,16 +173,41 @@ describe('a planner', () => {
     });
   });
 
-  it('cannot call a skill that the profile excludes, even by changing its request', async () => {
-    const planner = async (request) => {
-      request.skills.push(valueIn(await node.describe('hello')).manifest);
-      return proposing(planOf([greet('a')]))();
-    };
-    const skills = ['summarize'];
-    expect(await runWith(planner, { skills })).toMatchObject({ error: { code: 'PLAN_INVALID' } });
-    const hidden = coding('return (tools as any)["hel" + "lo"]({ name: "Ada" })');
-    expect(await runWith(hidden, { skills: ['hello'] })).toMatchObject({ ok: true });
-    expect(await runWith(hidden, { skills })).toMatchObject({ ok: false });
+  it(
+    'cannot call a skill that the profile excludes, even by changing its request',
+    FULL,
+    async () => {
+      const planner = async (request) => {
+        request.skills.push(valueIn(await node.describe('hello')).manifest);
+        return proposing(planOf([greet('a')]))();
+      };
+      const skills = ['summarize'];
+      expect(await runWith(planner, { skills })).toMatchObject({ error: { code: 'PLAN_INVALID' } });
+      const hidden = coding('return (tools as any)["hel" + "lo"]({ name: "Ada" })');
+      expect(await runWith(hidden, { skills: ['hello'] })).toMatchObject({ ok: true });
+      expect(await runWith(hidden, { skills })).toMatchObject({ ok: false });
+    },
+  );
+
+  it('cannot exceed the grants or the limits of the profile with code', FULL, async () => {
+    expect(await runWith(coding(`await fetch('${model.url}')`))).toMatchObject({
+      error: { code: 'CAPABILITY_DENIED' },
+    });
+    const greedy = coding('return "x".repeat(10_000)');
+    expect(await runWith(greedy)).toMatchObject({ ok: true });
+    expect(await runWith(greedy, { resources: { outputBytes: 2_048 } })).toMatchObject({
+      error: { code: 'SKILL_OUTPUT_TOO_LARGE' },
+    });
+  });
+
+  it('that hangs is ended even if the profile has no budget', async () => {
+    const timers = { after: (_ms, due) => node.system.timers.after(0, due) };
+    const host = { clock: node.system.clock, timers, skills: async () => success([]) };
+    const own = { plan: () => new Promise(() => undefined), ignoresHistory: true };
+    const goal = { goal: 'x', profile: { name: 'test', planner: 'own' }, planners: { own } };
+    expect(await planOnHost(host, goal)).toMatchObject({
+      error: { message: 'planning has exhausted its budget of 3600000 ms of elapsed time' },
+    });
   });
 
   it('cannot overspend with concurrent calls of its model', async () => {
@@ -201,6 +228,23 @@ describe('a planner', () => {
   it.each([
     ['throws', () => Promise.reject(new Error('oops')), {}, 'PLAN_INVALID'],
     ['returns nothing', async () => undefined, {}, 'PLAN_INVALID'],
+    [
+      'returns an unknown code',
+      async () => ({ ok: false, error: { code: 'NO', message: '' } }),
+      {},
+      'PLAN_INVALID',
+    ],
+    [
+      'returns a value that cannot be read',
+      async () => ({
+        ok: true,
+        get value() {
+          throw new Error('oops');
+        },
+      }),
+      {},
+      'PLAN_INVALID',
+    ],
     ['never returns', () => new Promise(() => undefined), { wallMs: 20 }, 'BUDGET_EXCEEDED'],
   ])('that %s gives a typed error', async (_what, planner, budget, code) => {
     expect(await runWith(planner, { budget })).toMatchObject({ error: { code } });
@@ -208,7 +252,7 @@ describe('a planner', () => {
 });
 
 describe('the model planner', () => {
-  it('repairs its code, which then runs with the budget that planning has left', async () => {
+  it('repairs its code, which then runs with the budget that planning has left', FULL, async () => {
     const replies = [
       'return tools.hello({ name: ',
       'return tools.hello({ nam: "Ada" })',
@@ -254,34 +298,38 @@ describe('the model planner', () => {
   });
 });
 
-it('experience has the costs of model calls and the failures that code has caught', async () => {
-  says = () => 'Hi';
-  const of = { tenant: 'west' };
-  const profile = { grants: { llm: { models: ['small'] } } };
-  const { run } = await runWith(proposing(planOf([ASK, greet('b')])), profile, of);
-  const caught = 'await tools.guard_text({ text: "a", forbidden: ["a"] }).catch(() => null)';
-  valueIn(await runWith(coding(caught), {}, of));
-  let seen: unknown;
-  const plan = async ({ experience }) => {
-    seen = experience;
-    return coding('return 1')();
-  };
-  const options = {
-    goal: 'x',
-    profile: { name: 'test', planner: 'own' },
-    planners: { own: { plan } },
-  };
-  valueIn(await planGoal(node, { ...options, ...of }));
-  const { tokens, cost } = run.usage;
-  expect(tokens).toBeGreaterThan(0);
-  expect(seen).toMatchObject([
-    { skill: 'ask_model', steps: 1, meanTokens: tokens, meanCost: expect.closeTo(cost, 9) },
-    { skill: 'guard_text', steps: 1, failures: { SKILL_THREW: 1 } },
-    { skill: 'hello', steps: 1, meanTokens: 0, meanCost: 0 },
-  ]);
-});
+it(
+  'experience has the costs of model calls and the failures that code has caught',
+  FULL,
+  async () => {
+    says = () => 'Hi';
+    const of = { tenant: 'west' };
+    const profile = { grants: { llm: { models: ['small'] } } };
+    const { run } = await runWith(proposing(planOf([ASK, greet('b')])), profile, of);
+    const caught = 'await tools.guard_text({ text: "a", forbidden: ["a"] }).catch(() => null)';
+    valueIn(await runWith(coding(caught), {}, of));
+    let seen: unknown;
+    const plan = async ({ experience }) => {
+      seen = experience;
+      return coding('return 1')();
+    };
+    const options = {
+      goal: 'x',
+      profile: { name: 'test', planner: 'own' },
+      planners: { own: { plan } },
+    };
+    valueIn(await planGoal(node, { ...options, ...of }));
+    const { tokens, cost } = run.usage;
+    expect(tokens).toBeGreaterThan(0);
+    expect(seen).toMatchObject([
+      { skill: 'ask_model', steps: 1, meanTokens: tokens, meanCost: expect.closeTo(cost, 9) },
+      { skill: 'guard_text', steps: 1, failures: { SKILL_THREW: 1 } },
+      { skill: 'hello', steps: 1, meanTokens: 0, meanCost: 0 },
+    ]);
+  },
+);
 
-it('the guard recipe filters what a model receives and what it returns', async () => {
+it('the guard recipe filters what a model receives and what it returns', FULL, async () => {
   const file = example('agents/guarded.yaml');
   const target = { kind: 'plan-text', text: readFileSync(file, 'utf8'), file };
   const ask = (said: string) => node.execute({ target, input: { said } });
