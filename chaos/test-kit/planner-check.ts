@@ -67,6 +67,7 @@ const unavailable: PlanningContext['askModel'] = async () =>
  * concurrent requests. If it has no skill or no model, it must not throw or return an invalid
  * proposal. It must not write grants. No proposal is run.
  * @example
+ * const { rulePlanner } = await import('skein');
  * await checkPlanner(rulePlanner);
  */
 export async function checkPlanner(
