@@ -1,6 +1,18 @@
 /** Errors of the HTTP API. They are part of the table in `error-table.ts`. */
 import { badInput, denied, missing, row } from './error-row.ts';
 
+/**
+ * The quotas of a tenant, in the words that follow the limit in the error message. The error's public
+ * type accepts any text.
+ */
+export type Quota =
+  | 'concurrent runs'
+  | 'concurrent requests'
+  | 'subscriptions on this gateway'
+  | 'runs started per second'
+  | 'tokens per day'
+  | 'per day in model cost';
+
 export const HTTP_ERRORS = {
   API_KEY_REFUSED: row(
     'input',

@@ -55,6 +55,7 @@ export {
 export { isExactNumber, parseKeepingDigits } from './exact-number.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './goal.ts';
+export type { Quota } from './http-errors.ts';
 export { checkIdempotencyKey, keyReused } from './idempotency.ts';
 export {
   type CorrelationId,
@@ -186,7 +187,7 @@ export type {
   WhileAway,
 } from './ports.ts';
 export { escapeLoneSurrogates, printable } from './printable.ts';
-export { RateWindows } from './rate-windows.ts';
+export { RateWindows, rateWindowOf } from './rate-windows.ts';
 export { RefusedPart } from './refused-part.ts';
 export {
   decodeValue,

@@ -15,6 +15,7 @@ export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';
 export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
+export { withoutPrivateKeywords } from './private-keywords.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';
 export { settingFields } from './setting-fields.ts';
 export {

@@ -68,6 +68,7 @@ export const SUBSCRIBE_TO_ACTOR: Operation = operation('subscribeToActor', {
   summary: "Streams an actor's events, as server-sent events or over a WebSocket.",
   query: Subscription,
   answer: null,
+  eventSchema: 'SubscriptionMessage',
   takesToken: true,
   handle: async ({ caller, name: kind, query: { key, after } }) =>
     checkKind(kind) ??

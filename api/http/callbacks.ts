@@ -22,12 +22,18 @@ import { callbackHeaders, readCallbackBody } from './callback-body.ts';
 import { sendConfirmation, sendProblemPage, sendThanks } from './callback-pages.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import type { RequestLimits } from './limits.ts';
-import { problemOf, sendJson, sendProblem } from './responses.ts';
+import { problemOf, sendJson, sendProblem, setRetryHeaders } from './responses.ts';
 
 const METHODS: readonly string[] = ['GET', 'HEAD', 'POST', 'PUT'];
 const BODY_BYTES = 1024 * 1024;
 /** Until its token has been checked, a request belongs to no tenant whose limits could hold it. */
 const UNCHECKED_MAX = 1_000;
+
+/** The routes that `CallbackRoutes` serves. */
+export const CALLBACK_ROUTES = METHODS.map((method) => ({
+  method,
+  path: `${CALLBACK_PATH}{token}`,
+}));
 
 export const isCallbackRequest = ({ url = '' }: IncomingMessage): boolean =>
   url.startsWith(CALLBACK_PATH);
@@ -53,8 +59,9 @@ export class CallbackRoutes {
     if (request.method === 'OPTIONS') return sendPreflight(response, METHODS.join(', '));
     const failed = await this.#answer(request, response);
     if (!failed) return;
-    if (isFromBrowser(request)) sendProblemPage(response, problemOf(failed.error));
-    else sendProblem(response, failed.error, () => ({}));
+    if (!isFromBrowser(request)) return sendProblem(response, failed.error, () => ({}));
+    setRetryHeaders(response, failed.error);
+    sendProblemPage(response, problemOf(failed.error));
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<Failure | void> {

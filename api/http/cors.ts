@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 
 export function allowAnyOrigin(response: ServerResponse): void {
   response.setHeader('access-control-allow-origin', '*');
-  response.setHeader('access-control-expose-headers', 'retry-after');
+  response.setHeader('access-control-expose-headers', 'retry-after, ratelimit, ratelimit-policy');
 }
 
 export function sendPreflight(response: ServerResponse, method: string): void {

@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import type { Timers } from '../../contracts/index.ts';
 import { isTransient, type RunEvent } from '../../runs/index.ts';
 import type { ControlClient } from '../control/client.ts';
-import { eventOf } from './run-views.ts';
+import { eventOf } from './run-events.ts';
 
 const HEARTBEAT_MS = 15_000;
 

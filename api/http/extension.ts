@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { Result, SkeinError } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, Role } from './api-keys.ts';
+import type { DescribedRoute } from './openapi/parts.ts';
 import type { Operation, Session } from './operation.ts';
 import type { Quotas } from './quotas.ts';
 import type { Problem } from './responses.ts';
@@ -18,6 +19,10 @@ export interface HttpExtension {
     path: string,
     error: SkeinError,
   ) => object | undefined;
+  /** Describes the routes of `mount` in the OpenAPI document. */
+  readonly describedRoutes?: readonly DescribedRoute[];
+  /** The OpenAPI security schemes that those routes name. */
+  readonly securitySchemes?: Readonly<Record<string, object>>;
   /** Creates the routes that speak a protocol of their own. Called once for each server. */
   readonly mount?: (context: HttpContext) => MountedExtension;
 }
@@ -45,7 +50,7 @@ export interface MountedExtension {
   readonly close?: () => Promise<void>;
 }
 
-/** A route that needs no API key. It is not in the OpenAPI document. */
+/** A route that needs no API key. */
 export interface PublicRoute {
   readonly method: Operation['method'];
   readonly path: string;
@@ -65,7 +70,7 @@ export interface PublicExchange {
   readonly readBody: (caller: Pick<Caller, 'tenant'>, maxBytes: number) => Promise<Result<unknown>>;
 }
 
-/** A route that needs an API key and writes its own response. It is not in the OpenAPI document. */
+/** A route that needs an API key and writes its own response. */
 export interface RawRoute {
   readonly method: Operation['method'];
   readonly path: string;
@@ -86,7 +91,7 @@ export interface RawExchange {
   readonly body: unknown;
 }
 
-/** A route that takes over the connection of a WebSocket request. It is not in the OpenAPI document. */
+/** A route that takes over the connection of a WebSocket request. */
 export interface SocketRoute {
   readonly path: string;
   /** A failure is sent as a problem document, so the handler must not have written to the socket. */

@@ -11,6 +11,13 @@ export type {
 export { startGateway } from './gateway.ts';
 export { refuseTooComplex } from './limits.ts';
 export {
+  type DescribedRoute,
+  jsonContent,
+  PROBLEM_RESPONSES,
+  TENANT_PROBLEM_RESPONSES,
+  textContent,
+} from './openapi/parts.ts';
+export {
   type ApiRequest,
   EventData,
   INPUT_BYTES,
@@ -19,7 +26,8 @@ export {
   type Session,
 } from './operation.ts';
 export { operationsWith } from './operations.ts';
-export { detailOf, eventOf, viewOf } from './run-views.ts';
+export { eventOf } from './run-events.ts';
+export { detailOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';
 export { codeTargetOf, codeViewOf, isCodeRun, toolsOfCode } from './tenant-code.ts';
 export {

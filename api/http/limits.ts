@@ -1,6 +1,6 @@
 /** Limits on concurrent requests and on the size of their bodies. */
 import type { ServerResponse } from 'node:http';
-import { type Failure, failure, LIMITS } from '../../contracts/index.ts';
+import { type Failure, failure, LIMITS, type Quota } from '../../contracts/index.ts';
 import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
@@ -21,7 +21,7 @@ export class RequestLimits {
     if (open >= REQUESTS_MAX)
       return failure('QUOTA_EXCEEDED', {
         tenant,
-        quota: 'concurrent requests',
+        quota: 'concurrent requests' satisfies Quota,
         limit: REQUESTS_MAX,
       });
     this.#open.set(tenant, open + 1);

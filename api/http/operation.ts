@@ -60,6 +60,8 @@ export interface Operation {
   readonly status: 200 | 201 | 202;
   /** The response schema, or null for an event stream. */
   readonly answer: TSchema | null;
+  /** The named schema in the OpenAPI document that describes the data of each streamed event. */
+  readonly eventSchema?: 'RunEvent' | 'SubscriptionMessage';
   /** The handler may return `EventData` instead of JSON. */
   readonly mayStream?: true;
   /** The operation is expensive for the node, so each tenant runs one such operation at a time. */

@@ -289,6 +289,7 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     answer: null,
+    eventSchema: 'RunEvent',
     summary: "Streams a run's past and future events until it finishes.",
     handle: async (request) => {
       const found = await tenantRun(request, request.name);

@@ -9,6 +9,7 @@ import {
   failure,
   KeyedMutex,
   type Ports,
+  type Quota,
   RateWindows,
   type ResourceLimits,
   type Result,
@@ -69,7 +70,11 @@ export class Quotas {
       const open = await node.post<readonly RunSummary[]>('/v1/queries', query);
       if (!open.ok) return open;
       if (open.value.length >= runsAtOnce)
-        return failure('QUOTA_EXCEEDED', { tenant, quota: 'concurrent runs', limit: runsAtOnce });
+        return failure('QUOTA_EXCEEDED', {
+          tenant,
+          quota: 'concurrent runs' satisfies Quota,
+          limit: runsAtOnce,
+        });
       return start(profile);
     });
   }
@@ -88,7 +93,11 @@ export class Quotas {
     const isAllowed = shared?.ok ? shared.value : this.#windows.tryAcquire(tenant, limit);
     return isAllowed
       ? undefined
-      : failure('QUOTA_EXCEEDED', { tenant, quota: 'runs started per second', limit });
+      : failure('QUOTA_EXCEEDED', {
+          tenant,
+          quota: 'runs started per second' satisfies Quota,
+          limit,
+        });
   }
 
   /** The calls of one turn of the event loop share a look at the files, which costs more than a call. */

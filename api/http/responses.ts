@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { type CodeProblem, ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
+import { rateLimitHeaders } from './rate-limit.ts';
 import { detailOf } from './run-views.ts';
 
 /** An error response, as defined by RFC 9457. */
@@ -78,6 +79,20 @@ function mistakesOf({ details }: SkeinError): Pick<Problem, 'problems' | 'line' 
   return { problems, ...(line ? { line } : {}), ...(column ? { column } : {}) };
 }
 
+/** Tells the client when to retry, and which quota it has exceeded. */
+export function setRetryHeaders(response: ServerResponse, error: SkeinError): void {
+  if (!error.retryable) return;
+  const nowMs = realPorts.clock.wallMs();
+  const { untilMs = 0, retryAfterMs = untilMs - nowMs } = error.details as {
+    readonly untilMs?: number;
+    readonly retryAfterMs?: number;
+  };
+  const headers = rateLimitHeaders(error, nowMs) ?? {
+    'retry-after': String(Math.max(1, Math.ceil(retryAfterMs / 1_000))),
+  };
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+}
+
 /** Sends an error as a problem document. */
 export function sendProblem(
   response: ServerResponse,
@@ -87,14 +102,9 @@ export function sendProblem(
   if (response.headersSent) return void response.destroy();
   const standard = problemOf(error);
   const problem = { ...standard, ...extraFields(standard) };
-  const { status, retryable } = problem;
+  const { status } = problem;
   if (status === 401) response.setHeader('www-authenticate', 'Bearer');
-  const { untilMs = 0, retryAfterMs = untilMs - realPorts.clock.wallMs() } = error.details as {
-    readonly untilMs?: number;
-    readonly retryAfterMs?: number;
-  };
-  const waitS = Math.ceil(retryAfterMs / 1_000);
-  if (retryable) response.setHeader('retry-after', String(Math.max(1, waitS)));
+  setRetryHeaders(response, error);
   if (response.req.method === 'POST' && !response.req.complete) skipBody(response, error);
   sendJson(response, status, problem, 'application/problem+json');
 }

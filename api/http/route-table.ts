@@ -22,9 +22,11 @@ interface Entry<Route> {
 
 /** Routes whose paths may have one `{id}`, which matches one segment. The first route that matches wins. */
 export class RouteTable<Route extends { readonly method: string; readonly path: string }> {
+  readonly routes: readonly Route[];
   readonly #entries: readonly Entry<Route>[];
 
   constructor(routes: readonly Route[]) {
+    this.routes = routes;
     this.#entries = routes.map((route) => {
       const [before = '', after] = route.path.split(ID);
       return { route, before, after };

@@ -30,7 +30,7 @@ import {
   identify,
   permit,
 } from './auth.ts';
-import { CallbackRoutes, isCallbackRequest } from './callbacks.ts';
+import { CALLBACK_ROUTES, CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
 import { EventStreams } from './event-stream.ts';
@@ -43,7 +43,6 @@ import type {
 } from './extension.ts';
 import { healthOf } from './health.ts';
 import { RequestLimits } from './limits.ts';
-import { openApi } from './openapi.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
 import { operationsWith } from './operations.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
@@ -96,6 +95,8 @@ export interface Router {
   readonly onRequest: RequestListener;
   /** Serves a request for which `isWebSocketSubscription` holds. */
   readonly onWebSocket: Subscribe;
+  /** Every route that `onRequest` serves. */
+  readonly routes: readonly { readonly method: string; readonly path: string }[];
 }
 
 /** Other requests to upgrade, such as to HTTP/2, are served as plain requests. */
@@ -117,6 +118,7 @@ export function createRouter(options: RouterOptions): Router {
   const callbacks = new CallbackRoutes(node, limits);
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
+  let document: object | undefined;
 
   function reject(response: ServerResponse, error: SkeinError): void {
     const path = pathOf(response.req);
@@ -307,13 +309,17 @@ export function createRouter(options: RouterOptions): Router {
     return serveAuthenticated(response, session, path);
   }
 
+  async function sendOpenApi(response: ServerResponse): Promise<void> {
+    const { openApiDocument } = await import('./openapi/document.ts');
+    document ??= openApiDocument(version, extensions);
+    sendJson(response, 200, document);
+  }
+
   function serveAuthenticated(response: ServerResponse, session: Session, path: string): Handled {
     const { method } = response.req;
     const { role: has, scope } = session.caller;
     if (method === 'GET' && path === OPENAPI_PATH)
-      return scope
-        ? outOfScope(scope, `GET ${OPENAPI_PATH}`)
-        : sendJson(response, 200, openApi(version, operations));
+      return scope ? outOfScope(scope, `GET ${OPENAPI_PATH}`) : sendOpenApi(response);
     // Subscriptions have a limit of their own.
     const full = isSubscription(response.req) ? undefined : limits.enter(session.caller, response);
     if (full) return full;
@@ -356,7 +362,13 @@ export function createRouter(options: RouterOptions): Router {
     const reauthenticate = reauthenticator(request, caller);
     return subscriptions.serve({ caller, target, subscriber, reauthenticate });
   };
-  return { onRequest, onWebSocket };
+  const routes = [
+    ...open.routes,
+    ...guarded.routes,
+    ...CALLBACK_ROUTES,
+    { method: 'GET', path: OPENAPI_PATH },
+  ];
+  return { onRequest, onWebSocket, routes };
 }
 
 function noRoute(response: ServerResponse, path: string, allowed: readonly string[]): Failure {

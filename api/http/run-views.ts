@@ -3,13 +3,8 @@
  * internal types.
  */
 import Type, { type Static, type TProperties } from 'typebox';
-import {
-  ERROR_TABLE,
-  type ErrorCode,
-  type SkeinError,
-  type StructuredOutcome,
-} from '../../contracts/index.ts';
-import type { RecordedCall, RunEvent, RunReport, RunState, RunSummary } from '../../runs/index.ts';
+import { ERROR_TABLE, type ErrorCode, type SkeinError } from '../../contracts/index.ts';
+import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 
 const object = <P extends TProperties>(properties: P, description?: string) =>
   Type.Object(properties, {
@@ -82,6 +77,23 @@ const WorkflowSchema = object(
   'Present if the run executes workflow code.',
 );
 
+/** What a run or a call waits for. */
+export const WaitViewSchema = object({
+  kind: Type.String({
+    description: '`approval`, `time`, `signal`, `child`, `peer` or `nats`.',
+  }),
+  name: orNull(
+    Type.String({
+      description:
+        'The name of the signal or peer cluster, or the ID of the approval or child run.',
+    }),
+  ),
+  question: Type.Optional(
+    Type.String({ description: 'The question for the sender of the signal.' }),
+  ),
+  until: orNull(time),
+});
+
 export const RunSchema = object({
   ...summary,
   labels: Type.Record(text, text),
@@ -116,23 +128,7 @@ export const RunSchema = object({
     }),
   ),
   workflow: Type.Optional(WorkflowSchema),
-  waitsFor: Type.Array(
-    object({
-      kind: Type.String({
-        description: '`approval`, `time`, `signal`, `child`, `peer` or `nats`.',
-      }),
-      name: orNull(
-        Type.String({
-          description:
-            'The name of the signal or peer cluster, or the ID of the approval or child run.',
-        }),
-      ),
-      question: Type.Optional(
-        Type.String({ description: 'The question for the sender of the signal.' }),
-      ),
-      until: orNull(time),
-    }),
-  ),
+  waitsFor: Type.Array(WaitViewSchema),
   used: UsageSchema,
   error: orNull(
     object({ code: text, detail: text }, 'Set if the run failed or exhausted its budget.'),
@@ -155,7 +151,7 @@ export type ListedRunView = Static<typeof ListedRunSchema>;
 const at = (ms: number): string => new Date(ms).toISOString();
 const rounded = (ms: number): number => Math.round(ms * 10) / 10;
 /** Hides the server's own `skein/` labels, which are for operators. */
-const ownLabels = (labels: Iterable<readonly [string, string]>) =>
+export const ownLabels = (labels: Iterable<readonly [string, string]>) =>
   Object.fromEntries([...labels].filter(([name]) => !name.startsWith('skein/')));
 const pairOf = (label: string) => label.split(/=(.*)/s, 2) as [string, string];
 
@@ -228,7 +224,8 @@ function nameIn(wait: RunReport['waits'][number]): string | null {
   return 'name' in wait ? wait.name : 'approval' in wait ? wait.approval : null;
 }
 
-const waitOf = (wait: RunReport['waits'][number]) => ({
+/** Converts a wait to its public form. */
+export const waitOf = (wait: RunReport['waits'][number]) => ({
   kind: wait.kind,
   name: nameIn(wait),
   ...('question' in wait && wait.question ? { question: wait.question } : {}),
@@ -276,60 +273,5 @@ export function viewOf(report: RunReport): RunView {
     forkOf: report.forkOf && { run: report.forkOf.run, from: report.forkOf.from },
     input: report.input,
     ...(output === undefined ? {} : { output }),
-  };
-}
-
-/** The public fields of each event type. Types that are not listed are internal. */
-const PUBLIC_FIELDS = {
-  'run.started': ['plan', 'steps', 'correlationId'],
-  'run.resumed': [],
-  'run.paused': ['by'],
-  'run.undoing': [],
-  'run.retried': ['by'],
-  'run.signalled': ['name', 'by'],
-  'run.parked': [],
-  'run.cancelling': [],
-  'run.upgraded': ['by'],
-  'workflow.waiting': ['signals'],
-  'run.completed': [],
-  'step.started': ['step', 'calls'],
-  'step.waiting': ['step', 'call', 'approval', 'action', 'risk'],
-  'step.resumed': ['step', 'call', 'approval'],
-  'step.paused': ['step', 'call'],
-  'step.verified': ['step', 'call', 'agreeing', 'replicas'],
-  'step.succeeded': ['step'],
-  'step.failed': ['step', 'item'],
-  'step.skipped': ['step', 'because'],
-  'attempt.started': ['step', 'call', 'attempt'],
-  'attempt.succeeded': ['step', 'call', 'attempt', 'skill'],
-  'attempt.failed': ['step', 'call', 'attempt', 'skill', 'retryInMs', 'rule'],
-  'peer.event': ['step', 'call', 'peer', 'run', 'position', 'event'],
-  'peer.reached': ['step', 'call', 'peer'],
-  'skill.logged': ['step', 'call', 'level', 'message', 'fields'],
-  'model.streamed': ['step', 'call', 'text', 'at'],
-} as const;
-
-/** Returns the public form of an event, or undefined for an internal event. */
-export function eventOf(event: RunEvent): object | undefined {
-  const names = (PUBLIC_FIELDS as Readonly<Record<string, readonly string[]>>)[event.type];
-  if (!names) return undefined;
-  const fields = names.flatMap((name) => {
-    const value = (event as unknown as Readonly<Record<string, unknown>>)[name];
-    return value === undefined ? [] : [[name, value] as const];
-  });
-  const { error, outcome } = event as {
-    readonly error?: SkeinError;
-    readonly outcome?: StructuredOutcome;
-  };
-  const cause = event.type === 'run.paused' ? event.spent : error;
-  const failed = outcome?.ok === false ? outcome.error : cause;
-  return {
-    type: event.type,
-    ...Object.fromEntries(fields),
-    ...(event.type === 'run.started' ? { labels: ownLabels(Object.entries(event.labels)) } : {}),
-    ...(event.type === 'step.paused' ? { waitsFor: waitOf(event.wait) } : {}),
-    ...(outcome ? { ok: outcome.ok } : {}),
-    ...(outcome?.ok && outcome.continuedAs ? { continuedAs: outcome.continuedAs } : {}),
-    ...(failed ? { error: { code: failed.code, detail: detailOf(failed) } } : {}),
   };
 }

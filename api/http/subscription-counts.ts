@@ -1,5 +1,5 @@
 /** Counts and limits the subscriptions of a gateway, and reports them to a node for its metrics. */
-import { type Failure, failure, type Timers } from '../../contracts/index.ts';
+import { type Failure, failure, type Quota, type Timers } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SubscriptionReport } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
@@ -55,7 +55,11 @@ export class SubscriptionCounts {
   #refusal(tenant: string): Failure | undefined {
     const limit = Math.ceil(this.#limit / 2);
     if ((this.#byTenant.get(tenant) ?? 0) >= limit)
-      return failure('QUOTA_EXCEEDED', { tenant, quota: 'subscriptions on this gateway', limit });
+      return failure('QUOTA_EXCEEDED', {
+        tenant,
+        quota: 'subscriptions on this gateway' satisfies Quota,
+        limit,
+      });
     if (this.#open < this.#limit) return undefined;
     return failure('OVERLOADED', { reason: `the gateway has ${this.#limit} open subscriptions` });
   }

@@ -16,6 +16,7 @@ import {
   type Json,
   KeyedMutex,
   type KeyValue,
+  type Quota,
   type Result,
   sleep,
   success,
@@ -136,8 +137,11 @@ class DailyQuotas {
     const { clock, timers } = this.#parts;
     const untilMs = clock.monotonicMs() + timeoutMs;
     const exceeded = ({ tokens, cost }: ModelCost) => {
-      if (tokens > tokensPerDay) return { quota: 'tokens per day', limit: tokensPerDay };
-      return cost > costPerDay ? { quota: 'per day in model cost', limit: costPerDay } : undefined;
+      if (tokens > tokensPerDay)
+        return { quota: 'tokens per day' satisfies Quota, limit: tokensPerDay };
+      return cost > costPerDay
+        ? { quota: 'per day in model cost' satisfies Quota, limit: costPerDay }
+        : undefined;
     };
     for (;;) {
       const day = new Date(clock.wallMs()).toISOString().slice(0, 10);

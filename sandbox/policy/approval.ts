@@ -168,7 +168,11 @@ export function stateOf(approval: Approval, terms: ApprovalTerms, nowMs: number)
  * Returns the bytes that an approver signs, which bind the verdict to one action and expiry time.
  */
 export const voteBytes = (
-  { approval, actionHash, expiresAtMs }: ApprovalFacts,
+  {
+    approval,
+    actionHash,
+    expiresAtMs,
+  }: Pick<ApprovalFacts, 'approval' | 'actionHash' | 'expiresAtMs'>,
   { by, verdict, reason = '' }: Pick<Vote, 'by' | 'verdict' | 'reason'>,
 ): Uint8Array =>
   Buffer.from(

@@ -4,6 +4,7 @@
  */
 
 export interface Schema {
+  readonly $ref?: string;
   readonly type?: string | readonly string[];
   readonly enum?: readonly unknown[];
   readonly const?: unknown;
@@ -23,6 +24,7 @@ interface Parameter {
 }
 type Content = Readonly<Record<string, { readonly schema: Schema }>>;
 interface Operation {
+  readonly operationId?: string;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: { readonly content: Content };
   readonly responses: Readonly<Record<string, { readonly content?: Content }>>;
@@ -89,7 +91,10 @@ function operationBreaks(old: Operation, operation: Operation): readonly string[
       ? contentBreaks(content, answer.content, 'read')
       : [`status ${status} was removed`];
   });
+  // Policies and generated clients refer to an operation by its ID.
+  const isRenamed = old.operationId !== operation.operationId;
   return [
+    ...(isRenamed ? [`the operation ID was ${old.operationId}`] : []),
     ...parameters,
     ...added.map((one) => `${one.in} ${one.name} is now required`),
     ...(newBody && !body ? ['a body is now required'] : contentBreaks(body, newBody, 'sent')),
@@ -133,6 +138,7 @@ export function schemaBreaks(
     !isWithin(valuesOf(narrow.type), valuesOf(wide.type)),
     `type changed from ${before.type} to ${now.type}`,
   );
+  complain(before.$ref !== now.$ref, `the reference changed from ${before.$ref} to ${now.$ref}`);
   complain(!isWithin(allowedBy(narrow), allowedBy(wide)), 'the allowed values changed');
   if (way === 'sent') {
     const hasNewPattern = now.pattern !== undefined && now.pattern !== before.pattern;

@@ -78,33 +78,47 @@ class Checkout {
 const load = (root: string, file: string): Promise<Record<string, unknown>> =>
   import(pathToFileURL(join(root, file)).href);
 
+/** Tells OpenAPI's examples from the schema of a field of that name, which a manifest has. */
+const isNamedExamples = (key: string, value: unknown): boolean =>
+  key === 'examples' &&
+  !Array.isArray(value) &&
+  Object.values(Object(value)).every((example) => 'value' in Object(example));
+
 /** Prose changes freely and would double the size of a baseline. */
-const withoutProse = <T>(value: unknown): T =>
+export const withoutProse = <T>(value: unknown): T =>
   JSON.parse(
     JSON.stringify(value, (key, inner) => {
       const isText = ['description', 'summary', 'takes'].includes(key) && typeof inner === 'string';
-      return isText || key === 'example' ? undefined : inner;
+      return isText || key === 'example' || isNamedExamples(key, inner) ? undefined : inner;
     }),
   );
+
+/** @returns undefined for a release without an HTTP API */
+async function openApiOf(checkout: Checkout): Promise<Contract | undefined> {
+  type Generate = (version: string, from: unknown) => Contract;
+  const loadExtensions = await checkout.definitionOf<() => Promise<unknown>>('loadHttpExtensions');
+  const extensions = await loadExtensions?.();
+  const generate = await checkout.definitionOf<Generate>('openApiDocument');
+  if (generate) return generate('0.0.0', extensions);
+  // Earlier releases have `openApi`, which takes the operations or ignores its second argument.
+  const operationsWith =
+    await checkout.definitionOf<(extensions: unknown) => unknown>('operationsWith');
+  const openApi = await checkout.definitionOf<Generate>('openApi');
+  return openApi?.('0.0.0', operationsWith?.(extensions));
+}
 
 export async function readSurface(root: string): Promise<Surface> {
   const checkout = new Checkout(root);
   const buildProgram = await checkout.definitionOf<() => Promise<Command>>('buildProgram');
   const table = await checkout.definitionOf<Record<string, ErrorFacts>>('ERROR_TABLE');
   if (!buildProgram || !table) throw new Error(`${root} is not a checkout of Skein.`);
-  const openApi =
-    await checkout.definitionOf<(version: string, all: unknown) => Contract>('openApi');
-  // Older checkouts have no extensions, and their `openApi` ignores the second argument.
-  const loadExtensions = await checkout.definitionOf<() => Promise<unknown>>('loadHttpExtensions');
-  const operationsWith =
-    await checkout.definitionOf<(extensions: unknown) => unknown>('operationsWith');
-  const operations = operationsWith?.(await loadExtensions?.());
-  const { paths = {}, components = {} } = openApi?.('0.0.0', operations) ?? {};
+  const document = await openApiOf(checkout);
+  const { paths = {}, components = {} } = document ?? {};
   const files: Record<string, unknown> = {};
   for (const name of FILE_SCHEMAS) files[name] = await checkout.definitionOf(name);
   const errors = Object.entries(table).map(([code, { exitCode, retryable, httpStatus }]) => [
     code,
-    openApi ? { exitCode, retryable, httpStatus } : { exitCode, retryable },
+    document ? { exitCode, retryable, httpStatus } : { exitCode, retryable },
   ]);
   return {
     commands: describeCommands(await buildProgram()),

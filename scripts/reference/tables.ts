@@ -1,6 +1,5 @@
 /** Generates the reference pages whose content is a table in the source. */
-import { operationsWith } from '../../api/http/index.ts';
-import { openApi } from '../../api/http/openapi.ts';
+import { describedRoutes } from '../../api/http/openapi/routes.ts';
 import { FAULTS } from '../../chaos/faults/fault-table.ts';
 import {
   ERROR_TABLE,
@@ -77,28 +76,16 @@ reasons in the body) and \`/version\`. The [SRE guide](../guides/sre.md) covers 
   );
 }
 
-interface DocumentedOperation {
-  readonly operationId: string;
-  readonly summary: string;
-  readonly parameters?: readonly { readonly name: string; readonly in: string }[];
-}
-
 export async function routesPage(): Promise<string> {
-  const operations = operationsWith(await loadHttpExtensions());
-  const { paths } = openApi('0.0.0', operations) as {
-    readonly paths: Readonly<Record<string, Readonly<Record<string, DocumentedOperation>>>>;
-  };
-  const rows = Object.entries(paths)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1))
-    .flatMap(([path, methods]) =>
-      Object.entries(methods).map(([method, { operationId, summary, parameters = [] }]) => [
-        code(`${method.toUpperCase()} ${path}`),
-        code(operationId),
-        operations.find(({ id }) => id === operationId)?.role ?? 'none',
-        prose(summary),
-        parameters.flatMap((each) => (each.in === 'query' ? code(each.name) : [])).join(', '),
-      ]),
-    );
+  const rows = describedRoutes(await loadHttpExtensions())
+    .toSorted((a, b) => Number(a.path > b.path) - Number(a.path < b.path))
+    .map(({ method, path, operationId, role = 'none', summary, parameters = [] }) => [
+      code(`${method} ${path}`),
+      code(operationId),
+      role,
+      prose(summary),
+      parameters.flatMap((each) => (each.in === 'query' ? code(each.name) : [])).join(', '),
+    ]);
   return generatedPage(
     'HTTP routes',
     'the OpenAPI document',

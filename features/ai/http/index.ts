@@ -7,6 +7,7 @@ import {
   operation,
 } from '../../../api/http/index.ts';
 import { closed, failure, success } from '../../../contracts/index.ts';
+import { MCP_ROUTE } from './mcp/described-route.ts';
 import { CompletionSchema, completeChat } from './openai/chat.ts';
 import { ChatSchema } from './openai/chat-request.ts';
 import { EmbedSchema, embedTexts, VectorsSchema } from './openai/embeddings.ts';
@@ -87,13 +88,14 @@ export const http: HttpExtension = {
   operations: OPERATIONS,
   problemFields: (problem, path, error) =>
     OPENAI_PATHS.test(path) ? openAiError(problem, error) : undefined,
+  describedRoutes: [MCP_ROUTE],
   mount: ({ version }) => ({
     // MCP clients also try GET, for a stream of notifications. The 405 tells them that there is none.
     routes: [
       {
-        method: 'POST',
-        path: '/mcp',
-        role: 'runner',
+        method: MCP_ROUTE.method,
+        path: MCP_ROUTE.path,
+        role: MCP_ROUTE.role,
         maxBodyBytes: INPUT_BYTES,
         parseError: (message) => ({ jsonrpc: '2.0', id: null, error: { code: -32_700, message } }),
         handle: async (exchange) => (await import('./mcp/server.ts')).handleMcp(exchange, version),

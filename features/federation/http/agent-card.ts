@@ -2,11 +2,39 @@
  * The signed list of skills that a cluster offers, as an A2A 1.0 agent card
  * (https://a2a-protocol.org). Its only interface is Skein's peer protocol.
  */
+import Type, { type Static } from 'typebox';
 import { canonicalJson, type SkillManifest } from '../../../contracts/index.ts';
 import type { Federation } from '../peers-file.ts';
 
 /** The well-known path of an A2A agent card. */
 export const CARD_PATH = '/.well-known/agent-card.json';
+
+const text = Type.String();
+const texts = Type.Array(text);
+
+/** The schema of the card. */
+export const CardSchema = Type.Object({
+  name: Type.String({ description: 'The name of the cluster.' }),
+  version: Type.String({ description: 'The version of Skein.' }),
+  description: text,
+  supportedInterfaces: Type.Array(
+    Type.Object({ url: text, protocolBinding: text, protocolVersion: text }),
+  ),
+  capabilities: Type.Object({ streaming: Type.Boolean() }),
+  defaultInputModes: texts,
+  defaultOutputModes: texts,
+  skills: Type.Array(
+    Type.Object({
+      id: text,
+      name: text,
+      description: text,
+      tags: Type.Array(text, { description: 'The versions of the skill.' }),
+    }),
+  ),
+  signatures: Type.Array(Type.Object({ protected: text, signature: text }), {
+    description: "JWS signatures (EdDSA) of the card. `kid` is the cluster's public key.",
+  }),
+});
 
 interface Offer {
   readonly url: string;
@@ -21,7 +49,10 @@ interface Offer {
  * A2A requires `skills` even if it is empty, also in what is signed. Its JavaScript SDK removes empty
  * fields before it verifies, so such a card has a second signature without the field.
  */
-export function cardOf({ name, key }: Federation, { url, version, skills }: Offer) {
+export function cardOf(
+  { name, key }: Federation,
+  { url, version, skills }: Offer,
+): Static<typeof CardSchema> {
   const offered = [...Map.groupBy(skills, (skill) => skill.name)].map(([id, all]) => ({
     id,
     name: id,

@@ -4,9 +4,12 @@ import type { HttpExtension, PublicExchange } from '../../../api/http/index.ts';
 import { KeyedMutex, type Result, success } from '../../../contracts/index.ts';
 import { PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
 import { CARD_PATH } from './agent-card.ts';
+import { FEDERATION_ROUTES, PEER_SECURITY } from './described-routes.ts';
 import { PeerGateway } from './peer-gateway.ts';
 
 export const http: HttpExtension = {
+  describedRoutes: FEDERATION_ROUTES,
+  securitySchemes: PEER_SECURITY,
   mount: (context) => {
     const gateway = new PeerGateway(context);
     const cardRequests = new KeyedMutex();

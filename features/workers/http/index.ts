@@ -1,6 +1,12 @@
 /** The HTTP routes of the workers feature: the connections of workers, and their list. */
 import Type from 'typebox';
-import { type HttpExtension, type Operation, operation } from '../../../api/http/index.ts';
+import {
+  type DescribedRoute,
+  type HttpExtension,
+  type Operation,
+  operation,
+  PROBLEM_RESPONSES,
+} from '../../../api/http/index.ts';
 import { success } from '../../../contracts/index.ts';
 import { type ConnectedWorker, WORKER_PATH, WorkerSchema } from '../protocol.ts';
 import { WorkerGateway } from './worker-gateway.ts';
@@ -19,8 +25,18 @@ const LIST_WORKERS: Operation = operation('listWorkers', {
   },
 });
 
+const CONNECT_WORKER: DescribedRoute = {
+  method: 'GET',
+  path: WORKER_PATH,
+  role: 'worker',
+  operationId: 'connectWorker',
+  summary: 'Connects a worker over a WebSocket. The messages are private to `skein worker`.',
+  responses: { 101: { description: 'The connection is now a WebSocket.' }, ...PROBLEM_RESPONSES },
+};
+
 export const http: HttpExtension = {
   operations: [LIST_WORKERS],
+  describedRoutes: [CONNECT_WORKER],
   mount: (context) => {
     const gateway = new WorkerGateway(context);
     return {

@@ -10,7 +10,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { operationsWith } from '../../../api/http/operations.ts';
 import { startControlServer } from '../../../api/index.ts';
@@ -407,6 +407,23 @@ it('enforces tenant quotas under concurrent requests', FULL, async () => {
   expect((await askAll(busy, 3)).map(({ status }) => status)).toEqual([429, 429, 429]);
   writeFileSync(file, 'tenants: {}');
   expect((await askAll(busy, 1))[0]).toMatchObject({ status: 201 });
+});
+
+it('names the exceeded quota in the RateLimit headers', async () => {
+  const file = join(dataDir, 'tenants.yaml');
+  writeFileSync(file, 'tenants: { idle: { runsAtOnce: 0 } }');
+  onTestFinished(() => writeFileSync(file, 'tenants: {}'));
+  const { status, headers } = await fetch(`${server.url}/v1/runs`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${keyOf('idle')}` },
+    body: JSON.stringify(hello('Ada')),
+  });
+  expect(status).toBe(429);
+  expect(Object.fromEntries(headers)).toMatchObject({
+    'retry-after': '1',
+    ratelimit: '"runsAtOnce";r=0;t=1',
+    'ratelimit-policy': '"runsAtOnce";q=0;qu="concurrent-requests"',
+  });
 });
 
 it('gives each tenant its own skill actors, under its own limits', async () => {

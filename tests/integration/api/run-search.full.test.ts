@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { exampleOf } from '../../../api/http/examples.ts';
 import { RUN_SEARCH_OPERATIONS } from '../../../api/http/run-search.ts';
 import { SCHEDULE_OPERATIONS } from '../../../api/http/schedules.ts';
 import { type ListedRunView, SkeinClient } from '../../../client.ts';
@@ -37,7 +36,6 @@ function expectAnswerOf(id: string, answer: unknown): void {
   );
   const check = checker(operation?.answer ?? expect.unreachable(id));
   expect(check(answer)).toMatchObject({ ok: true });
-  expect(check(exampleOf(operation?.answer))).toMatchObject({ ok: true });
 }
 
 /** Reads a list in pages of two, each from the next client. */

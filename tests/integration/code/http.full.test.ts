@@ -6,7 +6,7 @@ import { TasksClientExtension } from '@modelcontextprotocol/client/ext/tasks';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { CODE_OPERATIONS } from '../../../api/http/code.ts';
-import { eventOf } from '../../../api/http/run-views.ts';
+import { eventOf } from '../../../api/http/run-events.ts';
 import { checker } from '../../../contracts/index.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import { startActorGateway } from '../../support/actor-gateway.ts';

@@ -15,9 +15,19 @@ describe.each(RELEASES)('release %s', (release) => {
   });
 });
 
-it('pins all 49 HTTP operations of 7ea7b46b', () => {
-  const methods = Object.values(readBaseline('7ea7b46b').http.paths).flatMap(Object.keys);
+it.each(['7ea7b46b', '028dcbf6'])('pins all 49 HTTP operations of %s', (release) => {
+  const methods = Object.values(readBaseline(release).http.paths).flatMap(Object.keys);
   expect(methods).toHaveLength(49);
+});
+
+// The baselines lack these, because the OpenAPI documents of those releases did not describe them.
+it.each([
+  ['post', '/mcp'],
+  ['post', '/v1/peer'],
+  ['get', '/.well-known/agent-card.json'],
+  ['get', '/v1/openapi.json'],
+])('keeps the released route %s %s', (method, path) => {
+  expect(now.http.paths[path]).toHaveProperty(method);
 });
 
 it('fails when a baseline is missing', () => {

@@ -1,28 +1,16 @@
 /** The comparison of OpenAPI documents finds planted breaks. tests/unit/compatibility/released-surface.test.ts applies it to each release. */
 
 import { expect, it } from 'vitest';
-import { exampleOf } from '../../../api/http/examples.ts';
-import { openApi } from '../../../api/http/openapi.ts';
-import { operationsWith } from '../../../api/http/operations.ts';
-import { checker } from '../../../contracts/index.ts';
+import { openApiDocument } from '../../../api/http/openapi/document.ts';
 import { loadHttpExtensions } from '../../../features.ts';
 import {
   breaksIn,
   type Contract,
   schemaBreaks,
 } from '../../../scripts/compatibility/contract-breaks.ts';
+import { withoutProse } from '../../../scripts/compatibility/surface.ts';
 
-const OPERATIONS = operationsWith(await loadHttpExtensions());
-
-const now = JSON.parse(JSON.stringify(openApi('0.0.0', OPERATIONS))) as Contract;
-
-it.each(OPERATIONS)('$id has a valid example of its request and response', ({ body, answer }) => {
-  for (const schema of [body, answer]) {
-    if (!schema) continue;
-    const example = exampleOf(schema);
-    expect(checker(schema)(example), JSON.stringify(example)).toMatchObject({ ok: true });
-  }
-});
+const now = withoutProse<Contract>(openApiDocument('0.0.0', await loadHttpExtensions()));
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests change arbitrary parts of a document.
 type Part = any;
@@ -36,7 +24,10 @@ for (const [path, method] of operations) {
   const at = (document: Part): Part => document.paths[path][method];
   const plan = (list: Change[], what: string, change: (operation: Part) => void) =>
     list.push([`${method} ${path}: ${what}`, (document) => change(at(document)), path]);
-  breaking.push([`${method} ${path} is gone`, ({ paths }) => delete paths[path][method]]);
+  breaking.push([`${method} ${path} is gone`, ({ paths }) => delete paths[path][method], path]);
+  plan(breaking, 'the operation is renamed', (operation) => {
+    operation.operationId += '2';
+  });
   plan(breaking, 'a required parameter is added', (operation) => {
     operation.parameters = [
       ...(operation.parameters ?? []),
@@ -58,13 +49,16 @@ for (const [path, method] of operations) {
   const body = (operation: Part): Part =>
     operation.requestBody?.content['application/json']?.schema;
   for (const name of Object.keys(body(at(now))?.properties ?? {})) {
-    plan(breaking, `${name} is refused`, (operation) => delete body(operation).properties[name]);
+    plan(breaking, `${name} is refused`, (operation) => {
+      delete body(operation).properties[name];
+      body(operation).additionalProperties = false;
+    });
     if (!body(at(now)).required?.includes(name))
       plan(breaking, `${name} becomes required`, (operation) => {
         body(operation).required = [...(body(operation).required ?? []), name];
       });
   }
-  if (body(at(now)))
+  if (body(at(now))?.properties)
     plan(harmless, 'an optional field is added', (operation) => {
       body(operation).properties.more = { type: 'string' };
     });
@@ -88,7 +82,7 @@ for (const [path, method] of operations) {
       answer(operation).required?.push(`${name}More`);
     });
   }
-  if (answer(at(now)))
+  if (answer(at(now))?.required)
     plan(breaking, 'no response field is required', (operation) => {
       answer(operation).required = [];
     });
@@ -114,6 +108,31 @@ it('detects changes that would break a client, and allows additions', () => {
   expect(harmless.flatMap((change) => changed(change).map((each) => [change[0], each]))).toEqual(
     [],
   );
+});
+
+it('detects a removed event or event field, and allows new ones', () => {
+  const before = { paths: {}, components: { schemas: now.components?.schemas } };
+  const breaksAfter = (change: (schemas: Part) => void) => {
+    const document = structuredClone(before);
+    change(document.components.schemas);
+    return breaksIn(before, document);
+  };
+  expect(breaksAfter((all) => delete all.RunParkedEvent)).toContain(
+    'RunParkedEvent: type was removed',
+  );
+  expect(breaksAfter((all) => delete all.StepFailedEvent.properties.error)).toEqual([
+    'StepFailedEvent: error was removed',
+  ]);
+  const redirected = breaksAfter((all) => {
+    all.SubscriptionProblem.properties.error.$ref = '#/components/schemas/RunEvent';
+  });
+  expect(redirected).toEqual([expect.stringContaining('the reference changed')]);
+  const added = breaksAfter((all) => {
+    all.StepFailedEvent.properties.more = { type: 'string' };
+    all.MoreEvent = { type: 'object' };
+    all.RunEvent.oneOf.push({ $ref: '#/components/schemas/MoreEvent' });
+  });
+  expect(added).toEqual([]);
 });
 
 it.each([

@@ -4,11 +4,9 @@
  */
 import { type ApiRequest, runToEnd } from '../../../../api/http/index.ts';
 import { failure, type Result, type Retry, success } from '../../../../contracts/index.ts';
-import { realPorts } from '../../../../host/index.ts';
 import type { RunSummary } from '../../../../runs/index.ts';
 
 const WAIT_MS = 300_000;
-const DAY_MS = 86_400_000;
 
 export type ModelRequest = Omit<Parameters<typeof runToEnd>[0], 'waitMs' | 'body'> &
   Pick<ApiRequest, 'permit'> & { readonly body: { readonly model: string } };
@@ -51,9 +49,5 @@ export async function runModel<Answer>(
   if (!followed.ok) return followed;
   const { outcome } = followed.value;
   if (outcome.ok) return success({ run, answer: outcome.value as Answer });
-  // Only daily quotas can fail a run that has started, so a retry can succeed after midnight UTC.
-  const untilMs = Math.ceil(realPorts.clock.wallMs() / DAY_MS) * DAY_MS;
-  const { error } = outcome;
-  const details = { ...error.details, ...(error.code === 'QUOTA_EXCEEDED' ? { untilMs } : {}) };
-  return { ok: false, error: { ...error, message, details } as typeof error };
+  return { ok: false, error: { ...outcome.error, message } };
 }

@@ -14,22 +14,30 @@ import { streamedError } from './errors.ts';
 import { idOf, messagesOf } from './responses-history.ts';
 import { optionsOf, type ResponseRequest } from './responses-request.ts';
 
+const OPEN = { additionalProperties: true, description: 'OpenAI defines the other fields.' };
+
 /** The response when `stream` is not set. */
-export const ResponseSchema = Type.Object({
-  id: Type.String(),
-  object: Type.Literal('response'),
-  created_at: Type.Integer(),
-  model: Type.String(),
-  status: Type.Enum(['completed', 'incomplete']),
-  output: Type.Array(
-    Type.Object({ type: Type.Enum(['message', 'function_call']), id: Type.String() }),
-  ),
-  usage: Type.Object({
-    input_tokens: Type.Integer(),
-    output_tokens: Type.Integer(),
-    total_tokens: Type.Integer(),
-  }),
-});
+export const ResponseSchema = Type.Object(
+  {
+    id: Type.String(),
+    object: Type.Literal('response'),
+    created_at: Type.Integer(),
+    model: Type.String(),
+    status: Type.Enum(['completed', 'incomplete']),
+    output: Type.Array(
+      Type.Object({ type: Type.Enum(['message', 'function_call']), id: Type.String() }, OPEN),
+    ),
+    usage: Type.Object(
+      {
+        input_tokens: Type.Integer(),
+        output_tokens: Type.Integer(),
+        total_tokens: Type.Integer(),
+      },
+      OPEN,
+    ),
+  },
+  OPEN,
+);
 
 /** Fails with ARGUMENT_INVALID, if the run does not start, or with the run's error. */
 export async function createResponse(

@@ -1,0 +1,84 @@
+/** Describes an entry of the table of operations. */
+import type { Operation } from '../operation.ts';
+import {
+  type Content,
+  type DescribedRoute,
+  jsonContent,
+  schemaRef,
+  TENANT_PROBLEM_RESPONSES,
+  textContent,
+  textParameter,
+} from './parts.ts';
+
+const EVENT_STREAM = 'text/event-stream';
+const FOR_TOKENS = {
+  description: 'Also accepts an actor token.',
+  security: [{ key: [] }, { actorToken: [] }],
+};
+
+/** Derives the description from the schemas with which the server validates the request. */
+export function describeOperation(operation: Operation): DescribedRoute {
+  const { id, method, path, summary, role, body, status, answer, mayStream, takesToken } =
+    operation;
+  const parameters = parametersOf(operation);
+  return {
+    method,
+    path,
+    operationId: id,
+    summary,
+    role,
+    ...(takesToken ? FOR_TOKENS : {}),
+    ...(parameters.length > 0 ? { parameters } : {}),
+    ...(body ? { requestBody: { required: true, content: jsonContent(body) } } : {}),
+    responses: {
+      [status]: {
+        description: 'Success.',
+        content: {
+          ...(answer ? jsonContent(answer) : {}),
+          ...(answer && !mayStream ? {} : eventStream(operation)),
+        },
+      },
+      // An actor's events never end.
+      ...(answer || takesToken ? {} : { 204: { description: 'There are no more events.' } }),
+      ...TENANT_PROBLEM_RESPONSES,
+    },
+  };
+}
+
+function parametersOf({ path, query, answer, takesIdempotencyKey }: Operation) {
+  const required: readonly string[] = query?.required ?? [];
+  return [
+    ...(path.includes('{id}') ? [textParameter('id', 'path')] : []),
+    ...Object.entries(query?.properties ?? {}).map(([name, schema]) => ({
+      name,
+      in: 'query',
+      required: required.includes(name),
+      schema,
+    })),
+    ...(takesIdempotencyKey
+      ? [{ name: 'Idempotency-Key', in: 'header', schema: { type: 'string', maxLength: 255 } }]
+      : []),
+    ...(answer === null
+      ? [{ name: 'Last-Event-ID', in: 'header', schema: { type: 'integer', minimum: 0 } }]
+      : []),
+  ];
+}
+
+/** The stream is text that decodes to a list of events, whose `data` is text that decodes to JSON. */
+function eventStream({ eventSchema }: Operation): Content {
+  if (!eventSchema) return textContent(EVENT_STREAM);
+  const text = { type: 'string' };
+  const data = {
+    ...text,
+    contentMediaType: 'application/json',
+    contentSchema: schemaRef(eventSchema),
+  };
+  const event = { type: 'object', properties: { id: text, event: text, data } };
+  const schema = {
+    ...text,
+    description: `The \`data\` of each event is a \`${eventSchema}\`.`,
+    contentMediaType: EVENT_STREAM,
+    contentSchema: { type: 'array', items: event },
+  };
+  return { [EVENT_STREAM]: { schema } };
+}

@@ -1,0 +1,122 @@
+/** Lists the routes of the OpenAPI document, and describes those that are not in the table of operations. */
+import Type from 'typebox';
+import { CLIENT_MODULE_PATH } from '../client-module.ts';
+import type { HttpExtension } from '../extension.ts';
+import { operationsWith } from '../operations.ts';
+import { describeOperation } from './describe-operation.ts';
+import {
+  type DescribedRoute,
+  jsonContent,
+  PROBLEM_RESPONSES,
+  TENANT_PROBLEM_RESPONSES,
+  textContent,
+  textParameter,
+} from './parts.ts';
+
+const health = jsonContent(
+  Type.Object({
+    ready: Type.Boolean(),
+    degraded: Type.Optional(Type.Literal(true)),
+    reason: Type.Optional(Type.String()),
+    version: Type.String({ description: 'The version of Skein.' }),
+  }),
+);
+const READY = 'The node is ready. `degraded` is true while it works without its store.';
+const NOT_READY =
+  'The node is not responding, or its system actors are down, as `reason` explains.';
+
+const callback = {
+  path: '/v1/callbacks/{token}',
+  security: [],
+  parameters: [textParameter('token', 'path')],
+};
+const page = (description: string) => ({ description, content: textContent('text/html') });
+const completion = {
+  ...callback,
+  requestBody: { required: false, content: { '*/*': { schema: {} } } },
+  responses: {
+    200: {
+      description: 'The answer is recorded. A browser gets a page.',
+      content: {
+        ...jsonContent(Type.Object({ ok: Type.Literal(true) })),
+        ...textContent('text/html'),
+      },
+    },
+    ...TENANT_PROBLEM_RESPONSES,
+  },
+};
+
+/** `HEAD` and `OPTIONS` requests, and the files of the console, are not described. */
+const BUILT_IN_ROUTES: readonly DescribedRoute[] = [
+  {
+    method: 'GET',
+    path: '/v1/health',
+    operationId: 'getHealth',
+    summary: 'Reports whether the node is ready. Needs no API key.',
+    security: [],
+    responses: {
+      200: { description: READY, content: health },
+      503: { description: NOT_READY, content: health },
+      ...PROBLEM_RESPONSES,
+    },
+  },
+  {
+    ...callback,
+    method: 'GET',
+    operationId: 'showCallback',
+    summary: "Shows a page on which a person confirms a workflow's callback. Changes nothing.",
+    responses: {
+      200: page('The page.'),
+      '4XX': page('The callback is unknown or closed.'),
+      default: page('A page that explains the error.'),
+    },
+  },
+  {
+    ...completion,
+    method: 'POST',
+    operationId: 'completeCallback',
+    summary: "Completes a workflow's callback with the request's body and query.",
+  },
+  {
+    ...completion,
+    method: 'PUT',
+    operationId: 'putCallback',
+    summary: "Completes a workflow's callback, as POST does.",
+  },
+  {
+    method: 'GET',
+    path: CLIENT_MODULE_PATH,
+    operationId: 'getClientModule',
+    summary: 'Returns `skein/client` as one ES module, for pages without a bundler.',
+    security: [],
+    responses: {
+      200: { description: 'The module.', content: textContent('text/javascript') },
+      ...PROBLEM_RESPONSES,
+    },
+  },
+  {
+    method: 'GET',
+    path: '/v1/openapi.json',
+    operationId: 'getOpenApi',
+    summary: 'Returns the OpenAPI document.',
+    role: 'reader',
+    responses: {
+      200: {
+        description: 'This document.',
+        content: jsonContent(
+          Type.Object({ openapi: Type.String() }, { additionalProperties: true }),
+        ),
+      },
+      ...PROBLEM_RESPONSES,
+    },
+  },
+];
+
+/** Returns every route that the document describes, without examples. */
+export const describedRoutes = (
+  extensions: readonly HttpExtension[],
+): readonly DescribedRoute[] => [
+  ...operationsWith(extensions).map(describeOperation),
+  ...BUILT_IN_ROUTES,
+  ...extensions.flatMap((extension) => extension.describedRoutes ?? []),
+];

@@ -1,0 +1,77 @@
+/** The named schemas of the OpenAPI document: the problem document and the events. */
+import Type from 'typebox';
+import { runEventSchemas } from '../run-events.ts';
+import { schemaRef } from './parts.ts';
+
+const position = Type.Optional(
+  Type.Integer({ description: 'For CODE_INVALID. Counts from 1, in the source.' }),
+);
+const Problem = Type.Object({
+  type: Type.String({ format: 'uri' }),
+  title: Type.String(),
+  status: Type.Integer(),
+  code: Type.String({ description: 'An error code from docs/reference/errors.md.' }),
+  detail: Type.String(),
+  retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
+  last: Type.Optional(
+    Type.Integer({ description: "For EVENTS_EXPIRED, the sequence of the actor's latest event." }),
+  ),
+  error: Type.Optional(
+    Type.Object(
+      { message: Type.String(), type: Type.String(), code: Type.String(), param: Type.Null() },
+      { description: 'On the OpenAI-compatible routes, the error in the format of OpenAI.' },
+    ),
+  ),
+  line: position,
+  column: position,
+  problems: Type.Optional(
+    Type.Array(Type.Object({ message: Type.String(), line: position, column: position }), {
+      description:
+        'For CODE_INVALID, the mistakes in the code. `line` and `column` are those of the first.',
+    }),
+  ),
+});
+
+const SUBSCRIPTION_MESSAGES = {
+  ActorEvent: Type.Object(
+    {
+      sequence: Type.Integer({ minimum: 1 }),
+      type: Type.String({ description: 'One of the events that the actor declares.' }),
+      payload: Type.Unknown({ description: 'The actor declares its schema.' }),
+      atMs: Type.Number({ description: 'When it was published, in Unix milliseconds.' }),
+    },
+    { description: 'An event that an actor published. As a server-sent event it has no name.' },
+  ),
+  SubscriptionHeartbeat: Type.Object(
+    { after: Type.Integer({ minimum: 0, description: 'The position to resume from.' }) },
+    { description: 'The server-sent event `heartbeat`.' },
+  ),
+  SubscriptionProblem: Type.Object(
+    { error: Type.Unsafe(schemaRef('Problem')) },
+    { description: 'The server-sent event `problem`, which ends the subscription.' },
+  ),
+};
+
+/** `run.started` becomes `RunStartedEvent`. */
+const nameOf = (type: string): string =>
+  `${type.replace(/(?:^|\.)(\w)/g, (_, first: string) => first.toUpperCase())}Event`;
+
+/** Returns the document's `components.schemas`. */
+export function namedSchemas(): Readonly<Record<string, object>> {
+  const events = [...runEventSchemas()];
+  const mapping = Object.fromEntries(events.map(([type]) => [type, schemaRef(nameOf(type)).$ref]));
+  return {
+    Problem,
+    RunEvent: {
+      description: 'An event of a run. Later releases add types, so ignore those that are unknown.',
+      oneOf: Object.values(mapping).map(($ref) => ({ $ref })),
+      discriminator: { propertyName: 'type', mapping },
+    },
+    ...Object.fromEntries(events.map(([type, schema]) => [nameOf(type), schema])),
+    SubscriptionMessage: {
+      description: 'A message to the subscriber of an actor, on either transport.',
+      oneOf: Object.keys(SUBSCRIPTION_MESSAGES).map(schemaRef),
+    },
+    ...SUBSCRIPTION_MESSAGES,
+  };
+}
