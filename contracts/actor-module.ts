@@ -47,7 +47,7 @@ export const ActorModuleSchema = Type.Object(
       }),
     ),
   },
-  closed,
+  { ...closed, description: 'Declares a durable actor: its messages and its state.' },
 );
 /** The `actor` section of a skill manifest. */
 export type ActorDeclaration = Static<typeof ActorModuleSchema>;

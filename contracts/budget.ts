@@ -27,7 +27,13 @@ export const SPENDING = {
 
 export const BudgetSchema = Type.Object(
   {
-    wallMs: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.runWallMs })),
+    wallMs: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: LIMITS.runWallMs,
+        description: 'The time limit of the run.',
+      }),
+    ),
     ...SPENDING,
     whenSpent: Type.Optional(
       Type.Union([Type.Literal('fail'), Type.Literal('pause')], {
@@ -36,5 +42,5 @@ export const BudgetSchema = Type.Object(
       }),
     ),
   },
-  closed,
+  { ...closed, description: 'Limits on what one run may spend.' },
 );

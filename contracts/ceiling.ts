@@ -89,7 +89,7 @@ export const GrantSchema = Type.Object(
     clock: Type.Optional(Type.Boolean()),
     log: Type.Optional(Type.Boolean()),
   },
-  { additionalProperties: false },
+  { additionalProperties: false, description: 'The granted capabilities. All others are denied.' },
 );
 
 /** The granted capabilities. A capability that is absent is denied. */

@@ -14,11 +14,13 @@ export type ReadDocument<T> =
 
 /**
  * Parses and validates a YAML or JSON document in linear time. What would be changed or ignored,
- * such as a 64-bit ID, a merge key or a second document, is rejected.
+ * such as a 64-bit ID, a merge key or a second document, is rejected. A top-level `$schema`, which is for
+ * editors, is dropped unless `keepsSchemaKey` is set.
  */
 export function readDocument<T>(
   written: string,
   check: (value: unknown) => Checked<T>,
+  { keepsSchemaKey = false } = {},
 ): ReadDocument<T> {
   // YAML allows a lone carriage return as a line break, but the parser does not.
   const text = written.replace(/^\ufeff/, '').replace(/\r(?!\n)/g, '\n');
@@ -49,7 +51,9 @@ export function readDocument<T>(
       const found = 'an empty file';
       return { ok: false, error: { pointer: '/', found, expected: 'YAML or JSON' } };
     }
-    const checked = check(document.toJS());
+    const value = document.toJS();
+    if (!keepsSchemaKey && typeof value?.$schema === 'string') delete value.$schema;
+    const checked = check(value);
     if (checked.ok) return checked;
     const line = lineOf(document, lines, checked.mismatch.pointer);
     return { ok: false, error: { ...checked.mismatch, ...(line === undefined ? {} : { line }) } };

@@ -35,7 +35,7 @@ export const RetrySchema = Type.Object(
       Type.Number({ minimum: 0, maximum: 1, description: 'Default 0.2.' }),
     ),
   },
-  closed,
+  { ...closed, description: 'How often, and after which delays, a failed call is retried.' },
 );
 
 /** The compensation of a step. */
@@ -79,7 +79,7 @@ export const VerifySchema = Type.Object(
       }),
     ),
   },
-  closed,
+  { ...closed, description: 'Executes each call several times, and compares the results.' },
 );
 
 export const ForEachSchema = Type.Object(
@@ -110,7 +110,7 @@ export const ForEachSchema = Type.Object(
       }),
     ),
   },
-  closed,
+  { ...closed, description: 'Calls the skill once for each item of a list.' },
 );
 
 const LABELS_MAX = 32;
@@ -152,7 +152,7 @@ export const StepPlaceSchema = Type.Object(
       }),
     ),
   },
-  closed,
+  { ...closed, description: 'Where the step may run.' },
 );
 
 /** A skill that a step's skill may call as a tool. */
@@ -189,13 +189,22 @@ export const ToolSchema = Type.Union([
 /** The schema of a step. */
 export const StepSchema = Type.Object(
   {
-    id: Type.String({ pattern: '^[A-Za-z][A-Za-z0-9_-]{0,63}$', examples: ['fetch-page'] }),
+    id: Type.String({
+      pattern: '^[A-Za-z][A-Za-z0-9_-]{0,63}$',
+      examples: ['fetch-page'],
+      description: 'Unique in the plan. ${steps.ID} refers to the step’s output.',
+    }),
     skill: Type.String({
       minLength: 1,
       maxLength: 200,
       description: '`name`, `name@range`, a folder or a plan file.',
     }),
-    needs: Type.Optional(Type.Array(Type.String(), { maxItems: LIMITS.planSteps })),
+    needs: Type.Optional(
+      Type.Array(Type.String(), {
+        maxItems: LIMITS.planSteps,
+        description: 'The steps that must finish first, besides those that it refers to.',
+      }),
+    ),
     when: Type.Optional(
       Type.String({
         minLength: 1,
@@ -255,7 +264,7 @@ export const StepSchema = Type.Object(
 export const PlanSchema = Type.Object(
   {
     plan: Type.String({ minLength: 1, maxLength: 200, description: 'The name of the plan.' }),
-    description: Type.Optional(Type.String({ maxLength: 2_000 })),
+    description: Type.Optional(Type.String({ maxLength: 2_000, description: 'What it does.' })),
     labels: labels('Labels for finding the runs of this plan.'),
     input: Type.Optional(
       Type.Unsafe<unknown>({
@@ -268,14 +277,18 @@ export const PlanSchema = Type.Object(
         description: 'The capabilities granted to the plan’s skills. Default: log only.',
       }),
     ),
-    steps: Type.Array(StepSchema, { minItems: 1, maxItems: LIMITS.planSteps }),
+    steps: Type.Array(StepSchema, {
+      minItems: 1,
+      maxItems: LIMITS.planSteps,
+      description: 'Each step starts once the steps that it depends on have finished.',
+    }),
     output: Type.Optional(
       Type.Unsafe<unknown>({
         description: 'The output of the run; default: the output of the last step.',
       }),
     ),
     budget: Type.Optional(BudgetSchema),
-    place: Type.Optional(Type.Object({ peer }, closed)),
+    place: Type.Optional(Type.Object({ peer }, { ...closed, description: 'Where the plan runs.' })),
   },
   { ...closed, $id: 'https://skein.dev/schemas/plan.json', title: 'Skein plan' },
 );

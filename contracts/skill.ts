@@ -122,7 +122,10 @@ export const CapabilitySchema = Type.Object(
     ),
     log: Type.Optional(Type.Boolean({ description: 'Writing to the node’s log. Default: true.' })),
   },
-  closed,
+  {
+    ...closed,
+    description: 'The capabilities that the skill requests. Each must also be granted.',
+  },
 );
 /** The capabilities that a manifest requests. */
 export type Capabilities = Static<typeof CapabilitySchema>;
@@ -159,7 +162,7 @@ export const ResourceSchema = Type.Object(
       `Rate limit and burst size of host calls; default ${LIMITS.skillHostCallsPerSecond}.`,
     ),
   },
-  closed,
+  { ...closed, description: 'The resource limits of one call.' },
 );
 
 /** The limits that the sandbox enforces on one call, with all defaults filled in. */
@@ -267,7 +270,7 @@ export const ManifestSchema = Type.Object(
       examples: ['word_count'],
     }),
     version: VersionSchema,
-    description: Type.String({ minLength: 1, maxLength: 500 }),
+    description: Type.String({ minLength: 1, maxLength: 500, description: 'What the skill does.' }),
     entry: Type.Optional(
       Type.String({ description: 'The entry module; default index.ts, or else index.js.' }),
     ),
@@ -310,9 +313,14 @@ export const ManifestSchema = Type.Object(
           'Calls of one tenant may share a V8 context, so that the module and its libraries are not evaluated for each call. The output and the host calls must not depend on module variables. Default false.',
       }),
     ),
-    examples: Type.Optional(Type.Array(ExampleSchema, { maxItems: 50 })),
-    license: Type.Optional(Type.String({ maxLength: 100 })),
-    author: Type.Optional(Type.String({ maxLength: 200 })),
+    examples: Type.Optional(
+      Type.Array(ExampleSchema, {
+        maxItems: 50,
+        description: 'Calls that `skein skills test` runs.',
+      }),
+    ),
+    license: Type.Optional(Type.String({ maxLength: 100, description: 'Such as Apache-2.0.' })),
+    author: Type.Optional(Type.String({ maxLength: 200, description: 'Who wrote the skill.' })),
   },
   {
     ...closed,

@@ -1,6 +1,7 @@
-/** `npm run docs`: writes the generated reference pages, and refreshes the files that other pages include. */
+/** `npm run docs`: writes the generated reference pages and the schemas for editors, and refreshes the files that other pages include. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { editorSchemaFiles } from './editor-schemas.ts';
 import { GENERATED_PAGES, markdownFiles, withFiles } from './pages.ts';
 import { libraryPages, readLibrary } from './reference/library.ts';
 import { root } from './run.ts';
@@ -10,6 +11,7 @@ const write = (file: string, text: string): void => writeFileSync(join(root, fil
 
 for (const [page, generate] of Object.entries(GENERATED_PAGES)) write(page, await generate());
 for (const [page, text] of Object.entries(libraryPages(readLibrary()))) write(page, text);
+for (const [file, text] of Object.entries(editorSchemaFiles())) write(file, text);
 for (const page of markdownFiles()) {
   const refreshed = withFiles(read(page), read);
   if (refreshed !== read(page)) write(page, refreshed);

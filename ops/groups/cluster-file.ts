@@ -41,7 +41,7 @@ const LimitsSchema = Type.Object(
     ),
     controlLeaseMs: Type.Optional(Type.Integer({ minimum: 0, maximum: 999_999 })),
   },
-  closed,
+  { ...closed, description: 'An earlier form of some of the group’s settings.' },
 );
 
 const GroupSchema = Type.Object(
@@ -51,7 +51,11 @@ const GroupSchema = Type.Object(
       description: 'The name of the group. Its nodes are named NAME-1, NAME-2, …',
       examples: ['workers'],
     }),
-    count: Type.Integer({ minimum: 1, maximum: LIMITS.groupNodes }),
+    count: Type.Integer({
+      minimum: 1,
+      maximum: LIMITS.groupNodes,
+      description: 'The number of nodes.',
+    }),
     ...NODE_FIELDS,
     limits: Type.Optional(Type.Unsafe<LegacyNodeFields['limits']>(LimitsSchema)),
     version: Type.Optional(
@@ -80,7 +84,11 @@ export const ClusterFileSchema = Type.Object(
         },
       ),
     ),
-    groups: Type.Array(GroupSchema, { minItems: 1, maxItems: LIMITS.groupNodes }),
+    groups: Type.Array(GroupSchema, {
+      minItems: 1,
+      maxItems: LIMITS.groupNodes,
+      description: 'Groups of nodes with the same settings.',
+    }),
   },
   { ...closed, $id: 'https://skein.dev/schemas/cluster.json', title: 'Node groups' },
 );

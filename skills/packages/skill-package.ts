@@ -191,7 +191,8 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
     const { isSyntax: _, ...problem } = json.error;
     return failure('MANIFEST_INVALID', { file, ...problem });
   }
-  const manifest = readDocument(text.value, checkManifest);
+  // `$schema` is a field of the manifest, so dropping it would change the hashes of packages.
+  const manifest = readDocument(text.value, checkManifest, { keepsSchemaKey: true });
   return manifest.ok
     ? success(manifest.value)
     : failure('MANIFEST_INVALID', { file, ...manifest.error });

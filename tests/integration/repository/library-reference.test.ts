@@ -26,7 +26,7 @@ it.each(Object.entries(libraryPages(library)))(
 it('covers every entry point of the package, and every type that is listed as related', () => {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const specifiers = Object.keys(exports)
-    .filter((subpath) => subpath !== './package.json')
+    .filter((subpath) => !subpath.endsWith('.json'))
     .map((subpath) => `skein${subpath.slice(1)}`);
   expect([...library.keys()]).toEqual(specifiers);
   const names = new Set(declarations.map(({ name }) => name));
