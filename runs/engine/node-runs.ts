@@ -52,6 +52,7 @@ import { activeMsMax } from './run-budget.ts';
 import { notify, type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
 import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
+import { unlistedSkillError } from './unlisted-skills.ts';
 
 export interface NodeRunsParts extends RunParts, ResumeParts, RunHandlesParts {
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
@@ -316,7 +317,7 @@ export class NodeRuns {
     let prepared: Prepared;
     try {
       prepared = valueIn(await prepare(request, this.#parts));
-      refuseFor(halted?.({ tenant }));
+      refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
       const isTaken =
         !placement &&
         ((request.runId && valueIn(await index.find(ids.runId))) || this.handles.get(ids.runId));

@@ -426,6 +426,47 @@ it('names the exceeded quota in the RateLimit headers', async () => {
   });
 });
 
+it('refuses a run that needs a skill which its tenant may not call, before any step', async () => {
+  const key = keyOf('listed');
+  const repeatable = { key, body: hello('Ada'), headers: { 'idempotency-key': 'before' } };
+  const earlier = await done(hello('Ada'), repeatable);
+  const file = join(dataDir, 'tenants.yaml');
+  writeFileSync(file, 'tenants: { listed: { skills: [sleep] } }');
+  onTestFinished(() => writeFileSync(file, 'tenants: {}'));
+  const planWith = (more: object) => ({
+    plan: {
+      plan: 'greets',
+      input: { greets: false, names: [] },
+      steps: [
+        { id: 'first', skill: 'sleep', input: { for: '1ms' } },
+        { id: 'greet', ...hello('Ada'), needs: ['first'], ...more },
+      ],
+    },
+  });
+  for (const body of [hello('Ada'), { ...hello('Ada'), skill: 'hello@*' }, planWith({})])
+    expect(await ask('/v1/runs', { key, body })).toMatchObject({
+      status: 403,
+      code: 'CAPABILITY_DENIED',
+      answer: { detail: expect.stringMatching(/skill hello.*tenant listed/) },
+    });
+  expect((await ask('/v1/runs', { key })).answer.runs).toMatchObject([{ id: earlier.id }]);
+  expect(await ask('/v1/runs', repeatable)).toMatchObject({ answer: { id: earlier.id } });
+
+  // These runs can succeed without the skill, so only a call of it is denied.
+  const optional = [
+    { when: 'input.greets' },
+    { mayFail: true },
+    { forEach: { items: '${input.names}' } },
+  ];
+  for (const more of optional)
+    expect(await done(planWith(more), { key })).toMatchObject({ state: 'succeeded' });
+  const needed = { ...planWith({ when: 'input.greets' }), input: { greets: true } };
+  expect(await done(needed, { key })).toMatchObject({
+    state: 'failed',
+    error: { code: 'CAPABILITY_DENIED' },
+  });
+});
+
 it('gives each tenant its own skill actors, under its own limits', async () => {
   valueIn(await node.register(valueIn(await loadSkillPackage('examples/skills/basket'))));
   const [own, other] = [ada, eve].map((key) => new SkeinClient({ url: server.url, key }));

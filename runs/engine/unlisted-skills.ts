@@ -1,0 +1,25 @@
+/** Finds the runs that cannot succeed because the caller's limits do not list one of their skills. */
+import { contractOf } from '../../actors/index.ts';
+import type { ResourceLimits, SkeinError } from '../../contracts/index.ts';
+import type { Prepared } from './prepare-run.ts';
+
+/**
+ * Returns CAPABILITY_DENIED if a step that must succeed calls a skill that `profile` does not list,
+ * so that no earlier step has an effect. Any other call is checked when it is made, because the run
+ * may succeed without it.
+ */
+export function unlistedSkillError(
+  { plan, skills }: Prepared,
+  profile: ResourceLimits | undefined,
+): SkeinError | undefined {
+  if (!profile?.skills) return undefined;
+  for (const step of plan.steps) {
+    const skill = skills.get(step.skill);
+    const isOptional = step.when !== undefined || step.mayFail || step.forEach;
+    // Federation checks the skills of peer clusters when it forwards a call.
+    if (!skill || skill.peer || isOptional) continue;
+    const contract = contractOf(skill.manifest, { grants: {}, ceilings: [profile] });
+    if (!contract.ok) return contract.error;
+  }
+  return undefined;
+}
