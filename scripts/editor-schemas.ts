@@ -1,6 +1,7 @@
 /** The JSON Schemas in `schemas/`, with which editors complete and check the files that users write. */
 import { FaultPlanSchema } from '../chaos/plans/fault-plan.ts';
 import {
+  AgentProfileSchema,
   CeilingSchema,
   EffectsFileSchema,
   ManifestSchema,
@@ -24,6 +25,11 @@ type Source = readonly [schema: object, title: string, description: string];
 export const FILE_FORMATS: Readonly<Record<string, Source>> = {
   plan: [PlanSchema, 'plan', 'A declarative workflow: a graph of steps that call skills.'],
   'skill-manifest': [ManifestSchema, 'skill manifest', 'The skill.json of a skill or an actor.'],
+  'agent-profile': [
+    AgentProfileSchema,
+    'agent profile',
+    'The planner, memory and limits of a goal.',
+  ],
   cluster: [ClusterFileSchema, 'cluster', 'The settings and node groups of `skein up -f`.'],
   schedules: [SchedulesFileSchema, 'schedules', 'Cron schedules that start runs, by name.'],
   tenants: [TenantsSchema, 'tenants', 'The quotas and limits of each tenant.'],

@@ -1,8 +1,10 @@
 /** Planning: turns a goal into a plan or code with the planner that an agent profile selects. */
 import {
   type AgentProfile,
+  failure,
   type GoalOptions,
   NO_USAGE,
+  nearest,
   type PlannedGoal,
   type PlanningReport,
   type Proposal,
@@ -11,6 +13,7 @@ import {
   success,
   within,
 } from '../../contracts/index.ts';
+import { CODE_RUNNER } from '../../runs/code/index.ts';
 import { askPlanner } from './ask-planner.ts';
 import { choiceOf } from './choose-planner.ts';
 import type { GoalHost, GoalRun } from './goal-host.ts';
@@ -80,6 +83,8 @@ async function propose(
   const goal = read.value;
   const all = await host.skills();
   if (!all.ok) return { ...all, planning: NOTHING_SPENT };
+  const unknown = unknownSkill(goal.profile, all.value);
+  if (unknown) return { ...unknown, planning: NOTHING_SPENT };
   const skills = all.value.filter((skill) => isOffered(skill, goal.profile));
   const runs = new PlanningRuns(host, goal);
   const asked = askPlanner({ host, runs, goal, skills, purpose });
@@ -89,6 +94,15 @@ async function propose(
   await runs.close();
   const result = proposal.ok ? success({ proposal: proposal.value, goal, skills, runs }) : proposal;
   return { ...result, planning: runs.report() };
+}
+
+/** Returns ARGUMENT_INVALID for a misspelt name, which would silently keep a skill from the planner. */
+function unknownSkill(profile: AgentProfile, all: readonly SkillManifest[]) {
+  const known = [CODE_RUNNER, ...all.map(({ name }) => name)];
+  const found = profile.skills?.find((name) => !known.includes(name));
+  if (found === undefined) return undefined;
+  const expected = nearest(found, known) ?? 'the name of a registered skill';
+  return failure('ARGUMENT_INVALID', { argument: 'profile.skills', found, expected });
 }
 
 /** A planner is offered neither itself, nor an actor that has no function. */

@@ -64,6 +64,13 @@ describe('the rule planner', () => {
     });
   });
 
+  it('refuses a profile that misspells a skill', async () => {
+    const profile = { name: 'typo', skills: ['hello', 'sumarize'] };
+    expect(await planGoal(node, { goal: 'greet Ada', profile })).toMatchObject({
+      error: { code: 'ARGUMENT_INVALID', details: { found: 'sumarize', expected: 'summarize' } },
+    });
+  });
+
   it('fetches a page and summarizes it, but only if the profile grants the host', async () => {
     const server = createServer((_request, response) => response.end('Tea is a drink.'));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

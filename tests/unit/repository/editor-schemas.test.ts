@@ -50,6 +50,7 @@ describe('the files in the repository', () => {
     if (file.endsWith('skill.json')) return 'skill-manifest';
     if (file.startsWith('profiles/')) return 'fault-plan';
     const name = /([\w-]+)\.yaml$/.exec(file)[1].replace(/^policy$/, 'limits');
+    if (name === 'agent') return 'agent-profile';
     return name in FILE_FORMATS ? name : 'plan';
   }
 
