@@ -100,6 +100,18 @@ export interface SkillView {
   readonly description: string;
   /** The trusted signer, or null for an unsigned or built-in skill. */
   readonly signer: string | null;
+  /** The latest promotions and rollbacks, newest first. Absent if there are none. */
+  readonly promotions?: readonly {
+    readonly version: string;
+    readonly at: string;
+    readonly why: string;
+    /** The results of this version and of the one that it replaced. */
+    readonly score?: {
+      readonly examples: number;
+      readonly correct: number;
+      readonly correctBefore: number;
+    };
+  }[];
   /** The names of the capabilities that the skill requests. */
   readonly capabilities: readonly string[];
   /** The requested capabilities with their terms, in the format of a plan's `grants`. */

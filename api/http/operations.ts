@@ -15,7 +15,7 @@ import {
 import { PlanSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Forked, forkIdForKey, type RunReport, readPlan } from '../../runs/index.ts';
-import type { Forecast, RegistryReport } from '../../runtime/index.ts';
+import type { Forecast } from '../../runtime/index.ts';
 import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
 import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
 import { ADMIN_OPERATIONS } from './admin.ts';
@@ -33,11 +33,11 @@ import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
 import { SCHEDULE_OPERATIONS } from './schedules.ts';
+import { SKILL_OPERATIONS } from './skills.ts';
 import {
   latestRun,
   nameOf,
   refuseUnlisted,
-  skillsOf,
   startRun,
   targetFor,
   tenantRun,
@@ -99,33 +99,6 @@ const Fork = Type.Object(
   closed,
 );
 const text = Type.String();
-const SkillSchema = Type.Object(
-  {
-    name: Type.String(),
-    version: Type.String(),
-    description: Type.String(),
-    signer: Type.Union([Type.String(), Type.Null()], {
-      description: 'The trusted signer of the skill, if any.',
-    }),
-    capabilities: Type.Array(Type.String(), {
-      description: 'The capabilities that the skill requests.',
-    }),
-    asks: Type.Unknown({
-      description:
-        "The requested capabilities with their terms, in the format of a plan's `grants`.",
-    }),
-    messages: Type.Array(
-      Type.Object(
-        { type: Type.String(), description: Type.String(), input: Type.Unknown() },
-        closed,
-      ),
-      { description: 'The messages that its actors accept. Empty if the skill has no actors.' },
-    ),
-    input: Type.Unknown({ description: 'A JSON Schema.' }),
-    output: Type.Unknown({ description: 'A JSON Schema.' }),
-  },
-  closed,
-);
 
 const runView = async (
   request: Pick<ApiRequest, 'node' | 'caller'>,
@@ -397,41 +370,7 @@ const OPERATIONS: readonly Operation[] = [
     answer: Type.Object({ name: text, tenant: text, role: text }, closed),
     handle: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
-  operation('listSkills', {
-    method: 'GET',
-    path: '/v1/skills',
-    role: 'reader',
-    status: 200,
-    summary: 'Lists the skills that the caller can run.',
-    answer: Type.Object({ skills: Type.Array(SkillSchema) }, closed),
-    handle: async (request) => {
-      const found = await skillsOf(request);
-      if (!found.ok) return found;
-      const registry = await request.node.get<RegistryReport>('/v1/registry');
-      const signerOf = (name: string, version: string): string | null => {
-        const entries = registry.ok ? registry.value.entries : [];
-        return (
-          entries.find((each) => each.name === name && each.version === version)?.signer ?? null
-        );
-      };
-      const skills = found.value.map(({ name, version, description, ...of }) => ({
-        signer: signerOf(name, version),
-        name,
-        version,
-        description,
-        input: of.input,
-        output: of.output ?? true,
-        capabilities: Object.keys(of.capabilities ?? {}),
-        asks: of.capabilities ?? {},
-        messages: Object.entries(of.actor?.messages ?? {}).map(([type, message]) => ({
-          type,
-          description: message.description ?? '',
-          input: message.input,
-        })),
-      }));
-      return success({ skills });
-    },
-  }),
+  ...SKILL_OPERATIONS,
 ];
 
 /** Returns the built-in operations, followed by those of the extensions. */

@@ -18,6 +18,7 @@ import {
 import { groupDirOf } from '../../data-directory/index.ts';
 import {
   DefinitionSandbox,
+  type Evaluation,
   isActorFile,
   loadPackageIn,
   type PublishOptions,
@@ -42,6 +43,16 @@ export interface RegistryReport {
   readonly isFollowing: boolean | null;
   /** The error in the trusted signers file, while its previous content stays in effect. */
   readonly signersProblem: string | null;
+  /** The latest promotions of each skill that has any, newest first. */
+  readonly lineages?: readonly {
+    readonly name: string;
+    readonly latest: readonly {
+      readonly version: string;
+      readonly atMs: number;
+      readonly why: string;
+      readonly score?: Pick<Evaluation, 'examples' | 'correct' | 'correctBefore'>;
+    }[];
+  }[];
 }
 
 interface Followed {
@@ -53,6 +64,7 @@ type OpenPackages = (log: Log) => Promise<Result<PackagesState>>;
 
 const RETRY_MS = 2_000;
 const POLL_MS = 1_000;
+const REPORTED_PROMOTIONS = 20;
 
 export class NodeSkills {
   readonly registry: SkillRegistry;
@@ -213,7 +225,24 @@ export class NodeSkills {
       isFollowing:
         this.#unavailableReason === undefined && !this.#followed ? null : this.#isFollowing(),
       signersProblem: this.#trust?.problem()?.message ?? null,
+      lineages: this.#lineages(),
     };
+  }
+
+  /** A broken lineage is left out. Every call of its skill reports it. */
+  #lineages(): RegistryReport['lineages'] {
+    const { lineages } = this.registry;
+    return lineages?.names().flatMap((name) => {
+      const all = lineages.of(name);
+      if (!all.ok) return [];
+      const latest = all.value.slice(-REPORTED_PROMOTIONS).map(({ said }) => {
+        const { version, atMs, why, evaluation } = said;
+        if (!evaluation) return { version, atMs, why };
+        const { examples, correct, correctBefore } = evaluation;
+        return { version, atMs, why, score: { examples, correct, correctBefore } };
+      });
+      return { name, latest: latest.reverse() };
+    });
   }
 
   async close(): Promise<void> {

@@ -1,8 +1,8 @@
 /** The list of skills, each with a form that is generated from its input schema. */
 import { useState } from 'preact/hooks';
 import type { RunRequest, SkeinClient, SkillView } from 'skein/client';
-import { LazyDetails, Problem, StaleNotice } from './components.tsx';
-import { countOf, json, jsonOf, span, useAction, useQuery } from './session.ts';
+import { LazyDetails, Problem, StaleNotice, TableHead } from './components.tsx';
+import { ago, countOf, json, jsonOf, span, useAction, useQuery } from './session.ts';
 
 interface Field {
   readonly type?: string | readonly string[];
@@ -169,6 +169,26 @@ function RecentRuns({ client, skill }: { client: SkeinClient; skill: SkillView }
   );
 }
 
+function Promotions({ skill }: { skill: SkillView }) {
+  return (
+    <table>
+      <TableHead columns={['Version', 'Promoted', 'Correct', 'Reason']} />
+      <tbody>
+        {skill.promotions?.map(({ version, at, why, score }) => (
+          <tr key={`${at} ${version}`}>
+            <td>{version}</td>
+            <td title={at}>{ago(at)}</td>
+            <td>
+              {score && `${score.correct} of ${score.examples}, up from ${score.correctBefore}`}
+            </td>
+            <td>{why}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
 /** The form that sends a message to one of the skill's actors. */
 function AskActor({ client, skill }: { client: SkeinClient; skill: SkillView }) {
   const active = useQuery(() => client.actors(), 5_000, []).value ?? [];
@@ -232,6 +252,7 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
         {query.value?.map((skill) => {
           const id = `${skill.name}@${skill.version}`;
           const canRun = skill.input !== false && mayAct;
+          const isPromoted = skill.promotions?.[0]?.version === skill.version;
           const canAsk = skill.messages.length > 0 && mayAct;
           return (
             <li key={id} class="card">
@@ -242,6 +263,7 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
                     ? `requests ${skill.capabilities.join(', ')}`
                     : 'requests no capabilities'}
                   {skill.signer && `, signed by ${skill.signer}`}
+                  {isPromoted && ', the default version'}
                 </span>
                 {canRun && (
                   <button
@@ -261,6 +283,9 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
               <LazyDetails title="Recent runs">
                 {() => <RecentRuns client={client} skill={skill} />}
               </LazyDetails>
+              {isPromoted && (
+                <LazyDetails title="Promotions">{() => <Promotions skill={skill} />}</LazyDetails>
+              )}
               {open === id && canRun && <RunForm client={client} skill={skill} />}
               {canAsk && (
                 <LazyDetails title="Message an actor">

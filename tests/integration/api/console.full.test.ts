@@ -227,6 +227,29 @@ withChromium('the console', () => {
     await expect(client.nodes()).rejects.toThrow('ROLE_MISSING');
   });
 
+  it("shows a skill's promotions with their scores, newest first", async () => {
+    let parent: string | null = null;
+    const score = { evaluator: 'e', examples: 8, correct: 8, correctBefore: 4, replicas: 3 };
+    for (const [folder, more] of [
+      ['original', { why: 'the first' }],
+      ['candidates/strip-accents', { why: 'it fixes 4 examples', evaluation: score }],
+    ] as const) {
+      const skill = valueIn(await loadSkillPackage(`examples/evolution/${folder}`));
+      valueIn(await node.register(skill));
+      const { manifest, contentHash } = skill;
+      const version = { name: manifest.name, version: manifest.version, contentHash };
+      parent = valueIn(node.promote({ ...version, by: 'ada', parent, receipts: {}, ...more })).hash;
+    }
+    const { page, complaints: browserErrors } = await open(reader, '#/skills');
+    await page.getByText('Promotions', { exact: true }).click();
+    await page.getByRole('cell', { name: 'the first' }).waitFor();
+    expect(await page.locator('tbody tr').allInnerTexts()).toEqual([
+      expect.stringMatching(/^1\.1\.0\s.*8 of 8, up from 4\sit fixes 4 examples$/),
+      expect.stringMatching(/^1\.0\.0\s.*the first$/),
+    ]);
+    expect(browserErrors).toEqual([]);
+  });
+
   it('sends messages to a skill actor and shows its replies', async () => {
     const basket = valueIn(await loadSkillPackage('examples/skills/basket'));
     valueIn(await node.register(basket));
