@@ -316,7 +316,7 @@ export const ManifestSchema = Type.Object(
     examples: Type.Optional(
       Type.Array(ExampleSchema, {
         maxItems: 50,
-        description: 'Calls that `skein skills test` runs.',
+        description: 'Calls that `skein skills test` runs, and that `skein skills evolve` scores.',
       }),
     ),
     license: Type.Optional(Type.String({ maxLength: 100, description: 'Such as Apache-2.0.' })),

@@ -92,7 +92,6 @@ export async function routesPage(): Promise<string> {
     `[HTTP API](http.md) explains keys, errors and event streams. \`GET /v1/openapi.json\` has the request and response schemas. The
 role is the lowest one that may call the route, and a [policy](policy.md#the-policy-file) refers to a route by its operation name.`,
     table(['Route', 'Operation', 'Role', 'Description', 'Query parameters'], rows),
-    `The [MCP endpoint](http.md#mcp-and-openai-endpoints) and the [federation routes](federation.md#transport) have their own protocols.`,
   );
 }
 
