@@ -247,7 +247,13 @@ export class NodeParts {
       rules,
       node: this.#node,
       runs: this.index,
-      simulated: { ...this.#prepare, journal, rules, runs: this.index, options },
+      simulated: {
+        ...this.#prepare,
+        rules,
+        options,
+        query: (each) => this.#node.query(each),
+        queryHere: this.answer,
+      },
       features: this.features,
       awaitsNats: (run: RunId) =>
         this.partitioned?.outage() !== undefined && this.partitioned.history.isBehind(run),

@@ -214,6 +214,7 @@ function addPlanning(program: CliCommand): void {
     .argument('<plan>', 'plan file, skill folder, or name@range')
     .argument('[files...]', 'files to pass as input.files')
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
+    .option('--tenant <name>', 'tenant whose limits and earlier runs apply (default: default)')
     .option('--picture <file.svg>', 'also draw the plan as an SVG graph')
     .handle(async (options: SimulateOptions, target: string, files: readonly string[]) =>
       (await import('./simulate.ts')).simulateCommand(target, files, options),

@@ -1,7 +1,7 @@
 /** `skein simulate`: predicts what a plan would do, without executing it. */
 
 import type { ControlRun } from '../../api/control/client.ts';
-import { printable, type Result } from '../../contracts/index.ts';
+import { printable, type Result, type TenantId } from '../../contracts/index.ts';
 import type { Forecast, ForecastStep, Span } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import {
@@ -24,6 +24,7 @@ import { requestOf, withSkillGrants } from './run.ts';
 
 export interface SimulateOptions extends GlobalOptions {
   readonly input?: string;
+  readonly tenant?: TenantId;
   /** The path of an SVG file. */
   readonly picture?: string;
 }
@@ -32,11 +33,12 @@ export interface SimulateOptions extends GlobalOptions {
 export async function simulateCommand(
   target: string,
   files: readonly string[],
-  { input, data, json, picture }: SimulateOptions,
+  { input, tenant, data, json, picture }: SimulateOptions,
 ): Promise<number> {
   const request = await requestOf(target, files, input, data);
   if (!request.ok) return reportError(request.error, json);
-  const body = { kind: 'simulate', request: await withAssumedGrants(request.value, data) } as const;
+  const granted = await withAssumedGrants(request.value, data);
+  const body = { kind: 'simulate', request: { ...granted, ...(tenant && { tenant }) } } as const;
   const forecast: Result<Forecast> = await askNode<Forecast>(data, {
     path: '/v1/queries',
     body,
@@ -103,7 +105,7 @@ function show(forecast: Forecast): void {
   }
 }
 
-function showTotals({ expected, percentiles, stated }: Forecast): void {
+function showTotals({ runs, expected, percentiles, stated }: Forecast): void {
   const rows = (Object.entries(expected) as [keyof typeof UNITS, Span][]).map(([figure, span]) => {
     const { p50, p95 } = percentiles?.[figure] ?? {};
     const shown = [p50, p95].map((value) =>
@@ -112,6 +114,8 @@ function showTotals({ expected, percentiles, stated }: Forecast): void {
     return [UNITS[figure], between(span, figure), ...(percentiles ? shown : [])];
   });
   printTable(rows, percentiles ? { header: ['', 'range', 'p50', 'p95'], right: [2, 3] } : {});
+  const timed = percentiles?.wallMs?.runs ?? 0;
+  if (timed > runs) printLine(dim(`The times are from ${timed} runs.`));
   if (!stated) return;
   const { amount, tokens, wallMs, uncounted } = stated;
   const parts = [

@@ -11,11 +11,9 @@ import {
   percentileOf,
   type RunDefinition,
   type RunReport,
-  type RunTable,
   type RunTotals,
-  reportRun,
 } from '../../runs/index.ts';
-import type { JournalReader } from '../../store/index.ts';
+import type { Query, QueryAnswers } from './query.ts';
 
 /** A range from a minimum to a maximum. */
 export type Span = readonly [number, number];
@@ -81,16 +79,19 @@ type Definition = Pick<RunDefinition, 'plan' | 'skills' | 'terms'>;
 const RUNS = 39;
 const DAY_MS = 86_400_000;
 
+/** Answers a query about the runs of all nodes. */
+export type RunQueries = <Q extends Query>(query: Q) => Promise<Result<QueryAnswers[Q['kind']]>>;
+
 /** Reads the tenant's successful runs of the plan. Another tenant may have a plan of the same name. */
 export async function historyOf(
   of: { readonly plan: string; readonly tenant: string },
-  { journal, runs }: { readonly journal: JournalReader; readonly runs: RunTable },
+  query: RunQueries,
 ): Promise<Result<History>> {
   const selection = { ...of, state: 'succeeded' } as const;
-  const found = await runs.search({ ...selection, limit: RUNS });
+  const found = await query({ kind: 'runs', ...selection, limit: RUNS });
   if (!found.ok) return found;
   const reports = await Promise.all(
-    found.value.map(({ runId }) => reportRun(runId, journal, runs)),
+    found.value.map(({ runId }) => query({ kind: 'run', run: runId })),
   );
   const known = reports.flatMap((report) => (report.ok ? report.value : []));
   // A fork has reused steps that it did not execute, so it is no sample.
@@ -98,13 +99,13 @@ export async function historyOf(
   const starts = found.value.map(({ startedAtMs }) => startedAtMs);
   if (starts.length < RUNS) return success({ sample, totals: undefined });
   const sinceMs = Math.min(Math.max(...starts) - DAY_MS, ...starts);
-  const buckets = await runs.statistics({ ...selection, sinceMs });
+  const buckets = await query({ kind: 'run-statistics', ...selection, sinceMs });
   return buckets.ok ? success({ sample, totals: buckets.value[0] }) : buckets;
 }
 
 export function estimate(history: History, steps: CountedSteps, run: Definition): Estimates {
   const { sample } = history;
-  const expected = sample.length > 0 ? fromSample(sample, steps) : fromLimits(steps, run);
+  const expected = sample.length > 0 ? fromHistory(history, steps) : fromLimits(steps, run);
   const stated = statedCostOf(steps, run);
   // What a manifest states is no lower bound, and measurements replace it.
   const { wallMs = 0, tokens = 0 } = (sample.length === 0 && stated) || {};
@@ -140,10 +141,18 @@ function measured(sample: readonly RunReport[]): readonly (readonly [Resource, n
 const knownCalls = (steps: CountedSteps): number =>
   steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
 
-function fromSample(sample: readonly RunReport[], steps: CountedSteps): Estimates['expected'] {
+const hasMoreRuns = (totals: RunTotals | undefined): totals is RunTotals =>
+  (totals?.states.succeeded ?? 0) > RUNS;
+
+const middleTimes = (totals: RunTotals): readonly number[] =>
+  [2.5, 97.5].flatMap((percent) => percentileOf(totals, percent) ?? []);
+
+function fromHistory({ sample, totals }: History, steps: CountedSteps): Estimates['expected'] {
   const least = knownCalls(steps);
   const spans = measured(sample).map(([name, values]) => {
-    const [from, to] = spanOf(values) as Span;
+    // The range of the time must also hold the percentiles, which come from more runs.
+    const more = name === 'wallMs' && hasMoreRuns(totals) ? middleTimes(totals) : [];
+    const [from, to] = spanOf([...values, ...more]) as Span;
     const calls: Span = [Math.max(least, Math.ceil(from)), Math.max(least, to)];
     return [name, name === 'attempts' ? calls : [from, to]];
   });
@@ -181,8 +190,8 @@ function percentilesOf({ sample, totals }: History): Estimates['percentiles'] {
     const sorted = values.toSorted((a, b) => a - b);
     return [name, percentilesBy(sorted.length, (rank) => sorted[rank - 1] as number)];
   });
-  const runs = totals?.states.succeeded ?? 0;
-  if (!totals || runs <= RUNS) return Object.fromEntries(all);
+  if (!hasMoreRuns(totals)) return Object.fromEntries(all);
+  const runs = totals.states.succeeded ?? 0;
   // Half a rank less keeps rounding errors from selecting the next run.
   const timeAt = (rank: number) => percentileOf(totals, (100 * (rank - 0.5)) / runs) ?? 0;
   return { ...Object.fromEntries(all), wallMs: percentilesBy(runs, timeAt) };

@@ -12,7 +12,6 @@ import {
   type Step,
   success,
 } from '../../contracts/index.ts';
-import type { RunTable } from '../../runs/index.ts';
 import {
   dependenciesOf,
   type ExecuteRequest,
@@ -27,11 +26,17 @@ import {
   toolsOf,
   undoName,
 } from '../../runs/index.ts';
-import type { JournalReader } from '../../store/index.ts';
 import { delegationTermsOf, type NodeOptions } from '../node-options.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import { decisionsFor, type ForecastCall } from './forecast-decisions.ts';
-import { type Estimates, estimate, historyOf, type Span, spanOf } from './forecast-estimates.ts';
+import {
+  type Estimates,
+  estimate,
+  historyOf,
+  type RunQueries,
+  type Span,
+  spanOf,
+} from './forecast-estimates.ts';
 
 /** The forecast of one step. */
 export interface ForecastStep {
@@ -60,8 +65,9 @@ export interface Forecast extends Estimates {
 
 export interface ForecastParts extends PrepareParts {
   readonly rules: Pick<NodePolicy, 'inForce'>;
-  readonly journal: JournalReader;
-  readonly runs: RunTable;
+  readonly query: RunQueries;
+  /** Answers from this node's own runs, which serve while the cluster is unavailable. */
+  readonly queryHere: RunQueries;
   readonly options: NodeOptions;
 }
 
@@ -73,10 +79,10 @@ export async function forecast(
   const prepared = await prepare(request, parts);
   if (!prepared.ok) return prepared;
   const { plan, skills } = prepared.value;
-  const past = await historyOf(
-    { plan: plan.plan, tenant: request.tenant ?? DEFAULT_TENANT },
-    parts,
-  );
+  const of = { plan: plan.plan, tenant: request.tenant ?? DEFAULT_TENANT };
+  const ofAll = await historyOf(of, parts.query);
+  const isCutOff = !ofAll.ok && ofAll.error.code === 'CLUSTER_UNAVAILABLE';
+  const past = isCutOff ? await historyOf(of, parts.queryHere) : ofAll;
   if (!past.ok) return past;
   const undos = plan.steps.flatMap(({ id, undo }) =>
     undo ? [{ ...undo, id: undoName(id), when: 'the run fails later, or is cancelled' }] : [],

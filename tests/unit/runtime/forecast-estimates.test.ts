@@ -63,3 +63,12 @@ it('adds up stated costs, and the time along the slowest chain', () => {
     short: [{ figure: 'tokens', isCertain: false }],
   });
 });
+
+it('widens the range of the time to hold its percentiles', () => {
+  const bin = (ms: number) => Math.round(Math.log(ms / 0.01) / Math.log(1.04));
+  const totals = { states: { succeeded: 250 }, latency: { [bin(10)]: 50, [bin(500)]: 200 } };
+  const history = { sample: Array(39).fill(10).map(reportOf), totals };
+  const { expected, percentiles } = estimate(history as never, [], EMPTY as never);
+  expect(expected.wallMs?.[0]).toBeLessThanOrEqual(10);
+  expect(expected.wallMs?.[1]).toBeGreaterThanOrEqual(percentiles?.wallMs?.p95 ?? Infinity);
+});
