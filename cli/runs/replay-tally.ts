@@ -41,6 +41,8 @@ export class Tally {
   readonly #counts = new Map<string, number>();
   /** The decisions that the replay has confirmed. */
   readonly #same = { retries: 0, tokens: 0, cost: 0 };
+  /** What was charged for attempts in which a response reported no usage. */
+  readonly #unchecked = { tokens: 0, cost: 0 };
   #reported = 0;
 
   constructor(recording: RunRecording, isJson: boolean, hasReplacement: boolean) {
@@ -61,9 +63,10 @@ export class Tally {
     const label = isFixed ? 'mended' : hasDiverged ? 'cannot tell' : verdict;
     this.#counts.set(label, (this.#counts.get(label) ?? 0) + 1);
     if (retry?.isSame) this.#same.retries++;
-    if (cost?.isSame) {
-      this.#same.tokens += cost.recorded.tokens;
-      this.#same.cost += cost.recorded.cost;
+    if (cost && cost.isSame !== false) {
+      const sum = cost.isSame ? this.#same : this.#unchecked;
+      sum.tokens += cost.recorded.tokens;
+      sum.cost += cost.recorded.cost;
     }
     if (this.#isJson)
       return printJson({ step, call, attempt, verdict: label, then, now, retry, cost });
@@ -92,17 +95,21 @@ export class Tally {
     const all =
       left === 0 ? counted(calls, 'call') : `${calls - left} of ${counted(calls, 'call')}`;
     printLine(`${all} replayed without external effects: ${counts.join(', ')}`);
-    const { retries, tokens, cost } = this.#same;
-    const price = cost > 0 ? `, which cost ${Number(cost.toPrecision(4))}` : '';
+    const { retries, tokens } = this.#same;
     const same = [
       ...(retries > 0 ? [counted(retries, 'retry decision')] : []),
-      ...(tokens > 0 ? [`${counted(tokens, 'token')}${price}`] : []),
+      ...(tokens > 0 ? [chargeText(this.#same)] : []),
     ];
     if (same.length > 0) printLine(`As recorded: ${same.join('; ')}`);
+    if (this.#unchecked.tokens > 0)
+      printLine(`Not compared, because a response had no usage: ${chargeText(this.#unchecked)}`);
     if (this.#counts.has('cannot tell'))
       printNote('inconclusive: the skill made a host call that has no recorded response');
   }
 }
+
+const chargeText = ({ tokens, cost }: { tokens: number; cost: number }): string =>
+  `${counted(tokens, 'token')}${cost > 0 ? `, which cost ${Number(cost.toPrecision(4))}` : ''}`;
 
 /** Returns the recorded and the replayed side of a decision that differs. */
 function decisionTexts({ retry, cost }: Replayed): readonly [string, string] | undefined {

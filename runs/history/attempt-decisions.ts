@@ -42,11 +42,14 @@ export interface DecisionComparison {
     readonly recorded: number | null;
     readonly replayed: readonly [number, number] | null;
   };
-  /** The tokens that were charged and their price, and the tokens that the responses report. */
+  /**
+   * The tokens that were charged and their price, and the tokens that the responses report. `isSame`
+   * and those tokens are null if a response reports none.
+   */
   readonly cost?: {
-    readonly isSame: boolean;
+    readonly isSame: boolean | null;
     readonly recorded: { readonly tokens: number; readonly cost: number };
-    readonly replayed: { readonly tokens: number };
+    readonly replayed: { readonly tokens: number | null };
   };
 }
 
@@ -117,10 +120,11 @@ export function compareDecisions(
   },
 ): DecisionComparison {
   const { skill, result, effects } = replay;
-  const tokens = tokensIn(effects);
-  const isMetered = charged && !Number.isNaN(tokens) && tokens + charged.tokens > 0;
+  const counted = tokensIn(effects);
+  const tokens = Number.isNaN(counted) ? null : counted;
+  const isMetered = charged && (tokens ?? 0) + charged.tokens > 0;
   const cost = isMetered && {
-    isSame: tokens === charged.tokens,
+    isSame: tokens === null ? null : tokens === charged.tokens,
     recorded: charged,
     replayed: { tokens },
   };

@@ -14,7 +14,9 @@ import { skillFolders } from '../../support/skill-folder.ts';
 
 const skills = skillFolders();
 const dataDir = join(skills.root, 'data');
+let isGarbled = false;
 const server = createServer((_request, response) => {
+  if (isGarbled) return void response.end('<html>');
   const choices = [{ message: { role: 'assistant', content: 'no' }, finish_reason: 'stop' }];
   response.setHeader('content-type', 'application/json');
   response.end(JSON.stringify({ choices, usage: { prompt_tokens: 30, completion_tokens: 10 } }));
@@ -31,7 +33,7 @@ const flaky = (fields = {}) =>
     },
   );
 const retry = { attempts: 3, minMs: 10, jitterRatio: 0.5 };
-const runs = { plan: '', workflow: '', retried: '' };
+const runs = { plan: '', workflow: '', retried: '', garbled: '' };
 let node: SkeinNode;
 
 beforeAll(async () => {
@@ -52,6 +54,8 @@ beforeAll(async () => {
   runs.workflow = (
     await node.execute({ target: { kind: 'skill', skill: file }, grants: { llm } })
   ).runId;
+  isGarbled = true;
+  runs.garbled = (await node.execute({ target: { kind: 'plan', plan } })).runId;
   await node.close();
 }, 120_000);
 afterAll(() => {
@@ -66,6 +70,15 @@ it.each([
 ] as const)('confirms the decisions of a %s run', { timeout: 60_000 }, async (kind, summary) => {
   const { code, stdout } = await skein(['replay', runs[kind]], dataDir);
   expect(stdout).toContain(`As recorded: ${summary}`);
+  expect(code).toBe(0);
+});
+
+it('lists the tokens that no response reports as not compared', { timeout: 60_000 }, async () => {
+  const { used } = JSON.parse(
+    (await skein(['runs', 'show', runs.garbled, '--json'], dataDir)).stdout,
+  );
+  const { code, stdout } = await skein(['replay', runs.garbled], dataDir);
+  expect(stdout).toContain(`a response had no usage: ${used.tokens} tokens`);
   expect(code).toBe(0);
 });
 
