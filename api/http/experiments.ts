@@ -42,6 +42,7 @@ const ExperimentRequestSchema = Type.Object(
     definition: Type.Optional(
       Type.Unsafe<Readonly<Record<string, unknown>>>({
         type: 'object',
+        additionalProperties: true,
         description: 'Your own fault plan, with the content of a fault profile file.',
       }),
     ),

@@ -1,4 +1,5 @@
 /** Describes an entry of the table of operations. */
+import { checker } from '../../../contracts/index.ts';
 import type { Operation } from '../operation.ts';
 import {
   type Content,
@@ -29,7 +30,9 @@ export function describeOperation(operation: Operation): DescribedRoute {
     role,
     ...(takesToken ? FOR_TOKENS : {}),
     ...(parameters.length > 0 ? { parameters } : {}),
-    ...(body ? { requestBody: { required: true, content: jsonContent(body) } } : {}),
+    ...(body
+      ? { requestBody: { required: !checker(body)({}).ok, content: jsonContent(body) } }
+      : {}),
     responses: {
       [status]: {
         description: 'Success.',

@@ -8,7 +8,7 @@ export const nullable = <T extends TSchema>(schema: T) =>
 
 export const text = nullable(Type.String());
 export const flag = nullable(Type.Boolean());
-export const anyObject = Type.Unsafe<object>({ type: 'object' });
+export const anyObject = Type.Unsafe<object>({ type: 'object', additionalProperties: true });
 export const toolName = Type.String({ pattern: '^[A-Za-z0-9_-]{1,64}$' });
 
 export const invalid = (path: string, found: string, expected: string): Failure =>
