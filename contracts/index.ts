@@ -134,6 +134,7 @@ export {
   type MemoryVector,
   type StoredMemoryEntry,
 } from './memory-backend.ts';
+export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './model-reply.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
 export {

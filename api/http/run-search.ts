@@ -49,7 +49,7 @@ const Filters = Type.Object({
   ),
   since: Type.Optional(time('Selects runs that started at or after this time.')),
   until: Type.Optional(time('Selects runs that started before this time.')),
-  withoutExperiments: flag('Excludes runs started by chaos experiments.'),
+  withoutExperiments: flag('Excludes runs started by chaos experiments or to score skills.'),
   withoutCancelled: flag('Excludes cancelled runs, whose state is `failed`.'),
 });
 

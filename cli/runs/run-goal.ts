@@ -1,10 +1,18 @@
 /** `skein run --goal`: plans a goal under an agent profile, and runs the result. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { failure, type GoalOptions, type Result, success } from '../../contracts/index.ts';
+import {
+  ERROR_TABLE,
+  type Failure,
+  failure,
+  type GoalOptions,
+  type PlanningReport,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { loadPlanning } from '../../features.ts';
 import { type Consent, checkCanConfirm, confirm } from '../shared/confirm.ts';
-import { printNote, reportError } from '../shared/output.ts';
+import { printJson, printNote, reportError } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { goalHostOf } from './goal-host.ts';
 import { goalOptionsOf, printPlanning, printWarnings, textOf } from './goal-options.ts';
@@ -31,7 +39,7 @@ export async function runGoalCommand(
   const prepared = await prepareGoal(goalHostOf(options), wanted.value);
   const { planning } = prepared;
   if (!options.quiet && !options.json) printPlanning(planning);
-  if (!prepared.ok) return reportError(prepared.error, options.json);
+  if (!prepared.ok) return reportFailure(prepared, options.json);
   const { proposal, request } = prepared.value;
   if (!options.quiet) printWarnings(proposal);
   if (!consent.isAgreed) printNote(textOf(proposal));
@@ -44,6 +52,22 @@ export async function runGoalCommand(
     proposal,
   }));
   return shown.code;
+}
+
+function reportFailure(
+  { error, planning }: Failure & { planning: PlanningReport },
+  json: boolean,
+): number {
+  if (json) {
+    printJson({ ok: false, error, planning });
+    return ERROR_TABLE[error.code].exitCode;
+  }
+  if (error.code !== 'INPUT_INVALID') return reportError(error, json);
+  return reportError(
+    error,
+    json,
+    '`skein plan GOAL` shows the plan, and the words that no step covers.',
+  );
 }
 
 /** What a model has written needs confirmation each time, because its next answer may differ. */

@@ -69,6 +69,8 @@ export function printEvolution(report: ReturnType<typeof reportOf>): void {
     printLine(`\n${wrap(`${bold(nameOf(row))}${row.why && `: ${printable(row.why)}`}`, 2)}`);
     for (const wrong of row.wrong.slice(0, LISTED.text))
       printLine(`  ${wrap(printable(describe(wrong)), 4)}`);
+    const more = examples - (row.correct ?? examples) - LISTED.text;
+    if (more > 0) printLine(`  … ${more} more`);
   }
   printLine();
   if (model)

@@ -1,15 +1,17 @@
 /** `skein skills evolve`: scores candidates against examples, and promotes the best one. */
 
 import { existsSync } from 'node:fs';
-import { resolve, sep } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { compare, inc } from 'semver';
 import type { RunAnswer } from '../../api/control/client.ts';
 import { isInCluster } from '../../cluster/index.ts';
 import {
+  errorOf,
   failure,
   type Json,
   type Plan,
   printable,
+  type SkeinError,
   type SkillPackage,
   valueIn,
 } from '../../contracts/index.ts';
@@ -57,7 +59,7 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     const parent = lineageOf(name, data).at(-1);
     const wanted = await evolutionOptions(name, given, options);
     const result = await (await loadEvolution()).evolve(host, wanted);
-    const report = reportOf(result);
+    const report = { ...reportOf(result), skipped: wanted.skipped };
     if (!json) printEvolution(report);
     const { winner } = result;
     if (winner && !dryRun) {
@@ -74,6 +76,9 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     printNote(`${outcome}. ${name} still resolves to ${report.current.version}.`);
     return winner ? 0 : 1;
   });
+
+/** Prints progress, with paths relative to the working directory. */
+const note = (line: string): void => printNote(printable(line.replace(` ${resolve()}${sep}`, ' ')));
 
 function checkArguments(name: string, options: EvolveOptions): void {
   const invalid = (argument: string, found: string, expected: string): never =>
@@ -105,7 +110,7 @@ async function hostOf([{ ask }]: NodeClients, data: string) {
         ? valueIn(await client.post<Receipt>('/v1/queries', query))
         : ask<Receipt>('/v1/queries', query);
     },
-    note: (line: string) => printNote(printable(line.replace(` ${resolve()}${sep}`, ' '))),
+    note,
   };
 }
 
@@ -129,10 +134,18 @@ async function evolutionOptions(name: string, given: readonly string[], options:
     return { skill, target, grants: valueIn(await grantsFor(target, manifest, options, inputs)) };
   };
   const candidates = [];
+  const skipped: { readonly target: string; readonly error: SkeinError }[] = [];
   for (const each of given) {
     const isVersion = /^[^/]+@[^/]+$/.test(each) && !existsSync(each);
     for (const wanted of isVersion ? [each] : valueIn(skillFoldersAt(each)))
-      candidates.push(await load(wanted));
+      try {
+        candidates.push(await load(wanted));
+      } catch (thrown) {
+        if (isVersion) throw thrown;
+        const error = errorOf(thrown);
+        skipped.push({ target: wanted, error });
+        note(`Skipping ${wanted}: ${error.message}`);
+      }
   }
   const { entries } = valueIn(await registryReport(options));
   const registered = entries.filter((entry) => entry.name === name);
@@ -144,10 +157,14 @@ async function evolutionOptions(name: string, given: readonly string[], options:
   const version = inc(highest ?? '0.0.0', 'patch') as string;
   return {
     current: await granted(current),
-    oracle: options.oracle === undefined ? undefined : await granted(await load(options.oracle)),
+    oracle:
+      options.oracle === undefined
+        ? undefined
+        : await granted(await load(pathOrName(options.oracle))),
     registered,
     examples,
     candidates,
+    skipped,
     model: model === undefined ? undefined : { model, rounds, seed, out, version },
     replicas,
   };
@@ -186,6 +203,9 @@ async function promote(
   await shareChange(data, item, `skills/${idOf(skill)}`);
   return generation;
 }
+
+const pathOrName = (given: string): string =>
+  existsSync(join(given, 'skill.json')) ? resolve(given) : given;
 
 const idOf = ({ manifest }: SkillPackage): string => `${manifest.name}@${manifest.version}`;
 

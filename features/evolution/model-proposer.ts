@@ -5,6 +5,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import {
   addUsage,
+  afterReasoning,
+  codeBlocksIn,
   failure,
   NO_USAGE,
   type Plan,
@@ -46,7 +48,6 @@ Answer with the whole module in one fenced code block.`;
 const CODE_CHARACTERS_MAX = 60_000;
 const ANSWER_TOKENS = 16_000;
 const SHOWN = { wrong: 20, correct: 5, characters: 2_000 };
-const FENCED = /^(?<fence>`{3,})[^\n`]*\n(?<code>[\s\S]*?)^\k<fence>[ \t]*\r?$/gm;
 
 const codeOf = ({ source }: SkillPackage): string =>
   source.replace(/^\/\/# sourceMappingURL=.*\n?/m, '');
@@ -68,7 +69,7 @@ export class ModelProposer {
    */
   async propose(brief: Brief): Promise<Version | string> {
     const reply = await this.#ask(promptOf(brief));
-    const blocks = [...reply.matchAll(FENCED)].map(({ groups }) => groups?.code ?? '');
+    const blocks = codeBlocksIn(afterReasoning(reply));
     const code = blocks.findLast((block) => /\bexport\b/.test(block));
     if (code === undefined) return 'the answer has no complete code block with a module';
     const { entry: _, ...kept } = brief.parent.manifest;

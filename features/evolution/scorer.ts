@@ -53,7 +53,7 @@ export class Scorer {
     this.#replicas = replicas;
   }
 
-  /** @throws as `callEach` does, or SKILL_OUTPUT_INVALID if the oracle returns no verdict */
+  /** @throws as `callEach` does, or EVALUATION_FAILED if the oracle returns no verdict */
   score(version: GrantedVersion, examples: readonly Example[]): Promise<Score> {
     return this.#score(version, examples, this.#verdicts);
   }
@@ -118,9 +118,10 @@ function verdictIn(answer: CallResult, oracle: string): Verdict {
     return { isCorrect: false, reason: doubt, doubt };
   }
   const { output } = answer;
-  const { correct, reason } = typeof output === 'boolean' ? { correct: output } : Object(output);
+  const { correct, reason: why } =
+    typeof output === 'boolean' ? { correct: output } : Object(output);
   if (typeof correct === 'boolean')
-    return { isCorrect: correct, ...(typeof reason === 'string' && { reason }) };
-  const wrong = { found: preview(output), expected: 'true, false or { correct, reason }' };
-  return valueIn(failure('SKILL_OUTPUT_INVALID', { skill: oracle, pointer: '/', ...wrong }));
+    return { isCorrect: correct, ...(typeof why === 'string' && { reason: why }) };
+  const reason = `it returned ${preview(output)} instead of true, false or { correct, reason }`;
+  return valueIn(failure('EVALUATION_FAILED', { skill: oracle, reason }));
 }

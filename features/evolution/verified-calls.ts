@@ -51,6 +51,8 @@ export async function callEach(
   const { name, version: number } = version.skill.manifest;
   const plan: Plan = {
     plan: `score ${name}@${number}`,
+    // Its failures are intended, so planners and the console's overview leave it out.
+    labels: { experiment: 'evolution' },
     grants: version.grants,
     steps: [
       {

@@ -85,7 +85,7 @@ export class PlanningRuns {
     if (this.#isClosed) return failure('RUN_CANCELLED', { reason: 'planning has ended' });
     const budget = this.left();
     if (!budget.ok) return budget;
-    const steps = [{ id: 'call', skill, input: '${input}' }];
+    const steps = [{ id: 'call', skill, input: '${input}', retry: { attempts: 3 } }];
     const { tenant, labels } = this.#options;
     const executed = await this.#host.execute({
       target: { kind: 'plan', plan: { plan: PLANNING_PLAN, grants, budget: budget.value, steps } },

@@ -49,6 +49,7 @@ const checkShape = checker(
   ]),
 );
 
+const SHAPES = 'a proposal: { kind: "plan", plan } or { kind: "code", source }';
 const GRANTS_DROPPED = 'the grants that the planner wrote were dropped. Only a profile can grant.';
 const FILES = '${input.files}';
 const NAMES_LISTED_MAX = 40;
@@ -63,6 +64,7 @@ export async function validateProposal(
 ): Promise<Result<Proposal>> {
   const copied = plainCopy(given);
   const shaped = copied.ok ? checkShape(copied.value) : copied;
+  if (!shaped.ok && Object(given).kind === undefined) return invalid('/kind', 'nothing', SHAPES);
   if (!shaped.ok) return failure('PLAN_INVALID', shaped.mismatch);
   const proposal = shaped.value;
   const { writes = proposal.kind } = terms;

@@ -121,11 +121,13 @@ withNats.describe('in a cluster', { timeout: 240_000 }, () => {
       version('abs', '1.1.0', '(n) => (n < -100 ? -n : n)'),
       version('abs', '1.1.0', '(n) => -n'),
       version('abs', '1.1.0', strict),
+      version('abs', '1.1.0', '(n) => }'),
       version('abs', '9.0.0', strict, { capabilities: { fs: 'read' } }),
       '--examples',
       examples,
     );
     expect(verdicts(result), result.stderr).toEqual(['better', 'worse', 'better', 'refused']);
+    expect(result.skipped).toMatchObject([{ error: { code: 'SKILL_BUILD_FAILED' } }]);
     expect(result.stderr).toContain('In effect on 3 of 3 nodes');
     expect(await runOn('beta', 'abs', -3)).toBe(3);
     const [first, { said }] = await lineageOf('beta', 'abs');
@@ -144,6 +146,16 @@ withNats.describe('in a cluster', { timeout: 240_000 }, () => {
     expect(await runOn('alpha', 'abs', -3)).toBe(-3);
     expect(await evolve('abs', 'abs@1.1.0', '--examples', examples)).toMatchObject({ code: 0 });
     expect(await runOn('beta', 'abs', -3)).toBe(3);
+  });
+
+  it("forecasts a plan from another node's runs", async () => {
+    const steps = [{ id: 'greet', skill: 'hello', input: { name: 'Ada' } }];
+    writeFileSync(at('plan.yaml'), JSON.stringify({ plan: 'forecast', steps }));
+    for (const node of ['alpha', 'alpha', 'beta']) await ask(node, 'run', at('plan.yaml'));
+    expect(await ask('beta', 'simulate', at('plan.yaml'))).toMatchObject({ runs: 3 });
+    expect(await ask('beta', 'simulate', at('plan.yaml'), '--tenant', 'acme')).toMatchObject({
+      runs: 0,
+    });
   });
 
   it('has a model repair the code, and refuses code that memorises or imports', async () => {
@@ -209,7 +221,7 @@ withNats.describe('in a cluster', { timeout: 240_000 }, () => {
     expect((await judged('() => { throw new Error("broken"); }')).error).toMatchObject({
       code: 'EVALUATION_FAILED',
     });
-    expect((await judged('() => 1')).error).toMatchObject({ code: 'SKILL_OUTPUT_INVALID' });
+    expect((await judged('() => 1')).error).toMatchObject({ code: 'EVALUATION_FAILED' });
     expect(await lineageOf('alpha', 'root')).toEqual([]);
     const result = await judged(
       '({ input, output }) => ({ correct: Math.abs(output ** 2 - input) < 1e-9, reason: "no root" })',

@@ -1,7 +1,7 @@
 /** Assigns the URLs, names, quoted texts and numbers of a clause to the input fields of its skill. */
 import { type Candidate, weightOf } from './choose-skill.ts';
 import type { Clause, Token, TokenKind } from './clauses.ts';
-import { type Field, fieldsOf, holdsContent, mayAccept } from './fields.ts';
+import { type Field, holdsContent, inputFieldsOf, mayAccept } from './fields.ts';
 import { isFiller, stemOf } from './words.ts';
 
 interface Value {
@@ -27,7 +27,7 @@ export function valuesOf(
   candidate: Candidate,
   given: ReadonlySet<string>,
 ): ClauseValues {
-  const fields = fieldsOf(candidate.skill.input);
+  const fields = inputFieldsOf(candidate.skill.input);
   const isKnown = (word: string): boolean =>
     isFiller(word) ||
     weightOf(stemOf(word), candidate) > 0 ||

@@ -16,6 +16,16 @@ export function fieldsOf(schema: unknown): readonly Field[] {
   }));
 }
 
+/** Returns whether a schema accepts only a text or a number. */
+export function isScalar(schema: unknown): boolean {
+  const types = typesOf(schema);
+  return types.length > 0 && types.every((type) => ['string', 'number', 'integer'].includes(type));
+}
+
+/** Returns the fields that a goal can fill. An input that is a single value counts as one. */
+export const inputFieldsOf = (schema: unknown): readonly Field[] =>
+  isScalar(schema) ? [{ name: 'input', isRequired: true, schema }] : fieldsOf(schema);
+
 /** Returns the types that a schema allows, or none if it does not say. */
 export function typesOf(schema: unknown): readonly string[] {
   const { type, enum: values } = Object(schema);

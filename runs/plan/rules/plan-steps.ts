@@ -5,7 +5,7 @@ import type { Candidate } from './choose-skill.ts';
 import { valuesOf } from './clause-values.ts';
 import type { Clause } from './clauses.ts';
 import { fitsWhole, pathOf, pathsInto } from './connect-steps.ts';
-import { type Field, fieldsOf } from './fields.ts';
+import { type Field, fieldsOf, isScalar } from './fields.ts';
 
 export interface Instruction {
   readonly clause: Clause;
@@ -47,7 +47,8 @@ export function planSteps(
     if (at > 0) return after(stepId(at - 1), step);
     // The caller may pass any field of the first skill, unless the input also serves later steps.
     const isShared = input.servesLaterSteps && fieldsOf(skill.input).length > 0;
-    return isShared ? step : { ...step, input: '${input}' };
+    const hasOwnValue = given === undefined && typeof step.input === 'string';
+    return isShared || hasOwnValue ? step : { ...step, input: '${input}' };
   });
   if (given === undefined || isObject) return { steps, input: input.defaults() ?? given, unused };
   // An input that is not an object has no place for the values of the goal.
@@ -74,6 +75,8 @@ function templateOf(
   previous: SkillManifest | undefined,
   input: PlanInput,
 ): unknown {
+  const [single] = isScalar(skill.input) ? values : [];
+  if (single) return `\${${input.add(...single, at)}}`;
   const before = `steps.${stepId(at - 1)}`;
   if (previous && values.size === 0 && fitsWhole(previous.output, skill.input))
     return `\${${before}}`;

@@ -143,6 +143,19 @@ describe('a profile', () => {
     expect(await run({})).toMatchObject({ error: { code: 'CAPABILITY_DENIED' } });
   });
 
+  it('asks the model again after it was overloaded', async () => {
+    const replies = [{ status: 503 }, JSON.stringify(planOf([greet('a')]))];
+    says = () => replies.shift();
+    const outcome = await runGoal(node, {
+      goal: 'greet',
+      profile: { name: 'p', planner: BY_MODEL },
+    });
+    expect(outcome).toMatchObject({
+      value: { greeting: 'Hello, Ada!' },
+      planning: { attempts: 2 },
+    });
+  });
+
   it('selects the memory that the run writes and that a later planner is shown', FULL, async () => {
     const memoryOf = (agent: string) => ({ name: agent, memory: { agent } });
     valueIn(await runGoal(node, { goal: 'remember "Ada likes tea."', profile: memoryOf('clerk') }));

@@ -33,6 +33,19 @@ async function warningsOf(goal: string, skills: readonly SkillManifest[]) {
 }
 
 describe('the rule-based planner', () => {
+  it.each([
+    ['square root of 16', 'number', 16],
+    ['square root of "x ${y}"', 'string', 'x ${y}'],
+  ])('gives the value in %s to a skill that takes a single %s', (goal, type, value) => {
+    const root = { ...skill('root', 'Returns a square root.'), input: { type } };
+    const { input, steps } = valueIn(planFor({ goal }, [root]));
+    expect(valueIn(resolveReferences(steps[0].input, { input, steps: {} }))).toBe(value);
+    expect(valueIn(planFor({ goal, input: 4 }, [root]))).toMatchObject({
+      input: 4,
+      steps: [{ input: '${input}' }],
+    });
+  });
+
   it('makes one step per clause, each fed by the previous one', () => {
     const plan = planFor({ goal: 'call http, then sum the values; bake' }, SKILLS);
     expect(plan).toMatchObject({ ok: false, error: { details: { skill: 'bake' } } });
