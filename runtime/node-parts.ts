@@ -251,7 +251,7 @@ export class NodeParts {
         ...this.#prepare,
         rules,
         options,
-        query: (each) => this.#node.query(each),
+        query: this.#node.query,
         queryHere: this.answer,
       },
       features: this.features,

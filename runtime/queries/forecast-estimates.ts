@@ -10,10 +10,12 @@ import {
 import {
   percentileOf,
   type RunDefinition,
+  type RunFilter,
   type RunReport,
+  type RunStatisticsQuery,
+  type RunSummary,
   type RunTotals,
 } from '../../runs/index.ts';
-import type { Query, QueryAnswers } from './query.ts';
 
 /** A range from a minimum to a maximum. */
 export type Span = readonly [number, number];
@@ -79,8 +81,12 @@ type Definition = Pick<RunDefinition, 'plan' | 'skills' | 'terms'>;
 const RUNS = 39;
 const DAY_MS = 86_400_000;
 
-/** Answers a query about the runs of all nodes. */
-export type RunQueries = <Q extends Query>(query: Q) => Promise<Result<QueryAnswers[Q['kind']]>>;
+/** The queries of a node that a forecast makes. */
+export interface RunQueries {
+  (query: { kind: 'runs' } & RunFilter): Promise<Result<readonly RunSummary[]>>;
+  (query: { kind: 'run'; run: string }): Promise<Result<RunReport>>;
+  (query: { kind: 'run-statistics' } & RunStatisticsQuery): Promise<Result<readonly RunTotals[]>>;
+}
 
 /** Reads the tenant's successful runs of the plan. Another tenant may have a plan of the same name. */
 export async function historyOf(
