@@ -1,5 +1,6 @@
 /** Keeps an old nats-server away from JetStream files that it would corrupt. */
-import { globSync } from 'node:fs';
+// A named import of `globSync` would fail on Node 20 before `bin/check-node.js` could explain why.
+import fs from 'node:fs';
 import { type Failure, failure, NATS_VERSIONS } from '../../contracts/index.ts';
 import { runProgram } from '../../host/index.ts';
 import { isNatsOlder } from './versions.ts';
@@ -16,7 +17,7 @@ export async function refuseDowngrade(
   program: string,
   dataDir: string,
 ): Promise<Failure | undefined> {
-  if (globSync(NEWER_STORAGE, { cwd: dataDir }).length === 0) return undefined;
+  if (fs.globSync(NEWER_STORAGE, { cwd: dataDir }).length === 0) return undefined;
   const run = { file: program, args: ['--version'], cwd: '.', timeoutMs: VERSION_MS };
   const [version = ''] = /\d+\.\d+\.\d+/.exec((await runProgram(run)).output) ?? [];
   if (!isNatsOlder(version, NATS_VERSIONS.readsNewerStorage)) return undefined;
