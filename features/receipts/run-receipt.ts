@@ -182,6 +182,9 @@ function executorsIn(history: readonly RunEvent[]) {
     if (event.type === 'run.started' || event.type === 'run.resumed') ownerNode = event.node;
     if (event.type === 'attempt.failed')
       made.set(nameOf(event), { by: nodeOf(event.thread), cpuMs: event.usage.cpuMs });
+    // An output without a thread was supplied for a failed attempt, which keeps its executor.
+    if (event.type === 'attempt.succeeded' && event.thread === '' && made.has(nameOf(event)))
+      continue;
     if (event.type === 'attempt.succeeded') {
       const { thread, usage, isAudited: audited, verifiedBy, peer } = event;
       const by = peer?.node ?? nodeOf(thread);

@@ -197,6 +197,16 @@ it('is identical on every request, and exists for a single step', FULL, async ()
   );
 });
 
+it('states the CPU time of a failed call that the plan tolerates', FULL, async () => {
+  const input = { name: 'a.pdf', text: 'x' };
+  const steps = [{ id: 'bad', skill: 'file_parse', input, mayFail: true }];
+  const target = { kind: 'plan', plan: { plan: 'tolerant', steps } } as const;
+  const { runId, usage } = await node.execute({ target });
+  const { predicate } = verifyReceipt(valueIn(await node.query({ kind: 'receipt', run: runId })));
+  expect(usage.cpuMs).toBeGreaterThan(0);
+  expect(predicate.calls).toMatchObject([{ outcome: 'SKILL_THREW', cpuMs: usage.cpuMs }]);
+});
+
 withNats.it(
   'is witnessed by the other nodes of a cluster, which refuse to cosign a forked log',
   FULL,
