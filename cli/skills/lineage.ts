@@ -5,6 +5,7 @@ import {
   canonicalJson,
   counted,
   errorOf,
+  type Failure,
   failure,
   printable,
   valueIn,
@@ -111,6 +112,16 @@ function linesOf(evaluation: Evaluation): readonly string[] {
   ];
 }
 
+function nothingToRestore(name: string, to: string | undefined, generations: number): Failure {
+  const lineage = `\`skein skills lineage ${name}\``;
+  if (to !== undefined) {
+    const expected = `the hash of one of the ${generations} generations in ${lineage}`;
+    return failure('ARGUMENT_INVALID', { argument: 'generation', found: to, expected });
+  }
+  const expected = `a skill whose current version replaced an earlier one; see ${lineage}`;
+  return failure('ARGUMENT_INVALID', { argument: 'name', found: name, expected });
+}
+
 export const rollbackCommand = (name: string, to: string | undefined, options: GlobalOptions) =>
   withNodes({ ...options, changes: true }, async (nodes) => {
     const all = lineageOf(name, options.data);
@@ -122,19 +133,16 @@ export const rollbackCommand = (name: string, to: string | undefined, options: G
         ? all.slice(0, since).slice(-1)
         : all.filter(({ hash: own, said }) => own.startsWith(to) || said.version === to);
     const [wanted] = meant;
-    if (!wanted || meant.some(({ said }) => said.contentHash !== wanted.said.contentHash)) {
-      const expected = `the hash of one of the ${all.length} generations in \`skein skills lineage ${name}\``;
-      return valueIn(
-        failure('ARGUMENT_INVALID', {
-          argument: 'generation',
-          found: to ?? 'no earlier version',
-          expected,
-        }),
-      );
-    }
-    const why = `back to ${wanted.hash.slice(0, 12)}`;
-    const grounds = { parent: all.at(-1)?.hash ?? null, why, receipts: {} };
-    const restored = await recordPromotion(nodes, wanted.said, grounds);
+    if (!wanted || meant.some(({ said }) => said.contentHash !== wanted.said.contentHash))
+      return valueIn(nothingToRestore(name, to, all.length));
+    const current = all.at(-1) as Generation;
+    const grounds = {
+      parent: current.hash,
+      why: `back to ${wanted.hash.slice(0, 12)}`,
+      receipts: {},
+    };
+    const isCurrent = wanted.said.contentHash === current.said.contentHash;
+    const restored = isCurrent ? current : await recordPromotion(nodes, wanted.said, grounds);
     await shareChange(options.data, `promotions/${name}`);
     return printPromotion(restored, options.json);
   });

@@ -51,6 +51,12 @@ it('the example promotes the fix without a running node', { timeout: 120_000 }, 
     { verdict: 'better', correct: 8, contentHash: result.generation.said.contentHash },
   ]);
   expect(await evolve()).toMatchObject({ code: 0, current: { version: '1.1.0', correct: 8 } });
+
+  const rollback = (...to: string[]) => ask('', 'skills', 'rollback', 'slug', ...to);
+  expect((await rollback('1.1.0')).generation.hash).toBe(result.generation.hash);
+  expect((await rollback()).generation.said.version).toBe('1.0.0');
+  expect((await rollback()).error.message).toContain('whose current version replaced an earlier');
+  expect(await lineageOf('', 'slug')).toHaveLength(3);
 });
 
 withNats.describe('in a cluster', { timeout: 240_000 }, () => {
