@@ -43,11 +43,11 @@ export const kv: Capability<'kv'> = {
       : undefined;
   },
   serve: async ({ name, args, tenant, skill, identity = skill }, _, store) => {
-    const [key, value = null, options = {}] = args;
+    const [key, value = null, options] = args;
     const space = keyValueSpace(tenant, identity);
     if (name === 'kv.delete') return store.delete(space, String(key));
     if (name === 'kv.set') {
-      const { revision, expiresInMs } = options as SetOptions;
+      const { revision, expiresInMs } = (options ?? {}) as SetOptions;
       const written = await store.put(space, String(key), value, {
         ...(revision !== undefined && { expectedRevision: revision }),
         ...(expiresInMs !== undefined && { expiresInMs }),
