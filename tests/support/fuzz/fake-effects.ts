@@ -88,6 +88,8 @@ export function fuzzEffects(): FuzzEffects {
     const lines: LogLine[] = [];
     let usedFiles = false;
     let pending = 0;
+    // The node reads the clock once for each HTTP response, to interpret a date in Retry-After.
+    let responses = 0;
     const effects: HostEffects = {
       http: {
         resolve: async () => {
@@ -112,6 +114,7 @@ export function fuzzEffects(): FuzzEffects {
           const answer = {
             location: draw.pick(['/b', 'https://api.example.com/c', 'http://[', '']),
           };
+          responses++;
           return { kind: 'answered', status: draw.below(600), headers: answer, body, bytes };
         },
       },
@@ -205,7 +208,8 @@ export function fuzzEffects(): FuzzEffects {
       },
       clock: {
         wallMs: () => {
-          granted('clock');
+          if (responses > 0) responses--;
+          else granted('clock');
           return 1_700_000_000_000;
         },
       },
