@@ -77,7 +77,7 @@ withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
     await expectReplicasSurviveCrashes(log, 'SKEIN_test_LOG');
   });
 
-  it('keep their replicas when they crash after a restore', async () => {
+  it('keep their replicas when they crash after a restore, or refuse it if too old', async () => {
     const source = await startNatsCluster(1);
     const skein = (...args) => skeinInProcess(args, join(data.path, 'none'));
     const [backup, url] = [join(data.path, 'backup'), servers.urls.join()];
@@ -97,6 +97,8 @@ withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
     }
     await servers.ready();
     const restored = await skein('restore', backup, '--nats', url);
+    if (isNatsUnsafe())
+      return expect(restored.stderr).toContain('cannot restore replicated streams');
     expect(restored.code, restored.stderr).toBe(0);
     const log = await openTestLog(await dial(url), 'LOG', 'restored');
     await expectReplicasSurviveCrashes(log, 'SKEIN_restored_LOG');

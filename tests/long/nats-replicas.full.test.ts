@@ -1,7 +1,6 @@
 /** The number of copies of a cluster's streams on three nats-servers, and failover between them. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lt } from 'semver';
 import { afterEach, expect } from 'vitest';
 import type { Timers } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
@@ -14,7 +13,7 @@ import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { recordingLog } from '../support/systems.ts';
 import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
-import { withNats } from '../support/with-nats.ts';
+import { isNatsUnsafe, withNats } from '../support/with-nats.ts';
 
 const open: (() => unknown)[] = [];
 afterEach(async () => {
@@ -93,22 +92,24 @@ withNats.it(
         ({ layer }: { layer: string }) => layer === 'replicas',
       );
 
-    const first = await startSkeinUp(data.path, ['-f', file]);
-    await untilCopies('every stream has one copy', ({ streams }) =>
-      streams.every(({ configured }) => configured === 1),
-    );
-    expect(await doctor()).toMatchObject({
-      verdict: 'warn',
-      found: expect.stringMatching(/^1 of 1 in sync/),
-    });
-    first.up.kill('SIGTERM');
-    await first.ended;
+    // An unsafe server loses the earlier messages of a stream that has gained copies, when it crashes.
+    const isUnsafe = isNatsUnsafe();
+    if (!isUnsafe) {
+      const first = await startSkeinUp(data.path, ['-f', file]);
+      await untilCopies('every stream has one copy', ({ streams }) =>
+        streams.every(({ configured }) => configured === 1),
+      );
+      expect(await doctor()).toMatchObject({
+        verdict: 'warn',
+        found: expect.stringMatching(/^1 of 1 in sync/),
+      });
+      first.up.kill('SIGTERM');
+      await first.ended;
+    }
 
     const second = await startSkeinUp(data.path, ['-f', file, '--replicas', '3']);
     open.push(() => second.up.kill('SIGTERM') && second.ended);
     await untilCopies('all copies are in sync', ({ current }) => current === 3);
-    const { replication } = JSON.parse((await run('status', '--json')).stdout);
-    const isUnsafe = lt(replication.serverVersion, '2.9.21');
     expect(await doctor()).toMatchObject({ verdict: isUnsafe ? 'fail' : 'ok' });
     for (const command of ['status', 'logs']) {
       const text = (await run(command)).stdout.replace(/\s+/g, ' ');
@@ -123,7 +124,8 @@ withNats.it(
       await untilCopies(`every stream reports that s${at} is offline`, ({ streams }) =>
         streams.every(({ current, offline }) => current === 2 && offline.includes(`s${at}`)),
       );
-      expect(await run('run', 'hello', '--input', '{"name":"Ada"}')).toMatchObject({ code: 0 });
+      const greeted = await run('run', 'hello', '--input', '{"name":"Ada"}');
+      expect(greeted.code, greeted.stderr).toBe(0);
       if (at === 0) {
         const { stdout } = await run('status');
         expect(stdout).toContain('replicas: 2 of 3 in sync');
