@@ -33,7 +33,7 @@ const SUITES: Readonly<Record<string, string>> = {
     'Decisions of 100 Cedar policies on 1,000 distinct requests. `table` is a lookup specialised for these rules, which gives no explanations.',
   api: 'Reading a finished run over HTTP, and streaming the events of a run of 1,000 calls. Skein checks the API key, tenant and quota, and queries the node in another process. `node:http` returns the same bytes from memory.',
   agents:
-    'The resources of a run by class of work (against a run of `hello`), `file_parse` by format, the search of a full agent memory, and model calls to a server that responds immediately. The heap includes the garbage that earlier calls left in the isolate.',
+    'The resources of a run by class of work (against a run of `hello`), `file_parse` by format, the search of a full agent memory and of large indexes, and model calls to a server that responds immediately. A round of searches has 300 queries of synthetic data, and does not include embedding the query. Embeddings have 512 dimensions, and supplied vectors 128. The heap includes the garbage that earlier calls left in the isolate.',
   accounts:
     'The latency that spot checks, payment and receipts add to a run of one small step on another node, and the throughput of the ledger.',
 };
@@ -51,8 +51,8 @@ Measured on ${machines}. Each suite names the commit at which it was measured, a
 Results are medians, by default of five rounds in which Skein and its baselines take turns. A range is the lowest and the
 highest sample, which for five independent rounds is a 94% confidence interval of the median.
 A ratio is Skein's median divided by the baseline's. A result without a range was measured once or did not vary.
-Higher is better for rates, and lower for times and sizes. Ratios vary by 10 to 40% between runs. Absolute results on a shared
-virtual machine vary by a factor of two or more, so compare only within a row.
+Higher is better for rates, and lower for times and sizes. Ratios vary by 10 to 40% between runs, and by up to half in
+the shortest benchmarks. Absolute results on a shared virtual machine vary by a factor of two or more, so compare only within a row.
 
 | For | See |
 | --- | --- |
@@ -62,16 +62,30 @@ virtual machine vary by a factor of two or more, so compare only within a row.
 | simulator speed and planted bugs | [simulation](simulation.md) |`;
 }
 
+function conditionsOf({ suite, isPacked, rounds, commit, machine, loadBefore }: Recorded): string {
+  const flags = `${isPacked ? ' --packed' : ''}${rounds ? ` --rounds=${rounds}` : ''}`;
+  const [processor] = machine.split(', ');
+  const load = `load average ${loadBefore.toFixed(1)} before the run`;
+  return `\`npm run bench -- ${suite}${flags}\` at commit ${commit}, on ${processor}, ${load}.`;
+}
+
+/** States the conditions once if all rows share them, and otherwise wherever they change. */
+function provenance(lines: readonly Recorded[]): string {
+  const changes = lines
+    .map((line) => ({ metric: line.metric, conditions: conditionsOf(line) }))
+    .filter(({ conditions }, at, all) => conditions !== all[at - 1]?.conditions);
+  return changes
+    .map(({ metric, conditions }) =>
+      changes.length === 1 ? conditions : `- From the row "${metric}": ${conditions}`,
+    )
+    .join('\n');
+}
+
 function section(suite: string, description: string, lines: readonly Recorded[]): string {
-  const commits = distinct(lines.map(({ commit }) => commit)).join(', ');
-  const load = Math.max(...lines.map(({ loadBefore }) => loadBefore)).toFixed(1);
-  const rounds = lines.find((line) => line.rounds !== undefined)?.rounds;
-  const packed = lines.every(({ isPacked }) => isPacked) ? ' --packed' : '';
-  const flags = `${packed}${rounds ? ` --rounds=${rounds}` : ''}`;
   return [
     `## ${suite}`,
-    description,
-    `\`npm run bench -- ${suite}${flags}\` at commit ${commits}, load average ${load} before the run ([chart](benchmarks/${suite}.svg)).`,
+    `${description} [Chart](benchmarks/${suite}.svg).`,
+    provenance(lines),
     suite === 'scale' ? seriesTable(seriesIn(lines)) : comparisonTable(lines),
     ...(suite === 'runs' ? [RUNS_METHOD] : []),
   ].join('\n\n');

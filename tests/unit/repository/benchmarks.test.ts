@@ -13,6 +13,21 @@ it('keeps the benchmarks page in step with the recorded results; `npm run bench 
   for (const [path, text] of files) expect(readFileSync(join(ROOT, path), 'utf8'), path).toBe(text);
 });
 
+it('gives the rows of a suite the command, commit and processor of their own measurement', () => {
+  const first = { ...recorded[0], suite: 'api', isPacked: false, rounds: undefined, loadBefore: 1 };
+  const old = { ...first, commit: 'old', machine: '2 cores (A), 8 GiB' };
+  const recent = { ...first, commit: 'new', machine: '4 cores (B), 8 GiB', rounds: 3 };
+  const page = reportFiles([
+    { ...old, metric: 'a' },
+    { ...old, metric: 'b' },
+    { ...recent, metric: 'c' },
+  ]).get('docs/internals/benchmarks.md');
+  expect(page?.match(/^- From .*/gm)).toEqual([
+    '- From the row "a": `npm run bench -- api` at commit old, on 2 cores (A), load average 1.0 before the run.',
+    '- From the row "c": `npm run bench -- api --rounds=3` at commit new, on 4 cores (B), load average 1.0 before the run.',
+  ]);
+});
+
 it('reports a regression when a rate falls or a time rises, but not for idle CPU time', () => {
   const regressionsOf = (metric: string, factor: number): readonly string[] => {
     const line = recorded.find((each) => each.metric === metric);
