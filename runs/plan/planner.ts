@@ -11,7 +11,7 @@ import {
   unknownOption,
 } from '../../contracts/index.ts';
 import { type Candidate, candidatesOf, chooseSkill } from './rules/choose-skill.ts';
-import { type Clause, clausesOf, splitAt, textOf } from './rules/clauses.ts';
+import { beforeNegation, type Clause, clausesOf, splitAt, textOf } from './rules/clauses.ts';
 import { type Instruction, planSteps } from './rules/plan-steps.ts';
 
 const CLAUSES_MAX = 20;
@@ -26,7 +26,8 @@ const PLAN_NAME_LENGTH = 200;
  * capitalized names, quoted texts and numbers in the clause, from the previous step, and from the
  * plan's input. The function is pure: the same arguments always give the same plan.
  * Fails with ARGUMENT_INVALID if the goal has no clause, more than 20, or more than 100,000
- * characters, and with SKILL_NOT_FOUND if no skill matches a clause.
+ * characters, or if words after a negation would select a skill. Fails with SKILL_NOT_FOUND if no
+ * skill matches a clause.
  * @example
  * const goal = 'fetch the page, then count the words';
  * const plan = planFor({ goal, input: { url } }, manifests);
@@ -70,6 +71,11 @@ function planByRules(
   for (const clause of clauses) {
     const candidate = chooseSkill(clause, candidates);
     if (!candidate) return failure('SKILL_NOT_FOUND', { skill: textOf(clause) });
+    if (chooseSkill(beforeNegation(clause), candidates) !== candidate)
+      return invalidGoal(
+        `a negation before the words that match ${candidate.skill.name}`,
+        'only what to do, because the rule planner cannot apply a negation',
+      );
     instructions.push({ clause, candidate });
   }
   const { steps, input, unused } = planSteps(instructions, given, agent);

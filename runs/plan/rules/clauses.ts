@@ -52,5 +52,17 @@ export function splitAt(tokens: Clause, separators: readonly string[]): readonly
   return parts;
 }
 
+/** "don't" is one token only if its T is a capital. Otherwise it is "don" and "t". */
+const NEGATIONS = ['not', 'never', 'dont', "don't", 'don’t'];
+
+/** Returns the words before the first negation, or the whole clause if it has none. */
+export function beforeNegation(clause: Clause): Clause {
+  const words = clause.map(({ kind, text }) => (kind === 'word' ? text.toLowerCase() : ''));
+  const at = words.findIndex(
+    (word, index) => NEGATIONS.includes(word) || (word === 'don' && words[index + 1] === 't'),
+  );
+  return at < 0 ? clause : clause.slice(0, at);
+}
+
 /** Returns a clause as text, for a message. */
 export const textOf = (clause: Clause): string => clause.map(({ text }) => text).join(' ');

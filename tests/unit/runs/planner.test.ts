@@ -46,6 +46,27 @@ describe('the rule-based planner', () => {
     });
   });
 
+  it.each([
+    'do not greet Ada',
+    "Don't greet Ada",
+    'DON’T greet Ada',
+    'never greet Ada',
+    'call http and do not greet Ada',
+    "call http, then don't greet Ada",
+  ])('refuses to call the skill that "%s" prohibits', (goal) => {
+    expect(planFor({ goal }, SKILLS)).toMatchObject({
+      ok: false,
+      error: { code: 'ARGUMENT_INVALID', message: expect.stringMatching(/negation.*hello/) },
+    });
+  });
+
+  it.each(['greet Ada, not Bob', 'greet "do not disturb"', 'Don says greet Ada'])(
+    'plans "%s", where no negated word selects the skill',
+    (goal) => {
+      expect(valueIn(planFor({ goal }, SKILLS)).steps).toMatchObject([{ skill: 'hello@1.0.0' }]);
+    },
+  );
+
   it('makes one step per clause, each fed by the previous one', () => {
     const plan = planFor({ goal: 'call http, then sum the values; bake' }, SKILLS);
     expect(plan).toMatchObject({ ok: false, error: { details: { skill: 'bake' } } });
