@@ -74,6 +74,7 @@ export { realClock, realRandom, realTimers };
 /** The machine's clock, timers and randomness, for an `ActorSystem` that runs without a node. */
 export const realPorts: Ports = { clock: realClock, timers: realTimers, random: realRandom };
 
+export { type AsyncContext, bindContext, captureContext, inEmptyContext } from './async-context.ts';
 export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';

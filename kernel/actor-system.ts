@@ -28,7 +28,7 @@ import {
   type TraceContext,
   unknownOption,
 } from '../contracts/index.ts';
-import { realPorts } from '../host/index.ts';
+import { inEmptyContext, realPorts } from '../host/index.ts';
 import { createLog } from '../telemetry/index.ts';
 import type { Peer } from '../transport/index.ts';
 import type { ActorDefinition, ChildExit, Handlers, ProtocolOf } from './actor.ts';
@@ -358,7 +358,7 @@ export class ActorSystem {
     if (taken && taken.lifecycle !== 'stopped') taken.kill({ kind: 'normal' });
     const cell = new Cell(this, child, parent, undefined, origin.args);
     this.cells.add(cell);
-    cell.start(() => loadActor(origin.module));
+    inEmptyContext(() => cell.start(() => loadActor(origin.module)));
   }
 
   /** @internal */

@@ -7,6 +7,7 @@
  * hundreds of fast messages, or one slow one.
  */
 import { type Clock, LIMITS, type Timers } from '../contracts/index.ts';
+import { inEmptyContext } from '../host/index.ts';
 import { RingQueue } from './ring-queue.ts';
 
 export interface Runnable {
@@ -45,8 +46,11 @@ export class Dispatcher {
     this.#queue.push(cell);
     if (this.#awake) return;
     this.#awake = true;
-    queueMicrotask(this.#drain);
+    queueMicrotask(this.#startDrain);
   }
+
+  /** A drain handles the messages of all senders, so it leaves the async context of the first. */
+  readonly #startDrain = (): void => inEmptyContext(this.#drain);
 
   readonly #drain = (): void => {
     let checkedMs = this.#clock.monotonicMs();
@@ -60,7 +64,7 @@ export class Dispatcher {
       if (nowMs >= untilMs) break;
     }
     this.#afterDrain();
-    if (this.#queue.length > 0) this.#timers.immediate(this.#drain);
+    if (this.#queue.length > 0) this.#timers.immediate(this.#startDrain);
     else this.#awake = false;
   };
 

@@ -11,10 +11,12 @@ import {
   reasonOf,
   unknownOption,
 } from '../contracts/index.ts';
+import { bindContext, inEmptyContext } from '../host/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
 import { loadPackageIn } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
+import { bindFollowers, executeForCaller } from './caller-context.ts';
 import { CloseGuard } from './closed-node.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { startMainThread } from './main-thread.ts';
@@ -78,7 +80,8 @@ export class RunningNode implements SkeinNode {
     this.system = main.system;
     this.#closeGuard = new CloseGuard(main.system);
     this.#execute = withIdempotencyKeys({
-      execute: (request, onEvent, detach) => this.#parts.runs.execute(request, onEvent, detach),
+      execute: (request, onEvent, detach) =>
+        executeForCaller(this.#parts, request, onEvent, detach),
       find: (run) => this.query({ kind: 'run', run }),
       follow: (run, onEvent, detach) => this.runs.follow(run, onEvent, detach),
       ports: this.system,
@@ -100,10 +103,11 @@ export class RunningNode implements SkeinNode {
     this.halts = parts.services.halts;
     this.trace = parts.trace;
     this.runs = parts.control;
+    bindFollowers(this.runs);
     this.faults = {
       inject: (request) => parts.faults.inject(request),
       reach: (nodes, timeoutMs) => parts.faults.reach(nodes, timeoutMs),
-      holdRestartsWith: (hold) => parts.faults.holdRestartsWith(hold),
+      holdRestartsWith: (hold) => parts.faults.holdRestartsWith(bindContext(hold, inEmptyContext)),
       relay: (to, request, timeoutMs) => parts.faultRelay.send(to, request, timeoutMs),
     };
     this.#code = new NodeCode({
@@ -276,7 +280,8 @@ export class RunningNode implements SkeinNode {
     this.#parts.runs.rest();
     return drained;
   };
-  readonly onDrain: SkeinNode['onDrain'] = (handOver) => this.#parts.admission.onDrain(handOver);
+  readonly onDrain: SkeinNode['onDrain'] = (handOver) =>
+    this.#parts.admission.onDrain(bindContext(handOver, inEmptyContext));
   readonly resume: SkeinNode['resume'] = () => {
     this.#parts.admission.resume();
     this.#parts.runs.wake();

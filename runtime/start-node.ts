@@ -16,7 +16,7 @@ import {
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
 import { closeStores, StartAttempt } from '../data-directory/index.ts';
-import { VERSION } from '../host/index.ts';
+import { inEmptyContext, VERSION } from '../host/index.ts';
 import { readSchedules } from '../runs/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
 import {
@@ -116,7 +116,10 @@ export async function startNodeWith(
   // While the node waits for NATS between attempts, nothing else would keep the process alive.
   const release = ports.keepAlive?.();
   const hooks = { openEndpoints, attempt };
-  const started = await openNode(features, resolved.value, ports, hooks).finally(release);
+  // The node's timers, threads and servers would otherwise keep this caller's async context.
+  const started = await inEmptyContext(() =>
+    openNode(features, resolved.value, ports, hooks),
+  ).finally(release);
   if (started.ok) attempt?.succeeded();
   else attempt?.failed(started.error.code);
   return started;

@@ -11,6 +11,7 @@ import {
   type LogLevel,
   printable,
 } from '../contracts/index.ts';
+import { inEmptyContext } from '../host/index.ts';
 import { logFiles } from './log-files.ts';
 
 /** The level, format and destination of a log. */
@@ -51,7 +52,9 @@ const STORED_LEVEL = 'info';
 export function createLog(options: LogOptions): Log {
   assertKnownOptions('createLog', LOG_OPTIONS, options);
   const { level, format, folder, clock, bindings, sink } = options;
-  const stderr = sink ?? standardError();
+  const stderr = sink
+    ? { write: (line: string) => inEmptyContext(() => sink.write(line)) }
+    : standardError();
   const shown = format === 'json' ? stderr : plainLines(stderr);
   const kept = folder === undefined ? undefined : logFiles(folder, clock);
   const storesMoreThanShown =

@@ -24,7 +24,7 @@ import {
   UnsupportedValueError,
   within,
 } from '../../contracts/index.ts';
-import { contained } from '../../host/index.ts';
+import { bindContext, contained } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
   diagnostics,
@@ -39,6 +39,7 @@ import {
 import type { Tool } from '../../workflow.ts';
 import type { ActorMessage } from '../module/actor-message.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
+import { CallerContexts } from './caller-contexts.ts';
 
 /** The dependencies of `LocalCalls`. */
 export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
@@ -76,6 +77,7 @@ const THROWN_LENGTH_MAX = 32 * 1024;
 
 /** Calls tools and actors on behalf of workflows. */
 export class LocalCalls {
+  readonly callers = new CallerContexts();
   readonly #parts: LocalCallsParts;
 
   constructor(parts: LocalCallsParts) {
@@ -83,7 +85,11 @@ export class LocalCalls {
   }
 
   /** Calls a tool. The input and the result are in the form of `encodeValue`. Never rejects. */
-  async tool(
+  tool(name: string, tool: Tool, input: Json | undefined, call: LocalCall): Promise<Result<Json>> {
+    return this.callers.of(call.runId)(() => this.#tool(name, tool, input, call));
+  }
+
+  async #tool(
     name: string,
     tool: Tool,
     input: Json | undefined,
@@ -178,7 +184,7 @@ async function invoke(
     attempt,
     runId,
     tenant,
-    signal: abort.signal,
+    signal: signalInThisContext(abort.signal),
   };
   const origin = { run: runId, correlationId, tenant, tool: name };
   let output: unknown;
@@ -199,6 +205,16 @@ async function invoke(
     const { pointer, found } = thrown;
     return failure('VALUE_UNSUPPORTED', { of: `the result of ${name}`, pointer, found });
   }
+}
+
+/** The listeners of `signal` itself run in the async context of the code that aborts it. */
+function signalInThisContext(signal: AbortSignal): AbortSignal {
+  const own = new AbortController();
+  signal.addEventListener(
+    'abort',
+    bindContext(() => own.abort(signal.reason)),
+  );
+  return own.signal;
 }
 
 const strayLog =

@@ -8,6 +8,7 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
+import { inEmptyContext } from '../../host/index.ts';
 import { Activation } from './activations.ts';
 import { type StoredState, snapshotActorState, stateRow } from './actor-record.ts';
 import { deliverMessage, type LocalMessage } from './deliver-message.ts';
@@ -164,7 +165,7 @@ export class HostedPartition {
     const { definition, activations, counters, ports, onActivated } = this.#type;
     const actor = formatVirtualAddress({ kind: definition.kind, key });
     const stored = readField<StoredState>(this.partition.view(key), FIELD.state) ?? {};
-    const migrated = valueIn(migrate(definition, actor, stored));
+    const migrated = valueIn(inEmptyContext(() => migrate(definition, actor, stored)));
     const state = migrated ?? stored.state ?? this.#initial(key, actor);
     const { text } = valueIn(snapshotActorState(actor, state));
     if (migrated !== undefined)
@@ -179,7 +180,7 @@ export class HostedPartition {
 
   #initial(key: string, actor: string): unknown {
     try {
-      return this.#type.definition.initial(key);
+      return inEmptyContext(() => this.#type.definition.initial(key));
     } catch (thrown) {
       const reason = errorOf(thrown).message;
       return valueIn({

@@ -73,7 +73,7 @@ export interface FlowGates {
 export interface WorkflowParts {
   readonly sandbox: WorkflowSandbox;
   readonly tools: ToolRegistry;
-  readonly calls: Pick<LocalCalls, 'tool' | 'actor'>;
+  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'actor'>;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;
   /** Returns the base of callback URLs. Without one, a run that needs a callback is paused. */

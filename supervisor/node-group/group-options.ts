@@ -11,6 +11,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { inEmptyContext } from '../../host/index.ts';
 import { STRATEGY_OPTIONS, type Strategy } from '../strategy.ts';
 import { type GivenNode, NODE_OPTIONS, type ShownNode } from './node-settings.ts';
 import type { GroupEvent } from './supervised-node.ts';
@@ -77,10 +78,12 @@ export function starterOf(options: NodeGroupOptions): Result<StartProcess> {
       expected: 'either start, or the legacy launch with processes',
     });
   return success((node) => {
-    const handle = chosen(node);
+    const handle = inEmptyContext(() => chosen(node));
     // The pipe is read even without a listener, because a full pipe would block the node.
     const decoder = new TextDecoder();
-    handle.onStderr((bytes) => onStderr?.(node.name, decoder.decode(bytes, { stream: true })));
+    handle.onStderr((bytes) =>
+      inEmptyContext(() => onStderr?.(node.name, decoder.decode(bytes, { stream: true }))),
+    );
     return handle;
   });
 }

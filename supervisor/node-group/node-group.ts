@@ -9,6 +9,7 @@ import {
   type TimerHandle,
   valueIn,
 } from '../../contracts/index.ts';
+import { inEmptyContext } from '../../host/index.ts';
 import {
   GROUP_OPTIONS,
   type NodeGroupOptions,
@@ -262,7 +263,8 @@ export class NodeGroup {
     const described = this.#nodes.get(name)?.describe();
     const { node = null, pid = null } = described ?? {};
     const atMs = this.#options.clock.monotonicMs() - this.#startedMs;
-    for (const listener of [...this.#listeners]) listener({ ...change, atMs, name, node, pid });
+    for (const listener of [...this.#listeners])
+      inEmptyContext(() => listener({ ...change, atMs, name, node, pid }));
     if (change.kind === 'state') this.#reportDownNodes();
     this.#reconcile();
   }

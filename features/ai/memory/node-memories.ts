@@ -19,6 +19,7 @@ import { memoryState, openSqliteState } from '../../../store/index.ts';
 import { embeddingResult } from '../models/embedding-result.ts';
 import { agentMemories } from './agent-memories.ts';
 import type { Embedder } from './entry-vectors.ts';
+import { programBackend } from './program-backend.ts';
 import { StateBackend } from './state-backend.ts';
 import type { TextWork } from './text-work.ts';
 
@@ -47,7 +48,8 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
     const imported = state.ok ? await importLocalMemories(parts, state.value) : state;
     return imported.ok ? state : imported;
   }, ports.timers);
-  const backend = options.memoryBackends?.[name] ?? builtIn;
+  const given = options.memoryBackends?.[name];
+  const backend = given ? programBackend(given) : builtIn;
   const memories = agentMemories({
     backend,
     clock: ports.clock,
