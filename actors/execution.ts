@@ -85,6 +85,8 @@ export interface Invocation extends ExecutionRequest {
   readonly place?: StepPlace;
   /** Calls of one skill and tenant with the same lane go to one sandbox host, which keeps state for them. */
   readonly lane?: string;
+  /** On the pool's monotonic clock, the time at which the call leaves the queue because its caller has gone. */
+  readonly startByMs?: number | undefined;
   /** The call restores the state of its lane, so the pool keeps the host for the call that follows. */
   readonly rebuildsLane?: boolean;
 }

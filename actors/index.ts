@@ -84,8 +84,11 @@ export {
   resourcesOf,
 } from './resources.ts';
 export type { Cost, Granted, OfAttempt, OfCall, TransientEvent } from './run-protocol.ts';
+export { reservedBytesFor } from './scheduler/call-queues.ts';
+export type { Capacity } from './scheduler/model.ts';
+export { PARALLEL_HOSTS_PER_THREAD } from './scheduler/scale-out.ts';
 export { hasSideEffects, isOnce, outsideCapabilitiesOf } from './side-effects.ts';
-export type { Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
+export type { HostsStatus, Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
 export {
   BUSY_ACTORS_MAX,
   type ProfileRequest,
@@ -100,7 +103,7 @@ export {
 } from './skill/sandbox-keeper-module.ts';
 export { httpClientOf, processesOf, skillActor } from './skill/skill-actor.ts';
 export { SLOT_WAIT, skillPoolActor } from './skill/skill-pool-actor.ts';
-export { SKILL_ACTOR } from './skill/slot-assignment.ts';
+export { SKILL_ACTOR } from './skill/slots.ts';
 export {
   CPU_ALLOWANCE_FACTOR,
   judge,

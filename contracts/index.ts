@@ -260,6 +260,7 @@ export type {
   Activation,
   ActivationBatch,
   ActivationReport,
+  BatchReport,
   CallbackTicket,
   CallSite,
   CommandKind,

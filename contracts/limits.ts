@@ -81,6 +81,8 @@ export const LIMITS = {
   /** A thread whose event loop is blocked for this long is considered hung. */
   threadHangMs: 10_000,
   threadHeapMiB: 512,
+  /** The smallest memory budget for a node's sandbox hosts. */
+  hostMemoryMiBMin: 256,
   threadStartMs: 60_000,
 
   skillCpuMs: 250,

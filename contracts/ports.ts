@@ -238,6 +238,8 @@ export interface ProcessHandle {
    * Returns undefined if the operating system does not report CPU times, or the process has exited.
    */
   readonly processorTimes?: () => ProcessorTimes | undefined;
+  /** Returns the memory that ending the process would free, or undefined if that is unknown. */
+  readonly memoryBytes?: () => number | undefined;
   /**
    * Lowers the CPU priority of the process to `nice`. Linux divides CPU time among sessions first,
    * so a process in its own session would get an equal share regardless of its own priority.

@@ -314,13 +314,19 @@ const SETTINGS = {
     'node',
     '--slots <n>',
     wholeNumber(1, 64),
-    'maximum number of sandbox hosts in use per thread, apart from spare hosts; default 4',
+    'maximum number of sandbox hosts in use per thread, apart from spare hosts; default: as many as fit --host-memory',
+  ),
+  hostMemoryMiB: setting(
+    'node',
+    '--host-memory <size>',
+    sizeInMiB(LIMITS.hostMemoryMiBMin, 4_194_304, 'MiB'),
+    'memory budget for sandbox hosts; default: half of the memory of the machine or container, divided among the nodes of a group',
   ),
   warmHosts: setting(
     'node',
     '--warm-hosts <n>',
     wholeNumber(0, 64),
-    'number of idle sandbox processes kept ready per thread; default 1',
+    'number of idle sandbox processes kept ready per thread, for each memory class in use; default 1',
   ),
   threadHeapMiB: setting(
     'node',

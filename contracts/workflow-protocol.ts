@@ -123,6 +123,8 @@ export interface ActivationBatch {
   readonly activations: readonly Activation[];
   /** The instances that are no longer needed. */
   readonly released: readonly string[];
+  /** The host drops the least recently used instances beyond this number. Default: it drops none. */
+  readonly instancesMax?: number;
 }
 
 /**
@@ -136,7 +138,12 @@ export type ActivationReport = null | {
   readonly logs: readonly string[];
   /** The JSON of a `WorkflowStatus`. */
   readonly status: string;
+  /** Set if the batch ended first: this many inputs and the query are left, and there is no status. */
+  readonly deferred?: number;
 };
+
+/** The report of an activation, or the limit at which it has ended its batch. */
+export type BatchReport = ActivationReport | 'cpu' | 'heap';
 
 /** What the sandbox provides to the runtime in a workflow's bundle. */
 export interface WorkflowHost {

@@ -78,6 +78,7 @@ export { type AsyncContext, bindContext, captureContext, inEmptyContext } from '
 export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
+export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
 export { moduleBeside } from './module-beside.ts';
 export { S3Client, S3Error } from './s3-client.ts';
 export { SharedValue } from './shared-value.ts';

@@ -42,6 +42,7 @@ export const realProcesses: Processes = {
     let exit: ProcessExit | undefined;
     /** The nice value for the session that the kernel has not accepted yet. */
     let pendingNice: number | undefined;
+    let innermost: number | undefined;
     const ended = (seen: ProcessExit): void => {
       if (exit) return;
       exit = seen;
@@ -76,6 +77,10 @@ export const realProcesses: Processes = {
         else exitListeners.push(listener);
       },
       processorTimes: () => (child.pid === undefined || exit ? undefined : timesOf(child.pid)),
+      memoryBytes: () => {
+        innermost ??= innermostOf(child.pid);
+        return exit ? undefined : privateBytesOf(innermost);
+      },
       yieldProcessor: (nice) => {
         const isUnderWay = pendingNice !== undefined;
         pendingNice = nice;
@@ -179,16 +184,35 @@ function setSessionNice(pid: number | undefined, nice: number): boolean {
   }
 }
 
+const PAGE_BYTES = 4_096;
+/** Page tables, kernel stacks, namespaces and wrapper processes. */
+const KERNEL_BYTES = 2 * 1024 * 1024;
+
+/** Skips wrappers such as bubblewrap, which have a single thread. */
+function innermostOf(pid: number | undefined): number | undefined {
+  const [child] = /^Threads:\s+1$/m.test(readProc(pid, 'status')) ? childrenOf(pid) : [];
+  return child === undefined ? pid : innermostOf(child);
+}
+
+function privateBytesOf(pid: number | undefined): number | undefined {
+  const [, resident, shared] = readProc(pid, 'statm').split(' ');
+  return shared ? (Number(resident) - Number(shared)) * PAGE_BYTES + KERNEL_BYTES : undefined;
+}
+
 const killProcess = (pid: number): void => void signalProcess(pid, 'SIGKILL');
 const killGroup = (leader: number | undefined): void =>
   leader === undefined ? undefined : killProcess(-leader);
 
 /** Returns the children of the process's main thread. */
 function childrenOf(pid: number | undefined): readonly number[] {
+  return readProc(pid, `task/${pid}/children`).split(' ').filter(Boolean).map(Number);
+}
+
+/** Returns an empty text if the process has exited, or the system has no such file. */
+function readProc(pid: number | undefined, file: string): string {
   try {
-    const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1');
-    return text.split(' ').filter(Boolean).map(Number);
+    return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
-    return [];
+    return '';
   }
 }

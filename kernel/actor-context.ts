@@ -109,6 +109,14 @@ export class ActorContext {
     return asker instanceof RemoteAsker ? asker.from.node : undefined;
   }
 
+  /**
+   * When the sender of the current message stops waiting, on the monotonic clock.
+   * @internal
+   */
+  get deadlineMs(): number | undefined {
+    return this.#cell.current?.deadlineMs;
+  }
+
   /** The actor system that hosts this actor. */
   get system(): ActorSystem {
     return this.#cell.system;

@@ -21,6 +21,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   warmHosts: true,
   sandbox: knownOptions<Nested<'sandbox'>>({ level: true, jitless: true }),
   slotsPerThread: true,
+  hostMemoryMiB: true,
   threadHeapMiB: true,
   recoverJournal: true,
   schedules: true,

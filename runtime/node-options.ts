@@ -161,12 +161,14 @@ export interface NodeOptions {
   /** The number of worker threads, from 1 to 16. Default 2. */
   readonly threads?: number;
   readonly log?: Logging;
-  /** The number of idle sandbox host processes kept ready on each thread. Default 1. */
+  /** The number of idle sandbox host processes kept ready on each thread, for each memory class in use. Default 1. */
   readonly warmHosts?: number;
   /** The operating system isolation around skills, and which skills run without a JIT compiler. */
   readonly sandbox?: SandboxSettings;
-  /** The maximum number of sandbox hosts in use on each thread. Default 4. */
+  /** The maximum number of sandbox hosts in use on each thread. Default: as many as fit `hostMemoryMiB`. */
   readonly slotsPerThread?: number;
+  /** The memory budget for sandbox hosts. Default: half of the memory of the machine or container. */
+  readonly hostMemoryMiB?: number;
   /** The heap limit of each worker thread. */
   readonly threadHeapMiB?: number;
   /**

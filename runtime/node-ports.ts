@@ -6,7 +6,9 @@ import { type NodeSecret, openNodeKey, openStores, type Stores } from '../data-d
 import {
   type HttpClient,
   keepAlive,
+  type Machine,
   type RealThreadsOptions,
+  readMachine,
   realHttpClient,
   realPorts,
   realThreads,
@@ -49,6 +51,8 @@ export interface NodePorts extends Ports {
    * called.
    */
   readonly keepAlive?: () => () => void;
+  /** Returns the cores and memory that the node may use. Default: 2 cores and 8 GiB. */
+  readonly machine?: () => Machine;
   /** Replaces the process launcher and HTTP client of the main thread. Default: the real ones. */
   readonly equip?: (system: ActorSystem) => void;
   /** The restart strategy for lost threads. Default: that of `startThreads`. */
@@ -80,6 +84,7 @@ export const realNode: NodePorts = {
   openRegistry,
   openCluster,
   threads: realThreads,
+  machine: readMachine,
   keepAlive,
   http: realHttpClient,
   createLog: (options) => createLog({ ...options, clock }),

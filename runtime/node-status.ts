@@ -107,6 +107,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     durability: parts.durability,
     threads: group.names.map((name) => ({ name, life: group.epochOf(name) })),
     sandboxes: sandboxes.flatMap((each) => (each.ok ? [each.value] : [])),
+    ...(pool && { hosts: pool.hosts }),
     skills: base.opened.skills.registry.list().length,
     actors: system.actorCount,
     activeRuns: gate.active,

@@ -1,6 +1,12 @@
 /** The public interface of a node. */
 
-import type { CallContract, ProfileRequest, Quarantine, SandboxStatus } from '../actors/index.ts';
+import type {
+  CallContract,
+  HostsStatus,
+  ProfileRequest,
+  Quarantine,
+  SandboxStatus,
+} from '../actors/index.ts';
 import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
@@ -56,6 +62,8 @@ export interface NodeStatus {
   readonly durability: 'memory' | 'fsynced';
   readonly threads: readonly { readonly name: string; readonly life: number }[];
   readonly sandboxes: readonly SandboxStatus[];
+  /** Absent while the skill pool does not answer. */
+  readonly hosts?: HostsStatus;
   readonly skills: number;
   readonly actors: number;
   readonly activeRuns: number;

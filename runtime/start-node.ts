@@ -46,7 +46,13 @@ import type { SkeinNode } from './skein-node.ts';
 
 /** Validates the options at run time, because JavaScript callers can pass anything. */
 function invalidOption(options: NodeOptions): Result<never> | undefined {
-  for (const name of ['threads', 'slotsPerThread', 'warmHosts', 'threadHeapMiB'] as const) {
+  for (const name of [
+    'threads',
+    'slotsPerThread',
+    'hostMemoryMiB',
+    'warmHosts',
+    'threadHeapMiB',
+  ] as const) {
     const found = options[name];
     const { takes, read } = settingOf(name === 'slotsPerThread' ? 'slots' : name).kind;
     if (found !== undefined && read(String(found)) === undefined)

@@ -146,7 +146,7 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
   if (frame.entry === 'workflow') {
     const end = await workflows.run(frame);
-    return send(doneJson(run, { ...end, ending: end.ending as Ending }, false));
+    return send(doneJson(run, end, end.isBroken));
   }
   const log = (lineJson: string): void => sendSoon(`${headOf('log', run)},${lineJson.slice(1)}`);
   const resident = realms.takeResident(frame);

@@ -162,10 +162,12 @@ export {
   CALL_DEADLINE_PASSED,
   type HostCallBegun,
   type HostCallEvent,
+  RUN_FINISHED,
   type RunReport,
   type RunRequest,
   type Withheld,
 } from './run/run-request.ts';
+export { exitFailure } from './run/run-result.ts';
 export type { BatchedTurn, RunEntry } from './run/schema-rules.ts';
 export { callSiteOf, withoutMap } from './run/source-positions.ts';
 export {

@@ -37,12 +37,9 @@ import type { Tier } from './settings.ts';
 export interface SandboxOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly processes: Processes;
-  /** The number of processes kept warm. Defaults to 2. */
+  /** The number of processes kept warm for each memory class that has been used. Defaults to 2. */
   readonly warmHosts?: number;
-  /**
-   * The maximum number of live processes, including warm and exiting ones. Defaults to 160, more
-   * than a thread has slots.
-   */
+  /** The maximum number of live processes, including warm and exiting ones. Defaults to 160. */
   readonly hosts?: number;
   /** The timeout for a process to become ready. Defaults to 60,000. */
   readonly startMs?: number;
@@ -114,21 +111,22 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
   });
   const { living } = starter;
   const smallest = memoryClassOf(DEFAULT_RESOURCES);
-  const pools = new Map<Tier, WarmHosts>();
+  const pools = new Map<string, WarmHosts>();
   const queues = new Set<RunQueue>();
   let closed = false;
 
-  const poolOf = (tier: Tier): WarmHosts => {
-    const known = pools.get(tier);
+  const poolOf = (tier: Tier, memoryClassMiB: number): WarmHosts => {
+    const key = `${tier} ${memoryClassMiB}`;
+    const known = pools.get(key);
     if (known) return known;
     const pool = new WarmHosts({
       // Unsandboxed hosts are not kept warm, because a module's needs are unknown in advance.
       size: tier === 'plain' ? 0 : warmHosts,
-      start: () => starter.start(smallest, tier),
+      start: () => starter.start(memoryClassMiB, tier),
       hasCapacity: () => living.size < hosts && !halted({}),
       timers: ports.timers,
     });
-    pools.set(tier, pool);
+    pools.set(key, pool);
     return pool;
   };
   const first = await starter.startFirst(smallest);
@@ -140,7 +138,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     host.kill();
     return refusal;
   }
-  poolOf('jit').add(host);
+  poolOf('jit', smallest).add(host);
 
   const limitStarts = limitConcurrency(CONCURRENT_STARTS);
   const freshHost = async (memoryClassMiB: number, tier: Tier): Promise<Result<HostProcess>> => {
@@ -165,7 +163,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     const isHalted = halted({ tenant });
     if (isHalted) return { ok: false, error: isHalted };
     const memoryClassMiB = memoryClassOf(resources);
-    const prepared = memoryClassMiB === smallest ? poolOf(tier).take() : undefined;
+    const prepared = poolOf(tier, memoryClassMiB).take();
     const leased = prepared
       ? success(prepared)
       : await limitStarts(() => freshHost(memoryClassMiB, tier));

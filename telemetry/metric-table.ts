@@ -107,6 +107,21 @@ export const METRICS = {
   skein_slots: gauge('Skill actor slots, by whether they are busy.', 'state'),
   skein_waiting_calls: gauge('Skill calls that are waiting for a slot.'),
   skein_slot_wait_seconds: histogram('Time that skill calls waited for a slot.'),
+  skein_hosts_resident: gauge('Sandbox hosts that are assigned to a tenant.'),
+  skein_host_starts_total: total('Sandbox hosts that were started for a tenant.'),
+  skein_host_evictions_total: total(
+    'Sandbox hosts that were stopped because others needed their capacity.',
+  ),
+  skein_host_memory_bytes: gauge(
+    'Memory of the sandbox hosts: used, reserved (used, plus what current calls may allocate) and budget.',
+    'kind',
+  ),
+  skein_host_dispatches_total: total(
+    'Skill calls, actor turns and workflow activations that were sent to a sandbox host. A batch of turns or activations counts once.',
+  ),
+  skein_host_queue_seconds_total: total(
+    'Time that those calls were queued for a sandbox host or a CPU.',
+  ),
   skein_quarantined_skills: gauge(
     'Skills that are quarantined because their sandbox processes died repeatedly.',
   ),

@@ -114,6 +114,8 @@ export function moduleKind(
         committed,
         message,
         queued,
+        // Reminders and durable messages have no caller that could leave.
+        startByMs: message && ctx.messageId === undefined ? ctx.deadlineMs : undefined,
       },
       state,
       ctx,

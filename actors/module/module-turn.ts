@@ -116,7 +116,7 @@ async function runAlone(
   deps: TurnDependencies,
   timeoutMs: number = ASK_MS,
 ): Promise<Result<Executed>> {
-  const { tenant, task, cause, storage, trace, callerTrace } = turn;
+  const { tenant, task, cause, storage, trace, callerTrace, startByMs } = turn;
   const contract = contractOf(skill.manifest, deps.terms(tenant));
   if (!contract.ok) return contract;
   if (hasSideEffects(skill.manifest)) await turn.committed?.();
@@ -124,6 +124,7 @@ async function runAlone(
     skill,
     tenant,
     task,
+    startByMs,
     ...(callerTrace && { callerTrace }),
     input: input as unknown as Json,
     entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },

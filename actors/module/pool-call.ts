@@ -10,7 +10,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
-import type { Execution, ExecutionRequest } from '../execution.ts';
+import type { Execution, Invocation } from '../execution.ts';
 import type { CallContract, ContractTerms } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 
@@ -27,7 +27,8 @@ export interface TurnDependencies {
   readonly halted?: HaltCheck | undefined;
 }
 
-export interface PoolCall extends Pick<ExecutionRequest, 'entry' | 'storage' | 'callerTrace'> {
+export interface PoolCall
+  extends Pick<Invocation, 'startByMs' | 'entry' | 'storage' | 'callerTrace'> {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
   readonly task: string;

@@ -34,6 +34,8 @@ export interface ModuleTurn {
   readonly message?: object | undefined;
   /** Returns the first messages that wait for the actor. */
   readonly queued?: ((max: number) => readonly QueuedTurn[]) | undefined;
+  /** See `Invocation.startByMs`. */
+  readonly startByMs?: number | undefined;
   readonly reads?: TurnInput['reads'];
   /** The ID of the open storage. Without it, the turn stops at an unanswered read. */
   readonly storage?: number;

@@ -1,12 +1,16 @@
 /** The state of the skill pool: its slots, its queue and its quarantine list. */
 
-import { type Failure, failure, type SkillPackage } from '../../contracts/index.ts';
-import { identityOf } from '../../contracts/schemas.ts';
-import type { ActorRef, RefOf } from '../../kernel/index.ts';
+import {
+  type Failure,
+  failure,
+  type SkeinError,
+  type SkillPackage,
+} from '../../contracts/index.ts';
+import type { ActorRef } from '../../kernel/index.ts';
 import type { HaltCheck, SandboxSettings, SkillPolicy } from '../../sandbox/index.ts';
-import { type Execution, failedExecution, type Invocation } from '../execution.ts';
-import type { QuickCalls } from './quick-calls.ts';
-import type { skillActor } from './skill-actor.ts';
+import { type Execution, failedExecution, failedWith, type Invocation } from '../execution.ts';
+import type { CallQueues } from '../scheduler/call-queues.ts';
+import type { Capacity, QueuedCall, Slot } from '../scheduler/model.ts';
 
 /** The node services and settings that the pool depends on. */
 export interface SkillPoolArgs {
@@ -20,10 +24,7 @@ export interface SkillPoolArgs {
   /** The number of idle sandbox hosts kept ready on each thread. */
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
-  /** The maximum number of skill actors on one thread, across all skills and tenants. */
-  readonly slotsPerThread: number;
-  /** The machine's CPU cores, which bound the slots of a skill that only computes. Default: no bound. */
-  readonly cores?: number;
+  readonly capacity: Capacity;
   /** Authorizes every execution and host call. Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
   /** Returns the generation of the current policy. */
@@ -37,49 +38,23 @@ export interface SkillPoolArgs {
   readonly halted?: HaltCheck;
 }
 
-export interface Slot {
-  readonly ref: RefOf<typeof skillActor>;
-  readonly key: string;
-  readonly skill: string;
-  readonly version: string;
-  readonly tenant: string;
-  /** A new call would not start immediately in this slot. */
-  isBusy: boolean;
-  /** The slot's sandbox host is starting. Queued calls go to whichever slot becomes free first. */
-  isOpening: boolean;
-  /** The number of calls assigned to the slot, and the number of those that have finished. */
-  assigned: number;
-  finished: number;
-  /** The slot accepts no more calls and stops after its last one. */
-  isRetiring: boolean;
-  /** The slot has been asked to report when all its calls are blocked on I/O. */
-  isAskedForCapacity: boolean;
-  /** When the host became ready, which starts the slot's time slice. */
-  readyAtMs: number;
-  /** The slot's latest call prepares its host for a later call of the same lane. */
-  isRebuilding: boolean;
-  usedAtMs: number;
-  /** The slot's latest call was sandboxed and made no host call, so it waited only for a CPU. */
-  wasCpuBound: boolean;
-  /** The calls in flight. */
-  readonly calls: Set<QueuedCall>;
-  readonly quickCalls: QuickCalls;
-}
-
-export interface QueuedCall {
-  readonly invocation: Invocation;
-  readonly key: string;
-  /** When the call was queued, on the monotonic clock. */
-  readonly sinceMs: number;
-  /** The caller's deadline, on the monotonic clock. It has passed once the call's run has ended. */
-  untilMs: number;
-  /** The number of skill actors that failed to start for this call. */
-  failedStarts: number;
-  /** A call that a slot has declined is not offered again. */
-  isBatchable: boolean;
-  /** `isOffered`: the slot may run the call in a batch. */
-  readonly start: (slot: Slot, isOffered: boolean) => void;
-  readonly refuse: (execution: Execution) => void;
+/** The sandbox hosts of a node, apart from warm ones. Totals count from the start of the node. */
+export interface HostsStatus {
+  readonly resident: number;
+  readonly starts: number;
+  /** The number of hosts that were stopped because others needed their capacity. */
+  readonly evictions: number;
+  /** The memory that the hosts use. */
+  readonly memoryBytes: number;
+  /** The same, plus what their current calls may still allocate. */
+  readonly reservedBytes: number;
+  readonly budgetBytes: number;
+  /** The number of calls that wait for a host or a CPU, and the longest of their waits so far. */
+  readonly queuedCalls: number;
+  readonly longestQueuedMs: number;
+  /** The number of calls that have started, and the sum of their queue times. */
+  readonly calls: number;
+  readonly queuedMs: number;
 }
 
 /** A skill that is barred from running because it keeps crashing its sandbox host. */
@@ -96,7 +71,13 @@ export interface PoolState extends SkillPoolArgs {
   readonly deaths: Map<string, readonly number[]>;
   /** `endsAtMs` is on the monotonic clock. */
   readonly quarantined: Map<string, Quarantine & { readonly endsAtMs: number }>;
-  waiting: QueuedCall[];
+  readonly refs: WeakMap<Slot, ActorRef>;
+  readonly queued: CallQueues;
+  /** The slots that need their host back. */
+  readonly wanted: Set<Slot>;
+  readonly totals: Record<'starts' | 'evictions' | 'calls' | 'queuedMs', number>;
+  /** A timer is set to stop idle hosts. */
+  isSweeping: boolean;
   /** A timer is set to check the queue again. */
   isCheckScheduled: boolean;
 }
@@ -107,16 +88,15 @@ export const GRACE_MS = 90_000;
  */
 export const MOVES_MAX = 5;
 
-export const keyOf = ({ skill, tenant, lane }: Invocation): string =>
-  `${identityOf(skill)}@${skill.manifest.version} ${skill.contentHash.slice(0, 12)} of tenant ${tenant}${lane === undefined ? '' : `, lane ${lane}`}`;
-
-export const subjectOf = ({ skill: { manifest }, tenant }: Invocation) => ({
+export const subjectOf = ({ manifest }: SkillPackage, tenant: string) => ({
   skill: manifest.name,
   version: manifest.version,
   tenant,
 });
 
-export const inFlightIn = ({ assigned: given, finished: over }: Slot): number => given - over;
+export function refuseAll(calls: readonly QueuedCall[], error: SkeinError): void {
+  for (const { invocation, refuse } of calls) refuse(failedWith(error, invocation));
+}
 
 export const unavailable = (invocation: Invocation, reason: string): Execution =>
   failedExecution(failure('SANDBOX_UNAVAILABLE', { reason }), invocation, '');

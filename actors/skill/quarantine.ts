@@ -3,8 +3,8 @@
 import { type SandboxExit, skeinError } from '../../contracts/index.ts';
 import type { ActorContext } from '../../kernel/index.ts';
 import { judgeRestart, type RestartIntensity } from '../../supervisor/index.ts';
-import { failedWith } from '../execution.ts';
-import type { PoolState, Slot } from './pool-state.ts';
+import type { Workload } from '../scheduler/model.ts';
+import { type PoolState, refuseAll } from './pool-state.ts';
 
 /** The third crash within ten minutes quarantines a skill for ten minutes. */
 const QUARANTINE: RestartIntensity = { maxRestarts: 2, windowMs: 600_000 };
@@ -15,7 +15,7 @@ export const isCausedBySkill = ({ kind }: SandboxExit): boolean =>
 
 export function recordCrash(
   state: PoolState,
-  { key, skill, version, tenant }: Slot,
+  { key, skill: { manifest }, tenant, queues }: Workload,
   ctx: ActorContext,
 ): void {
   const limit = QUARANTINE;
@@ -27,20 +27,18 @@ export function recordCrash(
     state.deaths.delete(key);
     const untilMs = ctx.clock.wallMs() + limit.windowMs;
     const quarantine = {
-      skill: `${skill}@${version}`,
-      tenant,
+      skill: `${manifest.name}@${manifest.version}`,
+      tenant: tenant.name,
       deaths: limit.maxRestarts + 1,
       untilMs,
     };
     state.quarantined.set(key, { ...quarantine, endsAtMs: nowMs + limit.windowMs });
     const error = skeinError('SKILL_QUARANTINED', quarantine);
     ctx.log.error('skill quarantined', { skill: key, reason: error.message });
-    const [refused, kept] = [
-      state.waiting.filter((w) => w.key === key),
-      state.waiting.filter((w) => w.key !== key),
-    ];
-    state.waiting = kept;
-    for (const { refuse, invocation } of refused) refuse(failedWith(error, invocation));
+    refuseAll(
+      state.queued.remove(() => true, queues.values()),
+      error,
+    );
   }
 }
 

@@ -95,8 +95,6 @@ interface SkillState extends SkillActorArgs {
   readonly calls: Promise<Result<RunQueue>>;
 }
 
-const IDLE_MS = 30_000;
-
 /** Runs the calls of one skill for one tenant in a dedicated sandbox host. */
 export const skillActor = defineActor({
   kind: 'skill',
@@ -105,28 +103,31 @@ export const skillActor = defineActor({
     calls: callsOf(args, ctx.system),
   }),
   receive: {
+    /** Replies with the execution, and with the memory of the actor's hosts after it. */
     invoke: (state, request: ExecutionRequest, ctx) =>
-      ctx.replyLater(executeCall(state, request, ctx)),
-    /** Starts the sandbox host ahead of the first call. */
-    open: (state, _none: undefined, ctx) =>
-      ctx.replyLater(state.calls.then((calls) => (calls.ok ? calls.value.open() : undefined))),
-    /**
-     * Replies when another call could start immediately, that is, when no call is computing. The reply
-     * is whether a call waits for an actor.
-     */
-    room: (state, _none: undefined, ctx) =>
       ctx.replyLater(
-        state.calls.then(
-          (calls) => calls.ok && calls.value.room().then(() => calls.value.isAsking),
-        ),
+        executeCall(state, request, ctx).then(async (execution) => ({
+          execution,
+          hostBytes: await withCalls(state, (calls) => calls.memoryBytes),
+        })),
       ),
+    /** Starts the sandbox host ahead of the first call, or after `release`. */
+    open: (state, _none: undefined, ctx) =>
+      ctx.replyLater(withCalls(state, (calls) => calls.open())),
+    /** Replies when another call could start immediately, that is, when no call is computing. */
+    room: (state, _none: undefined, ctx) =>
+      ctx.replyLater(withCalls(state, (calls) => calls.room())),
+    /** Ends the host once no call is computing. Replies whether the waiting calls allowed that. */
+    release: (state, _none: undefined, ctx) =>
+      ctx.replyLater(withCalls(state, (calls) => calls.release())),
+    /** Replies when a call can continue after `release`. */
+    needsHost: (state, _none: undefined, ctx) =>
+      ctx.replyLater(withCalls(state, (calls) => calls.needsHost())),
   },
   signals: {
     restarting: (state) => close(state),
     stopped: (state) => close(state),
-    passivated: (state) => close(state),
   },
-  passivateAfterIdleMs: IDLE_MS,
 });
 export default skillActor;
 
@@ -166,6 +167,8 @@ export function sandboxOf(
       ports: system,
       processes,
       warmHosts,
+      // The node's scheduler bounds the hosts.
+      hosts: Infinity,
       level,
       hostMain: BUNDLED_HOST,
     });
@@ -202,8 +205,17 @@ function callsOf(
   );
 }
 
+/** Resolves to undefined if the thread has no sandbox. */
+async function withCalls<T>(
+  state: SkillState,
+  use: (calls: RunQueue) => T | Promise<T>,
+): Promise<T | undefined> {
+  const calls = await state.calls;
+  return calls.ok ? use(calls.value) : undefined;
+}
+
 const close = (state: SkillState | undefined): void =>
-  void state?.calls.then((calls) => calls.ok && calls.value.close());
+  void (state && withCalls(state, (calls) => calls.close()));
 
 /**
  * Executes a call. The work outlasts the actor turn, so everything it needs from `ctx` is read
@@ -223,6 +235,7 @@ async function executeCall(
   const startTime = clock.wallMs();
   const calls = await state.calls;
   if (!calls.ok) return failedExecution(calls, request, thread);
+  calls.value.expectCall();
   const attributes = {
     'skein.skill': `${name}@${version}`,
     'skein.attempt': request.attempt,

@@ -1,8 +1,7 @@
 /**
- * The pool of skill actors. It starts a few for each skill and tenant on the worker threads, on
- * demand. It routes a call to an actor that is idle or whose calls are blocked on I/O, or ahead to one
- * whose calls are short, keeps replicas on different threads, and queues the rest. A native crash of a sandbox host counts
- * against its skill, and repeated crashes quarantine it. A lost thread does not count.
+ * The pool of skill actors. It queues calls, and starts actors and routes calls to them as the scheduler
+ * decides. A native crash of a sandbox host counts against its skill, and repeated crashes quarantine
+ * it. A lost thread does not count.
  */
 
 import {
@@ -14,12 +13,13 @@ import {
 } from '../../contracts/index.ts';
 import {
   type ActorContext,
+  type ActorRef,
   defineActor,
   keptAcrossRestarts,
   type RefOf,
   recordPause,
 } from '../../kernel/index.ts';
-import { isBatchable } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED, isBatchable } from '../../sandbox/index.ts';
 import type { linesActor } from '../effects/effects-actor.ts';
 import {
   type Execution,
@@ -28,162 +28,131 @@ import {
   failedWith,
   type Invocation,
 } from '../execution.ts';
+import { CallQueues, keyOf } from '../scheduler/call-queues.ts';
+import { firstCallOf, hasHost, type QueuedCall, type Slot } from '../scheduler/model.ts';
+import { chargedBytes, hasExpired } from '../scheduler/residency.ts';
 import {
   GRACE_MS,
-  inFlightIn,
-  keyOf,
+  type HostsStatus,
   MOVES_MAX,
   type PoolState,
-  type QueuedCall,
+  refuseAll,
   type SkillPoolArgs,
-  type Slot,
   subjectOf,
   unavailable,
 } from './pool-state.ts';
 import { isCausedBySkill, recordCrash } from './quarantine.ts';
-import { assign, countFailedStart, keepForAsks } from './slot-assignment.ts';
+import {
+  type CallEnd,
+  countFailedStart,
+  recordEnd,
+  recordReport,
+  refOf,
+  removeSlot,
+  retire,
+  type SlotReport,
+  schedule,
+} from './slots.ts';
 
 /** The wait reason that a trace shows for a call that is queued for a slot. */
 export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
-
-interface CallOver {
-  readonly call: QueuedCall;
-  readonly slot: Slot;
-  /** Undefined if the slot did not answer. */
-  readonly execution: Execution | undefined;
-}
-
-interface SlotFree {
-  readonly slot: Slot;
-  /** The number of calls that the slot had been assigned when it was asked. */
-  readonly given: number;
-  /** One of its calls waits for an actor. */
-  readonly isAsking: boolean;
-}
+const SWEEP_MS = 15_000;
+/** A call stays queued this much longer than its caller waits, so that the caller reports its own timeout. */
+const TIMEOUT_LAG_MS = 100;
 
 /** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
   kind: 'skill-pool',
-  mailbox: { capacity: LIMITS.waitingCalls },
+  // The queue is bounded instead. A refused report of a slot would leak its CPU permit.
+  mailbox: { capacity: Number.MAX_SAFE_INTEGER },
   initial: (args: SkillPoolArgs, ctx: ActorContext): PoolState => ({
     ...args,
     // A restart of the pool must not release a skill from quarantine.
-    ...keptAcrossRestarts(ctx, () => ({ deaths: new Map(), quarantined: new Map() })),
+    ...keptAcrossRestarts(ctx, () => ({
+      deaths: new Map(),
+      quarantined: new Map(),
+      totals: { starts: 0, evictions: 0, calls: 0, queuedMs: 0 },
+    })),
     slots: new Set(),
-    waiting: [],
+    refs: new WeakMap(),
+    queued: new CallQueues(),
+    wanted: new Set(),
+    isSweeping: false,
     isCheckScheduled: false,
   }),
   receive: {
     invoke: (state, invocation: Invocation, ctx) => {
       const refused = state.refusal?.(invocation.skill);
       if (refused) return failedExecution(refused, invocation, '');
-      const key = keyOf(invocation);
-      const barred = whyBarred(state, { invocation, key }, ctx);
+      const barred = whyBarred(state, invocation, ctx);
       if (barred) return failedWith(barred, invocation);
-      if (state.waiting.length >= LIMITS.waitingCalls)
+      if (state.queued.size >= LIMITS.waitingCalls)
         return unavailable(invocation, 'the queue of waiting calls is full');
-      const { tenant: own } = invocation;
-      if (
-        state.waiting.filter((each) => each.invocation.tenant === own).length >=
-        QUEUED_PER_TENANT_MAX
-      )
-        return unavailable(invocation, `tenant ${own} has too many queued calls`);
-      const { ask, tell } = ctx.detached();
+      if (state.queued.sizeOf(invocation.tenant) >= QUEUED_PER_TENANT_MAX)
+        return unavailable(invocation, `tenant ${invocation.tenant} has too many queued calls`);
       const { promise, resolve } = Promise.withResolvers<Execution>();
-      const { timeLeftMs = Number.POSITIVE_INFINITY } = invocation;
-      const untilMs = ctx.clock.monotonicMs() + timeLeftMs;
-      let moves = MOVES_MAX;
-      const { system, trace } = ctx;
-      const waitsSinceMs = ctx.clock.wallMs();
-      const start = (slot: Slot, isOffered: boolean): void => {
-        const { skill, tenant, avoidThreads, place, lane, rebuildsLane, ...asked } = invocation;
-        const policyGeneration = state.policyGeneration?.() ?? 0;
-        recordPause(trace, SLOT_WAIT, waitsSinceMs, ctx.clock.wallMs());
-        const timeLeftMs = untilMs - ctx.clock.monotonicMs();
-        const request = {
-          ...asked,
-          policyGeneration,
-          ...(isOffered && { isOffered }),
-          ...(timeLeftMs === Number.POSITIVE_INFINITY ? {} : { timeLeftMs }),
-        };
-        const { cpuMs, wallMs } = request.resources;
-        const timeoutMs = cpuMs + wallMs + GRACE_MS;
-        slot.calls.add(waiting);
-        const answer = ask(slot.ref, 'invoke', request, { timeoutMs });
-        void answer.then(async (result) => {
-          // A call that certainly had no effect is sent again: it was declined, or its actor was ending.
-          const isAgain =
-            result.kind === 'answered'
-              ? result.value.isDeclined
-              : result.kind === 'not-delivered' && --moves >= 0;
-          if (isAgain && tell(ctx.self, 'again', waiting).kind === 'accepted') return;
-          const execution = executionOf(result, invocation, slot.ref.thread);
-          // A reply bypasses mailboxes, so the run could otherwise end before its lines are forwarded.
-          if (state.lines && execution.usage.logBytes > 0)
-            await system.ask(state.lines as RefOf<typeof linesActor>, 'flush', undefined);
-          resolve(execution);
-        });
-        ctx.pipeToSelf(answer, 'callOver', (result): CallOver => {
-          const execution = result.kind === 'answered' ? result.value : undefined;
-          return { call: waiting, slot, execution };
-        });
-      };
-      const sinceMs = ctx.clock.monotonicMs();
-      const call = {
-        invocation,
-        key,
-        sinceMs,
-        untilMs,
-        failedStarts: 0,
-        isBatchable: isBatchable(invocation),
-      };
-      const waiting: QueuedCall = { ...call, start, refuse: resolve };
-      state.waiting.push(waiting);
-      assign(state, ctx);
+      state.queued.add(queuedCall(state, invocation, resolve, ctx));
+      if (!state.isSweeping) ctx.every('sweep', SWEEP_MS, 'sweep');
+      state.isSweeping = true;
+      schedule(state, ctx);
       return ctx.replyLater(promise);
     },
     /** Puts a call back in the queue, ahead of those that arrived later. It is not offered again. */
     again: (state, call: QueuedCall, ctx) => {
-      const barred = whyBarred(state, call, ctx);
-      if (barred) return call.refuse(failedWith(barred, call.invocation));
+      const barred = whyBarred(state, call.invocation, ctx);
+      if (barred) return refuseAll([call], barred);
       call.isBatchable = false;
-      const later = state.waiting.findIndex(({ sinceMs }) => sinceMs > call.sinceMs);
-      state.waiting.splice(later < 0 ? state.waiting.length : later, 0, call);
-      assign(state, ctx);
+      state.queued.add(call);
+      schedule(state, ctx);
     },
-    callOver: (state, { call, slot, execution }: CallOver, ctx) => {
-      const { exit, usage } = execution ?? {};
-      slot.calls.delete(call);
+    callOver: (state, end: CallEnd, ctx) => {
+      const { exit } = end.execution ?? {};
+      const { workload } = end.slot;
       if (exit && isCausedBySkill(exit)) {
-        ctx.log.warn('sandbox host crashed', { skill: slot.key, exit: describeSandboxExit(exit) });
-        recordCrash(state, slot, ctx);
+        ctx.log.warn('sandbox host crashed', {
+          skill: workload.key,
+          exit: describeSandboxExit(exit),
+        });
+        recordCrash(state, workload, ctx);
       }
-      slot.usedAtMs = ctx.clock.monotonicMs();
-      slot.wasCpuBound = usage?.hostCalls === 0 && call.invocation.skill.manifest.sandbox !== false;
-      slot.quickCalls.record(execution);
-      if (++slot.finished === slot.assigned) {
-        slot.isBusy = slot.isRetiring;
-        if (slot.isRetiring) ctx.stop(slot.ref);
-      }
-      assign(state, ctx);
+      recordEnd(state, end, ctx);
+      schedule(state, ctx);
     },
-    /**
-     * The slot's host has started, or its calls are blocked on I/O. The report is stale if the slot
-     * has been assigned a call since.
-     */
-    slotFree: (state, { slot, given, isAsking }: SlotFree, ctx) => {
-      if (isAsking) keepForAsks(state, slot, ctx);
-      if (slot.isOpening) slot.readyAtMs = ctx.clock.monotonicMs();
-      slot.isOpening = false;
-      slot.isAskedForCapacity = false;
-      if (slot.assigned === given) slot.isBusy = slot.isRetiring;
-      assign(state, ctx);
+    reported: (state, report: SlotReport, ctx) => {
+      recordReport(state, report, ctx);
+      schedule(state, ctx);
     },
     look: (state, _none: void, ctx) => {
       state.isCheckScheduled = false;
-      assign(state, ctx);
+      const nowMs = ctx.clock.monotonicMs();
+      refuseAll(
+        state.queued.remove(({ untilMs }) => untilMs <= nowMs),
+        CALL_DEADLINE_PASSED,
+      );
+      schedule(state, ctx);
+    },
+    /** Stops the hosts that have been idle for long. */
+    sweep: (state, _none: void, ctx) => {
+      const nowMs = ctx.clock.monotonicMs();
+      for (const slot of state.slots) if (hasExpired(slot, nowMs)) retire(state, slot, ctx);
+      state.isSweeping = state.queued.prune(nowMs);
+      if (!state.isSweeping) ctx.cancelTimer('sweep');
+    },
+    /** Rejects the queued calls of a lane that has no runs left, and with `stopsHost` ends its host. */
+    leaveLane: (
+      state,
+      lane: Pick<Invocation, 'skill' | 'tenant' | 'lane'> & { readonly stopsHost: boolean },
+      ctx,
+    ) => {
+      const workload = state.queued.workload(keyOf(lane));
+      if (!workload) return;
+      refuseAll(
+        state.queued.remove(() => true, workload.queues.values()),
+        CALL_DEADLINE_PASSED,
+      );
+      if (lane.stopsHost) for (const slot of workload.slots) retire(state, slot, ctx);
     },
     /**
      * Applies the kill switch: rejects the queued calls and stops the actors that it covers.
@@ -191,31 +160,38 @@ export const skillPoolActor = defineActor({
      */
     halt: (state, _none: void, ctx): number => {
       const { halted = () => undefined } = state;
-      state.waiting = state.waiting.filter(({ invocation, refuse }) => {
-        const error = halted(subjectOf(invocation));
-        if (error) refuse(failedWith(error, invocation));
-        return !error;
-      });
-      const ending = [...state.slots].filter((slot) => halted(slot) !== undefined);
-      for (const slot of ending) {
-        slot.isBusy = slot.isRetiring = true;
-        // The sandbox manager of each thread aborts the slot's calls, which then report the halt
-        // order.
-        if (inFlightIn(slot) === 0) ctx.stop(slot.ref);
+      for (const queue of state.queued.queues) {
+        const error = halted(subjectOf(queue.workload.skill, queue.workload.tenant.name));
+        if (error)
+          refuseAll(
+            state.queued.remove(() => true, [queue]),
+            error,
+          );
       }
+      const ending = [...state.slots].filter(({ workload }) =>
+        halted(subjectOf(workload.skill, workload.tenant.name)),
+      );
+      // The sandbox manager of each thread aborts the calls in flight, which then report the halt order.
+      for (const slot of ending) retire(state, slot, ctx);
       return ending.length;
     },
     /** Rejects the queued calls of a run that has ended, and those that a slot may yet send back. */
-    giveUp: (state, run: string, ctx) => {
-      const started = [...state.slots].flatMap(({ calls }) => [...calls]);
-      for (const call of [...state.waiting, ...started])
-        if (runOf(call.invocation) === run) call.untilMs = Number.NEGATIVE_INFINITY;
-      assign(state, ctx);
+    giveUp: (state, run: string) => {
+      // The calls of a run are named `run/step/index`.
+      const prefix = `${run}/`;
+      const isOfRun = ({ invocation }: QueuedCall): boolean =>
+        invocation.task?.startsWith(prefix) === true;
+      refuseAll(state.queued.remove(isOfRun), CALL_DEADLINE_PASSED);
+      for (const { calls } of state.slots)
+        for (const call of calls) if (isOfRun(call)) call.untilMs = Number.NEGATIVE_INFINITY;
     },
     counts: (state, _none: void, ctx) => ({
       slots: state.slots.size,
-      busy: [...state.slots].filter((slot) => slot.isBusy).length,
-      waiting: state.waiting.length,
+      busy: [...state.slots].filter(
+        ({ host, computesSinceMs }) => host === 'starting' || computesSinceMs !== undefined,
+      ).length,
+      waiting: state.queued.size,
+      hosts: hostsStatusOf(state, ctx.clock.monotonicMs()),
       quarantined: [...state.quarantined.values()].flatMap(({ endsAtMs, ...quarantine }) =>
         endsAtMs > ctx.clock.monotonicMs() ? [quarantine] : [],
       ),
@@ -225,41 +201,122 @@ export const skillPoolActor = defineActor({
     /** The skill actors stop with the pool, which ends their calls and frees their hosts. Queued calls have to be ended here. */
     restarting: (state, reason, ctx) => {
       const facts = { actor: ctx.self.address, reason: describeExit(reason) };
-      const error = skeinError('ACTOR_RESTARTED', facts);
-      for (const { invocation, refuse } of state.waiting.splice(0))
-        refuse(failedWith(error, invocation));
+      refuseAll(
+        state.queued.remove(() => true),
+        skeinError('ACTOR_RESTARTED', facts),
+      );
     },
     childFailed: (state, exit, ctx) => {
-      const slot = [...state.slots].find(({ ref }) => ref.incarnation === exit.child.incarnation);
+      const slot = slotOf(state, exit.child);
       ctx.system.logExit('skill actor failed', exit);
-      if (slot) state.slots.delete(slot);
-      if (slot?.isOpening) countFailedStart(state, slot, exit.reason);
+      if (slot) removeSlot(state, slot);
+      if (slot?.host === 'starting') countFailedStart(state, slot, exit.reason);
       ctx.stop(exit.child);
-      assign(state, ctx);
+      schedule(state, ctx);
     },
     childStopped: (state, exit, ctx) => {
-      for (const slot of state.slots) {
-        if (slot.ref.incarnation === exit.child.incarnation) state.slots.delete(slot);
-      }
-      assign(state, ctx);
+      const slot = slotOf(state, exit.child);
+      if (slot) removeSlot(state, slot);
+      schedule(state, ctx);
     },
   },
 });
 
+const slotOf = (state: PoolState, { incarnation }: ActorRef): Slot | undefined =>
+  state.slots.values().find((slot) => refOf(state, slot).incarnation === incarnation);
+
+/** Creates the queue entry for the current message. `resolve` gets the call's execution. */
+function queuedCall(
+  state: PoolState,
+  invocation: Invocation,
+  resolve: (execution: Execution) => void,
+  ctx: ActorContext,
+): QueuedCall {
+  const { system, trace, clock, deadlineMs = Infinity } = ctx;
+  const { ask, tell } = ctx.detached();
+  const {
+    skill,
+    tenant,
+    avoidThreads,
+    place,
+    lane,
+    rebuildsLane,
+    startByMs = Infinity,
+    ...asked
+  } = invocation;
+  const [sinceMs, sinceWallMs] = [clock.monotonicMs(), clock.wallMs()];
+  const endsAtMs = sinceMs + (invocation.timeLeftMs ?? Infinity);
+  let moves = MOVES_MAX;
+  const start = (slot: Slot, isOffered: boolean): void => {
+    recordPause(trace, SLOT_WAIT, sinceWallMs, clock.wallMs());
+    const request = {
+      ...asked,
+      policyGeneration: state.policyGeneration?.() ?? 0,
+      ...(isOffered && { isOffered }),
+      ...(endsAtMs < Infinity && { timeLeftMs: endsAtMs - clock.monotonicMs() }),
+    };
+    const { cpuMs, wallMs } = request.resources;
+    const timeoutMs = cpuMs + wallMs + GRACE_MS;
+    const answer = ask(refOf(state, slot), 'invoke', request, { timeoutMs });
+    ctx.pipeToSelf(answer, 'callOver', (result): CallEnd => {
+      const { execution, hostBytes } = result.kind === 'answered' ? result.value : {};
+      return { call, slot, execution, hostBytes };
+    });
+    void answer.then(async (result) => {
+      // A call that certainly had no effect is sent again: it was declined, or its actor was ending.
+      const isAgain =
+        result.kind === 'answered'
+          ? result.value.execution.isDeclined
+          : result.kind === 'not-delivered' && --moves >= 0;
+      if (isAgain && tell(ctx.self, 'again', call).kind === 'accepted') return;
+      const execution =
+        result.kind === 'answered'
+          ? result.value.execution
+          : executionOf(result, invocation, slot.thread);
+      // A reply bypasses mailboxes, so the run could otherwise end before its lines are forwarded.
+      if (state.lines && execution.usage.logBytes > 0)
+        await system.ask(state.lines as RefOf<typeof linesActor>, 'flush', undefined);
+      resolve(execution);
+    });
+  };
+  const call: QueuedCall = {
+    invocation,
+    sinceMs,
+    untilMs: Math.min(endsAtMs, Math.min(deadlineMs, startByMs) + TIMEOUT_LAG_MS),
+    failedStarts: 0,
+    isBatchable: isBatchable(invocation),
+    start,
+    refuse: resolve,
+  };
+  return call;
+}
+
+function hostsStatusOf({ slots, totals, capacity, queued }: PoolState, nowMs: number): HostsStatus {
+  const resident = [...slots].filter(hasHost);
+  const waitsMs = [...queued.queues].map((queue) => nowMs - firstCallOf(queue).sinceMs);
+  return {
+    ...totals,
+    resident: resident.length,
+    memoryBytes: resident.reduce((sum, { bytes }) => sum + bytes, 0),
+    reservedBytes: resident.reduce((sum, slot) => sum + chargedBytes(slot), 0),
+    budgetBytes: capacity.memoryBytes,
+    queuedCalls: queued.size,
+    longestQueuedMs: Math.max(0, ...waitsMs),
+  };
+}
+
 /** Returns the error of a halt order or a quarantine that covers the call. */
 function whyBarred(
   state: PoolState,
-  { invocation, key }: Pick<QueuedCall, 'invocation' | 'key'>,
+  invocation: Invocation,
   { clock }: ActorContext,
 ): SkeinError | undefined {
-  const halted = state.halted?.(subjectOf(invocation));
+  const halted = state.halted?.(subjectOf(invocation.skill, invocation.tenant));
   if (halted) return halted;
+  const key = keyOf(invocation);
   const quarantined = state.quarantined.get(key);
   if (quarantined && quarantined.endsAtMs > clock.monotonicMs())
     return skeinError('SKILL_QUARANTINED', quarantined);
   state.quarantined.delete(key);
   return undefined;
 }
-
-/** The calls of a run are named `run/step/index`. */
-const runOf = ({ task = '' }: Invocation): string => task.split('/', 1)[0] ?? '';

@@ -12,6 +12,7 @@ import {
   success,
   type TenantId,
 } from '../../contracts/index.ts';
+import { exitFailure } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
 import type { CallContract } from '../resources.ts';
 
@@ -22,13 +23,20 @@ export interface WorkflowProgram {
   readonly contract: CallContract;
 }
 
-/** The CPU time for creating a context, which is not the workflow's own. */
-const OVERHEAD_MS = 20;
-
 const texts = Type.Array(Type.String());
 const checkReports = checker(
   Type.Array(
-    Type.Union([Type.Null(), Type.Object({ commands: texts, logs: texts, status: Type.String() })]),
+    Type.Union([
+      Type.Null(),
+      Type.Literal('cpu'),
+      Type.Literal('heap'),
+      Type.Object({
+        commands: texts,
+        logs: texts,
+        status: Type.String(),
+        deferred: Type.Optional(Type.Integer({ minimum: 0 })),
+      }),
+    ]),
   ),
 );
 
@@ -42,7 +50,8 @@ export function activationCall(
     (sum, { isReplay, inputs }) => sum + (isReplay ? inputs.length : 0),
     0,
   );
-  const wantedMs = contract.resources.cpuMs * (1 + replayed) + OVERHEAD_MS * activations.length;
+  // The limit applies to each input. One that once passed must not fail in a slower replay.
+  const wantedMs = contract.resources.cpuMs * (1 + replayed);
   return {
     skill,
     tenant,
@@ -56,13 +65,32 @@ export function activationCall(
   };
 }
 
-/** Validates the result of that call, because the sandbox host is not trusted. */
+/** Returns the outcome of each activation of that call. It is validated, because the sandbox host is not trusted. */
 export function reportsIn(
   result: Result<Json>,
-  { skill }: WorkflowProgram,
-): Result<readonly ActivationReport[]> {
+  { skill, resources, input }: Invocation,
+): Result<readonly Result<ActivationReport>[]> {
   if (!result.ok) return result;
-  const reports = checkReports(result.value);
-  if (reports.ok) return success(reports.value);
-  return failure('SKILL_OUTPUT_INVALID', { skill: skill.manifest.name, ...reports.mismatch });
+  const { name } = skill.manifest;
+  const checked = checkReports(result.value);
+  if (!checked.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...checked.mismatch });
+  const { activations } = input as unknown as ActivationBatch;
+  const reports: Result<ActivationReport>[] = [];
+  for (const [at, { inputs }] of activations.entries()) {
+    const report = checked.value[at] ?? null;
+    // A host that deferred its whole batch would be sent it forever.
+    const deferredMax = at === 0 ? inputs.length - 1 : inputs.length;
+    if (typeof report === 'string')
+      reports.push(exitFailure({ kind: report }, { skill: name, resources }));
+    else if ((report?.deferred ?? -1) <= deferredMax) reports.push(success(report));
+    else {
+      const mismatch = { found: `${report?.deferred}`, expected: `at most ${deferredMax}` };
+      return failure('SKILL_OUTPUT_INVALID', {
+        skill: name,
+        pointer: `/${at}/deferred`,
+        ...mismatch,
+      });
+    }
+  }
+  return success(reports);
 }

@@ -1,24 +1,16 @@
-/**
- * Sends the activations of workflow runs to the sandbox. A lane is one sandbox host for a package and
- * tenant. It has one batch in flight, and the activations that arrive meanwhile form the next.
- *
- * A batch shares the limits of one activation. If it exceeds them, each of its runs is replayed and
- * continues alone, so that only the run at fault fails. If the batch started new runs, those are the
- * likely cause, and the others are first replayed where they are.
- */
+/** Spreads the runs of each workflow package and tenant over lanes. */
 import {
   type Activation,
   type ActivationReport,
   keepNewest,
   type Result,
-  success,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import { ATTEMPT_MS, executionOf } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
-import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
-import { batchBytesOf, bytesInBatch } from './batch-size.ts';
+import type { WorkflowProgram } from './activation-call.ts';
+import { Lane, type LaneKind } from './lane.ts';
+import { LaneSession, type LaneSource } from './lane-session.ts';
 
 /** The connection to one instance of a workflow. It takes one activation at a time. */
 export interface WorkflowSession {
@@ -34,100 +26,101 @@ export interface WorkflowSandbox {
   readonly open: (program: WorkflowProgram) => WorkflowSession;
 }
 
-/** What else was in the batch of an activation. */
-interface BatchFacts {
-  readonly wasAlone: boolean;
-  readonly hadNewRuns: boolean;
-}
-
-interface Queued {
-  readonly activation: Activation;
-  readonly settle: (report: Result<ActivationReport>, batch: BatchFacts) => void;
-}
-
-const LANES_MAX = 4;
 const PROGRAMS_MAX = 1_000;
-/** A lane takes no new runs while it has this many, or while one batch takes this long. */
+/** The most shared lanes of a package and tenant. Runs that need much memory get more. */
+const LANES_MAX = 4;
+const LANES_MAX_FOR_MEMORY = 12;
+/** A lane takes no new runs while it has this many. */
 const SESSIONS_PER_LANE = 64;
-const BLOCKED_MS = 500;
-/** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
-const DELAYED_MS = 100;
-const BATCH_ACTIVATIONS = 64;
-/** A lane whose batches are this long keeps a core busy, and the node waits for it. */
-const CROWDED_ACTIVATIONS = 12;
-const CROWDED_MS = 5_000;
-/**
- * How often a run stays in its lane after a batch with new runs exceeded a limit. Without a bound, a
- * stream of new runs would hide an older one that is at fault.
- */
-const SHARED_RETRIES = 2;
-/** After these errors, another run in the same batch or isolate may have been the cause. */
-const SHARED_LIMITS: ReadonlySet<string> = new Set([
-  'SKILL_CPU_EXCEEDED',
-  'SKILL_WALL_EXCEEDED',
-  'SKILL_HEAP_EXCEEDED',
-  'SKILL_OUTPUT_TOO_LARGE',
-  'SANDBOX_DIED',
-]);
+const INSTANCES_MAX = 256;
+/** After runs have overflowed a host, a lane keeps this share of their number, for this long. */
+const OVERFLOW_SHARE = 2 / 3;
+const OVERFLOW_MS = 600_000;
+
+/** What the lanes of all packages have in common. */
+interface NodeLanes {
+  readonly system: ActorSystem;
+  readonly pool: RefOf<typeof skillPoolActor>;
+  readonly cores: number;
+  /** The shared lanes that have runs, other than the first of each package. */
+  readonly extra: Set<Lane>;
+  readonly extraMax: number;
+}
 
 /** Executes workflow code in the node's sandbox hosts. */
 export class WorkflowLanes implements WorkflowSandbox {
-  readonly #system: ActorSystem;
-  readonly #pool: RefOf<typeof skillPoolActor>;
-  readonly #programs = new Map<string, Map<string, Lane>>();
-  /** The shared lanes that have runs, other than the first of each package. */
-  readonly #extraLanes = new Set<Lane>();
-  readonly #extraMax: number;
-  readonly #cores: number;
+  readonly #node: NodeLanes;
+  readonly #programs = new Map<string, ProgramLanes>();
   #instances = 0;
 
   /**
-   * `pool` is the node's own skill pool, which has `slots` hosts. Busy runs are spread over a lane
-   * for each of the `cores`.
+   * `pool` is the node's own skill pool, which can keep `hosts` hosts busy. Busy runs are spread over
+   * a lane for each of the `cores`.
    */
-  constructor(system: ActorSystem, pool: ActorRef, cores = 1, slots = 2 * LANES_MAX) {
-    this.#cores = cores;
+  constructor(system: ActorSystem, pool: ActorRef, cores = 1, hosts = 2 * LANES_MAX) {
     // With more, a backlog of runs would take the hosts of the skills that those runs wait for.
-    this.#extraMax = Math.floor(slots / 2) - 1;
-    this.#system = system;
-    this.#pool = pool as RefOf<typeof skillPoolActor>;
+    const extraMax = Math.floor(hosts / 2) - 1;
+    this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
   }
 
   readonly open: WorkflowSandbox['open'] = (program) => {
-    const instance = String(++this.#instances);
-    let lane = this.#sharedLane(program);
-    let isExclusive = false;
-    let retries = SHARED_RETRIES;
-    lane.sessions++;
-    const activate: WorkflowSession['activate'] = (activation) =>
-      new Promise((resolve) => {
-        const settle: Queued['settle'] = (report, { wasAlone, hadNewRuns }) => {
-          if (report.ok || !SHARED_LIMITS.has(report.error.code)) return resolve(report);
-          const isHeap = report.error.code === 'SKILL_HEAP_EXCEEDED';
-          if (wasAlone && (isExclusive || !isHeap)) return resolve(report);
-          if (hadNewRuns && !isNewRun(activation) && retries-- > 0) return resolve(success(null));
-          isExclusive = wasAlone;
-          lane.release(instance);
-          lane = this.#laneOf(program, isExclusive ? `exclusive ${instance}` : ALONE);
-          lane.sessions++;
-          resolve(success(null));
-        };
-        lane.submit({ activation: { ...activation, instance }, settle });
-      });
-    return { activate, close: () => lane.release(instance) };
+    const { skill, tenant, contract } = program;
+    const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
+    const mayLog = contract.grants.log === true;
+    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog].join(' ');
+    const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
+    const lanes = this.#programs.get(key) ?? new ProgramLanes(this.#node, program, terms);
+    keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);
+    return new LaneSession(lanes, String(++this.#instances));
+  };
+}
+
+class ProgramLanes implements LaneSource {
+  readonly #node: NodeLanes;
+  readonly #program: WorkflowProgram;
+  readonly #terms: string;
+  readonly #shared: Lane[] = [];
+  #alone: Lane | undefined;
+  #overflow = { instancesMax: INSTANCES_MAX, untilMs: 0 };
+
+  constructor(node: NodeLanes, program: WorkflowProgram, terms: string) {
+    this.#node = node;
+    this.#program = program;
+    this.#terms = terms;
+  }
+
+  readonly instancesMax = (): number => {
+    const { instancesMax, untilMs } = this.#overflow;
+    return this.#node.system.clock.monotonicMs() < untilMs ? instancesMax : INSTANCES_MAX;
   };
 
-  #sharedLane(program: WorkflowProgram): Lane {
+  overflowedWith(instances: number): void {
+    const instancesMax = Math.min(this.instancesMax(), Math.floor(instances * OVERFLOW_SHARE));
+    this.#overflow = { instancesMax, untilMs: this.#node.system.clock.monotonicMs() + OVERFLOW_MS };
+  }
+
+  laneFor(kind: LaneKind, instance: string): Lane {
+    if (kind === 'shared') return this.#sharedLane();
+    if (kind === 'exclusive') return this.#create(kind, `exclusive ${instance}`);
+    this.#alone ??= this.#create(kind, kind);
+    return this.#alone;
+  }
+
+  #sharedLane(): Lane {
+    const { extra, extraMax, cores } = this.#node;
+    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax());
+    const lanesMax = sessionsMax < SESSIONS_PER_LANE ? LANES_MAX_FOR_MEMORY : LANES_MAX;
     const lanes: Lane[] = [];
     const crowded: Lane[] = [];
-    for (const extra of this.#extraLanes) if (extra.sessions === 0) this.#extraLanes.delete(extra);
-    const mayAdd = this.#extraLanes.size < this.#extraMax;
-    for (let at = 0; at < LANES_MAX && crowded.length < this.#cores; at++) {
-      const lane = this.#laneOf(program, String(at));
-      if (at > 0 && !mayAdd && !this.#extraLanes.has(lane)) continue;
-      if (at > 0) this.#extraLanes.add(lane);
+    for (const lane of extra) if (lane.sessions === 0) extra.delete(lane);
+    const mayAdd = extra.size < extraMax;
+    for (let at = 0; at < lanesMax && crowded.length < cores; at++) {
+      const lane = this.#shared[at] ?? this.#create('shared', String(at));
+      this.#shared[at] = lane;
+      if (at > 0 && !mayAdd && !extra.has(lane)) continue;
+      if (at > 0) extra.add(lane);
       lanes.push(lane);
-      if (lane.sessions >= SESSIONS_PER_LANE || lane.isBlocked) continue;
+      if (lane.sessions >= sessionsMax || lane.isBlocked) continue;
       if (!lane.isCrowded) return lane;
       crowded.push(lane);
     }
@@ -135,117 +128,15 @@ export class WorkflowLanes implements WorkflowSandbox {
     return candidates.reduce((best, each) => (each.sessions < best.sessions ? each : best));
   }
 
-  #laneOf(program: WorkflowProgram, name: string): Lane {
-    const { skill, tenant, contract } = program;
-    const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
-    const mayLog = contract.grants.log === true;
-    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog].join(' ');
-    const create = () => new Lane(this.#system, this.#pool, program, name, terms);
-    // Such a lane serves one run, and its host ends when it has been idle.
-    if (name.startsWith('exclusive')) return create();
-    const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
-    const lanes = this.#programs.get(key) ?? new Map<string, Lane>();
-    keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);
-    const lane = lanes.get(name) ?? create();
-    lanes.set(name, lane);
-    return lane;
-  }
-}
-
-const isNewRun = ({ from, isReplay }: Pick<Activation, 'from' | 'isReplay'>): boolean =>
-  from === 0 && !isReplay;
-
-/** The lane whose batches have one activation each. */
-const ALONE = 'alone';
-
-class Lane {
-  sessions = 0;
-  readonly #system: ActorSystem;
-  readonly #pool: RefOf<typeof skillPoolActor>;
-  readonly #program: WorkflowProgram;
-  readonly #name: string;
-  readonly #batchMax: number;
-  readonly #queue: Queued[] = [];
-  readonly #released: string[] = [];
-  #busySinceMs: number | undefined;
-  /** The last batch reached its host at once. */
-  #isPrompt = false;
-  #crowdedUntilMs = 0;
-
-  constructor(
-    system: ActorSystem,
-    pool: RefOf<typeof skillPoolActor>,
-    program: WorkflowProgram,
-    name: string,
-    terms: string,
-  ) {
-    this.#system = system;
-    this.#pool = pool;
-    this.#program = program;
-    this.#name = `${name} (${terms})`;
-    this.#batchMax = name === ALONE ? 1 : BATCH_ACTIVATIONS;
-  }
-
-  /** A lane that is slow because the node is overloaded does not count: another would add to the load. */
-  get isBlocked(): boolean {
-    const busyMs = this.#system.clock.monotonicMs() - (this.#busySinceMs ?? Infinity);
-    return this.#isPrompt && busyMs > BLOCKED_MS;
-  }
-
-  get isCrowded(): boolean {
-    const hadLongBatch = this.#system.clock.monotonicMs() < this.#crowdedUntilMs;
-    return hadLongBatch && this.sessions >= CROWDED_ACTIVATIONS;
-  }
-
-  submit(queued: Queued): void {
-    this.#queue.push(queued);
-    if (this.#busySinceMs === undefined) void this.#drain();
-  }
-
-  release(instance: string): void {
-    this.sessions--;
-    this.#released.push(instance);
-  }
-
-  async #drain(): Promise<void> {
-    while (this.#queue.length > 0) {
-      this.#busySinceMs = this.#system.clock.monotonicMs();
-      const batch = this.#queue.splice(0, this.#nextBatchLength());
-      if (batch.length >= CROWDED_ACTIVATIONS)
-        this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
-      const reports = await this.#execute(batch);
-      const hadNewRuns = batch.some(({ activation }) => isNewRun(activation));
-      const facts = { wasAlone: batch.length === 1, hadNewRuns };
-      for (const [at, { settle }] of batch.entries())
-        settle(reports.ok ? success(reports.value[at] ?? null) : reports, facts);
-    }
-    this.#busySinceMs = undefined;
-  }
-
-  /** A replay has a larger CPU allowance, which must not extend to the new inputs of other runs. */
-  #nextBatchLength(): number {
-    const isReplay = this.#queue[0]?.activation.isReplay;
-    const bytesMax = batchBytesOf(this.#program.contract);
-    let bytes = 0;
-    for (const [at, { activation }] of this.#queue.entries()) {
-      for (const input of activation.inputs) bytes += bytesInBatch(input);
-      const isFull = at >= this.#batchMax || bytes > bytesMax;
-      if (at > 0 && (isFull || activation.isReplay !== isReplay)) return at;
-    }
-    return this.#queue.length;
-  }
-
-  async #execute(queued: readonly Queued[]): Promise<Result<readonly ActivationReport[]>> {
-    const activations = queued.map(({ activation }) => activation);
-    const batch = { activations, released: this.#released.splice(0) };
-    const rebuildsLane = activations.some(({ isReplay }) => isReplay);
-    const invocation = { ...activationCall(this.#program, batch), lane: this.#name, rebuildsLane };
-    const answer = await this.#system.ask(this.#pool, 'invoke', invocation, {
-      timeoutMs: ATTEMPT_MS,
+  #create(kind: LaneKind, name: string): Lane {
+    const { system, pool } = this.#node;
+    return new Lane({
+      system,
+      pool,
+      kind,
+      program: this.#program,
+      name: `${name} (${this.#terms})`,
+      instancesMax: this.instancesMax,
     });
-    const { result, usage } = executionOf(answer, invocation);
-    const elapsedMs = this.#system.clock.monotonicMs() - (this.#busySinceMs ?? 0);
-    this.#isPrompt = elapsedMs - usage.wallMs < DELAYED_MS;
-    return reportsIn(result, this.#program);
   }
 }

@@ -1,7 +1,13 @@
 /** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
-import { counted, NATS_UPGRADE_ADVICE, printable, skeinError } from '../../contracts/index.ts';
+import {
+  counted,
+  formatSize,
+  NATS_UPGRADE_ADVICE,
+  printable,
+  skeinError,
+} from '../../contracts/index.ts';
 import { DIFFERENCE_ADVICE, describeDifference } from '../../runs/cluster/access-rules.ts';
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
@@ -18,6 +24,17 @@ const describeIsolation = ({ enclosure, namespaces }: SandboxLevel): string =>
   enclosure === 'none'
     ? 'isolated by process only'
     : `isolated by ${enclosure} (${namespaces.join(' ')})`;
+
+function hostLines(hosts: NonNullable<NodeStatus['hosts']>): readonly string[] {
+  const { resident, starts, evictions, queuedCalls, longestQueuedMs, calls, queuedMs } = hosts;
+  const memory = `${formatSize(hosts.memoryBytes)} of ${formatSize(hosts.budgetBytes)}`;
+  const longest = queuedCalls > 0 ? ` for up to ${formatDuration(longestQueuedMs)}` : '';
+  const mean = calls > 0 ? `, mean queue time ${formatDuration(queuedMs / calls)}` : '';
+  return [
+    `  ${counted(resident, 'resident host')} in ${memory}, ${counted(starts, 'start')}, ${counted(evictions, 'eviction')}`,
+    `  ${counted(queuedCalls, 'call')} queued${longest}${mean}`,
+  ];
+}
 
 /** `names` has the names of the members, by ID. */
 export function nodeLines(
@@ -43,6 +60,7 @@ export function nodeLines(
     );
     for (const { layer, how } of level.missing) addLine(`    without ${layer}: ${how}`);
   }
+  if (status.hosts) lines.push(...hostLines(status.hosts));
   for (const each of status.faults ?? []) addLine(`  ${red(each)}`);
   const { isReady, reasons, degraded } = status.readiness;
   if (degraded !== undefined) addLine(`  ${wrap(degraded, 4)}`);

@@ -158,7 +158,7 @@ export class LiveActor implements LocalMailbox {
         ticket.type === DUE
           ? dueCause(ticket.payload as string, this.#causes)
           : messageCause(ticket, this.#causes);
-      if (cause) return this.#run(cause, ctx);
+      if (cause) return this.#run(cause, ctx, ticket.deadlineMs);
     } catch (thrown) {
       return now({ kind: 'refused', error: this.#errorIn(thrown, ticket.type) });
     }
@@ -167,7 +167,7 @@ export class LiveActor implements LocalMailbox {
     return { answer: durable.then((result) => answerTo(result, undefined)) };
   }
 
-  async #run(cause: Cause, { trace, log }: ActorContext): Promise<Handled> {
+  async #run(cause: Cause, { trace, log }: ActorContext, deadlineMs: number): Promise<Handled> {
     const { ports, counters } = this.#type;
     const { clock, random } = ports;
     const { key } = this.activation;
@@ -186,6 +186,7 @@ export class LiveActor implements LocalMailbox {
       durable: this.#partition.durable(key),
       lastEvent: () => lastEventIn(view),
       queued: (max) => this.backlog.first(max),
+      deadlineMs,
       fired: cause.fired,
       messageId: cause.messageId,
     });

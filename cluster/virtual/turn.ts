@@ -36,6 +36,7 @@ export interface TurnOptions {
   /** Returns the sequence of the last event of earlier turns. */
   readonly lastEvent: () => number;
   readonly queued: NonNullable<VirtualContext['queued']>;
+  readonly deadlineMs: number;
   /** The reminder or the durable message that has caused the turn, if one has. */
   readonly fired: Reminder | undefined;
   readonly messageId: string | undefined;
@@ -79,6 +80,7 @@ export class Turn {
       log,
       trace,
       messageId,
+      deadlineMs: options.deadlineMs,
       queued: options.queued,
       lastEvent: options.lastEvent,
       countAsFailed: () => {

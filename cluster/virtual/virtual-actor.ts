@@ -138,6 +138,11 @@ export interface VirtualContext {
    * @internal
    */
   readonly countAsFailed?: () => void;
+  /**
+   * When the sender of the message stops waiting, on the monotonic clock.
+   * @internal
+   */
+  readonly deadlineMs?: number;
   /** Deactivates the actor once its mailbox is empty. Its state is kept. */
   readonly passivate: () => void;
   /**

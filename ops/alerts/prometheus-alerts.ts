@@ -177,7 +177,7 @@ export const ALERTS: readonly Rule[] = [
     ],
     [
       'The 95th percentile of the wait for a skill slot exceeds 5 s',
-      'Add nodes, threads or --slots. skein traces --slow shows which calls wait.',
+      'Add nodes, or raise --host-memory if hosts are evicted. skein traces --slow shows which calls wait.',
     ],
   ),
   alert(

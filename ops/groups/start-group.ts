@@ -33,9 +33,11 @@ import {
   writeLastStart,
 } from '../../data-directory/index.ts';
 import {
+  defaultHostMemoryMiB,
   notedIn,
   noteProcess,
   packageFile,
+  readMachine,
   realPorts,
   realProcesses,
   SUPERVISOR_FILE,
@@ -218,7 +220,14 @@ export async function startGroupWith(
     stopMs,
     log,
     nodes: settingsOf(nodes),
-    start: starterOf({ dataDir, settings, way: way.value, atWork, readsStderr: !!onStderr }),
+    start: starterOf({
+      dataDir,
+      settings,
+      nodeCount: () => Math.max(names.length, nodePids().length + 1),
+      way: way.value,
+      atWork,
+      readsStderr: !!onStderr,
+    }),
   });
   nodePids = () => supervisor.nodes().flatMap(({ pid }) => pid ?? []);
   let stopping: Promise<void> | undefined;
@@ -245,6 +254,8 @@ interface StarterParts {
   readonly dataDir: string;
   readonly settings: Settings;
   readonly way: JoinedCluster;
+  /** Returns how many nodes share the machine's memory. */
+  readonly nodeCount: () => number;
   /** The adopted nodes. Each is removed when its first start uses it. */
   readonly atWork: Map<string, ProcessHandle>;
   /** Otherwise a node's log goes to this process's stderr, where it outlives the supervisor. */
@@ -255,6 +266,7 @@ function starterOf({
   dataDir,
   settings,
   way,
+  nodeCount,
   atWork,
   readsStderr,
 }: StarterParts): (node: NodeSettings) => ProcessHandle {
@@ -280,7 +292,8 @@ function starterOf({
     if (atWork.delete(node.name) && running) return running;
     enlistIfReset(node, members);
     const own = pickSettings(node.settings, 'rules', 'node', 'cluster', 'start');
-    const spec = launchSpec(node.dataDir, { ...shared, ...own, recoverJournal });
+    const { hostMemoryMiB = defaultHostMemoryMiB(readMachine(), nodeCount()) } = own;
+    const spec = launchSpec(node.dataDir, { ...shared, ...own, hostMemoryMiB, recoverJournal });
     return realProcesses.start({ ...spec, sharesStderr: !readsStderr });
   };
 }

@@ -213,8 +213,8 @@ const sandboxOn = (queue: Queue, { correlationId }: RunRecording): WorkflowSandb
       const call = activationCall(program, { activations, released: [] });
       const policy = grantsPolicy(call.grants);
       const { result } = await queue.run({ ...call, correlationId, policy, effects: {} });
-      const reports = reportsIn(result, program);
-      return reports.ok ? success(reports.value[0] ?? null) : reports;
+      const reports = reportsIn(result, call);
+      return reports.ok ? (reports.value[0] ?? success(null)) : reports;
     },
     close: () => undefined,
   }),

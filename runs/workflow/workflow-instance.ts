@@ -52,10 +52,12 @@ export interface Progress {
   readonly status: WorkflowStatus;
 }
 
-/** The most inputs in one activation. A replay is allowed CPU time for each, and new inputs share one limit. */
+/** The most inputs in one activation. */
 const NEW_INPUTS_MAX = 500;
 const REPLAYED_INPUTS_MAX = 5_000;
-const LOSSES_MAX = 8;
+const LOSSES_MAX = 16;
+/** When the commands of several inputs exceed the output limit, this share of the inputs is tried. */
+const SPLIT_SHARE = 1 / 8;
 
 export class WorkflowInstance {
   readonly #parts: InstanceParts;
@@ -67,6 +69,7 @@ export class WorkflowInstance {
   #isClosed = false;
   #bytes = 0;
   #batchBytes = 0;
+  #inputsMax = Infinity;
   /** The number of inputs that this or an earlier instance has handled. */
   #handled: number;
   /** The numbers of inputs and commands of the instance that the sandbox has. */
@@ -123,20 +126,27 @@ export class WorkflowInstance {
     const recorded = this.#history.commands.size;
     const digests = this.#issued < recorded ? [...this.#history.commands.values()] : [];
     const [commands, logs]: [string[], string[]] = [[], []];
-    for (;;) {
+    for (let bytes = 0; bytes <= LIMITS.workflowHistoryBytes; ) {
       const session = this.#open();
       if (!session.ok) return session;
       const next = this.#nextActivation();
       const isLast = next.from + next.inputs.length === this.#inputs.length;
       const asked = isLast && query !== undefined ? { query } : {};
       const report = await session.value.activate({ ...next, ...asked, recorded });
+      if (!report.ok && report.error.code === 'SKILL_OUTPUT_TOO_LARGE' && next.inputs.length > 1) {
+        this.#inputsMax = Math.ceil(next.inputs.length * SPLIT_SHARE);
+        return undefined;
+      }
       if (!report.ok || !report.value) return report.ok ? undefined : report;
-      this.#delivered += next.inputs.length;
+      const { deferred } = report.value;
+      this.#delivered += next.inputs.length - (deferred ?? 0);
       for (const command of report.value.commands) {
+        bytes += command.length;
         if (++this.#issued > recorded) commands.push(command);
         else if (command !== digests[this.#issued - 1]?.digest) return this.#differs(this.#issued);
       }
       for (const line of report.value.logs) logs.push(line);
+      if (deferred !== undefined) continue;
       const status = readStatus(report.value.status, this.#name);
       if (!status.ok) return status;
       const { ending } = status.value;
@@ -148,6 +158,8 @@ export class WorkflowInstance {
       const threw = ending?.kind === 'threw' && `nothing, because it throws ${ending.message}`;
       return this.#diverged(this.#issued + 1, threw || 'nothing');
     }
+    const limit = { limit: LIMITS.workflowHistoryBytes, unit: 'bytes of commands' };
+    return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: this.#name, ...limit });
   }
 
   #nextActivation(): Pick<Activation, 'from' | 'inputs' | 'seed' | 'isReplay'> {
@@ -158,7 +170,7 @@ export class WorkflowInstance {
       : from + NEW_INPUTS_MAX;
     const inputs: Activation['inputs'][number][] = [];
     let bytes = 0;
-    for (const input of this.#inputs.slice(from, last)) {
+    for (const input of this.#inputs.slice(from, Math.min(last, from + this.#inputsMax))) {
       bytes += bytesInBatch(input);
       if (bytes > this.#batchBytes && inputs.length > 0) break;
       inputs.push(input);
@@ -187,7 +199,7 @@ export class WorkflowInstance {
       const line = report.value.commands[seq - 1 - issued];
       const read = line === undefined ? undefined : readCommand(line, this.#name);
       if (read) return read.ok ? read.value : undefined;
-      this.#delivered += next.inputs.length;
+      this.#delivered += next.inputs.length - (report.value.deferred ?? 0);
       issued += report.value.commands.length;
     }
     return undefined;

@@ -45,6 +45,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     sandbox: { level, jitless },
     threads: settings.threads,
     slotsPerThread: settings.slots,
+    hostMemoryMiB: settings.hostMemoryMiB,
     warmHosts: settings.warmHosts,
     threadHeapMiB: settings.threadHeapMiB,
     skillFolders: settings.skills,

@@ -5,6 +5,7 @@
 
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
+import type { HostsStatus } from '../../actors/index.ts';
 import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
@@ -255,7 +256,19 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_slots', pool?.busy ?? 0, { state: 'busy' }],
     ['skein_slots', pool ? pool.slots - pool.busy : 0, { state: 'idle' }],
     ['skein_waiting_calls', pool?.waiting ?? 0],
+    ...(pool ? hostReadings(pool.hosts) : []),
     ['skein_quarantined_skills', pool?.quarantined.length ?? 0],
     ...readingsOf(await threadCounts(node.system, node.threads)),
   ];
 }
+
+const hostReadings = (hosts: HostsStatus): readonly Reading[] => [
+  ['skein_hosts_resident', hosts.resident],
+  ['skein_host_starts_total', hosts.starts],
+  ['skein_host_evictions_total', hosts.evictions],
+  ['skein_host_memory_bytes', hosts.memoryBytes, { kind: 'used' }],
+  ['skein_host_memory_bytes', hosts.reservedBytes, { kind: 'reserved' }],
+  ['skein_host_memory_bytes', hosts.budgetBytes, { kind: 'budget' }],
+  ['skein_host_dispatches_total', hosts.calls],
+  ['skein_host_queue_seconds_total', hosts.queuedMs / 1_000],
+];

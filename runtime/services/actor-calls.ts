@@ -32,7 +32,9 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
       });
     }
     inFlight++;
-    void deliver(call).finally(() => inFlight--);
+    // No caller waits, so the message must outlast the queue for a sandbox host.
+    const timeoutMs = Math.max(call.timeoutMs, LIMITS.virtualTurnMs);
+    void deliver({ ...call, timeoutMs }).finally(() => inFlight--);
     return success(null);
   };
   return { ask, tell };

@@ -1,6 +1,10 @@
 /** Starts the actors that serve every call of a skill on this node. Each is started after the ones that it sends to. */
-import { availableParallelism } from 'node:os';
-import { kvActor, skillPoolActor } from '../../actors/index.ts';
+import {
+  type Capacity,
+  kvActor,
+  PARALLEL_HOSTS_PER_THREAD,
+  skillPoolActor,
+} from '../../actors/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { ApprovalEvent } from '../../sandbox/index.ts';
 import { NodeHalts } from '../halt/node-halts.ts';
@@ -14,9 +18,8 @@ import {
   type OpenedEffects,
   openNodeEffects,
 } from './capability-services.ts';
+import { hostCapacityOf } from './host-capacity.ts';
 import { startSandboxManagers } from './sandbox-managers.ts';
-
-const SLOTS_PER_THREAD = 4;
 
 /** What every part of a node is built on. */
 export interface NodeBase {
@@ -40,7 +43,8 @@ export interface NodeServices {
   readonly pool: ActorRef;
   /** The supervisor of the sandbox managers. */
   readonly keepers: ActorRef;
-  /** How many calls the pool runs at once. */
+  readonly hostCapacity: Capacity;
+  /** The number of calls in flight from which the node prefers to delegate. */
   readonly capacity: number;
 }
 
@@ -49,7 +53,8 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
   const { system, tree, names: threads } = base.main;
   const { secret, skills, metrics, cluster, values } = opened;
   const { journal } = opened.stores;
-  const { warmHosts = 1, slotsPerThread = SLOTS_PER_THREAD, sandbox } = options;
+  const { warmHosts = 1, slotsPerThread = PARALLEL_HOSTS_PER_THREAD, sandbox } = options;
+  const hostCapacity = hostCapacityOf(options, ports.machine?.());
   const key = secret.key;
   const halts = new NodeHalts({ system, ports, key, options, journal, cluster, threads });
   const kv = tree.start('services', 'kv', kvActor, values);
@@ -73,12 +78,20 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     kv,
     warmHosts,
     sandbox,
-    slotsPerThread,
-    cores: availableParallelism(),
+    capacity: hostCapacity,
     refusal: skills.refusal,
     halted: halts.judge,
   });
   const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox };
   const keepers = startSandboxManagers(tree, threads, keeperArgs);
-  return { halts, kv, effects, rules, pool, keepers, capacity: threads.length * slotsPerThread };
+  return {
+    halts,
+    kv,
+    effects,
+    rules,
+    pool,
+    keepers,
+    hostCapacity,
+    capacity: threads.length * slotsPerThread,
+  };
 }

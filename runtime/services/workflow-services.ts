@@ -1,15 +1,20 @@
 /** Connects workflow code to the node's sandbox, tools and actors. */
-import { availableParallelism } from 'node:os';
-import { LocalCalls, readTools, ToolRegistry, WorkflowLanes } from '../../actors/index.ts';
-import { failure, valueIn } from '../../contracts/index.ts';
+import {
+  LocalCalls,
+  readTools,
+  reservedBytesFor,
+  ToolRegistry,
+  WorkflowLanes,
+} from '../../actors/index.ts';
+import { failure, LIMITS, valueIn } from '../../contracts/index.ts';
 import type { WorkflowParts } from '../../runs/index.ts';
 import type { NodeBase, NodeServices } from './node-services.ts';
 import type { NodeActors } from './package-actors.ts';
 
 /** `actors` returns undefined until the node is ready. */
 export function openWorkflows(
-  { options, main: { system } }: NodeBase,
-  { pool, rules, halts, capacity }: NodeServices,
+  { options, main: { system, names } }: NodeBase,
+  { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
 ): WorkflowParts {
   const calls = new LocalCalls({
@@ -21,8 +26,13 @@ export function openWorkflows(
       actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
+  const { cores, memoryBytes, slotsPerThread } = hostCapacity;
+  const busyHosts = Math.min(
+    names.length * slotsPerThread,
+    memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),
+  );
   return {
-    sandbox: new WorkflowLanes(system, pool, availableParallelism(), capacity),
+    sandbox: new WorkflowLanes(system, pool, cores, busyHosts),
     tools,
     calls,
   };

@@ -73,8 +73,16 @@ const instantiate = (make) => {
   catch (thrown) { failLoad(thrown); }
 };
 
-return (operation, first, second) => {
+/* An entry after untilMs is skipped and returns true, as are the others up to the status. No guest code sees that clock. */
+let isLate = false;
+return (operation, first, second, untilMs) => {
   logUnits = 0;
+  /* The code may have caught a refused allocation, which another run in the isolate may have caused. */
+  if (operation === 'status' && wasRefusedMemory) $0('limit', '');
+  if (isLate || RealDate.now() > untilMs) {
+    isLate = operation !== 'status';
+    return true;
+  }
   if (operation === 'load') {
     caps = parse(second);
     nowMs = caps.atMs;
@@ -85,8 +93,6 @@ return (operation, first, second) => {
     if (guest !== null) guest.deliver(second);
   } else {
     traces = 0;
-    /* The code may have caught a refused allocation, which another run in the isolate may have caused. */
-    if (wasRefusedMemory) $0('limit', '');
     post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
   }
 };

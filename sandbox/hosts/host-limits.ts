@@ -3,7 +3,7 @@
  * timeouts.
  */
 import { LIMITS, type ResourceContract } from '../../contracts/index.ts';
-import { copyShareMiB } from '../isolate/run-limits.ts';
+import { copyShareMiB, QUANTUM_MS } from '../isolate/run-limits.ts';
 import { argumentBoundsOf } from '../protocol/frames.ts';
 import type { JsonBounds } from '../protocol/json-measure.ts';
 
@@ -12,8 +12,8 @@ const MIB = 1024 * KIB;
 
 /**
  * A host process is started for one memory class, because its data limit is fixed at start, and
- * serves contracts up to that size. Only the first class, which covers the default contract, is
- * kept warm. The last covers the largest valid manifest.
+ * serves contracts up to that size. The classes cover the default skill, the default workflow and
+ * the largest valid manifest.
  */
 const LARGEST_CLASS_MIB = LIMITS.skillMemoryMiBMax + 256;
 export const MEMORY_CLASSES_MIB = [64, 256, LARGEST_CLASS_MIB] as const;
@@ -63,6 +63,9 @@ const DATA_BYTES_PER_MS = 20 * KIB;
 const MODULE_BYTES_PER_MS = 2 * KIB;
 /** Returns the extra CPU time that the first call in a host gets for loading the module. */
 export const loadMsOf = (source: string): number => Math.floor(source.length / MODULE_BYTES_PER_MS);
+
+/** What a batch of activations may take beside its longest input: its quantum, and new contexts. */
+export const ACTIVATIONS_EXTRA_MS = QUANTUM_MS + 500;
 
 /**
  * Returns the watchdog timeouts for a host that is never starved of CPU: one for time with host

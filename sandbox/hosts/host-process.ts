@@ -71,6 +71,8 @@ export interface LeasedHost {
   readonly tenant: TenantId;
   /** False once the process has exited or is being killed. The caller must then lease another. */
   readonly isAlive: () => boolean;
+  /** The memory that the process used after its latest job, or 0 once it has ended. */
+  readonly memoryBytes: () => number;
   /** Runs a skill. Never throws or rejects. */
   readonly run: (request: RunRequest) => Promise<RunReport>;
   /** Starts or resumes a job in this host, suspending any run that is waiting here. */
@@ -114,6 +116,7 @@ export class HostProcess {
   readonly #priority: HostPriority;
   #budget: FrameBudget = IDLE_FRAMES;
   #frames = 0;
+  #measured: { readonly runs: number; readonly bytes: number } | undefined;
   #stderr = '';
   #stderrBytes = 0;
 
@@ -156,6 +159,7 @@ export class HostProcess {
       pid: this.pid,
       tenant,
       isAlive: () => this.isAlive(),
+      memoryBytes: () => this.#memoryBytes(),
       run: (request) => {
         const run = new HostedRun(request, this.#options);
         this.#execute(run);
@@ -200,6 +204,16 @@ export class HostProcess {
     if (this.#exit || calls.length === 0) return;
     for (const call of calls) call.halt(RUN_FINISHED);
     this.kill();
+  }
+
+  /** The calls of a batch share one measurement. A host that cannot be measured counts with its limit. */
+  #memoryBytes(): number {
+    if (this.#exit) return 0;
+    if (this.#measured?.runs !== this.#runs) {
+      const bytes = this.#handle.memoryBytes?.() ?? this.memoryClassMiB * 1024 * 1024;
+      this.#measured = { runs: this.#runs, bytes };
+    }
+    return this.#measured.bytes;
   }
 
   #execute(job: HostJob, isSpare = false): void {

@@ -20,6 +20,8 @@ const POLL_INTERVAL_MS = 10;
  * most one slice.
  */
 const WAIT_SLICE_MS = 500;
+/** A batch of activations begins no further input after this time. */
+export const QUANTUM_MS = 100;
 
 /**
  * Returns the extra memory for copying, parsing and validating large inputs and outputs outside the

@@ -4,16 +4,16 @@
  * cache, which the node rebuilds from the run's history when it is missing.
  */
 import type ivm from 'isolated-vm';
-import type { Activation, ActivationBatch, ActivationReport } from '../../contracts/index.ts';
+import type { Activation, ActivationBatch } from '../../contracts/index.ts';
 import { addon } from '../addon.ts';
 import { WORKFLOW_PRELUDE } from '../guest/workflow-prelude.ts';
-import { commandDigest } from '../protocol/command-digest.ts';
 import type { Ending, RunFrame } from '../protocol/frames.ts';
 import type { RunEnd } from './guest-run.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 import type { Realm } from './realm.ts';
 import type { RealmPool } from './realm-pool.ts';
 import { type HostMeters, watchLimits } from './run-limits.ts';
+import { type Instance, WorkflowBatch } from './workflow-batch.ts';
 
 export interface WorkflowInstancesOptions extends HostMeters {
   readonly realms: RealmPool;
@@ -26,17 +26,12 @@ interface Program {
   readonly script: ivm.Script;
 }
 
-interface Instance {
-  readonly context: ivm.Context;
-  readonly enter: ivm.Reference;
-  /** Runs the top level of the module. */
-  readonly load: ivm.Reference;
-  post: (kind: string, text: string) => void;
-  inputs: number;
-  commands: number;
+export interface BatchEnd extends RunEnd {
+  readonly ending: Ending;
+  /** An activation has exceeded a limit and may still be running, so the process must be killed. */
+  readonly isBroken: boolean;
 }
 
-const INSTANCES_MAX = 256;
 const IDLE_MS = 2;
 
 export class WorkflowInstances {
@@ -47,45 +42,31 @@ export class WorkflowInstances {
   /** A context that no code of the package has run in yet. */
   #spare: Instance | undefined;
   #isBusy = false;
-  #wasRefusedMemory = false;
-  #outputBytes = 0;
-  #logBytes = 0;
 
   constructor(options: WorkflowInstancesOptions) {
     this.#options = options;
   }
 
-  /** Executes a batch. After a `limit` ending, guest code may still be running. */
-  async run(frame: RunFrame & Skill): Promise<RunEnd> {
-    const { clock, timers, residentBytes, processCpuMs } = this.#options;
-    const batch = frame.input as unknown as ActivationBatch;
+  async run(frame: RunFrame & Skill): Promise<BatchEnd> {
+    const { timers, processCpuMs } = this.#options;
     this.#isBusy = true;
     const program = await this.#programFor(frame);
     const startMs = processCpuMs();
-    const cpuMs = (): number => processCpuMs() - startMs;
-    const endWith = (ending: Ending, outputJson?: string): RunEnd => {
-      const limitTouched = ending.kind === 'limit';
-      return { ending, outputJson, cpuMs: cpuMs(), heapBytes: 0, limitTouched };
+    const endWith = (ending: Ending, outputJson?: string, isBroken = false): BatchEnd => {
+      const limitTouched = isBroken || ending.kind === 'limit';
+      const cpuMs = processCpuMs() - startMs;
+      return { ending, outputJson, cpuMs, heapBytes: 0, limitTouched, isBroken };
     };
     if ('kind' in program) return endWith(program);
-    const limit = Promise.withResolvers<'cpu' | 'wall' | 'heap'>();
-    program.realm.onFatalError = () => limit.resolve('heap');
-    const { resources } = frame;
-    const watch = watchLimits({ clock, timers, residentBytes, resources, cpuMs }, limit.resolve);
-    const executed = this.#execute(program, batch, frame).catch((): 'heap' => 'heap');
-    const reports = await Promise.race([executed, limit.promise]).finally(watch.stop);
-    if (typeof reports === 'string') return endWith({ kind: 'limit', limit: reports });
-    if (program.realm.isolate.isDisposed || this.#wasRefusedMemory)
-      return endWith({ kind: 'limit', limit: 'heap' });
-    this.#isBusy = false;
-    timers.after(IDLE_MS, () => this.#prepareSpare(program));
-    const json =
-      this.#outputBytes > resources.outputBytes
-        ? undefined
-        : jsonOf(reports, resources.outputBytes);
-    if (json === undefined || Buffer.byteLength(json) > resources.outputBytes)
-      return endWith({ kind: 'output-too-large', unit: 'bytes' });
-    return endWith({ kind: 'value', value: null }, json);
+    const { batch, limit } = await this.#execute(program, frame);
+    const json = limit ? batch.jsonAtLimit(limit) : batch.json();
+    if (!limit) {
+      this.#isBusy = false;
+      timers.after(IDLE_MS, () => this.#prepareSpare(program));
+    }
+    if (json !== undefined)
+      return endWith({ kind: 'value', value: null }, json, limit !== undefined);
+    return endWith(limit ? { kind: 'limit', limit } : { kind: 'output-too-large', unit: 'bytes' });
   }
 
   async #programFor(frame: RunFrame & Skill): Promise<Program | Ending> {
@@ -113,28 +94,45 @@ export class WorkflowInstances {
     }
   }
 
-  /** Rejects if the isolate has run out of memory. */
-  async #execute(program: Program, batch: ActivationBatch, frame: RunFrame) {
-    for (const id of batch.released) this.#release(id);
-    this.#outputBytes = this.#logBytes = 0;
-    this.#wasRefusedMemory = false;
-    // Creating a context waits for the isolate, so all are created before any code is queued.
-    const instances = batch.activations.map((each) => this.#instanceFor(each, program));
-    const reports = await Promise.all(
-      batch.activations.map((activation, at) => {
-        const instance = instances[at];
-        return instance ? this.#activate(instance, activation, frame) : null;
-      }),
+  async #execute(
+    program: Program,
+    frame: RunFrame,
+  ): Promise<{ readonly batch: WorkflowBatch; readonly limit: 'cpu' | 'heap' | undefined }> {
+    const { clock, timers, residentBytes, processCpuMs } = this.#options;
+    const given = frame.input as unknown as ActivationBatch;
+    const end = Promise.withResolvers<'cpu' | 'heap' | undefined>();
+    const outOfMemory = (): void => end.resolve('heap');
+    program.realm.onFatalError = outOfMemory;
+    const batch = new WorkflowBatch(frame, given.activations, outOfMemory);
+    const cpuMs = inputMeter(batch, processCpuMs);
+    const watch = watchLimits(
+      { clock, timers, residentBytes, resources: frame.resources, cpuMs },
+      (limit) => end.resolve(limit === 'heap' ? limit : 'cpu'),
     );
+    Promise.try(() => batch.execute(this.#instancesFor(given, program), clock.wallMs())).then(
+      () => end.resolve(program.realm.isolate.isDisposed ? 'heap' : undefined),
+      outOfMemory,
+    );
+    return { batch, limit: await end.promise.finally(watch.stop) };
+  }
+
+  /** Creating a context waits for the isolate, so all are created before any code is queued. */
+  #instancesFor(
+    { activations, released, instancesMax = Infinity }: ActivationBatch,
+    program: Program,
+  ): readonly (Instance | undefined)[] {
+    for (const id of released) this.#release(id);
+    const instances = activations.map((each) => this.#instanceFor(each, program));
     for (const id of this.#instances.keys())
-      if (this.#instances.size > INSTANCES_MAX) this.#release(id);
+      if (this.#instances.size > Math.max(instancesMax, activations.length)) this.#release(id);
       else break;
-    return reports;
+    return instances;
   }
 
   #instanceFor({ instance: id, from }: Activation, program: Program): Instance | undefined {
     let instance = this.#instances.get(id);
-    if (from === 0) {
+    // The context of a deferred start is still unused.
+    if (from === 0 && instance?.isLoaded !== false) {
       this.#release(id);
       instance = this.#spare ?? createInstance(program);
       this.#spare = undefined;
@@ -143,43 +141,6 @@ export class WorkflowInstances {
     this.#instances.delete(id);
     this.#instances.set(id, instance);
     return instance;
-  }
-
-  /** Queues all entries on the isolate's thread. Each ends when the microtask queue is empty. */
-  async #activate(
-    instance: Instance,
-    { from, inputs, seed, recorded, isReplay, query }: Activation,
-    { resources, log }: RunFrame,
-  ): Promise<ActivationReport> {
-    const report = { commands: [] as string[], logs: [] as string[], status: '' };
-    instance.post = (kind, text) => {
-      this.#wasRefusedMemory ||= kind === 'limit';
-      if (kind === 'limit' || (kind === 'log' && (isReplay || !log))) return;
-      if (kind === 'log') {
-        this.#logBytes += text.length;
-        if (this.#logBytes <= resources.outputBytes) report.logs.push(text);
-        return;
-      }
-      const kept =
-        kind === 'command' && ++instance.commands <= recorded ? commandDigest(text) : text;
-      this.#outputBytes += kept.length + 4;
-      if (this.#outputBytes > resources.outputBytes) return;
-      if (kind === 'status') report.status = kept;
-      else report.commands.push(kept);
-    };
-    const enter = (...args: unknown[]): Promise<unknown> =>
-      instance.enter
-        .apply(undefined, args as never[])
-        .catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
-    const { outputBytes: bytes, logBytes } = resources;
-    const settings = JSON.stringify({ seed, atMs: inputs[0]?.[0], bytes, logBytes, recorded });
-    instance.inputs += inputs.length;
-    await Promise.all([
-      from === 0 && enter('load', instance.load.derefInto(), settings),
-      ...inputs.map(([atMs, json]) => enter('deliver', atMs, json)),
-      enter('status', query),
-    ]);
-    return report;
   }
 
   #release(id: string): void {
@@ -206,10 +167,12 @@ function createInstance({ realm: { isolate }, prelude, script }: Program): Insta
   });
   const enclose = prelude.runSync(context, { reference: true }) as ivm.Reference;
   const instance: Instance = {
+    isolate,
     context,
     enter: enclose.applySync(undefined, [post], { result: { reference: true } }) as ivm.Reference,
     load: script.runSync(context, { reference: true }) as ivm.Reference,
     post: () => undefined,
+    isLoaded: false,
     inputs: 0,
     commands: 0,
   };
@@ -217,19 +180,17 @@ function createInstance({ realm: { isolate }, prelude, script }: Program): Insta
   return instance;
 }
 
-/** Log lines that do not fit beside the commands are dropped, so that they fail no workflow. */
-function jsonOf(reports: readonly ActivationReport[], bytes: number): string {
-  const json = JSON.stringify(reports);
-  if (Buffer.byteLength(json) <= bytes) return json;
-  return JSON.stringify(
-    reports.map((each) => (each?.logs.length ? { ...each, logs: [LINES_DROPPED] } : each)),
-  );
-}
-const LINES_DROPPED = '["warn","log lines were dropped: they exceed the output limit",null]';
-
-/** The code may await a rejected promise after a later input, so this is only a warning. */
-function unhandledLine(thrown: unknown): string {
-  const reason = thrown instanceof Error ? `${thrown.name}: ${thrown.message}` : String(thrown);
-  const message = `a promise was rejected before anything awaited it: ${reason.slice(0, 500)}`;
-  return JSON.stringify(['warn', message.toWellFormed(), null]);
+/**
+ * Returns a function that reads the CPU time of the batch's current input. It lags by one reading,
+ * because this thread may not have noticed yet that the input has ended.
+ */
+function inputMeter(batch: WorkflowBatch, processCpuMs: () => number): () => number {
+  let [progress, sinceMs, usedMs] = [-1, 0, 0];
+  return () => {
+    const nowMs = processCpuMs();
+    if (progress !== batch.progress) [progress, sinceMs, usedMs] = [batch.progress, nowMs, 0];
+    const earlierMs = usedMs;
+    usedMs = nowMs - sinceMs;
+    return earlierMs;
+  };
 }

@@ -25,7 +25,7 @@ import {
 } from '../../contracts/index.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import { logLine } from '../capabilities/log.ts';
-import { LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
+import { ACTIVATIONS_EXTRA_MS, LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
 import { guardedStart } from '../policy/policy-check.ts';
 import {
@@ -229,10 +229,11 @@ export class HostedRun implements HostJob {
     const cpuMs = Math.max(0, contract.cpuMs - (this.#restart?.cpuMs ?? 0));
     const resources = { ...contract, wallMs, cpuMs };
     const terms = { run, resources, loadMs, log: this.#mayLog, isRepeated, holdsHost };
+    const extraMs = request.entry?.kind === 'workflow' ? ACTIVATIONS_EXTRA_MS : 0;
     // The watchdog starts once the frame is written, because a slow write of a large input is not
     // the host's fault.
     slot.send(runFrameOf(request, terms), () =>
-      this.#watch(slot, { ...resources, cpuMs: cpuMs + loadMs }),
+      this.#watch(slot, { ...resources, cpuMs: cpuMs + loadMs + extraMs }),
     );
   }
 
@@ -270,11 +271,6 @@ export class HostedRun implements HostJob {
   /** Whether the run's next execution repeats an earlier one, and so needs a fresh realm. */
   get isRepeated(): boolean {
     return this.#calls > 0 || this.#restart !== undefined;
-  }
-
-  /** Whether the run waits for the reply of an actor. */
-  get isAsking(): boolean {
-    return this.#recorder.open.some(({ name }) => name === 'actor.ask');
   }
 
   /** Whether the run needs a host now. */

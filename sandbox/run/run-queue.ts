@@ -44,6 +44,9 @@ export class RunQueue {
   #offerDeadline: TimerHandle | undefined;
   #latest: HostJob | undefined;
   #capacityWaiters: (() => void)[] = [];
+  /** Set between `release` and `open`. It settles when a call needs a host. */
+  #released: PromiseWithResolvers<void> | undefined;
+  #expected = 0;
   #isClosed = false;
 
   constructor(options: RunQueueOptions) {
@@ -59,9 +62,9 @@ export class RunQueue {
     return this.#host?.pid;
   }
 
-  /** Whether a call waits for the reply of an actor. */
-  get isAsking(): boolean {
-    return this.#runs.values().some((run) => run.isAsking);
+  /** The memory of the queue's host processes, which is 0 if it has none. */
+  get memoryBytes(): number {
+    return (this.#host?.memoryBytes() ?? 0) + this.#spare.memoryBytes;
   }
 
   /** Runs a skill. Never throws or rejects. */
@@ -89,6 +92,7 @@ export class RunQueue {
     const { clock, timers } = this.#options.ports;
     const run = new HostedRun(request, { clock, timers, changed: () => this.#schedule() });
     if (this.#isClosed) run.endAs(KILLED);
+    this.#expected = Math.max(0, this.#expected - 1);
     this.#runs.add(run);
     void run.report.then(() => {
       this.#runs.delete(run);
@@ -96,6 +100,11 @@ export class RunQueue {
       this.#schedule();
     });
     return run;
+  }
+
+  /** Announces a call that is being prepared. There is no `room` until it has been added. */
+  expectCall(): void {
+    this.#expected++;
   }
 
   /** Settles when a new call would start immediately. */
@@ -107,10 +116,30 @@ export class RunQueue {
   }
 
   /**
+   * Ends the host once no call computes. Waiting calls resume from their effect logs after `open`.
+   * Resolves to false if a resident turn holds the host.
+   */
+  async release(): Promise<boolean> {
+    do await this.room();
+    while (this.#latest?.isComputing);
+    if (this.#latest?.isHolding || this.#spare.isAlive || this.#opening) return false;
+    this.#released ??= Promise.withResolvers();
+    this.#host?.dispose();
+    return true;
+  }
+
+  /** Settles when a call can continue after `release`. */
+  async needsHost(): Promise<void> {
+    await this.#released?.promise;
+  }
+
+  /**
    * Prepares a host for the next call. A lease failure is reported to the first runnable call, if
    * there is one.
    */
   open(): Promise<void> {
+    this.#released?.resolve();
+    this.#released = undefined;
     if (this.#host?.isAlive()) return Promise.resolve();
     this.#opening ??= this.#lease();
     return this.#opening;
@@ -163,6 +192,7 @@ export class RunQueue {
     for (const run of this.#runs) run.endAs(KILLED);
     this.#host?.dispose();
     this.#spare.close();
+    this.#released?.resolve();
     this.#options.onClose();
   }
 
@@ -187,6 +217,7 @@ export class RunQueue {
   }
 
   #announceCapacity(): void {
+    if (this.#expected > 0) return;
     for (const resolve of this.#capacityWaiters.splice(0)) resolve();
   }
 
@@ -204,6 +235,7 @@ export class RunQueue {
     const next = this.#firstRunnable();
     if (!next) this.#announceCapacity();
     else if (this.#host?.isAlive()) this.#execute(next, this.#host);
+    else if (this.#released) this.#released.resolve();
     else void this.open();
   }
 

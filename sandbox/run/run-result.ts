@@ -122,7 +122,10 @@ export function limitFailure(
 }
 
 /** Returns the result of a run whose process has exited. */
-export function exitFailure(exit: SandboxExit, { skill, resources }: RunFacts): Failure {
+export function exitFailure(
+  exit: SandboxExit,
+  { skill, resources }: Pick<RunFacts, 'skill' | 'resources'>,
+): Failure {
   switch (exit.kind) {
     case 'cpu':
     case 'wall':

@@ -36,6 +36,10 @@ export class SpareHost {
     return this.#host?.isAlive() === true;
   }
 
+  get memoryBytes(): number {
+    return this.#host?.memoryBytes() ?? 0;
+  }
+
   get isComputing(): boolean {
     return this.#latest?.isComputing === true;
   }

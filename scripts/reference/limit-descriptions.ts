@@ -182,6 +182,11 @@ export const DESCRIBED_LIMITS: Readonly<
       'SANDBOX_UNAVAILABLE',
     ],
     groupWaitingRuns: ['Runs that wait while no node of a group is ready', 'OVERLOADED'],
+    hostMemoryMiBMin: [
+      'Smallest memory budget for sandbox hosts',
+      'the setting is refused',
+      '`--host-memory`',
+    ],
     threadHeapMiB: ['Heap of a worker thread', 'the thread restarts', '`--thread-heap`'],
     threadHangMs: ['Time that a thread may block its event loop', 'the thread restarts'],
     nodeHangMs: ['Time that a node of a group may be silent', 'the node restarts'],

@@ -165,7 +165,7 @@ const STAGES: readonly Rule[] = [
       'actors/delegation/delegate-actor.ts':
         'passes another node’s call to the pool, under this node’s policy',
       'actors/skill/skill-pool-actor.ts': 'passes the call to a skill actor',
-      'actors/workflow/workflow-lanes.ts': 'runs the activations of workflow code through the pool',
+      'actors/workflow/lane.ts': 'runs the activations of workflow code through the pool',
       'chaos/test-kit/workflows/fake-calls.ts': 'stands in for the pool in an author’s own test',
       'chaos/test-kit/workflows/node-incarnation.ts':
         'stands in for the pool in an author’s own test',
@@ -181,7 +181,7 @@ const STAGES: readonly Rule[] = [
     what: 'an actor module is spawned on a thread',
     pattern: /\.spawnOn\(|\bmodule: [A-Z]{2}/,
     allowed: {
-      'actors/skill/slot-assignment.ts': 'SKILL_ACTOR, a constant',
+      'actors/skill/slots.ts': 'SKILL_ACTOR, a constant',
       'runtime/node-parts.ts': 'VERIFIER_WORKER, a constant',
       'runtime/services/sandbox-managers.ts': 'SANDBOX_KEEPER, a constant',
       'supervisor/supervisor.ts': 'the module of a child spec, which is one of the above',

@@ -22,9 +22,20 @@ const activation = (instance, from, ...codes) => {
 async function leaseHost(resources = {}) {
   const base = runRequest(SOURCE, { resources: { cpuMs: 5_000, ...resources } });
   const host = await world.lease(undefined, base.resources);
-  return async (activations, released = []) => {
+  const once = async (activations, released = []) => {
     const input = { activations, released };
     return (await host.run({ ...base, entry: { kind: 'workflow' }, input })).result;
+  };
+  /** Sends deferred inputs again, as the node does. */
+  return async function run(activations, released) {
+    const result = await once(activations, released);
+    const at = result.value?.findIndex((report) => report?.deferred !== undefined) ?? -1;
+    if (at < 0 || !host.isAlive()) return result;
+    const [{ from, inputs }, { deferred, commands }] = [activations[at], result.value[at]];
+    const left = { from: from + inputs.length - deferred, inputs: inputs.slice(-deferred) };
+    const rest = await run([{ ...activations[at], ...left }, ...activations.slice(at + 1)]);
+    rest.value?.[0].commands?.unshift(...commands);
+    return rest.ok ? { ok: true, value: [...result.value.slice(0, at), ...rest.value] } : rest;
   };
 }
 /** Leaves out the positions of the callers, which the sandbox appends. */
@@ -64,4 +75,26 @@ test.each([
 ])('%s fails with %s', async (code, expected, resources) => {
   const run = await leaseHost(resources);
   expect(await run([activation('a', 0, code)])).toMatchObject({ error: { code: expected } });
+});
+
+test('each input of a backlog has the CPU limit to itself, and is delivered once and in order', async () => {
+  const run = await leaseHost({ cpuMs: 200 });
+  const count =
+    '((sum) => { for (let n = 0; n < 3e6; n++) sum += Math.sqrt(n); return sum && ++seen; })(0)';
+  const backlog = activation('a', 0, 'globalThis.seen = 0', ...Array(100).fill(count));
+  expect(commandsOf(await run([backlog, activation('b', 0, 'typeof seen')]))).toEqual([
+    Array.from({ length: 101 }, (_, at) => String(at)),
+    ['undefined'],
+  ]);
+});
+
+test.each([
+  ['for (;;);', 'cpu', { cpuMs: 200 }],
+  ['for (const kept = []; ; ) kept.push(new Array(131072).fill(0.5));', 'heap', {}],
+  ['try { new Uint8Array(2 ** 30) } catch {}', 'heap', {}],
+])('a batch names the activation that ran %s', async (code, limit, resources) => {
+  const run = await leaseHost(resources);
+  const batch = [activation('a', 0, '1'), activation('b', 0, code), activation('c', 0, '3')];
+  expect((await run(batch)).value).toMatchObject([{ status: '{}' }, limit, { deferred: 1 }]);
+  expect(await run(batch)).toMatchObject({ error: { code: 'SANDBOX_UNAVAILABLE' } });
 });

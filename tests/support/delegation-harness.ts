@@ -84,7 +84,7 @@ export async function delegationHarness(
     terms = { audit: { low: auditPercent / 100 } },
     nodes: count = 3,
     seed = 1,
-    cores,
+    cores = Infinity,
     operators,
     deviceOf = (node) => node,
     workersOf,
@@ -141,8 +141,7 @@ export async function delegationHarness(
     const pool = system.spawn(skillPoolActor, {
       kv,
       warmHosts: 0,
-      slotsPerThread: 4,
-      cores,
+      capacity: { cores, slotsPerThread: 4, memoryBytes: Infinity, hosts: Infinity },
       policy: 'grants',
     });
     const controls: Pick<HarnessNode, 'takesWork' | 'heldInstead'> = { takesWork: true };

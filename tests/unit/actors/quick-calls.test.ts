@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { QuickCalls } from '../../../actors/skill/quick-calls.ts';
+import { QuickCalls } from '../../../actors/scheduler/quick-calls.ts';
 
 const QUICK = { result: { ok: true }, usage: { hostCalls: 0, cpuMs: 1 }, limitTouched: false };
 const DECLINED = { ...QUICK, result: { ok: false }, isDeclined: true };

@@ -39,18 +39,18 @@ it.each([
   expect(await lanesUsed(load)).toBe(lanes);
 });
 
-/** Every batch with the input `endless` exceeds the CPU limit. */
-function lanesWithLimit() {
+const DONE = { commands: [], logs: [], status: '' };
+
+/** `execute` gets the first input of each activation of a batch, and the kind or number of its lane. */
+function lanesWith(execute) {
   const laneOfInput = new Map();
-  const ask = async (_pool, _type, { lane, input }) => {
+  const ask = async (_pool, _type, { lane: name, input }) => {
     const inputs = input.activations.map(({ inputs }) => inputs[0][1]);
-    for (const each of inputs) laneOfInput.set(each, lane.split(' ')[0]);
-    const result = inputs.includes('endless')
-      ? failure('SKILL_CPU_EXCEEDED', { limit: 1_000, unit: 'ms' })
-      : success(inputs.map(() => ({ commands: [], logs: [], status: '' })));
-    return { kind: 'answered', value: { result, usage: NO_USAGE } };
+    const [lane] = name.split(' ');
+    for (const each of inputs) laneOfInput.set(each, lane);
+    return { kind: 'answered', value: { result: execute(inputs, lane), usage: NO_USAGE } };
   };
-  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask }, {});
+  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask, tell: () => {} }, {});
   const { skill, tenant, resources } = runRequest('source');
   const open = () => {
     const session = sandbox.open({ skill, tenant, contract: { resources, grants: {} } });
@@ -61,25 +61,72 @@ function lanesWithLimit() {
   return { open, occupy, laneOfInput };
 }
 
-it('an older run stays in its lane when a new run in its batch exceeds a limit', async () => {
-  const { open, occupy, laneOfInput } = lanesWithLimit();
-  const [older, fresh] = [open(), open()];
+/** An input names the report that it gets. Those after a limit are deferred. */
+const asNamed = (inputs) => {
+  const culprit = inputs.findIndex((input) => input === 'cpu' || input === 'heap');
+  return success(
+    inputs.map((input, at) => {
+      if (at === culprit) return input;
+      if (culprit >= 0 && at > culprit) return { ...DONE, deferred: 1 };
+      return input === 'lost' ? null : DONE;
+    }),
+  );
+};
+
+it('only the run that exceeds the CPU limit fails, and the others stay in their lane', async () => {
+  const { open, occupy, laneOfInput } = lanesWith(asNamed);
   occupy();
-  const lost = await Promise.all([older(1, 'good'), fresh(0, 'endless')]);
-  expect(lost).toEqual([success(null), success(null)]);
-  expect(await older(0, 'good')).toMatchObject({ value: { commands: [] } });
-  expect(await fresh(0, 'endless')).toMatchObject({ error: { code: 'SKILL_CPU_EXCEEDED' } });
-  expect(Object.fromEntries(laneOfInput)).toMatchObject({ good: '0', endless: 'alone' });
+  const reports = await Promise.all(['before', 'cpu', 'after'].map((input) => open()(0, input)));
+  expect(reports.map(({ value, error }) => value ?? error.code)).toEqual([
+    DONE,
+    'SKILL_CPU_EXCEEDED',
+    DONE,
+  ]);
+  expect(new Set(laneOfInput.values())).toEqual(new Set(['0']));
 });
 
-it('an older run that exceeds a limit fails although new runs keep joining its batches', async () => {
-  const { open, occupy } = lanesWithLimit();
-  const older = open();
-  const codes = [];
-  for (let round = 0; round < 4; round++) {
+it('the runs of a batch that fails as a whole are tried one by one', async () => {
+  const { open, occupy } = lanesWith((inputs) =>
+    inputs.includes('crash')
+      ? failure('SANDBOX_DIED', { skill: 's', exit: 'abort' })
+      : asNamed(inputs),
+  );
+  const [good, bad] = [open(), open()];
+  const round = () => {
     occupy();
-    const [report] = await Promise.all([older(1, 'endless'), open()(0, 'good')]);
-    codes.push(report.error?.code ?? 'lost');
+    return Promise.all([good(0, 'good'), bad(0, 'crash')]);
+  };
+  expect(await round()).toEqual([success(null), success(null)]);
+  expect(await round()).toMatchObject([success(DONE), { error: { code: 'SANDBOX_DIED' } }]);
+});
+
+it('a run leaves a lane whose other runs keep ending the host', async () => {
+  const { open, laneOfInput } = lanesWith(asNamed);
+  const victim = open();
+  const lanes = [];
+  for (let round = 0; round < 3; round++) {
+    await open()(0, 'cpu');
+    await victim(1, 'lost');
+    lanes.push(laneOfInput.get('lost'));
   }
-  expect(codes).toEqual(['lost', 'lost', 'lost', 'SKILL_CPU_EXCEEDED']);
+  expect(lanes).toEqual(['0', '0', 'alone']);
+});
+
+it.each([
+  ['runs that overflow a host together are spread over more lanes', 'fits', DONE, '1'],
+  ['a run that overflows a host of its own fails, and spreads no others', 'heap', undefined, '0'],
+])('%s', async (_name, alone, value, nextLane) => {
+  const { open, laneOfInput } = lanesWith(asNamed);
+  for (let count = 0; count < 5; count++) await open()(0, 'holds');
+  const last = open();
+  expect(await last(0, 'heap')).toEqual(success(null));
+  expect((await last(0, alone)).value).toEqual(value);
+  expect(laneOfInput.get(alone)).toBe('exclusive');
+  await open()(0, 'next');
+  expect(laneOfInput.get('next')).toBe(nextLane);
+});
+
+it('a host that defers its whole batch is not sent it again', async () => {
+  const { open } = lanesWith(() => success([{ ...DONE, deferred: 1 }]));
+  expect(await open()(0, 'any')).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID' } });
 });

@@ -1,0 +1,133 @@
+/** What the scheduler knows, and what it can decide. All times are on the monotonic clock. */
+import type { ThreadName } from '../../contracts/index.ts';
+import type { Execution, Invocation } from '../execution.ts';
+import type { QuickCalls } from './quick-calls.ts';
+import type { RecentUsage } from './recent-usage.ts';
+
+/** What the sandbox hosts of a node may use. A limit that does not apply is `Infinity`. */
+export interface Capacity {
+  readonly cores: number;
+  readonly memoryBytes: number;
+  /** The operator's cap on the hosts of one thread. */
+  readonly slotsPerThread: number;
+  /** The number of hosts that fit the operating system's limit on processes and threads. */
+  readonly hosts: number;
+}
+
+export interface Tenant {
+  readonly name: string;
+  readonly cpuMs: RecentUsage;
+  readonly starts: RecentUsage;
+  queuedCalls: number;
+}
+
+/** The calls that can share a host: those of one package, tenant and lane. */
+export interface Workload {
+  readonly key: string;
+  /** The key without the lane. */
+  readonly program: string;
+  readonly tenant: Tenant;
+  readonly skill: Invocation['skill'];
+  /** A lane has one host, because that keeps its state. */
+  readonly isLane: boolean;
+  readonly slots: Set<Slot>;
+  /** The queues that have calls, by the threads that those avoid. */
+  readonly queues: Map<string, Queue>;
+  /** The memory that a host is promised while it has a call. */
+  reservedBytes: number;
+  servedAtMs: number;
+  /** This outlives an eviction, so that a workload that keeps returning is evicted last. */
+  readonly uses: RecentUsage;
+}
+
+export interface Queue {
+  readonly workload: Workload;
+  readonly avoidThreads: readonly string[];
+  /** The calls in order of arrival. There is at least one. */
+  calls: QueuedCall[];
+}
+
+export interface QueuedCall {
+  readonly invocation: Invocation;
+  readonly sinceMs: number;
+  /** The call must start by this time, which has passed once its caller has gone. */
+  untilMs: number;
+  /** The number of skill actors that failed to start for this call. */
+  failedStarts: number;
+  /** A call that a slot has declined is not offered again. */
+  isBatchable: boolean;
+  /** `isOffered`: the slot may run the call in a batch. */
+  readonly start: (slot: Slot, isOffered: boolean) => void;
+  readonly refuse: (execution: Execution) => void;
+}
+
+/** A skill actor, with its sandbox host and its calls in flight. */
+export interface Slot {
+  readonly workload: Workload;
+  readonly thread: ThreadName;
+  /**
+   * A slot whose calls only wait can lose its host, and is then `released`. It is `wanted` once one of
+   * them can continue. A `draining` slot takes no more calls.
+   */
+  host: 'starting' | 'ready' | 'draining' | 'released' | 'wanted';
+  /** When `host` last changed. */
+  sinceMs: number;
+  /** Set while a call computes, which takes a CPU permit. */
+  computesSinceMs: number | undefined;
+  readonly calls: Set<QueuedCall>;
+  /** The number of calls that the slot has ever been given. */
+  assigned: number;
+  /** The slot has been asked to report when none of its calls computes. */
+  isProbed: boolean;
+  /** A waiting call cannot move to another host. */
+  isPinned: boolean;
+  /** The latest call prepares the host for a later call of the same lane. */
+  isRebuilding: boolean;
+  /** The host's memory after its latest call. */
+  bytes: number;
+  usedAtMs: number;
+  /** The latest call was sandboxed and made no host call, so it waited only for a CPU. */
+  wasCpuBound: boolean;
+  readonly quickCalls: QuickCalls;
+}
+
+/** The input of a decision. */
+export interface Situation {
+  readonly nowMs: number;
+  readonly capacity: Capacity;
+  readonly threads: readonly ThreadName[];
+  readonly slots: ReadonlySet<Slot>;
+  readonly queues: ReadonlySet<Queue>;
+  /** More than one tenant has made calls recently. */
+  readonly isContended: boolean;
+}
+
+export type Decision =
+  | {
+      readonly kind: 'run';
+      readonly queue: Queue;
+      readonly slot: Slot;
+      readonly isOffered: boolean;
+    }
+  | {
+      readonly kind: 'start';
+      readonly workload: Workload;
+      readonly thread: ThreadName;
+      /** The slot that gets the host. Default: a new one. */
+      readonly slot: Slot | undefined;
+    }
+  | { readonly kind: 'evict'; readonly slot: Slot };
+
+export const firstCallOf = ({ calls }: Queue): QueuedCall => calls[0] as QueuedCall;
+
+export const hasHost = ({ host }: Slot): boolean => host !== 'released' && host !== 'wanted';
+
+/** Whether the slot takes calls now, or will once its host has started. */
+export const isServing = ({ host }: Slot): boolean => host === 'ready' || host === 'starting';
+
+export const isSandboxed = ({ skill }: Workload): boolean => skill.manifest.sandbox !== false;
+
+/** Whether the slot's workload has another host. */
+export const hasSibling = (slot: Slot): boolean =>
+  slot.workload.slots.size > 1 &&
+  slot.workload.slots.values().some((other) => other !== slot && isServing(other));

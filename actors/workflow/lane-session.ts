@@ -1,0 +1,104 @@
+/**
+ * Moves one run between lanes, so that it fails only at a limit that it has exceeded itself. A run
+ * that has moved has lost its instance, and is replayed.
+ */
+import {
+  type Activation,
+  type ActivationReport,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import type { Lane, LaneKind, LaneOutcome } from './lane.ts';
+
+/** The lanes of one package and tenant. */
+export interface LaneSource {
+  readonly laneFor: (kind: LaneKind, instance: string) => Lane;
+  readonly instancesMax: () => number;
+  /** Reports that this many runs have exceeded the memory of a host together. */
+  readonly overflowedWith: (instances: number) => void;
+}
+
+/** After these errors, another run in the same batch or isolate may have been the cause. */
+const SHARED_LIMITS: ReadonlySet<string> = new Set([
+  'SKILL_CPU_EXCEEDED',
+  'SKILL_WALL_EXCEEDED',
+  'SKILL_HEAP_EXCEEDED',
+  'SKILL_OUTPUT_TOO_LARGE',
+  'SANDBOX_DIED',
+]);
+/** A run leaves a lane in which the failures of other runs have cost it this many instances in a row. */
+const LOSSES_MAX = 2;
+const LOST: Result<ActivationReport> = success(null);
+
+export class LaneSession {
+  readonly #lanes: LaneSource;
+  readonly #instance: string;
+  #lane: Lane;
+  #isClosed = false;
+  #followsReplay = false;
+  #failuresSeen: number;
+  #losses = 0;
+  /** The number of instances in the host whose memory this run exhausted, until it has passed alone. */
+  #overflowedWith: number | undefined;
+
+  constructor(lanes: LaneSource, instance: string) {
+    this.#lanes = lanes;
+    this.#instance = instance;
+    this.#lane = lanes.laneFor('shared', instance).join(instance);
+    this.#failuresSeen = this.#lane.failures;
+  }
+
+  readonly activate = async (
+    activation: Omit<Activation, 'instance'>,
+  ): Promise<Result<ActivationReport>> => {
+    const own = { ...activation, instance: this.#instance };
+    const outcome = await this.#lane.submit(own, this.#followsReplay);
+    const { report } = outcome;
+    if (this.#isClosed) return report;
+    this.#followsReplay = activation.isReplay && report.ok && report.value !== null;
+    if (!report.ok) return this.#afterFailure(report.error.code, outcome);
+    if (report.value === null) this.#afterLoss();
+    else if (!activation.isReplay) this.#afterProgress();
+    return report;
+  };
+
+  readonly close = (): void => {
+    this.#isClosed = true;
+    this.#lane.leave(this.#instance);
+  };
+
+  #afterProgress(): void {
+    if (this.#overflowedWith) this.#lanes.overflowedWith(this.#overflowedWith);
+    this.#overflowedWith = undefined;
+    this.#losses = 0;
+  }
+
+  #afterLoss(): void {
+    const { kind, failures, sessions } = this.#lane;
+    if (failures > this.#failuresSeen) this.#losses++;
+    this.#failuresSeen = failures;
+    if (kind === 'shared' && sessions > this.#lanes.instancesMax() && this.#losses <= LOSSES_MAX)
+      this.#moveTo('shared');
+    else if (kind !== 'exclusive' && this.#losses >= LOSSES_MAX)
+      this.#moveTo(kind === 'shared' ? 'alone' : 'exclusive');
+  }
+
+  /** Memory is measured for a whole host, so only a run that has one to itself fails for memory. */
+  #afterFailure(
+    code: string,
+    { report, isOwn, neighbours }: LaneOutcome,
+  ): Result<ActivationReport> {
+    if (!SHARED_LIMITS.has(code) || this.#lane.kind === 'exclusive') return report;
+    if (isOwn && code !== 'SKILL_HEAP_EXCEEDED') return report;
+    if (isOwn && neighbours > 0) this.#overflowedWith = neighbours + 1;
+    this.#moveTo(isOwn ? 'exclusive' : 'alone');
+    return LOST;
+  }
+
+  #moveTo(kind: LaneKind): void {
+    if (kind !== this.#lane.kind) this.#losses = 0;
+    this.#lane.leave(this.#instance);
+    this.#lane = this.#lanes.laneFor(kind, this.#instance).join(this.#instance);
+    this.#failuresSeen = this.#lane.failures;
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * A lane is one sandbox host for the runs of a package and tenant. It has one batch of activations in
+ * flight, and those that arrive meanwhile form the next.
+ */
+import type { Activation, ActivationReport, Result } from '../../contracts/index.ts';
+import type { ActorSystem, RefOf } from '../../kernel/index.ts';
+import { RUN_FINISHED } from '../../sandbox/index.ts';
+import { ATTEMPT_MS, executionOf } from '../execution.ts';
+import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
+import { batchBytesOf, bytesInBatch } from './batch-size.ts';
+
+/** A `shared` lane batches its runs, an `alone` lane executes them one by one, and an `exclusive` lane has one. */
+export type LaneKind = 'shared' | 'alone' | 'exclusive';
+
+export interface LaneOptions {
+  readonly system: ActorSystem;
+  readonly pool: RefOf<typeof skillPoolActor>;
+  readonly program: WorkflowProgram;
+  readonly kind: LaneKind;
+  /** Unique among the lanes of the package and tenant. */
+  readonly name: string;
+  /** Returns how many instances fit the memory of the host. */
+  readonly instancesMax: () => number;
+}
+
+export interface LaneOutcome {
+  readonly report: Result<ActivationReport>;
+  /** A failure occurred while this very activation was executing. */
+  readonly isOwn: boolean;
+  /** The number of other instances that the host had. */
+  readonly neighbours: number;
+}
+
+interface Queued {
+  readonly activation: Activation;
+  readonly settle: (outcome: LaneOutcome) => void;
+}
+
+/** A lane takes no new runs while one batch takes this long. */
+const BLOCKED_MS = 500;
+/** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
+const DELAYED_MS = 100;
+const BATCH_ACTIVATIONS = 64;
+/** A lane whose batches are this long keeps a core busy, and the node waits for it. */
+const CROWDED_ACTIVATIONS = 12;
+const CROWDED_MS = 5_000;
+
+export class Lane {
+  readonly kind: LaneKind;
+  /** The number of batches that have failed, which usually ends the host and all its instances. */
+  failures = 0;
+  readonly #options: LaneOptions;
+  readonly #sessions = new Set<string>();
+  /** The instances that the host has created since the last failure. */
+  readonly #live = new Set<string>();
+  readonly #released: string[] = [];
+  #queue: Queued[] = [];
+  #busySinceMs: number | undefined;
+  /** The last batch reached its host at once. */
+  #isPrompt = false;
+  #crowdedUntilMs = 0;
+
+  constructor(options: LaneOptions) {
+    this.#options = options;
+    this.kind = options.kind;
+  }
+
+  get sessions(): number {
+    return this.#sessions.size;
+  }
+
+  /** A lane that is slow because the node is overloaded does not count: another would add to the load. */
+  get isBlocked(): boolean {
+    return this.#isPrompt && this.#nowMs - (this.#busySinceMs ?? Infinity) > BLOCKED_MS;
+  }
+
+  get isCrowded(): boolean {
+    return this.#nowMs < this.#crowdedUntilMs && this.sessions >= CROWDED_ACTIVATIONS;
+  }
+
+  join(instance: string): this {
+    this.#sessions.add(instance);
+    return this;
+  }
+
+  leave(instance: string): void {
+    const { system, pool, program, name: lane } = this.#options;
+    this.#sessions.delete(instance);
+    this.#live.delete(instance);
+    this.#released.push(instance);
+    const stopsHost = this.kind === 'exclusive';
+    if (this.sessions > 0 || (this.#busySinceMs === undefined && !stopsHost)) return;
+    const { skill, tenant } = program;
+    system.tell(pool, 'leaveLane', { skill, tenant, lane, stopsHost });
+  }
+
+  /** An activation that `followsReplay` goes first, before other runs displace the rebuilt instance. */
+  submit(activation: Activation, followsReplay: boolean): Promise<LaneOutcome> {
+    return new Promise((settle) => {
+      if (followsReplay) this.#queue.unshift({ activation, settle });
+      else this.#queue.push({ activation, settle });
+      if (this.#busySinceMs === undefined) void this.#drain();
+    });
+  }
+
+  get #nowMs(): number {
+    return this.#options.system.clock.monotonicMs();
+  }
+
+  async #drain(): Promise<void> {
+    for (let batch = this.#nextBatch(); batch.length > 0; batch = this.#nextBatch()) {
+      this.#busySinceMs = this.#nowMs;
+      if (batch.length >= CROWDED_ACTIVATIONS)
+        this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
+      this.#settle(batch, await this.#execute(batch));
+      // The replayed runs get to submit their next activations.
+      if (batch[0]?.activation.isReplay && this.#queue.length > 0)
+        await new Promise<void>((resolve) => this.#options.system.timers.immediate(resolve));
+    }
+    this.#busySinceMs = undefined;
+  }
+
+  /** A replay has a larger CPU allowance, which must not extend to the new inputs of other runs. */
+  #nextBatch(): readonly Queued[] {
+    const { program, instancesMax } = this.#options;
+    const lengthMax = this.kind === 'shared' ? Math.min(BATCH_ACTIVATIONS, instancesMax()) : 1;
+    const batch: Queued[] = [];
+    let bytes = 0;
+    for (let next = this.#queue[0]; next && batch.length < lengthMax; next = this.#queue[0]) {
+      const { instance, inputs, isReplay } = next.activation;
+      if (this.#sessions.has(instance)) {
+        for (const input of inputs) bytes += bytesInBatch(input);
+        const fits =
+          bytes <= batchBytesOf(program.contract) && isReplay === batch[0]?.activation.isReplay;
+        if (batch.length > 0 && !fits) break;
+        batch.push(next);
+      } else
+        next.settle({ report: { ok: false, error: RUN_FINISHED }, isOwn: true, neighbours: 0 });
+      this.#queue.shift();
+    }
+    return batch;
+  }
+
+  async #execute(queued: readonly Queued[]): Promise<ReturnType<typeof reportsIn>> {
+    const { system, pool, program, name: lane, instancesMax } = this.#options;
+    const activations = queued.map(({ activation }) => activation);
+    const batch = { activations, released: this.#released.splice(0), instancesMax: instancesMax() };
+    const rebuildsLane = activations.some(({ isReplay }) => isReplay);
+    const invocation = { ...activationCall(program, batch), lane, rebuildsLane };
+    const answer = await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS });
+    const { result, usage } = executionOf(answer, invocation);
+    this.#isPrompt = this.#nowMs - (this.#busySinceMs ?? 0) - usage.wallMs < DELAYED_MS;
+    return reportsIn(result, invocation);
+  }
+
+  #settle(batch: readonly Queued[], reports: ReturnType<typeof reportsIn>): void {
+    const isOwn = reports.ok || batch.length === 1;
+    const untouched: Queued[] = [];
+    let hasFailed = false;
+    for (const [at, queued] of batch.entries()) {
+      const { instance, inputs } = queued.activation;
+      const report = reports.ok ? (reports.value[at] as Result<ActivationReport>) : reports;
+      if (report.ok && report.value?.deferred === inputs.length) {
+        untouched.push(queued);
+        continue;
+      }
+      this.#live.delete(instance);
+      const neighbours = Math.min(this.#live.size, this.#options.instancesMax() - 1);
+      if (report.ok && report.value && this.#sessions.has(instance)) this.#live.add(instance);
+      hasFailed ||= !report.ok;
+      queued.settle({ report, isOwn, neighbours });
+    }
+    if (untouched.length > 0) this.#queue = [...untouched, ...this.#queue];
+    if (!hasFailed) return;
+    this.failures++;
+    this.#live.clear();
+  }
+}

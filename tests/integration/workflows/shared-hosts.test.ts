@@ -1,0 +1,100 @@
+/** Many workflows, tenants and runs on the sandbox hosts of one real node. */
+import { afterAll, expect, it, onTestFinished } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { FULL } from '../../support/tiers.ts';
+import { until } from '../../support/until.ts';
+import {
+  runWorkflow,
+  startWorkflow,
+  workflowFiles,
+  workflowNode,
+} from '../../support/workflows.ts';
+
+const files = workflowFiles();
+afterAll(() => files.remove());
+const times = (length, make) => Promise.all(Array.from({ length }, (_, at) => make(at)));
+const valuesOf = (outcomes) => outcomes.map(({ ok, value, error }) => (ok ? value : error.code));
+const tools = { next: (n) => n + 1 };
+
+async function open(options = {}) {
+  const node = await workflowNode({ tools, ...options });
+  onTestFinished(() => node.close());
+  return { node, hosts: async () => (await node.status()).hosts };
+}
+
+async function runScripts(node, tenants: number) {
+  const code = 'return tools.next(await tools.next(input));';
+  const outcomes = await times(tenants, (at) =>
+    node.runCode(code, { tools, input: at, tenant: `t${at}` }),
+  );
+  expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => at + 2));
+}
+
+for (const [tenants, tier] of [
+  [6, {}],
+  [100, FULL],
+])
+  it(`the scripts of ${tenants} tenants start one host each`, tier, async () => {
+    const { node, hosts } = await open({ hostMemoryMiB: 8_192 });
+    for (let round = 0; round < 3; round++) await runScripts(node, tenants);
+    expect(await hosts()).toMatchObject({ resident: tenants, starts: tenants, evictions: 0 });
+  });
+
+it('tenants that do not fit the memory budget take turns', FULL, async () => {
+  const { node, hosts } = await open({ hostMemoryMiB: 300 });
+  await runScripts(node, 20);
+  const { memoryBytes, budgetBytes, evictions } = await hosts();
+  expect(memoryBytes).toBeLessThan(budgetBytes);
+  expect(evictions).toBeGreaterThan(0);
+});
+
+it('a backlog of signals shares neither the CPU limit nor the output limit', FULL, async () => {
+  const { node } = await open({ tools: { size: (text) => text.length } });
+  const file = files.make(
+    `const calls = [];
+    while (calls.length < 100) {
+      await ctx.signal('item');
+      let sum = 0;
+      for (let n = 0; n < 3e6; n++) sum += Math.sqrt(n);
+      calls.push(ctx.call('size', 'x'.repeat(sum && 30_000)));
+    }
+    return (await Promise.all(calls)).reduce((a, b) => a + b);`,
+    { options: '{ limits: { cpuMs: 200, outputBytes: 65_536 } }' },
+  );
+  const { runId, events, outcome } = await startWorkflow(node, file);
+  await until('the run is suspended', () => events.some(({ type }) => type === 'run.parked'));
+  valueIn(await node.runs.pause(runId, 'test'));
+  for (let count = 0; count < 100; count++)
+    valueIn(await node.runs.signal(runId, 'item', { by: 'test' }));
+  valueIn(await node.runs.resume(runId));
+  expect(await outcome).toMatchObject({ ok: true, value: 3_000_000 });
+});
+
+it.each([
+  ['buffers', 'new Float64Array(2e6).fill(1)'],
+  ['arrays', 'new Array(2e6).fill(0.5)'],
+])('runs whose %s exceed one host together are spread over a few', FULL, async (_name, table) => {
+  const all = Promise.withResolvers();
+  let arrived = 0;
+  const meet = () => (++arrived === 40 ? all.resolve() : all.promise);
+  const { node, hosts } = await open({ tools: { meet }, hostMemoryMiB: 8_192 });
+  const file = files.make(`const table = ${table};
+    for (let step = 0; step < 5; step++) await ctx.call('meet');
+    return table.length;`);
+  expect(valuesOf(await times(40, () => runWorkflow(node, file)))).toEqual(Array(40).fill(2e6));
+  expect((await hosts()).starts).toBeLessThan(30);
+});
+
+it('scripts succeed beside others of their tenant that keep exceeding limits', FULL, async () => {
+  const { node } = await open();
+  const scripts = [
+    ['for (;;);', 'SKILL_CPU_EXCEEDED'],
+    ['await tools.next(0); for (;;);', 'SKILL_CPU_EXCEEDED'],
+    ['new Uint8Array(2 ** 30);', 'SKILL_HEAP_EXCEEDED'],
+    ['let n = 0; while (n < 10) n = await tools.next(n); return n;', 10],
+  ];
+  const outcomes = await times(24, (at) =>
+    node.runCode(scripts[at % 4][0], { tools, limits: { cpuMs: 200 } }),
+  );
+  expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => scripts[at % 4][1]));
+});

@@ -1,0 +1,343 @@
+/** How tenants share the hosts, the memory and the CPU of one node. */
+import { expect, it } from 'vitest';
+import {
+  kvActor,
+  processesOf,
+  SKILL_ACTOR,
+  skillActor,
+  skillPoolActor,
+  WorkflowLanes,
+} from '../../../actors/index.ts';
+import {
+  SimulatedLife,
+  type SimulatedSkill,
+  seededRandom,
+  simulatedHost,
+  simulatedProcesses,
+} from '../../../chaos/environment/index.ts';
+import { sleep } from '../../../contracts/index.ts';
+import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
+import { provideModule } from '../../../kernel/index.ts';
+import { WAIT } from '../../../sandbox/capabilities/call-table.ts';
+import { memoryKeyValue } from '../../../store/index.ts';
+import { settled, testCluster } from '../../../testing.ts';
+import { runRequest } from '../../support/sandbox.ts';
+
+provideModule(SKILL_ACTOR.url, { default: skillActor });
+
+const SLOTS = 4;
+const { skill } = runRequest('source');
+const contract = { resources: { ...DEFAULT_RESOURCES, cpuMs: 60_000 }, grants: {} };
+const tenantsOf = (count: number) => Array.from({ length: count }, (_, at) => `t${at}`);
+
+/** Starts a pool on virtual time. `codeOfHost` is called for each host, which may keep state. */
+function startPool(codeOfHost: () => SimulatedSkill, limits = { slotsPerThread: SLOTS }) {
+  const cluster = testCluster({ nodes: 1, seed: 1 });
+  const { system } = cluster.node('n-1');
+  const hosts = { started: 0 };
+  const main = (process) => {
+    hosts.started++;
+    simulatedHost(new Map([[skill.source, codeOfHost()]]))(process);
+  };
+  const owner = new SimulatedLife();
+  processesOf(
+    system,
+    simulatedProcesses({ time: cluster.time, random: seededRandom(1), owner, main }),
+  );
+  const kv = system.spawn(kvActor, memoryKeyValue(system.clock));
+  const args = {
+    kv,
+    warmHosts: 0,
+    capacity: {
+      cores: 2,
+      slotsPerThread: Infinity,
+      memoryBytes: Infinity,
+      hosts: Infinity,
+      ...limits,
+    },
+    policy: 'grants',
+  };
+  const pool = system.spawn(skillPoolActor, args);
+  const send = (tenant: string, more = {}, timeoutMs = 600_000) => {
+    const invocation = {
+      skill,
+      tenant,
+      ...contract,
+      input: null,
+      seed: '',
+      startWallMs: 0,
+      attempt: 1,
+      ...more,
+    };
+    return system.ask(pool, 'invoke', invocation, { timeoutMs });
+  };
+  const call = async (tenant: string, more = {}) => {
+    expect((await send(tenant, more)).value.result).toMatchObject({ ok: true });
+  };
+  const status = async () => (await system.ask(pool, 'counts')).value.hosts;
+  const finish = (work) => settled(cluster, Promise.all(work), { withinMs: 300_000 });
+  return {
+    cluster,
+    system,
+    hosts,
+    send,
+    call,
+    status,
+    finish,
+    lanes: new WorkflowLanes(system, pool, 1, SLOTS),
+  };
+}
+
+const shortCalls =
+  (): SimulatedSkill =>
+  (_input, { work }) =>
+    work(2).then(() => null);
+
+/** Keeps the number of inputs of each instance, and reports a missing one as a real host does. */
+const workflowHost = (replayMs: number) => (): SimulatedSkill => {
+  const inputsOf = new Map();
+  return async ({ activations }, { work }) => {
+    await work(activations[0].isReplay ? replayMs : 2);
+    return activations.map(({ instance, from, inputs }) => {
+      if (from > 0 && inputsOf.get(instance) !== from) return null;
+      inputsOf.set(instance, from + inputs.length);
+      return { commands: [], logs: [], status: '' };
+    });
+  };
+};
+
+/** Delivers four inputs with a pause after each, and returns how often the instance was lost. */
+async function runWorkflow({ lanes, system }, tenant: string, pauseMs: number) {
+  const session = lanes.open({ skill, tenant, contract });
+  let losses = 0;
+  for (let handled = 0, from = 0; handled < 4; ) {
+    const isReplay = from < handled;
+    const inputs = Array.from({ length: isReplay ? handled : 1 }, () => [0, '{}']);
+    const report = await session.activate({ from, inputs, isReplay });
+    expect(report.ok).toBe(true);
+    from = report.value ? from + inputs.length : 0;
+    if (!report.value) losses++;
+    if (from <= handled) continue;
+    handled = from;
+    await sleep(system.timers, pauseMs);
+  }
+  session.close();
+  return losses;
+}
+
+it.each([12, 50])('short workflows of %i tenants need one host for each tenant', async (count) => {
+  const pool = startPool(workflowHost(2));
+  const runs = tenantsOf(count).flatMap((tenant) =>
+    [1, 2, 3].map(() => runWorkflow(pool, tenant, 20)),
+  );
+  expect(new Set(await pool.finish(runs))).toEqual(new Set([0]));
+  expect(pool.hosts.started).toBe(count);
+});
+
+it.each([
+  ['short', 2],
+  ['longer than the minimum residency', 3_000],
+])(
+  'a workflow gets past a replay that is %s before its host is evicted',
+  async (_name, replayMs) => {
+    const pool = startPool(workflowHost(replayMs));
+    const losses = await pool.finish(
+      tenantsOf(12).map((tenant) => runWorkflow(pool, tenant, 1_000)),
+    );
+    // At worst, each input but the first finds a new host.
+    expect(Math.max(...losses)).toBeGreaterThan(0);
+    expect(Math.max(...losses)).toBeLessThanOrEqual(3);
+  },
+);
+
+it.each([
+  ['one caller', 1],
+  ['a backlog', 4],
+])('tenants with %s each take turns, with one host start for each turn', async (_name, callers) => {
+  const { system, hosts, call, finish } = startPool(
+    () =>
+      (_input, { work }) =>
+        work(50).then(() => null),
+  );
+  const { clock } = system;
+  const [forMs, sliceMs, tenants] = [20_000, 2_000, tenantsOf(12)];
+  const endMs = clock.monotonicMs() + forMs;
+  const served = new Map();
+  let longestMs = 0;
+  const keepCalling = async (tenant: string) => {
+    while (clock.monotonicMs() < endMs) {
+      const sinceMs = clock.monotonicMs();
+      await call(tenant);
+      longestMs = Math.max(longestMs, clock.monotonicMs() - sinceMs);
+      served.set(tenant, (served.get(tenant) ?? 0) + 1);
+    }
+  };
+  await finish(
+    tenants.flatMap((tenant) => Array.from({ length: callers }, () => keepCalling(tenant))),
+  );
+  // The overflow slot counts too, and each tenant needs a host for its last call.
+  expect(hosts.started).toBeLessThanOrEqual(((SLOTS + 1) * forMs) / sliceMs + tenants.length);
+  expect(longestMs).toBeLessThan((tenants.length / SLOTS) * sliceMs);
+  expect(Math.min(...served.values())).toBeGreaterThan(Math.max(...served.values()) / 2);
+});
+
+it('a slot that is no longer used is evicted before its minimum residency', async () => {
+  const { system, call, finish } = startPool(shortCalls);
+  const sinceMs = system.clock.monotonicMs();
+  await finish(tenantsOf(3 * SLOTS).map(call));
+  expect(system.clock.monotonicMs() - sinceMs).toBeLessThan(2_000);
+});
+
+it('a tenant without a slot evicts only one', async () => {
+  const { hosts, call, finish } = startPool(shortCalls);
+  const [first, ...others] = tenantsOf(SLOTS);
+  for (const tenant of [first, ...others, 'new', ...others]) await finish([call(tenant)]);
+  expect(hosts.started).toBe(SLOTS + 1);
+});
+
+const MIB = 2 ** 20;
+/** A simulated host counts as 64 MiB while it is idle, and as 128 MiB while it has a call. */
+const budgetOf = (mib: number) => ({ memoryBytes: mib * MIB });
+
+/** Each call computes for as many milliseconds as its input says. */
+function computingPool(limits = {}) {
+  const computing = { now: 0, most: 0 };
+  const code = async (input, { work }) => {
+    computing.most = Math.max(computing.most, ++computing.now);
+    await work(input ?? 2);
+    computing.now--;
+    return null;
+  };
+  return { ...startPool(() => code, limits), computing };
+}
+
+it('100 tenants with slow tools start one host each, which leaves only after ten idle minutes', async () => {
+  const pool = startPool(workflowHost(2), {});
+  const losses = await pool.finish(tenantsOf(100).map((each) => runWorkflow(pool, each, 3_000)));
+  expect(new Set(losses)).toEqual(new Set([0]));
+  expect(pool.hosts.started).toBe(100);
+  await pool.cluster.advance(9 * 60_000);
+  expect(await pool.status()).toMatchObject({ resident: 100, starts: 100, evictions: 0 });
+  await pool.cluster.advance(2 * 60_000);
+  expect(await pool.status()).toMatchObject({ resident: 0, evictions: 0, memoryBytes: 0 });
+});
+
+it('resident hosts do not all compute at once', async () => {
+  const { call, finish, computing } = computingPool();
+  await finish(tenantsOf(30).map((each) => call(each)));
+  await finish(tenantsOf(30).map((each) => call(each, { input: 20 })));
+  expect(computing.most).toBe(8);
+});
+
+it('what running calls may allocate stays within the memory budget', async () => {
+  const { call, finish, computing, status } = computingPool(budgetOf(512));
+  const reserved = await finish(
+    tenantsOf(20).map(async (each) => {
+      for (let count = 0; count < 3; count++) await call(each, { input: 50 });
+      return (await status()).reservedBytes;
+    }),
+  );
+  expect(Math.max(...reserved)).toBeLessThanOrEqual(512 * MIB);
+  expect(computing.most).toBeLessThanOrEqual(4);
+  expect((await status()).evictions).toBeGreaterThan(10);
+});
+
+it('a call whose limit exceeds the budget runs, although others keep arriving', async () => {
+  const { call, finish, cluster } = computingPool(budgetOf(512));
+  let isOver = false;
+  const others = tenantsOf(3).map(async (each) => {
+    while (!isOver) await call(each, { input: 20 });
+  });
+  await cluster.advance(1_000);
+  const resources = { ...contract.resources, memoryMiB: 1_024 };
+  const manifest = { ...skill.manifest, resources };
+  const large = call('large', { resources, skill: { ...skill, manifest } });
+  await settled(cluster, large, { withinMs: 10_000 });
+  isOver = true;
+  await finish(others);
+});
+
+it('the limit on processes bounds the hosts', async () => {
+  const { call, finish, status } = computingPool({ hosts: 3 });
+  await finish(tenantsOf(10).map((each) => call(each)));
+  expect(await status()).toMatchObject({ resident: 3, evictions: 7 });
+});
+
+it('tenants that call once do not displace one that calls often', async () => {
+  const { call, finish, hosts, cluster } = computingPool(budgetOf(512));
+  for (let count = 0; count < 20; count++) await finish([call('regular')]);
+  for (const tenant of tenantsOf(20)) {
+    await finish([call(tenant)]);
+    await cluster.advance(1_000);
+  }
+  await finish([call('regular')]);
+  expect(hosts.started).toBe(21);
+});
+
+it('calls that only wait give up their hosts, and continue in new ones', async () => {
+  const waiting = (_input, { call }) => call(WAIT, 20_000);
+  const { call, finish, system } = startPool(() => waiting, budgetOf(512));
+  const sinceMs = system.clock.monotonicMs();
+  const resources = { ...contract.resources, wallMs: 21_000 };
+  await finish(tenantsOf(20).map((each) => call(each, { resources })));
+  // Four hosts at a time would need 100 s.
+  expect(system.clock.monotonicMs() - sinceMs).toBeLessThan(30_000);
+});
+
+it('tenants get equal CPU time, whatever the length of their calls', async () => {
+  const { call, finish, system } = computingPool({ cores: 1 });
+  await finish(tenantsOf(8).map((each) => call(each, { lane: 'one' })));
+  const endMs = system.clock.monotonicMs() + 4_000;
+  const usedMs = await finish(
+    tenantsOf(8).map(async (tenant, at) => {
+      const input = at % 2 === 0 ? 10 : 80;
+      let sum = 0;
+      const caller = async () => {
+        for (; system.clock.monotonicMs() < endMs; sum += input)
+          await call(tenant, { input, lane: 'one' });
+      };
+      await Promise.all([caller(), caller()]);
+      return sum;
+    }),
+  );
+  expect(Math.min(...usedMs)).toBeGreaterThan(0.7 * Math.max(...usedMs));
+});
+
+it('a new tenant does not wait for the host starts of one with many workloads', async () => {
+  const { call, finish, hosts, cluster } = computingPool();
+  const flood = tenantsOf(40).map((lane) => call('many', { lane }));
+  await cluster.advance(1);
+  await finish([call('new')]);
+  expect(hosts.started).toBeLessThan(10);
+  await finish(flood);
+});
+
+it('a quiet tenant does not queue behind tenants that spin', async () => {
+  const { call, finish, cluster } = computingPool();
+  await finish([call('quiet')]);
+  const spinning = tenantsOf(10).flatMap((each) =>
+    [1, 2, 3].map(() => call(each, { input: 20_000 })),
+  );
+  await cluster.advance(5_000);
+  await settled(cluster, call('quiet'), { withinMs: 20 });
+  await finish(spinning);
+});
+
+it('a call leaves the queue when its caller has timed out', async () => {
+  const { send, finish, status, cluster, hosts } = computingPool({ slotsPerThread: 1 });
+  const answers = await finish(tenantsOf(100).map((each) => send(each, {}, 500)));
+  expect(answers.at(-1).error.code).toBe('ASK_TIMEOUT');
+  await cluster.advance(200);
+  expect(await status()).toMatchObject({ queuedCalls: 0 });
+  await cluster.advance(60_000);
+  expect(hosts.started).toBeLessThan(5);
+});
+
+it('the activation of a run that has ended leaves the queue', async () => {
+  const { lanes, finish, hosts } = startPool(workflowHost(2), { slotsPerThread: 1 });
+  const sessions = tenantsOf(20).map((tenant) => lanes.open({ skill, tenant, contract }));
+  const reports = sessions.map((each) => each.activate({ from: 0, inputs: [[0, '{}']] }));
+  for (const session of sessions.slice(1)) session.close();
+  expect((await finish(reports)).filter(({ ok }) => ok)).toHaveLength(1);
+  expect(hosts.started).toBe(1);
+});
