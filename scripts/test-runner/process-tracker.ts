@@ -9,7 +9,7 @@ interface ProcessInfo {
 }
 
 /** Returns nothing if the process has exited. */
-function readProc(pid: number | string, file: string): string {
+function readProc(pid: number, file: string): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch {
@@ -17,17 +17,21 @@ function readProc(pid: number | string, file: string): string {
   }
 }
 
-function liveProcesses(): readonly ProcessInfo[] {
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((pid) => {
-      const stat = readProc(pid, 'stat');
-      // The command's name comes before these fields, and may contain spaces. See proc_pid_stat(5).
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-      if (stat === '' || fields[0] === 'Z') return [];
-      return [{ pid: Number(pid), parent: Number(fields[1]), key: `${pid}@${fields[19]}` }];
-    });
+function liveProcess(pid: number): ProcessInfo | undefined {
+  const stat = readProc(pid, 'stat');
+  // The command's name comes before these fields, and may contain spaces. See proc_pid_stat(5).
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  if (stat === '' || fields[0] === 'Z') return undefined;
+  return { pid, parent: Number(fields[1]), key: `${pid}@${fields[19]}` };
 }
+
+const liveProcesses = (): readonly ProcessInfo[] =>
+  readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .flatMap((pid) => liveProcess(Number(pid)) ?? []);
+
+/** Identifies the process that has this ID now, if one has. */
+export const processKeyOf = (pid: number): string | undefined => liveProcess(pid)?.key;
 
 /**
  * A process is tracked if a poll has seen it below a tracked one, or if it has inherited the marker. Only one that has neither the

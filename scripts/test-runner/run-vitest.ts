@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { root } from '../run.ts';
-import { kill, ProcessTracker } from './process-tracker.ts';
+import { kill, ProcessTracker, processKeyOf } from './process-tracker.ts';
 import { RESULTS_FILE, type Results } from './results-reporter.ts';
 import {
   monotonicMs,
@@ -63,15 +63,15 @@ export async function runVitest(options: VitestOptions): Promise<VitestRun> {
   const lostWorkers: LostWorker[] = [];
   while (vitest.exitCode === null && vitest.signalCode === null && !signal.aborted) {
     await delay(POLL_MS);
-    // In this order, a worker that the poll misses has exited, and its status is final.
-    const workers = workersIn(folder);
-    const alive = processes.poll();
-    for (const pid of workers) {
+    processes.poll();
+    for (const pid of workersIn(folder)) {
+      // In this order, the status of a worker that has exited is final.
+      const processKey = processKeyOf(pid);
       const status = readStatus(folder, pid);
-      const reason = alive.includes(pid) ? killIfHung(status, graceMs) : crashOf(status);
-      if (reason === undefined) continue;
-      lostWorkers.push({ ...status, reason });
-      removeStatus(folder, pid);
+      const isAlive = processKey === status.processKey;
+      const reason = isAlive ? killIfHung(status, graceMs) : crashOf(status);
+      if (reason !== undefined) lostWorkers.push({ ...status, reason });
+      if (reason !== undefined || !isAlive) removeStatus(folder, pid);
     }
   }
   for (let poll = 0; poll < EXIT_POLLS && !signal.aborted && processes.scan().length > 0; poll++)

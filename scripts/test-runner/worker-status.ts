@@ -10,6 +10,8 @@ export const STATUS_FOLDER = 'SKEIN_TEST_STATUS';
 
 export interface WorkerStatus {
   readonly pid: number;
+  /** Tells the worker from a later process with the same ID. See `processKeyOf`. */
+  readonly processKey: string;
   /** The test file, relative to the checkout. */
   readonly file: string;
   /** The full name of the running test. Absent while the file loads and during the hooks of a suite. */

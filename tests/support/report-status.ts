@@ -2,6 +2,7 @@
 import { relative } from 'node:path';
 import { beforeEach, expect } from 'vitest';
 import { root } from '../../scripts/run.ts';
+import { processKeyOf } from '../../scripts/test-runner/process-tracker.ts';
 import { tierOf } from '../../scripts/test-runner/tiers.ts';
 import {
   monotonicMs,
@@ -14,6 +15,7 @@ const OUTSIDE_TESTS_MS = { gate: 240_000, full: 600_000, nightly: 4_000_000 };
 
 const folder = process.env[STATUS_FOLDER];
 const file = relative(root, expect.getState().testPath);
+const processKey = processKeyOf(process.pid);
 const running = new Set();
 
 /** Of concurrent tests, the one that started last is reported. */
@@ -21,6 +23,7 @@ function report() {
   const task = [...running].at(-1);
   writeStatus(folder, {
     pid: process.pid,
+    processKey,
     file,
     test: task?.fullTestName,
     timeoutMs: task?.timeout || OUTSIDE_TESTS_MS[tierOf(file)],

@@ -43,6 +43,10 @@ describe('a run with misbehaving tests', () => {
     expect(summary).toMatch(/crashes\.test\.ts: kills its worker\n +Its worker exited/);
   });
 
+  it('neither kills nor reports a process that has the ID of an earlier worker', () => {
+    expect(summary).not.toMatch(/(passed|reuses-pid)\.test\.ts: /);
+  });
+
   it('shows why a hook failed', () => {
     expect(summary).toMatch(
       /setup-fails\.test\.ts: while loading, or in a hook\n.*the server did not start/,
@@ -55,7 +59,7 @@ describe('a run with misbehaving tests', () => {
   });
 
   it('runs the other files, and lists the skipped tests and the slowest files', () => {
-    expect(summary).toMatch(/^all +2 passed +4 failed +2 skipped/m);
+    expect(summary).toMatch(/^all +3 passed +4 failed +2 skipped/m);
     expect(summary).toMatch(/^skipped:\n(.*\n)?.*fails\.test\.ts: a suite > needs a program/);
     expect(summary).toMatch(/^slowest files:\n(.*\n)* +[\d.]+ s .*leaks\.test\.ts/m);
   });
