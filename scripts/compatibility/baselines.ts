@@ -5,7 +5,7 @@ import type { Surface } from './surface.ts';
 import type { TypeGraph } from './type-graph.ts';
 
 /** The commits that the compatibility promise covers, oldest first. */
-export const RELEASES = ['10e3ca1', '7ea7b46b', '028dcbf6'] as const;
+export const RELEASES = ['10e3ca1', '7ea7b46b', '028dcbf6', '60d2dff7'] as const;
 
 export interface Baseline extends Surface {
   readonly types: TypeGraph;

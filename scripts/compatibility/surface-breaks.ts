@@ -26,8 +26,9 @@ export const GUARDS: Readonly<Record<keyof Surface, Guard>> = {
     const ofFlags = Object.values(now.commands).flatMap(({ flags }) =>
       Object.values(flags).map(({ variable }) => variable),
     );
-    const known = new Set([...now.names.variables, ...ofFlags, ...now.names.metrics]);
-    return [...before.names.variables, ...before.names.metrics]
+    const known = new Set([...Object.values(now.names).flat(), ...ofFlags]);
+    return Object.values(before.names)
+      .flat()
       .filter((name) => !known.has(name))
       .map((name) => `${name} was removed`);
   },

@@ -22,7 +22,12 @@ export interface Surface {
   /** The JSON Schema of each kind of file that users write. */
   readonly files: Readonly<Record<string, Schema>>;
   readonly errors: Readonly<Record<string, ErrorFacts>>;
-  readonly names: { readonly variables: readonly string[]; readonly metrics: readonly string[] };
+  readonly names: {
+    readonly variables: readonly string[];
+    readonly metrics: readonly string[];
+    /** The names of Prometheus alerts and recording rules. Absent in baselines before 60d2dff7. */
+    readonly rules?: readonly string[];
+  };
 }
 
 /** The constants that hold the schemas of files. */
@@ -107,6 +112,13 @@ async function openApiOf(checkout: Checkout): Promise<Contract | undefined> {
   return openApi?.('0.0.0', operationsWith?.(extensions));
 }
 
+async function ruleNamesOf(checkout: Checkout): Promise<readonly string[]> {
+  const generate = await checkout.definitionOf<(options: object) => string>('prometheusRules');
+  const targets = await checkout.definitionOf<object>('DEFAULT_TARGETS');
+  const files = [false, true].map((legacyNames) => generate?.({ ...targets, legacyNames }));
+  return [...new Set(files.join('\n').match(/(?<=- (?:alert|record): )\S+/g))].sort();
+}
+
 export async function readSurface(root: string): Promise<Surface> {
   const checkout = new Checkout(root);
   const buildProgram = await checkout.definitionOf<() => Promise<Command>>('buildProgram');
@@ -129,6 +141,7 @@ export async function readSurface(root: string): Promise<Surface> {
       // The variables of flags are pinned with their flags. This also finds those that code reads itself.
       variables: checkout.matches(/\b(SKEIN_[A-Z][A-Z_]*)/g),
       metrics: checkout.matches(/\b(skein_[a-z_]+)/g, /(node-metrics|metric-table)\.ts$/),
+      rules: await ruleNamesOf(checkout),
     },
   };
 }

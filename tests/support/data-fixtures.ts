@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { unzipSync } from 'fflate';
 import { expect, onTestFinished, vi } from 'vitest';
+import { type NodePorts, realNode } from '../../runtime/node-ports.ts';
 import type { Answer } from '../../scripts/data-fixtures/release.ts';
 
 export type { Answer };
@@ -47,6 +48,13 @@ export function unpack(format: number, kind: 'node' | 'group' | 'failover'): Fix
   const folder = unzip(`${name}.zip`);
   const expected = JSON.parse(fs.readFileSync(`${name}.json`, 'utf8'));
   return { format, folder, dataDir: join(folder, 'data'), expected };
+}
+
+/** Returns real ports whose wall clock now shows `wallMs`, so that a test does not depend on today's date. */
+export function portsAt(wallMs: number): NodePorts {
+  const { clock } = realNode;
+  const offsetMs = wallMs - clock.wallMs();
+  return { ...realNode, clock: { ...clock, wallMs: () => clock.wallMs() + offsetMs } };
 }
 
 /** The SHA-256 of every file below `folder`, by its relative path. */

@@ -24,6 +24,7 @@ write(`${RELEASES[0]}/package.json`, '{ "type": "module" }');
 for (const file of ['tsconfig.json', 'biome.json']) write(`${RELEASES[0]}/${file}`, '{}');
 mkdirSync(join(project, 'node_modules'));
 symlinkSync(ROOT, join(project, 'node_modules/skein'));
+symlinkSync(join(ROOT, 'node_modules/zod'), join(project, 'node_modules/zod'));
 const programs = RELEASES.flatMap((release) =>
   Object.entries(readBaseline(release).examples)
     .map(([file, text]) => write(`${release}/examples/${file}`, text))

@@ -6,7 +6,6 @@ import { defineVirtualActor } from '../../../cluster/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { defineActor } from '../../../kernel/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
-import { realNode } from '../../../runtime/node-ports.ts';
 import {
   type Alarm,
   alarmDefinition,
@@ -22,7 +21,7 @@ import {
 } from '../../../scripts/data-fixtures/versioned-actors.ts';
 import { packageOf } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
-import { unzip } from '../../support/data-fixtures.ts';
+import { portsAt, unzip } from '../../support/data-fixtures.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -32,13 +31,9 @@ const trusted = defineVirtualActor(alarmDefinition);
 const SLOW = { timeout: 240_000 };
 type Mode = 'standalone' | 'cluster';
 
-/** Starts a node whose wall clock shows `wallMs`, so that the test does not depend on today's date. */
 async function startAt(wallMs: number, dataDir: string, mode: Mode): Promise<SkeinNode> {
-  const { clock } = realNode;
-  const offsetMs = wallMs - clock.wallMs();
-  const ports = { ...realNode, clock: { ...clock, wallMs: () => clock.wallMs() + offsetMs } };
   const cluster = mode === 'cluster' ? { cluster: { name: 'shop' } } : {};
-  const node = valueIn(await startNode({ dataDir, threads: 1, ...cluster }, ports));
+  const node = valueIn(await startNode({ dataDir, threads: 1, ...cluster }, portsAt(wallMs)));
   onTestFinished(() => node.close());
   valueIn(await node.virtual.register(trusted));
   return node;
@@ -100,7 +95,7 @@ async function expectWhole(fixture: string, mode: Mode): Promise<void> {
     );
   }
   // A release without receipts rejected the idempotency key, and stored nothing for this actor.
-  expect(hasReceipts).toBe(fixture.startsWith('028dcbf6'));
+  expect(hasReceipts).toBe(!/^(10e3ca14|7ea7b46b)/.test(fixture));
   if (!hasReceipts) return;
   const once = { skill: 'alarm', key: 'once', type: 'note', timeoutMs: 60_000 };
   const ask = (payload: string, idempotencyKey: string) =>
@@ -112,13 +107,17 @@ async function expectWhole(fixture: string, mode: Mode): Promise<void> {
   expect(valueIn(await ask('paid', 'order-18'))).toBe(2);
 }
 
-describe.each(['10e3ca14', '7ea7b46b', '028dcbf6'])('the actors that %s stored', SLOW, (commit) => {
-  it('open whole on a single node, and their reminders fire', () =>
-    expectWhole(`${commit}-standalone`, 'standalone'));
-  withNats.it('open whole in a cluster, and their reminders fire', FULL, () =>
-    expectWhole(`${commit}-cluster`, 'cluster'),
-  );
-});
+describe.each(['10e3ca14', '7ea7b46b', '028dcbf6', '60d2dff7'])(
+  'the actors that %s stored',
+  SLOW,
+  (commit) => {
+    it('open whole on a single node, and their reminders fire', () =>
+      expectWhole(`${commit}-standalone`, 'standalone'));
+    withNats.it('open whole in a cluster, and their reminders fire', FULL, () =>
+      expectWhole(`${commit}-cluster`, 'cluster'),
+    );
+  },
+);
 
 withNats.it(
   'the actors of an older single node open whole when its first start is in a cluster',

@@ -55,12 +55,17 @@ async function helloHashOf(node: SkeinNode, run: RunId): Promise<string | undefi
   return used.findLast((skill) => skill?.manifest.name === 'hello')?.contentHash;
 }
 
+/** The hash of the `hello` that each release shipped. */
+const HELLO_HASHES = {
+  '7ea7b46b.zip': 'c2cfd88d561669474a3be5e85e3a2230fbfedc786786ddd97b5a489f912bf036',
+  '60d2dff7.zip': 'ee71864a34f4b240f8855a838dca86a34f3b80da98a863dd4158bcf9609c6017',
+};
+
 describe.each(readdirSync(FIXTURES))('after an upgrade from %s', (fixture) => {
   it('a suspended run resumes with its own built-in skills, and replays', async () => {
     const { node, runId } = await upgrade(fixture);
     await finish(node, runId);
-    expect(await helloHashOf(node, runId)).toMatch(/^\w{64}$/);
-    expect(await helloHashOf(node, runId)).not.toBe(helloOf(node)?.contentHash);
+    expect(await helloHashOf(node, runId)).toBe(HELLO_HASHES[fixture]);
 
     const recording = await recordingOf(node, runId);
     const sandbox = valueIn(

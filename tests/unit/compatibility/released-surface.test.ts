@@ -15,12 +15,16 @@ describe.each(RELEASES)('release %s', (release) => {
   });
 });
 
-it.each(['7ea7b46b', '028dcbf6'])('pins all 49 HTTP operations of %s', (release) => {
+it.each([
+  [49, '7ea7b46b'],
+  [49, '028dcbf6'],
+  [82, '60d2dff7'],
+])('pins all %i HTTP operations of %s', (count, release) => {
   const methods = Object.values(readBaseline(release).http.paths).flatMap(Object.keys);
-  expect(methods).toHaveLength(49);
+  expect(methods).toHaveLength(count);
 });
 
-// The baselines lack these, because the OpenAPI documents of those releases did not describe them.
+// The earlier baselines lack these, because the OpenAPI documents of those releases did not describe them.
 it.each([
   ['post', '/mcp'],
   ['post', '/v1/peer'],
@@ -35,7 +39,7 @@ it('fails when a baseline is missing', () => {
 });
 
 describe('a planted break is found', () => {
-  const baseline = readBaseline('7ea7b46b');
+  const baseline = readBaseline('60d2dff7');
   /** Replaces the value at a path of a copy of today's surface; undefined removes it. */
   function breaksAfter(guard: keyof Surface, path: readonly (string | number)[], value?: unknown) {
     const part = JSON.parse(JSON.stringify(now[guard]));
@@ -69,6 +73,8 @@ describe('a planted break is found', () => {
     ['HALTED was removed', 'errors', ['HALTED'], undefined],
     ['PLAN_INVALID: exitCode was 2', 'errors', ['PLAN_INVALID', 'exitCode'], 1],
     ['skein_runs_total was removed', 'names', ['metrics'], []],
+    ['SkeinSlotWaitHigh was removed', 'names', ['rules'], []],
+    ['SkeinCallsWait was removed', 'names', ['rules'], []],
     ['SKEIN_SECRET_ was removed', 'names', ['variables'], []],
   ])('%s', (expected, guard, path, value) => {
     expect(breaksAfter(guard, path, value)).toContainEqual(expect.stringContaining(expected));
@@ -78,7 +84,8 @@ describe('a planted break is found', () => {
     for (const [path, methods] of Object.entries(baseline.http.paths))
       for (const method of Object.keys(methods)) {
         const paths = { ...now.http.paths, [path]: {} };
-        const breaks = GUARDS.http(baseline, { ...now, http: { ...now.http, paths } });
+        const before = { ...baseline, http: { ...baseline.http, paths: { [path]: methods } } };
+        const breaks = GUARDS.http(before, { ...now, http: { ...now.http, paths } });
         expect(breaks).toContain(`${method.toUpperCase()} ${path} was removed`);
       }
   });

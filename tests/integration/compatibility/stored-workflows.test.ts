@@ -1,0 +1,84 @@
+/** Finishes the workflow runs that a release left open. scripts/data-fixtures/workflows.ts wrote the fixtures. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { startNode } from '../../../start.ts';
+import { portsAt, unzip } from '../../support/data-fixtures.ts';
+import { FULL } from '../../support/tiers.ts';
+import { withNats } from '../../support/with-nats.ts';
+
+const FIXTURES = join(import.meta.dirname, '../../fixtures/workflows');
+/** Every timer of the fixtures is due by then, and their callback has not expired. */
+const LATER_MS = 2 * 3_600_000;
+
+async function expectToFinish(fixture: string, options: object = {}): Promise<void> {
+  const dataDir = join(unzip(join(FIXTURES, `${fixture}.zip`)), 'data');
+  const { endedAtMs, runs, states, callbackUrl } = JSON.parse(
+    fs.readFileSync(join(FIXTURES, `${fixture}.json`), 'utf8'),
+  );
+  const notes: string[] = [];
+  const tools = {
+    note: (text) => {
+      notes.push(text);
+      return text;
+    },
+    flaky: (input, { attempt }) => [input, attempt],
+    slow: { effects: 'idempotent', run: (_, { tenant }) => tenant },
+  };
+  const node = valueIn(
+    await startNode({ dataDir, threads: 1, tools, ...options }, portsAt(endedAtMs + LATER_MS)),
+  );
+  onTestFinished(() => node.close());
+  const resultOf = async (runId: string) => {
+    const outcome = valueIn(await node.runs.follow(runId));
+    return outcome.continuedAs ? resultOf(outcome.continuedAs) : valueIn(outcome);
+  };
+  const resultsOf = async (names: string[]) =>
+    Object.fromEntries(
+      await Promise.all(names.map(async (name) => [name, await resultOf(runs[name])])),
+    );
+
+  const unprompted = {
+    sleeping: ['sleeping', 'awake'],
+    parent: [
+      ['left', 'awake'],
+      ['right', 'awake'],
+    ],
+    continued: ['round', 'round', 'last'],
+    finished: 'finished',
+    rated: 'rated',
+    debounced: 'debounced',
+    retrying: ['retrying', 2],
+    code: expect.objectContaining({ value: ['code', 'south'] }),
+  };
+  expect(await resultsOf(Object.keys(unprompted))).toEqual(unprompted);
+  // No recorded call is repeated, and the queued run still waits for the admitted one.
+  expect(notes.splice(0).sort()).toEqual(['awake', 'awake', 'awake', 'debounced', 'rated']);
+
+  valueIn(await node.runs.completeCallback(callbackUrl, { isPaid: true }));
+  for (const name of ['signalled', 'admitted', 'queued', 'counting'])
+    valueIn(await node.runs.signal(runs[name], 'go', { by: 'test', value: 'now' }));
+  const prompted = {
+    signalled: ['signalled', 'now'],
+    callback: { isPaid: true },
+    admitted: ['admitted', 'now'],
+    queued: ['queued', 'now'],
+    counting: [2, 'now', 5],
+  };
+  expect(await resultsOf(Object.keys(prompted))).toEqual(prompted);
+  expect(notes).toEqual(['queued']);
+
+  const listed = valueIn(await node.query({ kind: 'runs', limit: 100 })).map(({ runId }) => runId);
+  expect(listed).toEqual(expect.arrayContaining(Object.keys(states)));
+  // The only new run is the last continuation.
+  expect(listed).toHaveLength(Object.keys(states).length + 1);
+}
+
+describe.each(['60d2dff7'])('the runs that %s left open finish', { timeout: 240_000 }, (commit) => {
+  it('on a node that was stopped', () => expectToFinish(`${commit}-standalone`));
+  it('on a node that was killed', FULL, () => expectToFinish(`${commit}-killed`));
+  withNats.it('in a cluster', FULL, () =>
+    expectToFinish(`${commit}-cluster`, { cluster: { name: 'shop' } }),
+  );
+});
