@@ -3,9 +3,9 @@
  * Skein with their baselines.
  *
  *     --json       prints JSON lines instead of a table
- *     --rounds=N   sets the number of rounds (default 5)
+ *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling`)
  *     --only=A,B   measures only Skein and these baselines
- *     --packed     measures the `runs` suite on the packed package, installed outside the checkout
+ *     --packed     measures `runs` and `scheduling` on the packed package, installed outside the checkout
  *     --smoke      checks that the benchmarks work, with one round and shorter loads
  *     --record     saves the results in bench/recorded.json
  *     --gate       fails if a ratio has fallen below 0.7 of the recorded one, or if none was compared
@@ -48,6 +48,7 @@ const FOLDERS = [
   'sandbox',
   'policy',
   'runs',
+  'scheduling',
   'actors',
   'api',
   'agents',
@@ -116,7 +117,7 @@ function installBaselines(): void {
   if (status !== 0) printStatus('The installation failed. Missing baselines will be skipped.');
 }
 
-const isPacked = (file: string): boolean => options.packed && file.startsWith('runs/');
+const isPacked = (file: string): boolean => options.packed && /^(runs|scheduling)\//.test(file);
 
 /** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
@@ -143,11 +144,12 @@ async function measure(file: string): Promise<{ lines: readonly Line[]; isComple
 }
 
 const files = chosenFiles();
-// The `sandbox` suite downloads its own baseline.
-if (files.some((file) => file.includes('/') && !file.startsWith('sandbox/'))) installBaselines();
+// The `sandbox` suite downloads its own baseline, and `scheduling` compares Skein with itself.
+if (files.some((file) => file.includes('/') && !/^(sandbox|scheduling)\//.test(file)))
+  installBaselines();
 if (options.packed) {
   if (!files.some(isPacked))
-    refuse('--packed applies only to the suite `runs`. Name it, or no suite.');
+    refuse('--packed applies only to the suites `runs` and `scheduling`. Name one, or no suite.');
   printStatus('Packing and installing Skein ...');
   process.env.BENCH_SKEIN = installPacked(root);
 }

@@ -30,9 +30,14 @@ export interface Benchmark {
    * first.
    */
   readonly isSeries?: boolean;
+  /** The number of rounds without `--rounds`. Defaults to 5. */
+  readonly rounds?: number;
+  /** Whether each contestant is announced, and its stderr is shown while it runs. */
+  readonly showsProgress?: boolean;
 }
 
-type Results = Readonly<Record<string, Measured>>;
+/** A contestant's results by metric. A baseline may leave metrics out. */
+export type Results = Readonly<Record<string, Measured>>;
 
 /** Several metrics that one process of each contestant measures together. */
 export interface Session extends Omit<Benchmark, 'metric' | 'unit' | 'contestants'> {
@@ -79,7 +84,7 @@ export async function contest(
       contestant: { type: 'string' },
       metric: { type: 'string' },
       once: { type: 'boolean', default: false },
-      rounds: { type: 'string', default: String(ROUNDS) },
+      rounds: { type: 'string' },
       only: { type: 'string' },
     },
   });
@@ -96,7 +101,10 @@ export async function contest(
     return runContestant(session.contestants[contestant ?? own]);
   }
   for (const session of sessions) {
-    runRounds(file, session, { rounds: Number(values.rounds), only: values.only?.split(',') });
+    runRounds(file, session, {
+      rounds: Number(values.rounds ?? session.rounds ?? ROUNDS),
+      only: values.only?.split(','),
+    });
   }
 }
 
@@ -127,6 +135,7 @@ function runRounds(
 ): void {
   const [own = '', ...names] = Object.keys(session.contestants);
   const running = new Set([own, ...names.filter((name) => only?.includes(name) ?? true)]);
+  const entered = running.size;
   const found = new Map<string, Results[]>();
   for (let round = 0; round < rounds; round++) {
     for (const name of running) {
@@ -135,8 +144,8 @@ function runRounds(
       else running.delete(name);
     }
   }
-  if (!running.has(own)) process.exitCode = 1;
   const { suite, units, isSeries = false } = session;
+  if (!running.has(own) || (isSeries && running.size < entered)) process.exitCode = 1;
   const print = (pair: Pair): boolean => process.stdout.write(`${JSON.stringify(lineOf(pair))}\n`);
   for (const [metric, unit] of Object.entries(units)) {
     const of = (name: string): readonly Measured[] =>
@@ -147,7 +156,7 @@ function runRounds(
         print({ suite, metric: point, unit, own: of(name), baseline: own, other: of(own) });
       }
     } else if (running.has(own)) {
-      for (const baseline of names.filter((name) => running.has(name)))
+      for (const baseline of names.filter((name) => running.has(name) && of(name).length > 0))
         print({ suite, metric, unit, own: of(own), baseline, other: of(baseline) });
     }
   }
@@ -171,8 +180,10 @@ function runChild(file: string, session: Session, name: string): Results | undef
   const [program = '', ...args] = session.offline?.includes(name)
     ? offline(name, command)
     : command;
+  if (session.showsProgress) process.stderr.write(`  ${name}\n`);
   const { status, stdout, stderr } = spawnSync(program, args, {
     encoding: 'utf8',
+    stdio: ['pipe', 'pipe', session.showsProgress ? 'inherit' : 'pipe'],
     timeout: limitMs,
     killSignal: 'SIGKILL',
   });
@@ -184,6 +195,6 @@ function runChild(file: string, session: Session, name: string): Results | undef
       : status === null
         ? `timed out after ${limitMs / 1_000} s`
         : 'failed';
-  process.stderr.write(`${metric}: ${name} ${why}\n${stderr.slice(0, 2_000)}`);
+  process.stderr.write(`${metric}: ${name} ${why}\n${stderr?.slice(0, 2_000) ?? ''}`);
   return undefined;
 }

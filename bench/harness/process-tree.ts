@@ -39,3 +39,10 @@ export const processTreePssKiB = (root: number = process.pid): number =>
     (sum, { pid }) => sum + Number(/^Pss:\s+(\d+)/m.exec(readOf(pid, 'smaps_rollup'))?.[1] ?? 0),
     0,
   );
+
+/** Returns the children of this process whose command line contains `text`. */
+export const childrenWith = (text: string): readonly number[] =>
+  readdirSync('/proc/self/task')
+    .flatMap((thread) => readOf('self', `task/${thread}/children`).match(/\d+/g) ?? [])
+    .filter((pid) => readOf(pid, 'cmdline').includes(text))
+    .map(Number);

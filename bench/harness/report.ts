@@ -11,6 +11,8 @@ const FOLDER = 'docs/internals';
 /** What each suite measures, in the order of the page. */
 const SUITES: Readonly<Record<string, string>> = {
   runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. The rows "reused context" call a copy of `hello` that sets `reuseContext`. No baseline has a sandbox.',
+  scheduling:
+    'Many workflow types and tenants on one node with default settings, by default in one round. A run calls a function of the program three times, and a failed run fails the benchmark. Before throughput is measured, each type or tenant runs once, and the load runs for 10 s. Host memory includes the spare hosts. The quiet tenant runs one script at a time. Its neighbour keeps 600 runs in flight (flood), starts 520 children at once that each wait a second for a tool (fan-out), or keeps 8 endless loops in flight (spin).',
   actors:
     "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. Both systems are warmed up for 19 s on one node, and for 44 s on three. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
