@@ -79,6 +79,23 @@ export const lazyImports = {
 };
 
 /**
+ * Makes every Node module lazy, for a sandbox host. A host runs without Node's snapshot, so it compiles
+ * each module that it loads, and an `import` also loads what the module's getters return.
+ * @type {import('esbuild').Plugin}
+ */
+export const lazyBuiltins = {
+  name: 'lazy-builtins',
+  setup: ({ onLoad, onResolve }) => {
+    onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'lazy' }));
+    onResolve({ filter: /^lazy-namespace$/ }, ({ path }) => ({ path, namespace: 'lazy-helper' }));
+    onLoad({ filter: /./, namespace: 'lazy-helper' }, () => ({ contents: LAZY_NAMESPACE }));
+    onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+      contents: `module.exports = require('lazy-namespace').lazyNamespace(() => process.getBuiltinModule('${path}'));`,
+    }));
+  },
+};
+
+/**
  * Returns the options of the builds that write the lazily loaded packages.
  * @param {string} root
  * @param {string} dist

@@ -16,10 +16,8 @@ export interface HostFile {
 
 const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/local/lib', '/nix/store'];
 const LINKER_CACHE = '/etc/ld.so.cache';
-/**
- * The folders that `host-main` imports from. `chunks` holds the shared code of the built package.
- */
-const HOST_FOLDERS = ['sandbox', 'host', 'chunks'];
+/** The folders that `host-main` imports from. */
+const HOST_FOLDERS = ['sandbox', 'host'];
 /** The packages that `host-main` loads. `node-gyp-build` locates the isolated-vm addon. */
 export const HOST_PACKAGES = ['isolated-vm', 'typebox', 'node-gyp-build'];
 
