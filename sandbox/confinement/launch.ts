@@ -22,6 +22,7 @@ import { dataLimitBytes } from '../hosts/host-limits.ts';
 import type { ReadyFrame } from '../protocol/frames.ts';
 import type { Tier } from '../settings.ts';
 import { type Confinement, confinementArgs, NO_CONFINEMENT, nodeFlagsFor } from './confinement.ts';
+import { COMPACT_HEAP, FAST_HEAP } from './heap-settings.ts';
 import { hostFiles } from './host-files.ts';
 import type { LaunchTools } from './launch-tools.ts';
 
@@ -29,8 +30,6 @@ import type { LaunchTools } from './launch-tools.ts';
 const ISOLATED_VM_MIN = '7.0.1';
 /** The `nice` value of a host process and its session. */
 export const HOST_PRIORITY = 10;
-/** The size of each isolate's young generation, enough for the garbage of about a dozen runs. */
-const YOUNG_MIB = 8;
 /** WebAssembly pages per MiB, used to cap each WebAssembly memory at the host's memory class. */
 const PAGES_PER_MIB = 16;
 /** Node 24 has no network scope in its permission model, and refuses the flag. */
@@ -51,21 +50,21 @@ export interface LaunchOptions {
    * Disables V8's JIT compilers, which is slower but removes a common source of sandbox escapes.
    */
   readonly isJitless?: boolean;
+  /** Collects garbage early, which suits the many resident hosts of workflows. */
+  readonly isCompact?: boolean;
   /** The host's entry point. Defaults to this installation's `host-main`. */
   readonly hostMain?: string;
 }
 
 export function launchSpec(options: LaunchOptions): ProcessSpec {
   const { tools, memoryClassMiB, confinement = NO_CONFINEMENT, isJitless = false } = options;
+  const heap = options.isCompact ? COMPACT_HEAP : FAST_HEAP;
   const [file = '', ...args] = [
     ...wrapperArgs(options),
     options.node ?? process.execPath,
     ...nodeFlagsFor(confinement),
     '--no-node-snapshot',
-    // With this size, an isolate is discarded before the garbage collector has to scan its
-    // contexts.
-    `--max-semi-space-size=${YOUNG_MIB}`,
-    `--min-semi-space-size=${YOUNG_MIB}`,
+    ...heap.flags,
     ...(isJitless ? ['--jitless'] : [`--wasm-max-mem-pages=${memoryClassMiB * PAGES_PER_MIB}`]),
     '--permission',
     '--allow-addons',
@@ -75,7 +74,7 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     options.hostMain ?? mainFile('host-main'),
     ...(tools.prlimit ? [String(dataLimitBytes(memoryClassMiB))] : []),
   ];
-  return { file, args, env: HOST_ENVIRONMENT, isGroup: true };
+  return { file, args, env: { ...HOST_ENVIRONMENT, ...heap.env }, isGroup: true };
 }
 
 /**
@@ -95,8 +94,8 @@ export function plainSpec({ tools, memoryClassMiB, node }: LaunchOptions): Proce
 }
 
 /**
- * A host's entire environment. The time zone and locale are fixed so that all hosts compute the
- * same results.
+ * A host's entire environment, apart from its heap settings. The time zone and locale are fixed so
+ * that all hosts compute the same results.
  */
 export const HOST_ENVIRONMENT = { TZ: 'UTC', LC_ALL: 'en_US.UTF-8' } as const;
 

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { type Confinement, confinementsOf } from '../../../sandbox/confinement/confinement.ts';
+import { COMPACT_HEAP, FAST_HEAP } from '../../../sandbox/confinement/heap-settings.ts';
 import { launchSpec, unfitReason, wrapperArgs } from '../../../sandbox/confinement/launch.ts';
 import { findLaunchTools } from '../../../sandbox/confinement/launch-tools.ts';
 import { dataLimitBytes, memoryClassOf } from '../../../sandbox/hosts/host-limits.ts';
@@ -16,6 +17,17 @@ describe('the command line', () => {
       /^\S+setpriv --pdeathsig KILL \S+prlimit --core=0 --data=\d+ \S+nice -n 10 \/node --no-node-snapshot --max-semi-space-size=8 --min-semi-space-size=8 --wasm-max-mem-pages=\d+ --permission --allow-addons --allow-fs-read=\* (--allow-net )?--no-warnings \S+host-main\.ts \d+$/,
     );
     expect(env).toEqual({ TZ: 'UTC', LC_ALL: 'en_US.UTF-8' });
+  });
+
+  test('of a compact host differs only in its heap settings', () => {
+    const options = { tools: findLaunchTools(() => true), memoryClassMiB: 256 };
+    const [fast, compact] = [launchSpec(options), launchSpec({ ...options, isCompact: true })];
+    const at = fast.args.indexOf(FAST_HEAP.flags[0]);
+    expect(compact).toEqual({
+      ...fast,
+      args: fast.args.toSpliced(at, FAST_HEAP.flags.length, ...COMPACT_HEAP.flags),
+      env: { ...fast.env, MALLOC_ARENA_MAX: '1' },
+    });
   });
 
   test('is plain node if no tool is installed', () => {
