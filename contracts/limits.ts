@@ -194,9 +194,13 @@ export const LIMITS = {
   /** The examples of one evolution, and the size of their file. */
   examples: 100_000,
   examplesBytes: 256 * MIB,
-  /** A waiting run costs about 200 KiB. Its computation is limited separately, by slots. */
+  /** Runs that execute code or write events at the same time. A run that waits for a call does not count. */
   concurrentRuns: 500,
-  /** The total in-memory size of the inputs of active runs. */
+  /** Runs in memory, including those that wait for a call. */
+  activeRuns: 20_000,
+  /** Runs that wait for their turn. One tenant may use half. */
+  queuedRuns: 200_000,
+  /** The total in-memory size of the requests whose runs have not started or been queued yet. */
   givenBytes: 512 * MIB,
   /** Signals to one run that no step has consumed yet. */
   untakenSignals: 100,

@@ -459,8 +459,9 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
     const isBegun = (await statusOf({ runId, atMs }, node)) !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
-    // Throwing makes the reminder fire again. A mismatch can last, so the operator must see it.
-    if (error?.retryable && error.code !== 'POLICY_MISMATCH') throw new SkeinException(error);
+    // Throwing makes the reminder fire again. A mismatch or a quota can last, so the operator must see it.
+    const mayLast = error?.code === 'POLICY_MISMATCH' || error?.code === 'QUOTA_EXCEEDED';
+    if (error?.retryable && !mayLast) throw new SkeinException(error);
     stored.error = error?.message ?? null;
     if (!error) stored.last = { runId, atMs };
     return error;
@@ -492,7 +493,8 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
       show: (stored) => stored,
       run: async (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule) await begin(stored, schedule, ctx.clock.wallMs(), ctx.key);
+        const error = schedule && (await begin(stored, schedule, ctx.clock.wallMs(), ctx.key));
+        if (error?.code === 'QUOTA_EXCEEDED') throw new SkeinException(error);
         return stored;
       },
       pause: (stored) => {

@@ -43,6 +43,7 @@ import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
+import { poolCounts } from './observability/node-activity.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
@@ -403,6 +404,15 @@ export class NodeParts {
       resumes: options.resumesRuns ?? true,
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
       ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
+      waitingCalls: async () => (await poolCounts(system, this.services.pool))?.waiting ?? 0,
+      quotas: {
+        of: (tenant) => {
+          const limits = effects.tenants.of(tenant);
+          return limits.ok ? limits.value : {};
+        },
+        acquire: (tenant) => this.config.acquire(tenant),
+        search: (filter) => this.#node.query({ kind: 'runs', ...filter }),
+      },
     });
   }
 

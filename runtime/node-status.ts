@@ -111,6 +111,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     skills: base.opened.skills.registry.list().length,
     actors: system.actorCount,
     activeRuns: gate.active,
+    queuedRuns: { count: parts.runs.queued, longestMs: parts.runs.queuedForMs },
     work: gate.work,
     readiness: readinessOf(parts),
     halts: services.halts.status(),

@@ -322,6 +322,7 @@ export class RunningNode implements SkeinNode {
       schedules: () => parts.schedules,
       degradedBy: () => degradedBy(parts),
       index: parts.index,
+      queuedRuns: () => parts.runs.queued,
       rules: parts.services.rules,
       pool: parts.services.pool,
       supervisor: parts.base.main.supervisor,

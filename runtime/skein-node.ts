@@ -67,6 +67,8 @@ export interface NodeStatus {
   readonly skills: number;
   readonly actors: number;
   readonly activeRuns: number;
+  /** The runs that wait for their turn, and how long the oldest has waited. Earlier releases omit it. */
+  readonly queuedRuns?: { readonly count: number; readonly longestMs: number };
   /** Whether the node accepts runs or is draining. */
   readonly work: NodeFacts['work'];
   /** Whether work should be sent to the node now. */

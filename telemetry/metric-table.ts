@@ -59,7 +59,11 @@ export const METRICS = {
     'Duration of finished runs, excluding the time they were suspended.',
     'outcome',
   ),
-  skein_active_runs: gauge('Unfinished runs, excluding suspended ones.'),
+  skein_active_runs: gauge(
+    'Unfinished runs, excluding suspended ones and those that are queued in the journal.',
+  ),
+  skein_queued_runs: gauge('Runs that wait for their turn to start or continue.'),
+  skein_run_queue_seconds: histogram('Time that queued runs waited for their turn.'),
   skein_unfinished_runs: gauge('Unfinished runs, by state.', 'state'),
   skein_runs: gauge(
     'Deprecated name of skein_unfinished_runs. It is absent from the OpenMetrics format, where skein_runs_total has this name.',

@@ -3,7 +3,6 @@
  * reloaded when it changes.
  */
 
-import { isInCluster } from '../../cluster/index.ts';
 import {
   type Failure,
   failure,
@@ -21,13 +20,19 @@ import type { RunSummary } from '../../runs/index.ts';
 import { CachedConfig, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 
+interface QuotaRequest {
+  readonly tenant: TenantId;
+  readonly node: ControlClient;
+  /** The node counts a new run against the rate limit itself, but not a retry or a fork. */
+  readonly isNewRun?: boolean;
+}
+
 /** Admission control for the runs of tenants. */
 export class Quotas {
   readonly #terms: TenantLimits;
-  readonly #dataDir: string;
-  /** Counts for a standalone node, and while no node answers. */
+  /** Counts while no node answers. */
   readonly #windows: RateWindows;
-  /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */
+  /** Serialises the starts of a tenant with a concurrency quota, because they may go to different nodes. */
   readonly #mutex = new KeyedMutex();
   readonly #recent = new Map<TenantId, Result<Tenant>>();
 
@@ -39,7 +44,6 @@ export class Quotas {
   ) {
     const cluster = new CachedConfig(dataDir);
     this.#terms = new TenantLimits(dataDir, onBroken, () => cluster.current().get('tenants'));
-    this.#dataDir = dataDir;
     this.#windows = new RateWindows(ports.clock);
   }
 
@@ -53,7 +57,7 @@ export class Quotas {
    * QUOTA_EXCEEDED, or with NODE_AWAY if there is no valid `tenants.yaml`.
    */
   async admit<T>(
-    { tenant, node }: { readonly tenant: TenantId; readonly node: ControlClient },
+    { tenant, node, isNewRun }: QuotaRequest,
     start: (profile: ResourceLimits) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const terms = this.termsOf(tenant);
@@ -62,7 +66,7 @@ export class Quotas {
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
     const profile = this.#terms.ceilingOf(tenant);
-    const limited = await this.checkRate(tenant, node, terms);
+    const limited = isNewRun ? undefined : await this.checkRate(tenant, node, terms);
     if (limited) return limited;
     if (runsAtOnce === undefined) return start(profile);
     return this.#mutex.take(tenant, async () => {
@@ -87,10 +91,8 @@ export class Quotas {
   ): Promise<Failure | undefined> {
     const limit = terms.ok ? terms.value.runsPerSecond : undefined;
     if (limit === undefined) return undefined;
-    const shared = isInCluster(this.#dataDir)
-      ? await node.postFrequent<boolean>('/v1/rates', { tenant })
-      : undefined;
-    const isAllowed = shared?.ok ? shared.value : this.#windows.tryAcquire(tenant, limit);
+    const shared = await node.postFrequent<boolean>('/v1/rates', { tenant });
+    const isAllowed = shared.ok ? shared.value : this.#windows.tryAcquire(tenant, limit);
     return isAllowed
       ? undefined
       : failure('QUOTA_EXCEEDED', {

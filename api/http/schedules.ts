@@ -109,7 +109,7 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
       // An extra run is the tenant's request, so its quotas apply.
       const done = await (action === 'run'
         ? quotas.admit(
-            { tenant: caller.tenant, node },
+            { tenant: caller.tenant, node, isNewRun: true },
             async ({ skills }) => refuseUnlisted(schedule.skills, skills, caller.tenant) ?? post(),
           )
         : post());

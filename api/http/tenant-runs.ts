@@ -192,7 +192,7 @@ const start = (
     ...options
   }: Pick<ControlRun, 'target'> & Pick<RunRequest, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
-  quotas.admit({ tenant: caller.tenant, node }, async (profile) => {
+  quotas.admit({ tenant: caller.tenant, node, isNewRun: true }, async (profile) => {
     const started = Promise.withResolvers<RunId>();
     const run = {
       ...options,

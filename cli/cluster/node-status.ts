@@ -68,6 +68,9 @@ export function nodeLines(
   addLine(
     `  ${counted(status.skills, 'skill')}, ${counted(status.actors, 'actor')}, ${counted(status.activeRuns, 'run')}${work}, ${counted(status.deadLetters, 'dead letter')}`,
   );
+  const { count = 0, longestMs = 0 } = status.queuedRuns ?? {};
+  if (count > 0)
+    addLine(`  ${counted(count, 'queued run')}, the oldest for ${formatDuration(longestMs)}`);
   for (const each of status.quarantined ?? [])
     addLine(`  ${red('QUARANTINED')} ${wrap(skeinError('SKILL_QUARANTINED', each).message, 14)}`);
   const { supervision, cluster, policy } = status;

@@ -1,6 +1,6 @@
 /**
- * Admission control for runs. It counts and limits the active runs, and admits none while the node
- * drains.
+ * Admission control for runs. It counts the runs that a drain must wait for, and admits none while the
+ * node drains. `RunScheduler` decides when an admitted run executes.
  */
 import {
   type Clock,
@@ -17,6 +17,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import type { DrainReport, NodeFacts } from '../../supervisor/index.ts';
+import { TenantTotals } from './tenant-totals.ts';
 
 /** Returns the node's load as a ratio. At 1 or more, the node is fully loaded. */
 export const loadOf = (activeRuns: number): number =>
@@ -37,8 +38,9 @@ export class RunGate {
   readonly #options: RunGateOptions;
   readonly #handOvers: (() => Promise<void>)[] = [];
   #work: NodeFacts['work'] = 'ready';
-  /** The memory held by each active run's request. */
+  /** The memory held by each request whose run has not started yet. */
   readonly #held = new Map<RunId, { readonly tenant: string; readonly bytes: number }>();
+  readonly #heldBytes = new TenantTotals();
   #active = 0;
   #finished = 0;
   #drained: Promise<Result<DrainReport>> | undefined;
@@ -58,45 +60,45 @@ export class RunGate {
   }
 
   /**
-   * Admits a new run with the request `given`. Runs that have already started take priority over
-   * new ones. Fails with CLUSTER_STORAGE_FULL, OVERLOADED or NODE_DRAINING.
+   * Admits a new run with the request `given`. Fails with CLUSTER_STORAGE_FULL, OVERLOADED or NODE_DRAINING.
    */
   admit(run: RunId, given: unknown, tenant: string = DEFAULT_TENANT): SkeinError | undefined {
     const full = this.#options.fullStorage?.();
     if (full) return full;
     const bytes = estimateBytes(given);
-    const heldBy = (isOne: (of: string) => boolean): number =>
-      [...this.#held.values()].reduce(
-        (sum, held) => sum + (isOne(held.tenant) ? held.bytes : 0),
-        0,
-      );
-    const [all, own] = [heldBy(() => true), heldBy((of) => of === tenant)];
+    const [all, own] = [this.#heldBytes.all, this.#heldBytes.of(tenant)];
     // One tenant may use only three quarters, so that the others are not locked out.
     const isFull = own + bytes > (LIMITS.givenBytes * 3) / 4 || all + bytes > LIMITS.givenBytes;
     if (all > 0 && isFull) {
-      const reason = 'the inputs of the active runs use all the memory reserved for inputs';
+      const reason = 'the inputs of the starting runs use all the memory reserved for inputs';
       return skeinError('OVERLOADED', { reason });
     }
     const refused = this.enter();
     if (refused) return refused;
+    // Two requests may have chosen the same ID.
+    this.releaseRequest(run);
     this.#held.set(run, { tenant, bytes });
+    this.#heldBytes.add(tenant, bytes);
     return undefined;
   }
 
-  /** Counts a run as active. Fails with NODE_DRAINING or OVERLOADED. */
+  /** Counts a run as active. Fails with NODE_DRAINING. */
   enter(): SkeinError | undefined {
     if (this.#work !== 'ready') return skeinError('NODE_DRAINING', { node: this.#options.node });
-    if (this.#active >= LIMITS.concurrentRuns)
-      return skeinError('OVERLOADED', {
-        reason: `${this.#active} runs are active, which is the limit per node`,
-      });
     this.#active++;
     return undefined;
   }
 
+  /** Stops accounting for a run's request, because the run now accounts for its own memory. */
+  releaseRequest(run: RunId): void {
+    const held = this.#held.get(run);
+    if (held) this.#heldBytes.add(held.tenant, -held.bytes);
+    this.#held.delete(run);
+  }
+
   /** Counts a run as no longer active. */
   leave(run: RunId): void {
-    this.#held.delete(run);
+    this.releaseRequest(run);
     this.#active--;
     this.#finished++;
     if (this.#active === 0) this.#onIdle?.();

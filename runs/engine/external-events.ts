@@ -21,6 +21,7 @@ import { readRun } from '../history/load-run.ts';
 import { runStream } from '../history/run-log.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';
 import { refusalOfAnswer } from '../workflow/callbacks.ts';
+import { FIRST_LABEL } from '../workflow/definition.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunHandles } from './run-handles.ts';
 import { continuingError, logFailure } from './run-request.ts';
@@ -33,6 +34,8 @@ export interface ExternalEventsParts {
   readonly handles: RunHandles;
   /** Keeps an event from being appended to a run while its actor is being started. */
   readonly locks: KeyedMutex;
+  /** Returns whether a run waits for its turn. */
+  readonly isQueued: (runId: RunId) => boolean;
   /** Called with the state of a run that has been failed from outside. */
   readonly onFailed: (record: RunRecord) => void;
 }
@@ -64,6 +67,10 @@ function refusalBy(
   const state = outcome?.ok ? 'succeeded' : 'failed';
   return outcome && skeinError('RUN_CONFLICT', { runId: started.runId, state, wish });
 }
+
+/** Returns whether a workflow has never executed, so that it has nothing to clean up. */
+const isUnstarted = (record: RunRecord | undefined): boolean =>
+  record?.workflow?.activated === 0 && !(FIRST_LABEL in record.started.labels);
 
 const resultOf = (error: SkeinError | undefined): Result<void> =>
   error ? { ok: false, error } : success(undefined);
@@ -121,10 +128,11 @@ export class ExternalEvents {
     await done;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
-    const refused = FOR_CODE.has(type)
-      ? refusalBy(recordOf(events.value), event, system.clock.wallMs())
-      : undefined;
+    const record = FOR_CODE.has(type) ? recordOf(events.value) : undefined;
+    const refused = refusalBy(record, event, system.clock.wallMs());
     if (refused) return resultOf(refused);
+    if (event.type === 'run.cancelling' && this.#parts.isQueued(runId) && isUnstarted(record))
+      return this.#fail(runId, event.error, {});
     const reopens = type === 'run.retried' || type === 'run.undoing';
     const restored = reopens ? await contents.restore(events.value) : undefined;
     if (restored?.ok === false) return restored;

@@ -4,24 +4,17 @@
  * run has no actor at all.
  */
 
-import { SpanStatusCode } from '@opentelemetry/api';
 import {
-  type CorrelationId,
-  DEFAULT_TENANT,
-  errorOf,
+  estimateBytes,
   KeyedMutex,
-  NO_USAGE,
+  LIMITS,
   newRunId,
-  onAbortDuring,
   type Result,
   type RunId,
   type SkeinError,
-  SkeinException,
   type StructuredOutcome,
   skeinError,
   success,
-  type TraceContext,
-  valueIn,
   within,
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
@@ -29,16 +22,16 @@ import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { RunEvent } from '../history/events.ts';
-import { type Past, storeDefinition } from '../history/load-run.ts';
+import { storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { isOwnHalt } from './attempt.ts';
 import { ExternalEvents } from './external-events.ts';
-import { type ExecuteRequest, findSkills, type Prepared, prepare } from './prepare-run.ts';
+import { type ExecuteRequest, findSkills } from './prepare-run.ts';
 import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
-import { type ResumeParts, ResumeQueue } from './resume-queue.ts';
+import { type Incarnation, type ResumeParts, ResumeQueue } from './resume-queue.ts';
 import { runActor } from './run-actor.ts';
 import { RunApprovals } from './run-approvals.ts';
 import {
@@ -48,13 +41,19 @@ import {
   type RunParts,
   runStarted,
 } from './run-args.ts';
-import { activeMsMax } from './run-budget.ts';
-import { notify, type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
+import { type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
-import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
-import { unlistedSkillError } from './unlisted-skills.ts';
+import { RunScheduler, type RunSchedulerParts } from './run-scheduler.ts';
+import { RunStarts } from './run-starts.ts';
+import { type QuotaSource, TenantQuotas } from './tenant-quotas.ts';
 
-export interface NodeRunsParts extends RunParts, ResumeParts, RunHandlesParts {
+export interface NodeRunsParts
+  extends RunParts,
+    ResumeParts,
+    RunHandlesParts,
+    Pick<RunSchedulerParts, 'waitingCalls' | 'heapBytes'> {
+  /** Default: no tenant has quotas. */
+  readonly quotas?: QuotaSource | undefined;
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
   readonly contents: Contents;
   /** Stores the spans of a run. */
@@ -63,23 +62,9 @@ export interface NodeRunsParts extends RunParts, ResumeParts, RunHandlesParts {
   readonly giveUpCalls?: (runId: RunId) => void;
 }
 
-interface Ids {
-  readonly runId: RunId;
-  readonly correlationId: CorrelationId;
-}
-
-const GRACE_MS = 30_000;
-const NOT_FINAL: ReadonlySet<string> = new Set([
-  'RUN_INTERRUPTED',
-  'NODE_DRAINING',
-  'OVERLOADED',
-  'CLUSTER_UNAVAILABLE',
-  'CLUSTER_STORAGE_FULL',
-  'POLICY_MISMATCH',
-  'RUN_CONFLICT',
-]);
+/** A run enforces its own time budget, which excludes the time for which it is queued. */
+const INCARNATION_MS_MAX = 2 * LIMITS.workflowWallMs;
 const MOVED = 'the run is moving to another node';
-const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 
 /** Starts runs, and resumes those that are suspended or were interrupted. */
 export class NodeRuns {
@@ -87,6 +72,8 @@ export class NodeRuns {
   readonly handles: RunHandles;
   readonly events: ExternalEvents;
   readonly #queue: ResumeQueue;
+  readonly #scheduler: RunScheduler;
+  readonly #starts: RunStarts;
   #isClosing = false;
   #isResting = false;
   #actorsStarted = 0;
@@ -99,18 +86,44 @@ export class NodeRuns {
     this.#parts = parts;
     const handles = new RunHandles(parts);
     const locks = new KeyedMutex();
+    const quotas = new TenantQuotas(parts.quotas);
+    const scheduler = new RunScheduler({
+      clock: parts.system.clock,
+      timers: parts.system.timers,
+      isOpen: () => !this.#isClosing && !this.#isResting && parts.placement?.mayResume() !== false,
+      onQueued: parts.counter?.queued,
+      waitingCalls: parts.waitingCalls,
+      heapBytes: parts.heapBytes,
+    });
     this.handles = handles;
+    this.#scheduler = scheduler;
+    this.#starts = new RunStarts(parts, {
+      handles,
+      scheduler,
+      quotas,
+      newRunId: () => this.newRunId(),
+      execute: (handle, { definition, context }, lease) =>
+        void this.#execute(handle, definition, { context, lease }),
+      record: (run) => this.record(run),
+      enqueue: (handle) => this.#enqueueNew(handle),
+    });
     this.events = new ExternalEvents({
       ...parts,
       handles,
       locks,
-      onFailed: (record) => this.related.ended(record),
+      isQueued: (runId) => this.#queue.isQueued(runId),
+      onFailed: (record) => {
+        this.#queue.delete(record.started.runId);
+        this.related.ended(record);
+      },
     });
     this.related = new RelatedRuns({
       system: parts.system,
       journal: parts.journal,
       index: parts.index,
       handles,
+      scheduler,
+      quotas,
       resumes: parts.resumes ?? true,
       newRunId: (beside) => this.newRunId(beside),
       record: (run, events) => this.record(run, events),
@@ -119,12 +132,13 @@ export class NodeRuns {
         this.approvals.ended(record);
         void parts.workflows.flow?.leave(record);
       },
+      enqueue: (run, priority) => this.#queue.enqueue(run, priority),
       resume: (runId, isReleased) => this.resume([runId], isReleased),
     });
     this.#queue = new ResumeQueue(parts, {
       handles,
       locks,
-      isOpen: () => !this.#isClosing && !this.#isResting,
+      scheduler,
       execute: (definition, from) =>
         void this.#execute(handles.take(definition.runId, definition.tenant), definition, from),
       fail: (runId, error) => this.events.fail(runId, error),
@@ -141,6 +155,16 @@ export class NodeRuns {
     });
   }
 
+  /** The number of runs that wait for their turn. */
+  get queued(): number {
+    return this.#scheduler.queued;
+  }
+
+  /** How long the oldest of them has waited. */
+  get queuedForMs(): number {
+    return this.#scheduler.longestWaitMs;
+  }
+
   /** Returns the ID for a new run. In a cluster, it places the run on this node or beside another run. */
   newRunId(beside?: RunId): RunId {
     return this.#parts.placement?.newRunId(beside) ?? newRunId(this.#parts.system.random);
@@ -151,31 +175,12 @@ export class NodeRuns {
    * in Skein, becomes an outcome with a code and the correlation ID. Aborting `left` detaches the
    * caller, and the run continues.
    */
-  async execute(
+  execute(
     request: ExecuteRequest,
     onEvent: (event: RunEvent) => void,
     left?: AbortSignal,
   ): Promise<StructuredOutcome> {
-    const { system } = this.#parts;
-    const startMs = system.clock.monotonicMs();
-    const runId = runIdIn(request) ?? this.newRunId();
-    const { span, correlationId, context } = beginTrace(system, runId, request);
-    const ids = { runId, correlationId };
-    const begun = this.#begin(request, { ids, context }, onEvent, left);
-    let isOnRecord = true;
-    const ended = await begun.catch((thrown): StructuredOutcome => {
-      isOnRecord = false;
-      const elapsedMs = system.clock.monotonicMs() - startMs;
-      return { ok: false, error: errorOf(thrown), ...ids, ...NOTHING_USED, elapsedMs };
-    });
-    // With these codes, the run either resumes later or on another node, exists already, or has
-    // not started and the caller will retry.
-    if (!ended.ok && !isOnRecord && !NOT_FINAL.has(ended.error.code)) {
-      // A run without an event history has only this span in its trace.
-      span.setStatus({ code: SpanStatusCode.ERROR, message: ended.error.message }).end();
-      logRejection(system.log, ended, request);
-    }
-    return ended;
+    return this.#starts.execute(request, { onEvent, left });
   }
 
   /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
@@ -185,28 +190,21 @@ export class NodeRuns {
 
   /** Makes sure that suspended runs are checked no later than a wall-clock time. */
   wakeBy(atMs: number | null): void {
-    this.#queue.wakeBy(atMs);
+    this.#queue.due.wakeBy(atMs);
   }
 
   /** Resumes a batch of runs that are due, and sets the timer for the next batch. */
   wakeDue(): Promise<void> {
-    return this.#queue.wakeDue();
+    return this.#queue.due.checkAll();
   }
 
   /** Starts a prepared run on this node, and resolves to its outcome. Fails if it is refused or interrupted. */
-  async start(
+  start(
     run: NewRun,
     onEvent: (event: RunEvent) => void,
     left: AbortSignal,
   ): Promise<Result<StructuredOutcome>> {
-    const { gate, halted } = this.#parts;
-    const { runId, tenant, input } = run.definition;
-    const refused = halted?.({ tenant }) ?? gate.admit(runId, input, tenant);
-    if (refused) return { ok: false, error: refused };
-    return this.#launch(run, onEvent, left).then(success, (thrown) => ({
-      ok: false,
-      error: errorOf(thrown),
-    }));
+    return this.#starts.start(run, { onEvent, left });
   }
 
   /** Records the start of a run without executing it, followed by `events`. Fails as the journal does. */
@@ -292,7 +290,7 @@ export class NodeRuns {
     this.rest();
     await within(this.#parts.system.timers, timeoutMs, this.#idle());
     this.#isClosing = true;
-    this.#queue.close();
+    this.#queue.due.close();
     for (const run of this.handles.all())
       if (!run.ref) this.handles.interrupt(run, 'the node stopped');
   }
@@ -302,55 +300,10 @@ export class NodeRuns {
     for (const { done } of this.handles.all()) await done;
   }
 
-  async #begin(
-    given: ExecuteRequest,
-    { ids, context }: { readonly ids: Ids; readonly context: TraceContext | undefined },
-    onEvent: (event: RunEvent) => void,
-    left: AbortSignal | undefined,
-  ): Promise<StructuredOutcome> {
-    const { gate, halted, index, placement, system } = this.#parts;
-    const request = valueIn(readRequest(given));
-    const { tenant = DEFAULT_TENANT, callerTrace } = request;
-    const refused = halted?.({ tenant }) ?? gate.admit(ids.runId, request, tenant);
-    // A draining node still passes requests on to the nodes that take over its work.
-    if (refused?.code !== 'NODE_DRAINING' || !placement?.hasSuccessor()) refuseFor(refused);
-    let prepared: Prepared;
-    try {
-      prepared = valueIn(await prepare(request, this.#parts));
-      refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
-      const isTaken =
-        !placement &&
-        ((request.runId && valueIn(await index.find(ids.runId))) || this.handles.get(ids.runId));
-      refuseFor(isTaken ? duplicateRunId(ids.runId) : undefined);
-    } catch (thrown) {
-      if (!refused) gate.leave(ids.runId);
-      throw thrown;
-    }
-    const run = {
-      definition: { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) },
-      context,
-      hasChosenId: request.runId !== undefined,
-    };
-    if (!placement) return this.#launch(run, onEvent, left);
-    // The node that executes the run admits it.
-    if (!refused) gate.leave(ids.runId);
-    const guarded = (event: RunEvent): void => notify(system.log, ids.runId, onEvent, event, 0);
-    return valueIn(await placement.start(run, guarded, left));
-  }
-
-  /** Executes a new run that has been admitted. */
-  #launch(
-    { definition, context }: NewRun,
-    onEvent: (event: RunEvent) => void,
-    left: AbortSignal | undefined,
-  ): Promise<StructuredOutcome> {
-    const { runId, tenant } = definition;
-    const run = this.handles.take(runId, tenant);
-    if (!left?.aborted) run.listeners.add(onEvent);
-    void this.#execute(run, definition, { context });
-    return onAbortDuring(run.outcome.promise, left, () =>
-      this.handles.removeListener(runId, onEvent),
-    );
+  /** Queues a run whose start has been recorded. Its caller stays attached unless the node has suspended its runs. */
+  #enqueueNew(run: RunHandle): void {
+    this.#queue.enqueue(run, 'start');
+    if (this.#isResting) this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
   #logOf(runId: RunId, length: number): RunLog {
@@ -364,10 +317,12 @@ export class NodeRuns {
   async #execute(
     run: RunHandle,
     definition: RunDefinition,
-    { context, past }: { readonly context?: TraceContext | undefined; readonly past?: Past },
+    { context, past, lease, queuedMs }: Incarnation,
   ): Promise<void> {
     const { system, gate, pool, verifier, approvals, halted } = this.#parts;
     const { runId, tenant } = run;
+    gate.releaseRequest(runId);
+    lease.hold(estimateBytes(definition.input));
     const log = this.#logOf(runId, past?.length ?? 0);
     const stored = past ? undefined : storeDefinition(definition, log);
     const { failureRules, ceilingOf, peers, workflows, registry, findElsewhere } = this.#parts;
@@ -375,6 +330,8 @@ export class NodeRuns {
       ...definition,
       stored,
       log,
+      lease,
+      queuedMs,
       pool,
       verifier,
       approvals,
@@ -399,6 +356,7 @@ export class NodeRuns {
     try {
       ref = treeOf(system).spawn('runs', runActor, args, { name });
     } catch (thrown) {
+      lease.end();
       gate.leave(runId);
       // The node is stopping. A run that has started resumes after the restart. A new run has not
       // started, and may be submitted elsewhere.
@@ -406,14 +364,14 @@ export class NodeRuns {
       return this.handles.reject(run, thrown);
     }
     run.ref = ref;
-    const timeoutMs = (definition.plan.budget?.wallMs ?? activeMsMax(run.isWorkflow)) + GRACE_MS;
-    const options = { timeoutMs, ...(context ? { trace: context } : {}) };
+    const options = { timeoutMs: INCARNATION_MS_MAX, ...(context ? { trace: context } : {}) };
     const asked = system.ask(ref, 'start', undefined, options);
     run.done = asked;
     const isHalted = halted?.({ tenant });
     if (isHalted) system.tell(ref, isOwnHalt(isHalted) ? 'interrupt' : 'halt', isHalted);
     const answer = await asked;
     run.ref = undefined;
+    lease.end();
     gate.leave(runId);
     const end = answer.kind === 'answered' ? answer.value : undefined;
     if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over', runId);
@@ -424,12 +382,11 @@ export class NodeRuns {
     if (answer.kind !== 'answered') this.handles.interrupt(run, answer.error.message);
     else if (!log.isBegun && hasMoved(answer.value)) this.handles.interrupt(run, MOVED);
     else if (answer.value.kind === 'over') this.handles.finish(run, answer.value.outcome);
-    else if (answer.value.kind === 'parked') this.#park(run, answer.value);
+    else if (answer.value.kind === 'parked') this.#park(run, answer.value, lease.bytes);
     else if (answer.value.kind === 'undo') this.resume([runId]);
     else if (answer.value.error.code === 'ARGUMENT_INVALID')
       await this.#onWriteRefused(run, answer.value.error);
     else this.#onWriteFailed(run, answer.value.error);
-    this.#queue.advance();
   }
 
   /** Retries a run whose events could not be written, unless it has moved to another node by then. */
@@ -453,9 +410,9 @@ export class NodeRuns {
     else if (!run.ref) this.#onWriteFailed(run, paused.error);
   }
 
-  #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked): void {
+  #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked, bytes: number): void {
     if (this.#isClosing) return this.handles.interrupt(run, 'the node stopped');
-    const { runId } = run;
+    const { runId, tenant } = run;
     const isNudged = this.#queue.takeNudge(runId);
     const isHeld = isPaused && !this.#queue.isReleased(runId);
     // Callers stay attached until the partition is released, and then follow the run to its next owner.
@@ -468,10 +425,11 @@ export class NodeRuns {
     }
     // A vote or a signal arrived while the run was suspending, or the request to suspend it no
     // longer applies.
-    else if (!isHeld && (isNudged || isRested)) this.resume([runId]);
+    else if (!isHeld && (isNudged || isRested))
+      this.#queue.enqueue({ runId, tenant, bytes }, 'wake');
     else {
       this.handles.dropIfUnused(run);
-      if (!isHeld) this.#queue.wakeBy(wakeAtMs);
+      if (!isHeld) this.#queue.due.wakeBy(wakeAtMs);
     }
   }
 }
@@ -482,7 +440,3 @@ const hasMoved = (end: RunEnd): boolean =>
   end.kind === 'over' &&
   !end.outcome.ok &&
   ['PARTITION_MOVED', 'RUN_INTERRUPTED'].includes(end.outcome.error.code);
-
-function refuseFor(error: SkeinError | undefined): void {
-  if (error) throw new SkeinException(error);
-}

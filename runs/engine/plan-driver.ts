@@ -2,8 +2,10 @@
 import {
   type Json,
   type Result,
+  type SkeinError,
   type SkillPackage,
   type Step,
+  skeinError,
   success,
 } from '../../contracts/index.ts';
 import { WaitingSteps } from '../plan/plan-graph.ts';
@@ -12,14 +14,17 @@ import { suppliedOutput } from './attempt.ts';
 import { outputOfStep } from './compensation.ts';
 import { LiveStep } from './live-step.ts';
 import type { RunContext, RunDriver } from './run-context.ts';
+import { heapBytesOf } from './run-memory.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from './step-items.ts';
 
 export class PlanDriver implements RunDriver {
   readonly keepsAwake = false;
+  readonly isComputing = false;
   readonly #run: RunContext;
   readonly #outputs: Record<string, Json> = {};
   readonly #waiting: WaitingSteps;
   readonly #live = new Set<LiveStep>();
+  #outputBytes = 0;
 
   constructor(run: RunContext) {
     this.#run = run;
@@ -51,7 +56,7 @@ export class PlanDriver implements RunDriver {
     const { state, calls = 0 } = record?.steps.get(step.id) ?? {};
     if (state !== 'succeeded') return;
     const output = outputOfStep(step, calls, values?.get(step.id));
-    const refused = this.#run.hold(output);
+    const refused = this.#hold(output);
     if (refused) return this.#run.end({ error: refused });
     this.#outputs[step.id] = output;
     this.#waiting.done(step.id);
@@ -108,7 +113,7 @@ export class PlanDriver implements RunDriver {
     const before = this.#run.recordOf(step.id, index);
     if (before?.state === 'done') {
       const value = this.#run.args.past?.values.get(step.id)?.get(index) ?? null;
-      const error = this.#run.hold(value);
+      const error = this.#hold(value);
       return live.end(index, error ? { ok: false, error } : success(value));
     }
     const error = before?.state === 'failed' ? before.error : this.#run.whyStopped(!before);
@@ -137,8 +142,22 @@ export class PlanDriver implements RunDriver {
       this.#run.emit(
         suppliedOutput({ ...place, ...report }, attempt, this.#run.args.log.store(report.value)),
       );
+    // The step fails and not the call, which `mayFail` or a calling skill would take for one without effect.
+    const exceeded = result.ok ? this.#hold(result.value) : undefined;
+    if (exceeded) live.fail(exceeded, index);
     live.end(index, report ? success(report.value) : result);
     this.#fill(live);
+  }
+
+  /** Accounts for an output, which stays in memory. Returns an error if the plan exceeds its limit. */
+  #hold(output: Json): SkeinError | undefined {
+    const { lease } = this.#run.args;
+    const bytes = heapBytesOf(output);
+    lease.hold(bytes);
+    this.#outputBytes += bytes;
+    if (this.#outputBytes <= lease.planBytesMax) return undefined;
+    const budget = 'of memory for its outputs';
+    return skeinError('BUDGET_EXCEEDED', { budget, limit: lease.planBytesMax, unit: 'bytes' });
   }
 
   #close(live: LiveStep): void {

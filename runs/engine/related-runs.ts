@@ -9,7 +9,6 @@ import {
   type RunId,
   type SkeinError,
   type StructuredOutcome,
-  skeinError,
   sleep,
   success,
   type TenantId,
@@ -24,13 +23,18 @@ import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
 import type { RelatedDefinition, RunRelations } from './run-args.ts';
 import type { RunHandles } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
-import { beginTrace } from './run-request.ts';
+import { beginTrace, PARENT_ENDED } from './run-request.ts';
+import type { RunScheduler } from './run-scheduler.ts';
+import type { Priority } from './tenant-queue.ts';
+import type { TenantQuotas } from './tenant-quotas.ts';
 
 export interface RelatedRunsParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly index: Pick<RunTable, 'find' | 'search'>;
   readonly handles: RunHandles;
+  readonly scheduler: RunScheduler;
+  readonly quotas: TenantQuotas;
   /** False for a node that executes only the runs that a caller waits for. */
   readonly resumes: boolean;
   readonly newRunId: (beside: RunId) => RunId;
@@ -38,6 +42,8 @@ export interface RelatedRunsParts {
   readonly append: (runId: RunId, event: RunEvent) => Promise<Result<void>>;
   /** Called with the state of every run that has finished. */
   readonly onEnded: (record: RunRecord) => void;
+  /** Queues a run that has just been recorded. */
+  readonly enqueue: (run: RelatedDefinition, priority: Priority) => void;
   readonly resume: (runId: RunId, isReleased?: boolean) => void;
 }
 
@@ -58,18 +64,51 @@ export class RelatedRuns implements RunRelations {
     return this.#parts.newRunId(beside);
   }
 
-  /** Starts a run unless it exists. `events` follow its first one. Fails as the journal does. */
+  hasQuota(tenant: TenantId): boolean {
+    return this.#parts.quotas.appliesTo(tenant);
+  }
+
+  /** Fails as the journal does. */
+  async exists(runId: RunId): Promise<Result<boolean>> {
+    const found = await this.#parts.index.find(runId);
+    return found.ok ? success(found.value !== undefined) : found;
+  }
+
+  /**
+   * Starts a continuation unless it exists. It replaces a run, so no quota applies. `events` follow its
+   * first one. Fails as the journal does.
+   */
   async create(run: RelatedDefinition, events: readonly RunEvent[] = []): Promise<Result<void>> {
-    const { index, system, record, resume } = this.#parts;
-    const found = await index.find(run.runId);
-    if (!found.ok) return found;
-    if (found.value) return success(undefined);
+    const exists = await this.exists(run.runId);
+    if (!exists.ok) return exists;
+    return exists.value ? success(undefined) : this.#record(run, events, 'wake');
+  }
+
+  /** Starts a child unless it exists. Fails with QUOTA_EXCEEDED, with OVERLOADED or as the journal does. */
+  async createChild(run: RelatedDefinition, parent: RunId): Promise<Result<void>> {
+    const { scheduler, quotas } = this.#parts;
+    const { runId, tenant } = run;
+    const exists = await this.exists(runId);
+    if (!exists.ok) return exists;
+    if (exists.value) return success(undefined);
+    const error = scheduler.refusal(tenant);
+    if (error) return { ok: false, error };
+    const record = (): Promise<Result<void>> => this.#record(run, [], 'start');
+    return quotas.admit({ tenant, parent }, () => scheduler.intake.during(tenant, 'wake', record));
+  }
+
+  async #record(
+    run: RelatedDefinition,
+    events: readonly RunEvent[],
+    priority: Priority,
+  ): Promise<Result<void>> {
+    const { system, record, enqueue } = this.#parts;
     const { correlationId, context } = beginTrace(system, run.runId);
     const definition = { ...run, correlationId };
     const recorded = await record({ definition, context, hasChosenId: false }, events);
     if (!recorded.ok) return recorded;
     this.#attach(run.runId, run.tenant);
-    resume(run.runId);
+    enqueue(run, priority);
     return recorded;
   }
 
@@ -144,8 +183,7 @@ export class RelatedRuns implements RunRelations {
     const { runId, labels = {} } = record.started;
     this.#parts.onEnded(record);
     for (const wait of waitsIn(record))
-      if (wait.kind === 'child' && !wait.isDetached)
-        void this.cancel(wait.run, skeinError('RUN_CANCELLED', { reason: 'its parent has ended' }));
+      if (wait.kind === 'child' && !wait.isDetached) void this.cancel(wait.run, PARENT_ENDED);
     const parent = labels[PARENT_LABEL] as RunId | undefined;
     if (parent && !record.workflow?.continued)
       void this.#wake(parent, (labels[FIRST_LABEL] ?? runId) as RunId);

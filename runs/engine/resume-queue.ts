@@ -1,33 +1,41 @@
-/** Decides when suspended and interrupted runs get an actor again, and loads their event histories. */
+/** Queues recorded runs until the scheduler lets them have an actor, and loads their event histories. */
 
 import type {
   Journal,
+  Json,
   KeyedMutex,
+  Result,
   RunId,
   SkeinError,
+  TenantId,
   TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import { loadRun, type Past } from '../history/load-run.ts';
+import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import type { RunGate } from './admission.ts';
 import { restoreApprovals } from './approvals.ts';
 import { compensationOf } from './compensation.ts';
+import { DueRuns } from './due-runs.ts';
 import { type PrepareParts, underOwnRules } from './prepare-run.ts';
 import type { RunDefinition, RunParts } from './run-args.ts';
-import type { RunHandles } from './run-handles.ts';
+import type { RunCounter, RunHandles } from './run-handles.ts';
+import type { RunLease } from './run-lease.ts';
 import type { RunPlacement } from './run-placement.ts';
 import { isTemporary } from './run-request.ts';
-import { WakeTimer } from './wake-timer.ts';
+import type { RunScheduler } from './run-scheduler.ts';
+import type { Priority } from './tenant-queue.ts';
 
 export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals'> {
   readonly system: ActorSystem;
   readonly journal: Journal;
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
-  /** Limits the number of concurrent runs. */
-  readonly gate: Pick<RunGate, 'admit' | 'enter' | 'leave'>;
+  /** Counts the runs that a drain waits for. */
+  readonly gate: Pick<RunGate, 'admit' | 'enter' | 'releaseRequest' | 'leave'>;
+  readonly counter?: RunCounter | undefined;
   readonly index: Pick<RunTable, 'find' | 'due' | 'search'>;
   /** Places runs on the nodes of a cluster. Undefined on a standalone node. */
   readonly placement?: RunPlacement | undefined;
@@ -35,26 +43,39 @@ export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals'> {
   readonly resumes?: boolean;
 }
 
+/** What an actor needs besides the definition of its run. A new run has no `past`. */
+export interface Incarnation {
+  readonly lease: RunLease;
+  readonly context: TraceContext | undefined;
+  readonly past?: Past;
+  readonly queuedMs?: number | undefined;
+}
+
+/** A recorded run that needs an actor. */
+export interface QueuedRun {
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+  /** The memory that its values took when it last had one. */
+  readonly bytes?: number;
+}
+
 /** The engine that executes the resumed runs. */
 export interface ResumeTarget {
   readonly handles: RunHandles;
   readonly locks: KeyedMutex;
-  /** Returns false while the node starts no actors. */
-  readonly isOpen: () => boolean;
-  readonly execute: (
-    definition: RunDefinition,
-    from: { readonly context: TraceContext | undefined; readonly past: Past },
-  ) => void;
+  readonly scheduler: RunScheduler;
+  readonly execute: (definition: RunDefinition, incarnation: Incarnation) => void;
   /** Fails a run whose history cannot be loaded. */
   readonly fail: (runId: RunId, error: SkeinError) => Promise<unknown>;
 }
 
 /** The retry delay after a journal failure, which may be temporary. */
 const RETRY_MS = 2_000;
-/** The delay between batches of runs that are due at the same time. */
-const WAKE_MS = 50;
 
-/** Resumes runs as admission control allows, and wakes those that are due. */
+const isUnfinished = (found: Result<RunSummary | undefined>): boolean =>
+  found.ok && ['running', 'waiting', 'paused'].includes(found.value?.state ?? '');
+
+/** Resumes runs as the scheduler allows, and wakes those that are due. */
 export class ResumeQueue {
   readonly #parts: ResumeParts;
   readonly #target: ResumeTarget;
@@ -62,28 +83,58 @@ export class ResumeQueue {
   readonly #nudged = new Set<RunId>();
   /** Paused runs that an operator has resumed. */
   readonly #released = new Set<RunId>();
-  /** Runs to resume as soon as admission control allows. */
-  readonly #queue = new Set<RunId>();
+  /** Runs whose tenant is being looked up, each with its latest lookup. */
+  readonly #finding = new Map<RunId, Promise<unknown>>();
+  /** The runs that wait for a place, each with the function that ends its wait. */
+  readonly #queue = new Map<RunId, () => void>();
   /** Runs whose event history is being loaded. */
   readonly #loading = new Set<RunId>();
-  readonly #wakeTimer: WakeTimer;
+  readonly #packages = new Map<string, Json>();
+  readonly due: DueRuns;
 
   constructor(parts: ResumeParts, target: ResumeTarget) {
     this.#parts = parts;
     this.#target = target;
-    this.#wakeTimer = new WakeTimer(parts.system, () => void this.wakeDue());
+    this.due = new DueRuns({
+      system: parts.system,
+      index: parts.index,
+      mayResume: () => parts.placement?.mayResume() ?? true,
+      hasBacklog: () => this.#queue.size > 0,
+      onDue: (run) => this.enqueue(run, 'wake'),
+    });
   }
 
   /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
   add(runs: readonly RunId[], isReleased = false): void {
     for (const runId of runs) {
+      if (!this.#mayExecute(runId)) continue;
       const run = this.#target.handles.get(runId);
-      if (!this.isOwned(runId) || (this.#parts.resumes === false && !run)) continue;
       if (isReleased) this.#released.add(runId);
       if (run?.ref || this.#loading.has(runId)) this.#nudged.add(runId);
-      else this.#queue.add(runId);
+      else if (run) this.enqueue(run, 'wake');
+      else if (!this.#queue.has(runId)) void this.#findAndEnqueue(runId);
     }
-    this.advance();
+    this.#target.scheduler.places.advance();
+  }
+
+  /** Gives a run an actor when its turn comes, unless it has one or is already queued. */
+  enqueue({ runId, tenant, bytes }: QueuedRun, priority: Priority): void {
+    const { handles, scheduler } = this.#target;
+    const { system, counter, halted } = this.#parts;
+    this.#finding.delete(runId);
+    if (!this.#mayExecute(runId) || this.has(runId) || handles.get(runId)?.ref) return;
+    if (halted?.({ tenant })) return this.addLater(runId);
+    const resume = (queuedMs?: number): void =>
+      void this.#resume(runId, scheduler.lease(tenant, bytes), queuedMs);
+    if (scheduler.places.tryTake(tenant, priority)) return resume();
+    const sinceMs = system.clock.monotonicMs();
+    const withdraw = scheduler.places.wait(tenant, priority, () => {
+      const queuedMs = Math.ceil(system.clock.monotonicMs() - sinceMs);
+      this.#queue.delete(runId);
+      counter?.queued(queuedMs);
+      resume(queuedMs);
+    });
+    this.#queue.set(runId, withdraw);
   }
 
   /** Resumes a run after a delay, because what kept it from executing may be temporary. */
@@ -93,7 +144,12 @@ export class ResumeQueue {
 
   /** Returns whether a run is waiting for its actor. */
   has(runId: RunId): boolean {
-    return this.#queue.has(runId) || this.#loading.has(runId);
+    return this.#finding.has(runId) || this.#queue.has(runId) || this.#loading.has(runId);
+  }
+
+  /** Returns whether a run is waiting for a place. */
+  isQueued(runId: RunId): boolean {
+    return this.#queue.has(runId);
   }
 
   /** Returns whether this node may start an actor for a run. */
@@ -113,61 +169,67 @@ export class ResumeQueue {
 
   /** Forgets the requests to resume the matching runs. */
   remove(matches: (runId: RunId) => boolean): void {
-    for (const set of [this.#queue, this.#nudged, this.#released])
-      for (const runId of set) if (matches(runId)) set.delete(runId);
+    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released])
+      for (const runId of runs.keys()) if (matches(runId)) this.delete(runId);
   }
 
-  /** Makes sure that suspended runs are checked no later than a wall-clock time. */
-  wakeBy(atMs: number | null): void {
-    this.#wakeTimer.fireBy(atMs);
+  /** Forgets the requests to resume one run. */
+  delete(runId: RunId): void {
+    this.#queue.get(runId)?.();
+    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released])
+      runs.delete(runId);
   }
 
-  /** Resumes a batch of runs that are due, and sets the timer for the next batch. */
-  async wakeDue(): Promise<void> {
-    const { index, system, placement } = this.#parts;
-    this.#wakeTimer.reset();
-    if (placement?.mayResume() === false) return;
-    const due = await index.due(system.clock.wallMs());
-    if (!due.ok) return this.#wakeTimer.fireBy(system.clock.wallMs() + RETRY_MS);
-    const { runs, nextMs } = due.value;
-    this.add(runs);
-    // Runs that were not admitted stay in the queue.
-    const waitMs = this.#queue.size > 0 ? RETRY_MS : WAKE_MS;
-    this.#wakeTimer.fireBy(runs.length > 0 ? system.clock.wallMs() + waitMs : nextMs);
+  #mayExecute(runId: RunId): boolean {
+    const isWanted = this.#parts.resumes !== false || this.#target.handles.get(runId) !== undefined;
+    return isWanted && this.isOwned(runId);
   }
 
-  /** Resumes as many queued runs as are admitted. */
-  advance(): void {
-    if (this.#parts.placement?.mayResume() === false) return;
-    for (const runId of this.#queue) {
-      if (!this.#target.isOpen() || this.#parts.gate.enter()) return;
-      this.#queue.delete(runId);
-      this.#loading.add(runId);
-      void this.#resume(runId);
-    }
+  async #findAndEnqueue(runId: RunId): Promise<void> {
+    const lookup = this.#parts.index.find(runId);
+    this.#finding.set(runId, lookup);
+    const first = await lookup;
+    // The first answer may come from a read that began before the run was retried or forked.
+    const found = isUnfinished(first) ? first : await this.#parts.index.find(runId);
+    if (this.#finding.get(runId) !== lookup) return;
+    this.#finding.delete(runId);
+    if (!found.ok) return this.addLater(runId);
+    if (!found.value || !isUnfinished(found)) return this.delete(runId);
+    const { tenant, state, changedAtMs, startedAtMs } = found.value;
+    // After a restart, a backlog of new runs must not delay the timers of older ones.
+    const isNew = state === 'running' && changedAtMs === startedAtMs;
+    this.enqueue({ runId, tenant }, isNew ? 'start' : 'wake');
   }
 
-  close(): void {
-    this.#wakeTimer.close();
-  }
-
-  async #resume(runId: RunId): Promise<void> {
+  async #resume(runId: RunId, lease: RunLease, queuedMs: number | undefined): Promise<void> {
     const { locks, fail } = this.#target;
-    const refused = await locks.take(runId, () => this.#loadAndExecute(runId));
+    if (this.#parts.gate.enter()) {
+      lease.end();
+      return this.addLater(runId);
+    }
+    this.#loading.add(runId);
+    const refused = await locks.take(runId, () => this.#loadAndExecute(runId, lease, queuedMs));
     this.#loading.delete(runId);
     if (refused === undefined) return;
+    lease.end();
     this.#parts.gate.leave(runId);
     if (refused === 'later') this.addLater(runId);
     else if (refused !== 'skip') await fail(runId, refused);
     // A request to resume it may have arrived while its history was being read.
     else if (this.takeNudge(runId)) this.add([runId]);
-    this.advance();
   }
 
   /** Returns undefined if the run has got an actor, and otherwise why not. */
-  async #loadAndExecute(runId: RunId): Promise<SkeinError | 'later' | 'skip' | undefined> {
+  async #loadAndExecute(
+    runId: RunId,
+    lease: RunLease,
+    queuedMs: number | undefined,
+  ): Promise<SkeinError | 'later' | 'skip' | undefined> {
     const { journal, halted, system, approvals, placement } = this.#parts;
-    const loaded = await loadRun(runId, journal);
+    const loaded = await loadRun(runId, journal, false, {
+      withoutResults: true,
+      packages: this.#packages,
+    });
     if (!loaded.ok) return isTemporary(loaded.error) ? 'later' : loaded.error;
     if (!loaded.value) return 'skip';
     const { definition: stored, past, context } = loaded.value;
@@ -179,7 +241,7 @@ export class ResumeQueue {
     if (!this.isOwned(runId)) return 'skip';
     this.#released.delete(runId);
     const current = past.record.undoing ? compensationOf(definition, past) : definition;
-    this.#target.execute(current, { past, context });
+    this.#target.execute(current, { lease, past, context, queuedMs });
     return undefined;
   }
 }

@@ -38,7 +38,7 @@ export const runActor = defineActor({
     /** A timer that its owner accounts for has fired. */
     due: (run, next: () => void) => run.turn(next, false),
     /** A child run has finished. */
-    childEnded: (run, child: RunId) => run.turn(() => run.children.check(child), false),
+    childEnded: (run, child: RunId) => run.turn(() => run.children.onEnded(child), false),
     /** A call reserves budget before it sends a request or calls a model. */
     spend: (run, asked: { readonly call: string; readonly wanted: Cost }, ctx) => {
       const { promise, resolve: go } = Promise.withResolvers<Result<Granted>>();
@@ -57,7 +57,11 @@ export const runActor = defineActor({
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
       run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),
-    lookAgain: (run) => run.turn(() => run.checkWaits(), false),
+    lookAgain: (run) =>
+      run.turn(() => {
+        run.checkWaits();
+        run.children.starts.retry();
+      }, false),
     /** Delivers a signal. Replies when it is recorded. */
     signal: (run, signal: Signal, ctx) => ctx.replyLater(run.signal(signal)),
     /** Records an event that comes from outside the run. Replies when it is recorded. */

@@ -29,6 +29,7 @@ import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
+import type { RunLease } from './run-lease.ts';
 import { readsFiles } from './step-items.ts';
 
 /**
@@ -58,6 +59,9 @@ export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;
 export interface RunRelations {
   newRunId(beside: RunId): RunId;
   create(run: RelatedDefinition, events?: readonly RunEvent[]): Promise<Result<void>>;
+  createChild(run: RelatedDefinition, parent: RunId): Promise<Result<void>>;
+  hasQuota(tenant: TenantId): boolean;
+  exists(run: RunId): Promise<Result<boolean>>;
   outcomeOf(child: RunId): Promise<Result<StructuredOutcome | null>>;
   cancel(child: RunId, error: SkeinError): Promise<Result<void>>;
   ended(record: RunRecord): void;
@@ -111,6 +115,9 @@ export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
 /** The arguments of a run actor. */
 export interface RunArgs extends RunDefinition, RunParts {
   readonly log: RunLog;
+  readonly lease: RunLease;
+  /** How long a run that resumes has been queued, if it had to wait. */
+  readonly queuedMs?: number | undefined;
   readonly related: RunRelations;
   /** Where a workflow finds the skills that it calls by name. */
   readonly lookup: {

@@ -46,7 +46,7 @@ interface Held {
 }
 
 /** The limit on the active time of a run without one in its budget. Workflow code is bounded by its history instead. */
-export const activeMsMax = (isWorkflow: boolean): number =>
+const activeMsMax = (isWorkflow: boolean): number =>
   isWorkflow ? LIMITS.workflowWallMs : LIMITS.runWallMs;
 
 const stepOf = (call: string): string => call.split('/')[0] as string;
@@ -62,6 +62,8 @@ const usable = (name: Unit, left: number): number =>
   Math.max(0, name === 'cost' ? left : Math.floor(left));
 
 export class RunBudget {
+  /** The time for which this incarnation has waited for a place. */
+  queuedMs = 0;
   readonly #budget: Budget;
   readonly #steps: ReadonlyMap<string, Cost>;
   readonly #record: RunRecord;
@@ -86,9 +88,9 @@ export class RunBudget {
           this.#hold(`${step}/${call}/${attempt}`, forwarded.budget);
   }
 
-  /** The run's active time over all incarnations, excluding the time it was suspended. */
+  /** The run's active time over all incarnations, excluding the time it was suspended or queued. */
   get workedMs(): number {
-    return this.#workedMs + this.#clock.monotonicMs() - this.#startMs;
+    return this.#workedMs + this.#clock.monotonicMs() - this.#startMs - this.queuedMs;
   }
 
   /** The run's remaining time. */

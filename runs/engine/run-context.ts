@@ -34,8 +34,6 @@ export interface RunContext {
   durable(): Promise<SkeinError | undefined>;
   /** Causes a turn after a delay, unless the run has been suspended by then. It replaces a timer of the same name. */
   wakeIn(name: string, delayMs: number): void;
-  /** Accounts for an output that stays in memory. Returns an error if a limit is exceeded. */
-  hold(output: Json): SkeinError | undefined;
   /** Returns the reason why no call may start, if there is one. `isNew`: the history does not have the call. */
   whyStopped(isNew?: boolean): SkeinError | undefined;
   /** Starts a call, or resumes it from its recorded state. */
@@ -63,6 +61,8 @@ export interface RunDriver {
   readonly hasOpenCalls: boolean;
   /** Whether the run should stay in memory although it only waits. */
   readonly keepsAwake: boolean;
+  /** Whether the driver awaits work of its own, for which the run keeps its place. */
+  readonly isComputing: boolean;
   /** Restores what earlier incarnations did. */
   begin(): void;
   /** Starts whatever can start. It is called at the end of every turn. */

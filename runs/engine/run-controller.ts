@@ -215,7 +215,9 @@ export class RunController implements RunControl {
     at?: { step: string },
   ): Promise<Result<void>> {
     const { runs, journal } = this.#parts;
-    const recalled = await loadRun(runId, journal, error.code === 'ANSWER_REVOKED');
+    const recalled = await loadRun(runId, journal, error.code === 'ANSWER_REVOKED', {
+      withoutResults: true,
+    });
     // What must be compensated cannot be determined until the blob store is available again.
     if (!recalled.ok && isTemporary(recalled.error)) return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
@@ -488,7 +490,7 @@ export class RunController implements RunControl {
    */
   async #checkSignal(runId: RunId, signal: Signal): Promise<Failure | undefined> {
     const { name } = signal;
-    const recalled = await loadRun(runId, this.#parts.journal, true);
+    const recalled = await loadRun(runId, this.#parts.journal, true, { withoutResults: true });
     if (!recalled.ok) return recalled;
     if (recalled.value?.past.record.workflow)
       return refusalOfSignal(

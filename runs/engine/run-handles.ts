@@ -35,6 +35,8 @@ export interface RunHandle {
 export interface RunCounter {
   readonly event: (event: RunEvent) => void;
   readonly outcome: (outcome: StructuredOutcome) => void;
+  /** Receives the time for which a run has waited for its turn. */
+  readonly queued: (queuedMs: number) => void;
 }
 
 export interface RunHandlesParts {

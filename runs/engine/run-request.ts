@@ -166,6 +166,11 @@ export const duplicateRunId = (runId: RunId): SkeinError =>
 export const continuingError = (runId: RunId): SkeinError =>
   skeinError('RUN_CONFLICT', { runId, state: 'continued', wish: 'reach' });
 
+/** Cancels the children that a run leaves behind. */
+export const PARENT_ENDED: SkeinError = skeinError('RUN_CANCELLED', {
+  reason: 'its parent has ended',
+});
+
 /** Logs a failed run. The tenant hides the line from the operators of other tenants. */
 export function logFailure(
   log: Log,

@@ -48,6 +48,7 @@ import {
   storeReplayData,
   suppliedOutput,
 } from './attempt.ts';
+import { Backoffs } from './backoffs.ts';
 import { isUnwanted, loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
 import {
@@ -59,21 +60,20 @@ import {
 import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
-import { heldOutputsOf, OutputsOfRun } from './output-memory.ts';
 import { PlanDriver } from './plan-driver.ts';
 import { classifyFailure, decideRetry, type RetryDecision } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
 import { RunBudget } from './run-budget.ts';
 import type { RunContext, RunDriver } from './run-context.ts';
+import { RunPacing } from './run-pacing.ts';
 import { continuingError } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal } from './signals.ts';
 import { resumeVerification, verifyCall } from './verify-call.ts';
-import { CLOCK_CHECK_MS, earliest, type Wait, waitOf } from './waits.ts';
+import { CLOCK_CHECK_MS, earliest, SUSPEND_MIN_MS, type Wait, waitOf } from './waits.ts';
 
 /** The polling interval for a call that awaits approval while the run is otherwise active. */
 const APPROVAL_POLL_MS = 500;
-/** A run is not suspended for a wait shorter than this. */
-const SUSPEND_MIN_MS = 2_000;
+const RUN_STOPPED = skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
 const NO_TERMS = { grants: {}, ceilings: [] };
 
 /** An incarnation only moves down this list. */
@@ -98,7 +98,8 @@ export class Run implements RunContext {
   readonly budget: RunBudget;
   readonly children: ChildCalls = new ChildCalls(this);
   readonly #driver: RunDriver;
-  readonly #held: OutputsOfRun;
+  readonly #backoffs: Backoffs;
+  readonly #pacing: RunPacing;
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
   #events: RunEvent[] = [];
@@ -108,8 +109,6 @@ export class Run implements RunContext {
    * can be suspended.
    */
   #pending = 0;
-  /** How many of the pending operations are retry timers. */
-  #retries = 0;
   #phase: Phase = { kind: 'active' };
   /** The result of the latest append. */
   #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
@@ -121,7 +120,8 @@ export class Run implements RunContext {
     this.args = args;
     this.log = args.log;
     this.#ctx = ctx;
-    this.#held = new OutputsOfRun(heldOutputsOf(ctx.system));
+    this.#backoffs = new Backoffs(this, ctx, (call) => this.#attempt(call));
+    this.#pacing = new RunPacing(this, ctx);
     this.record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.record, ctx.clock);
     this.#driver = this.record.workflow ? new WorkflowDriver(this) : new PlanDriver(this);
@@ -148,8 +148,9 @@ export class Run implements RunContext {
   }
 
   get isWaiting(): boolean {
-    const retries = this.isResting ? this.#retries : 0;
-    return !this.#outcome && this.#scheduled.length === 0 && this.#pending <= retries;
+    if (this.#outcome || this.#scheduled.length > 0 || this.#pending > 0) return false;
+    if (this.isResting) return true;
+    return !this.#pacing.isQueued && !this.#backoffs.keepsAwake && !this.children.starts.keepsAwake;
   }
 
   /**
@@ -161,7 +162,9 @@ export class Run implements RunContext {
     if (this.isOver) return;
     try {
       decide();
-      this.#driver.advance();
+      // Results are recorded at once. Only what follows from them waits for a place.
+      if (this.isResting || this.#driver.isComputing || this.#pacing.takePlace())
+        this.#driver.advance();
     } catch (thrown) {
       // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
@@ -220,10 +223,11 @@ export class Run implements RunContext {
   }
 
   begin(): Promise<RunEnd> {
-    const { past } = this.args;
+    const { past, queuedMs } = this.args;
     this.turn(() => {
-      if (past) this.emit({ type: 'run.resumed', node: this.#ctx.system.node });
-      this.#ctx.after('time', this.budget.leftMs, 'halt', this.budget.outOfTime());
+      if (past)
+        this.emit({ type: 'run.resumed', node: this.system.node, ...(queuedMs && { queuedMs }) });
+      this.#pacing.watchBudget();
       this.#driver.begin();
     }, false);
     return this.#finished.promise;
@@ -276,8 +280,7 @@ export class Run implements RunContext {
       case 'running':
         return this.#cutOff(call, interruptedExecution(call));
       default:
-        if ((before.error && isLost(before.error)) || !this.#endIfCancelled(call))
-          this.#attempt(call);
+        return this.#backoffs.resume(call);
     }
   }
 
@@ -388,9 +391,9 @@ export class Run implements RunContext {
       output,
       ...storeReplayData(execution, step, this.args.log),
     });
-    const refused = this.#held.hold(value);
-    if (refused) this.completeCall(live, call.call, { ok: false, error: refused });
-    else if (replicasOf(step)) verifyCall(this, call, execution);
+    // The run continues from the queue when there is memory for it again.
+    if (this.args.lease.isCrowdedOut) this.rest();
+    if (replicasOf(step)) verifyCall(this, call, execution);
     else this.completeCall(live, call.call, success(value));
   }
 
@@ -416,24 +419,7 @@ export class Run implements RunContext {
     if (pausedBy) return this.isResting ? undefined : this.pause(pausedBy, { spent: error });
     if (instead !== undefined) return this.#completeWith(call, this.args.log.store(instead), by);
     if (retryInMs === null) return this.completeCall(live, call.call, { ok: false, error });
-    this.#retryLater(call, retryInMs, mayCancel);
-  }
-
-  #retryLater(call: LiveCall, delayMs: number, mayCancel: boolean): void {
-    const { live, step } = call;
-    let isDue = false;
-    const again = (): void => {
-      if (isDue) return;
-      isDue = true;
-      this.#pending--;
-      this.#retries--;
-      live.interruptWait = undefined;
-      if (!(mayCancel && this.#endIfCancelled(call))) this.#attempt(call);
-    };
-    this.#pending++;
-    this.#retries++;
-    if (mayCancel) live.interruptWait = again;
-    this.#ctx.after(`retry ${step.id}/${call.call}`, delayMs, 'due', again);
+    this.#backoffs.start(call, retryInMs);
   }
 
   #endIfCancelled({ live, call }: LiveCall): boolean {
@@ -543,7 +529,7 @@ export class Run implements RunContext {
 
   /** The run may have finished since the call was scheduled. */
   #ending(): SkeinError | undefined {
-    return this.#outcome && skeinError('RUN_CANCELLED', { reason: 'the run has finished' });
+    return this.#outcome && RUN_STOPPED;
   }
 
   // --- event history
@@ -584,10 +570,6 @@ export class Run implements RunContext {
     this.#ctx.after(name, Math.min(delayMs, ATTEMPT_MS), 'lookAgain');
   }
 
-  hold(output: Json): SkeinError | undefined {
-    return this.#held.hold(output);
-  }
-
   #write(): void {
     const mayPark = this.isWaiting && (this.isResting || !this.#driver.keepsAwake);
     const nextCheck = { untilMs: this.children.nextCheckMs };
@@ -597,7 +579,7 @@ export class Run implements RunContext {
     const [events, begun] = [this.#events, this.#scheduled];
     this.#events = [];
     this.#scheduled = [];
-    const { log, pool, callerTrace } = this.args;
+    const { log, pool, lease, callerTrace } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     if (events.length > 0) this.#written = log.appendTurn(events);
     const written = this.#written;
@@ -620,14 +602,15 @@ export class Run implements RunContext {
         ...(resumes && { resumes }),
         ...(callerTrace && { callerTrace }),
       };
-      const { callLeftMs } = this.budget;
+      const send = async (): Promise<Execution | SkeinError> =>
+        this.isOver
+          ? RUN_STOPPED
+          : execute(call, invocation, { system, pool }, this.budget.callLeftMs);
       const answer = async (): Promise<Execution | SkeinError> =>
-        (await this.beforeEffect(call)) ??
-        call.perform?.(call) ??
-        execute(call, invocation, { system, pool }, callLeftMs);
+        (await this.beforeEffect(call)) ?? call.perform?.(call) ?? lease.callPool(send);
       this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
-    if (!mayPark) return;
+    if (!mayPark) return this.#pacing.endTurn(written, this.#driver.isComputing);
     const state = { isPaused: this.record.paused !== undefined, isRested: this.isResting };
     void written.then((writeError) =>
       this.#finish({ kind: 'parked', wakeAtMs, ...state }, writeError),
@@ -654,7 +637,6 @@ export class Run implements RunContext {
   }
 
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
-    this.#held.release();
     this.#forwarding.stop();
     this.#driver.release?.();
     if (!writeError && end.kind === 'over') this.args.related.ended(this.record);

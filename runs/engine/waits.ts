@@ -20,6 +20,8 @@ import {
  * while a timer is pending.
  */
 export const CLOCK_CHECK_MS = 5_000;
+/** A run is not suspended for a wait shorter than this. */
+export const SUSPEND_MIN_MS = 2_000;
 
 /** What a call waits for. `untilMs` is a wall-clock time, or null for no deadline. */
 export type Wait =

@@ -104,7 +104,13 @@ export type RecordedOutcome =
 export type RunEvent =
   | RunStarted
   /** The run resumed on `node`. With `isPaused`, it stays paused until an operator resumes it. */
-  | { readonly type: 'run.resumed'; readonly node: NodeId; readonly isPaused?: boolean }
+  | {
+      readonly type: 'run.resumed';
+      readonly node: NodeId;
+      readonly isPaused?: boolean;
+      /** How long the run has waited for its turn, if it had to. */
+      readonly queuedMs?: number;
+    }
   /** Written only by earlier releases: another node took over the run, so this copy of its history is stale. */
   | { readonly type: 'run.moved' }
   /** The run was paused, and starts no calls until an operator resumes it. */

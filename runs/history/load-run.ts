@@ -3,6 +3,7 @@
 import {
   failure,
   type Json,
+  keepNewest,
   type RecordedEvent,
   type Result,
   type RunId,
@@ -31,6 +32,16 @@ export interface LoadedRun {
   readonly context: TraceContext | undefined;
 }
 
+/** Ways to load a run with less memory. */
+export interface LoadOptions {
+  /** Leaves the results of a workflow's calls out of `past.values`. Together they may not fit in memory. */
+  readonly withoutResults?: boolean;
+  /** A cache by hash, through which runs share one copy of each package. */
+  readonly packages?: Map<string, Json>;
+}
+
+const CACHED_PACKAGES_MAX = 100;
+
 /**
  * Loads a run. Returns undefined for a finished run unless `isOver` is true. Fails with
  * RUN_HISTORY_INCOMPLETE or an error of the journal.
@@ -39,8 +50,9 @@ export async function loadRun(
   runId: RunId,
   journal: JournalReader,
   isOver = false,
+  options: LoadOptions = {},
 ): Promise<Result<LoadedRun | undefined>> {
-  const loaded = await loadForReport(runId, journal, isOver);
+  const loaded = await loadForReport(runId, journal, isOver, options);
   const imported = loaded.ok ? loaded.value?.past.record.started.imported : undefined;
   if (!imported) return loaded;
   const lacks = 'plan, input or step outputs';
@@ -52,6 +64,7 @@ export async function loadForReport(
   runId: RunId,
   journal: JournalReader,
   isOver = false,
+  options: LoadOptions = {},
 ): Promise<Result<LoadedRun | undefined>> {
   const events = await readRun(journal, runId);
   if (!events.ok) return events;
@@ -64,12 +77,16 @@ export async function loadForReport(
   const skills = { ...first, ...record.skills };
   const packages = new Map<string, SkillPackage>();
   for (const [wanted, where] of Object.entries(skills)) {
-    const skill = await loadValue(where, journal);
+    const cached = 'hash' in where && options.packages?.get(where.hash);
+    const skill = cached ? success(cached) : await loadValue(where, journal);
     if (!skill.ok) return skill;
+    if (options.packages && 'hash' in where)
+      keepNewest(options.packages, where.hash, skill.value, CACHED_PACKAGES_MAX);
     packages.set(wanted, skill.value as unknown as SkillPackage);
   }
   const values = new Map<string, Map<number, Json>>();
-  for (const [id, { called }] of record.steps) {
+  const steps = record.workflow && options.withoutResults ? [] : record.steps;
+  for (const [id, { called }] of steps) {
     const given = new Map<number, Json>();
     values.set(id, given);
     for (const [call, { state, output }] of called) {

@@ -63,6 +63,8 @@ export interface CallRecord {
   readonly recoveries?: number | undefined;
   /** The error of the latest failed attempt. */
   readonly error?: SkeinError;
+  /** The wall-clock time at which the backoff of a `retrying` call ends. */
+  readonly retryAtMs?: number | undefined;
   readonly forwarded?: Forwarded;
 }
 
@@ -248,7 +250,8 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       const { error, retryInMs } = event;
       const lost = (callIn(record, event)?.lost ?? 0) + (isLost(error) ? 1 : 0);
       const state = retryInMs === null ? 'failed' : 'retrying';
-      return change(record, event, { state, lost, error });
+      const retryAtMs = retryInMs ? Math.ceil(atMs + retryInMs) : undefined;
+      return change(record, event, { state, lost, error, retryAtMs });
     }
     case 'attempt.succeeded': {
       const { usage, output, outputHash, facts, rule, hasFailed } = event;
@@ -321,10 +324,12 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
     case 'run.resumed':
       return event.isPaused ? undefined : unpause(record);
     case 'run.undoing':
+      endBackoffs(record);
       return startCompensation(record, event);
     case 'run.retried':
       record.skills = { ...record.skills, ...event.skills };
       dropCutOffProgress(record);
+      endBackoffs(record);
       record.paused = undefined;
       record.budget = event.budget ?? record.budget;
       return retry(record, event.output);
@@ -404,6 +409,13 @@ function dropCutOffProgress(record: RunRecord): void {
       if (state === 'running') dropProgress(record, { step, call });
 }
 
+/** Neither a manual retry nor compensation waits for the backoffs that the failure cut short. */
+function endBackoffs(record: RunRecord): void {
+  for (const [step, { called }] of record.steps)
+    for (const [call, { state }] of called)
+      if (state === 'retrying') change(record, { step, call }, { retryAtMs: undefined });
+}
+
 /** Lifts a pause, whatever caused it. */
 function unpause(record: RunRecord): void {
   if (record.paused?.spent) renewBudget(record);
@@ -474,12 +486,16 @@ function endStep(record: RunRecord, id: string, state: StepRecord['state'], atMs
   step.endedAtMs = atMs;
 }
 
+function waitsOfCall({ state, waitsFor, retryAtMs }: CallRecord): readonly Wait[] {
+  if (state === 'retrying' && retryAtMs !== undefined)
+    return [{ kind: 'time', untilMs: retryAtMs }];
+  return state === 'waiting' && waitsFor ? [waitsFor] : [];
+}
+
 /** Returns what the run's calls are waiting for. A run that only waits needs no actor. */
 export const waitsIn = ({ steps }: RunRecord): readonly Wait[] =>
   [...steps.values()].flatMap(({ called, state: ofStep }) =>
-    [...(ofStep === 'running' ? called.values() : [])].flatMap(({ state, waitsFor }) =>
-      state === 'waiting' && waitsFor ? [waitsFor] : [],
-    ),
+    [...(ofStep === 'running' ? called.values() : [])].flatMap(waitsOfCall),
   );
 
 /** Returns the child whose failure ended a run, and those that were cancelled because of it. */

@@ -16,8 +16,20 @@ export interface RetentionPeriods {
   readonly failedMs: number;
 }
 
-/** The maximum number of runs woken in one batch. */
-const DUE_MAX = 50;
+/** A position in the order in which suspended runs are due. */
+export interface DuePosition {
+  readonly wakeMs: number;
+  readonly runId: string;
+}
+
+/** A suspended run whose time has come. */
+export interface DueRun extends DuePosition {
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+}
+
+/** The maximum number of due runs in one page. */
+const DUE_MAX = 500;
 
 /** Returns the run ID that a user means. Users often omit the `run-` prefix. */
 export const runIdOf = (id: string): RunId | undefined => [id, `run-${id}`].find(isRunId);
@@ -91,16 +103,24 @@ export abstract class RunTable {
     return this.query(() => this.sql(select).all(correlationId) as unknown as { run: RunId }[]);
   }
 
-  /** Returns a batch of suspended runs that are due, and the time at which the next one is. */
+  /** Returns a page of the suspended runs that are due, and the time at which there are more. */
   async due(
     nowMs: number,
-  ): Promise<Result<{ readonly runs: readonly RunId[]; readonly nextMs: number | null }>> {
-    const select = `SELECT run FROM runs WHERE wake <= ? AND ${this.dueScope} ORDER BY wake ${limitClause()}`;
+    after: DuePosition = { wakeMs: Number.NEGATIVE_INFINITY, runId: '' },
+  ): Promise<Result<{ readonly runs: readonly DueRun[]; readonly nextMs: number | null }>> {
+    const select = `SELECT run AS runId, tenant, wake AS wakeMs FROM runs INDEXED BY wakes
+      WHERE wake BETWEEN ?2 AND ?1 AND (wake > ?2 OR run > ?3) AND ${this.dueScope} ORDER BY wake, run ${limitClause('?4')}`;
     const selectNext = `SELECT wake AS atMs FROM runs WHERE wake > ? AND ${this.dueScope} ORDER BY wake LIMIT 1`;
     return this.query(() => {
-      const runs = this.sql(select).all(nowMs, DUE_MAX);
+      const runs = this.sql(select).all(
+        nowMs,
+        after.wakeMs,
+        after.runId,
+        DUE_MAX,
+      ) as unknown as DueRun[];
+      if (runs.length === DUE_MAX) return { runs, nextMs: nowMs };
       const { atMs = null } = this.sql(selectNext).get(nowMs) ?? {};
-      return { runs: runs.map(({ run }) => run as RunId), nextMs: atMs as number | null };
+      return { runs, nextMs: atMs as number | null };
     });
   }
 

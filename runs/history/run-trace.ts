@@ -185,9 +185,15 @@ class RunSpans {
         if (event.isPaused) return;
         this.#endWait(undefined, atMs);
         const isFork = this.#run.forkOf !== undefined && this.#attempts.size === 0;
-        // A child or a continuation is recorded first, and then resumed.
-        const isCreated = this.#run.isWorkflow && type === 'run.started';
+        // A child, a continuation or a queued run is recorded first, and then resumed.
+        const isCreated = type === 'run.started';
+        if (event.queuedMs) {
+          this.#wait(undefined, Math.max(lastMs, atMs - event.queuedMs), 'in the queue of runs');
+          this.#endWait(undefined, atMs);
+        }
+        const wasOnlyQueued = event.queuedMs !== undefined && event.node === this.#node;
         if (
+          !wasOnlyQueued &&
           !this.#isPaused &&
           !IDLE_AFTER.has(type) &&
           type !== 'run.retried' &&

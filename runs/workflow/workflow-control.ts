@@ -197,7 +197,7 @@ export class WorkflowControl {
   }
 
   async #load(runId: RunId, wish: string): Promise<Result<LoadedRun>> {
-    const loaded = await loadRun(runId, this.#parts.journal, true);
+    const loaded = await loadRun(runId, this.#parts.journal, true, { withoutResults: true });
     if (!loaded.ok) return loaded;
     if (!loaded.value) return failure('RUN_NOT_FOUND', { runId });
     if (loaded.value.past.record.workflow) return success(loaded.value);
@@ -211,10 +211,7 @@ export class WorkflowControl {
       definition,
       terms: definition.terms,
       record: past.record,
-      load: async (stored, step = '') => {
-        const known = past.values.get(step)?.get(0);
-        return known === undefined ? loadValue(stored, journal) : success(known);
-      },
+      load: (stored) => loadValue(stored, journal),
     });
     return instance.advance(length, query).finally(() => instance.close());
   }

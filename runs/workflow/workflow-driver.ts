@@ -20,8 +20,9 @@ import { isOwnHalt } from '../engine/attempt.ts';
 import type { LiveStep } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
+import { heapBytesOf } from '../engine/run-memory.ts';
 import { isTemporary } from '../engine/run-request.ts';
-import { CLOCK_CHECK_MS } from '../engine/waits.ts';
+import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/waits.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
@@ -33,8 +34,6 @@ import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
 
-/** A run is not suspended for a timer that is due sooner than this. */
-const SUSPEND_MIN_MS = 2_000;
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
 const LINGER_INPUTS = 32;
 const LINGER_MS_PER_INPUT = 2;
@@ -57,6 +56,8 @@ export class WorkflowDriver implements RunDriver {
   #awaited: readonly string[] | undefined;
   #unread: readonly string[] = [];
   #isBusy = false;
+  /** Whether the code has handled the inputs with which this incarnation began. */
+  #hasCaughtUp = false;
   #lingersUntilMs = 0;
   /** The deadline that the run wakes for, and the monotonic time at which it does. */
   #watched: { readonly untilMs: number; readonly checkAtMs: number } | undefined;
@@ -84,6 +85,10 @@ export class WorkflowDriver implements RunDriver {
     return this.#steps.hasCallsInFlight;
   }
 
+  get isComputing(): boolean {
+    return this.#isBusy;
+  }
+
   get keepsAwake(): boolean {
     const { nowMs, system } = this.#run;
     const isTimerNear = (this.#steps.nextTimerMs ?? Infinity) - nowMs < SUSPEND_MIN_MS;
@@ -103,7 +108,7 @@ export class WorkflowDriver implements RunDriver {
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
     if (this.#isBusy && this.#inherited.length > 0) return;
-    if (!this.#isBusy && !this.#hasWork && this.#inherited.length > 0) {
+    if (this.#inherited.length > 0 && this.#mayInherit) {
       this.#steps.inherit(this.#inherited);
       this.#inherited = [];
     }
@@ -152,6 +157,14 @@ export class WorkflowDriver implements RunDriver {
     run.wakeIn('timer', delayMs);
   }
 
+  /** Signals may never stop arriving, so later inputs hold back no timer or call, unless they cancel the run. */
+  get #mayInherit(): boolean {
+    if (!this.#hasWork) return true;
+    const { inputs, activated } = this.#history;
+    const unhandled = inputs.slice(activated);
+    return this.#hasCaughtUp && unhandled.every(({ cause }) => cause.type !== 'run.cancelling');
+  }
+
   get #hasWork(): boolean {
     if (this.#sealed?.isStopped) return false;
     return !this.#awaited || this.#history.activated < this.#history.inputs.length;
@@ -184,8 +197,10 @@ export class WorkflowDriver implements RunDriver {
 
   async #load(stored: StoredValue, step = ''): Promise<Result<Json>> {
     const { outputs } = this.#steps;
-    const known = outputs.get(step) ?? this.#run.args.past?.values.get(step)?.get(0);
+    const known = outputs.get(step);
     outputs.delete(step);
+    // The instance keeps each input as JSON, for a replay.
+    this.#run.args.lease.hold('value' in stored ? heapBytesOf(stored.value) : stored.bytes);
     if ('value' in stored) return success(stored.value);
     if (known !== undefined) return success(known);
     const error = await this.#run.durable();
@@ -228,6 +243,7 @@ export class WorkflowDriver implements RunDriver {
 
   #apply({ commands, logs, status }: Progress): void {
     const run = this.#run;
+    this.#hasCaughtUp = true;
     for (const line of logs) this.#log(line);
     if (status.ending) return this.#end(status.ending);
     if (this.#history.commands.size + commands.length > LIMITS.workflowEvents) {

@@ -214,6 +214,7 @@ export interface ObservedParts {
   readonly failedStarts: FailedStarts | undefined;
   readonly isStateLost: () => boolean;
   readonly index: RunTable;
+  readonly queuedRuns: () => number;
   readonly rules: NodePolicy;
   readonly stores: Stores;
   readonly pool: ActorRef;
@@ -242,6 +243,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ),
     ['skein_config_drift_items', node.config.view().drift.length],
     ['skein_active_runs', node.facts().activeRuns],
+    ['skein_queued_runs', parts.queuedRuns()],
     ['skein_halt_orders', node.halts.status().standing.length],
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
     ['skein_approvals_waiting', waiting.length],

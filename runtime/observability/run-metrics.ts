@@ -31,6 +31,7 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
   const runs = counterOf(meter, 'skein_runs_total');
   const callSeconds = histogramOf(meter, 'skein_call_duration_seconds');
   const runSeconds = histogramOf(meter, 'skein_run_duration_seconds');
+  const queueSeconds = histogramOf(meter, 'skein_run_queue_seconds');
   const called = (skill: string, usage: Usage): void => {
     calls.add(1, { skill });
     callSeconds.record(usage.wallMs / 1_000, { skill });
@@ -38,6 +39,7 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
     egress.add(usage.egressBytes, { skill });
   };
   return {
+    queued: (queuedMs) => queueSeconds.record(queuedMs / 1_000),
     event: (event) => {
       if (event.type === 'step.verified') {
         const { skill, usage, output } = event;

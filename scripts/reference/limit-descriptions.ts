@@ -175,8 +175,19 @@ export const DESCRIBED_LIMITS: Readonly<
     claimedKeys: ['Keys that a node claims', 'OVERLOADED'],
   },
   'Nodes and clusters': {
-    concurrentRuns: ['Active runs per node', 'OVERLOADED'],
-    givenBytes: ['Memory for the inputs of a node’s active runs', 'OVERLOADED'],
+    concurrentRuns: [
+      'Runs that execute code or write events at once, per node',
+      'the run is queued',
+    ],
+    activeRuns: [
+      'Active runs per node, including those that wait for a call; at most one for each 128 KiB of heap',
+      'the run is queued',
+    ],
+    queuedRuns: ['Queued runs per node, and half as many per tenant', 'OVERLOADED'],
+    givenBytes: [
+      'Memory for the inputs of runs that have not started or been queued yet',
+      'OVERLOADED',
+    ],
     waitingCalls: [
       'Calls that wait for a slot, and half as many per tenant',
       'SANDBOX_UNAVAILABLE',

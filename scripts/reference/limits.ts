@@ -70,15 +70,15 @@ const OTHER_LIMITS = [
     'fixed',
   ],
   [
-    'Memory for the step outputs of a run',
+    'Memory for the step outputs of a plan',
     'an eighth of the node’s heap',
     '`BUDGET_EXCEEDED`',
     '`NODE_OPTIONS=--max-old-space-size`',
   ],
   [
-    'Memory for the step outputs of all runs',
+    'Memory for the inputs and results of all active runs',
     'a quarter of the node’s heap',
-    '`OVERLOADED`',
+    'large runs are queued',
     '`NODE_OPTIONS=--max-old-space-size`',
   ],
 ];

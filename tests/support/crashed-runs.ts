@@ -261,7 +261,12 @@ export function startIncarnation(
       return success({ manifest, source: name, contentHash: name });
     },
   } as unknown as SkillRegistry;
-  const gate = { admit: () => undefined, enter: () => undefined, leave: () => undefined };
+  const gate = {
+    admit: () => undefined,
+    enter: () => undefined,
+    releaseRequest: () => undefined,
+    leave: () => undefined,
+  };
   const contents = new Contents(journal, system.clock);
   const parts = { system, registry, journal, contents, index, policy: undefined };
   const runs = new NodeRuns({

@@ -2,6 +2,7 @@
 
 import type { CorrelationId, Json, Plan, RunId, TenantId } from '../../contracts/index.ts';
 import { runActor } from '../../runs/engine/run-actor.ts';
+import { RunScheduler } from '../../runs/engine/run-scheduler.ts';
 import { RunLog } from '../../runs/history/run-log.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import type { delegationHarness } from './delegation-harness.ts';
@@ -28,6 +29,11 @@ export async function runSimulatedPlan(
     timers: system.timers,
     onEvent: () => undefined,
   });
+  const scheduler = new RunScheduler({
+    clock: system.clock,
+    timers: system.timers,
+    isOpen: () => true,
+  });
   const run = system.spawn(runActor, {
     runId,
     correlationId: 'c'.repeat(32) as CorrelationId,
@@ -40,6 +46,7 @@ export async function runSimulatedPlan(
     tenant: 'default' as TenantId,
     terms: { grants: { http: { hosts: ['bank.test'], methods: ['POST'] } }, ceilings: [] },
     log,
+    lease: scheduler.tryStart('default' as TenantId),
     related: { ended: () => undefined },
   });
   const answer = await system.ask(run, 'start', undefined, { timeoutMs: 600_000 });

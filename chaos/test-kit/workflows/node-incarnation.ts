@@ -45,7 +45,12 @@ export interface Engine {
   readonly control: RunController;
 }
 
-const UNLIMITED = { admit: () => undefined, enter: () => undefined, leave: () => undefined };
+const UNLIMITED = {
+  admit: () => undefined,
+  enter: () => undefined,
+  releaseRequest: () => undefined,
+  leave: () => undefined,
+};
 
 const poolActor = defineActor({
   kind: 'skills',

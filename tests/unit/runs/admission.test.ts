@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { LIMITS, type NodeId, type RunId, skeinError } from '../../../contracts/index.ts';
+import { type NodeId, type RunId, skeinError } from '../../../contracts/index.ts';
 import { RunGate } from '../../../runs/engine/admission.ts';
 
 const RUN = 'run-0000000000000000' as RunId;
@@ -20,14 +20,6 @@ function setUp() {
 }
 
 describe('admission control for runs', () => {
-  it('admits runs up to its limit', () => {
-    const { gate } = setUp();
-    for (let run = 0; run < LIMITS.concurrentRuns; run++) expect(gate.enter()).toBeUndefined();
-    expect(gate.enter()).toMatchObject({ code: 'OVERLOADED' });
-    gate.leave(RUN);
-    expect(gate.enter()).toBeUndefined();
-  });
-
   it('rejects new runs when there is no space for their history, and still resumes others', () => {
     const { gate, now } = setUp();
     expect(gate.admit(RUN, null)).toBeUndefined();
@@ -36,7 +28,7 @@ describe('admission control for runs', () => {
     expect(gate.enter()).toBeUndefined();
   });
 
-  it('limits the memory held by the inputs of active runs', () => {
+  it('limits the memory held by the inputs of starting runs', () => {
     const { gate } = setUp();
     const large = { list: Array.from({ length: 1_000_000 }, () => ({})) };
     const runs = Array.from({ length: 20 }, (_, at) => `run-${at}` as RunId);

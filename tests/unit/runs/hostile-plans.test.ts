@@ -1,15 +1,10 @@
 /** Plans are untrusted, so the time and memory that they can cost a node are limited. */
 
 import { describe, expect, it } from 'vitest';
-import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
-import { LIMITS, type Plan, skeinError } from '../../../contracts/index.ts';
+import { LIMITS, skeinError } from '../../../contracts/index.ts';
 import { planChunks } from '../../../runs/engine/file-chunks.ts';
-import { HeldOutputs } from '../../../runs/engine/output-memory.ts';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { resolveReferences } from '../../../runs/plan/references.ts';
-import { settled } from '../../../testing.ts';
-import { delegationHarness } from '../../support/delegation-harness.ts';
-import { runSimulatedPlan } from '../../support/run-simulated-plan.ts';
 
 describe('reading a plan', () => {
   // With quadratic running time, each of these would take minutes.
@@ -57,38 +52,6 @@ describe('the memory that a plan uses', () => {
         ok: false,
         reason: expect.stringContaining('in total'),
       });
-  });
-
-  const gives: SimulatedSkill = async () => 'x'.repeat(1_000);
-  const plan = (name: string, calls: number): Plan => ({
-    plan: name,
-    steps: [{ id: 'a', skill: 'gives', forEach: { items: Array(calls).fill(1) }, input: null }],
-  });
-  const setUp = async () => {
-    const made = await delegationHarness({ gives: { body: gives } });
-    const { system } = made.cluster.node('n-1');
-    const held = new HeldOutputs(80_000);
-    system.extension('held outputs', () => ({ value: held, close: async () => undefined }));
-    const run = async (...plans: readonly Plan[]) => {
-      const all = Promise.all(plans.map((each) => runSimulatedPlan(made, each, ['gives'])));
-      const answers = await settled(made.cluster, all, { withinMs: 60_000 });
-      return answers.map((outcome) => (outcome.ok ? 'ok' : outcome.error.code));
-    };
-    return { held, run };
-  };
-
-  it('is limited for one run, and released when it ends', async () => {
-    const { held, run } = await setUp();
-    expect(await run(plan('few', 4))).toEqual(['ok']);
-    expect(await run(plan('many', 8))).toEqual(['BUDGET_EXCEEDED']);
-    expect(held.take(held.allBytes)).toBe(true);
-  });
-
-  it('is limited across all runs of a node', async () => {
-    const { held, run } = await setUp();
-    held.take(held.allBytes - 5_000);
-    expect(await run(plan('one', 4))).toEqual(['OVERLOADED']);
-    expect(held.take(5_000)).toBe(true);
   });
 });
 

@@ -35,7 +35,12 @@ function setUp(writesMax: number, hasSpaceAgainMs = Number.POSITIVE_INFINITY) {
   const skill = { manifest: { name: 'post', version: '1.0.0', input: {}, output: {} } };
   const ref = system.spawn(pool, undefined);
   const registry = { find: () => success(skill) } as unknown as SkillRegistry;
-  const gate = { admit: () => undefined, enter: () => undefined, leave: () => undefined };
+  const gate = {
+    admit: () => undefined,
+    enter: () => undefined,
+    releaseRequest: () => undefined,
+    leave: () => undefined,
+  };
   const runs = new NodeRuns({
     workflows: {},
     system,

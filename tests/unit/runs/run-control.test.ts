@@ -352,6 +352,7 @@ describe('a started run', () => {
     await time.advance(leftMs - 10_000);
     expect(await state(runId)).toBe('waiting');
     await time.advance(10_000);
+    await time.settle();
     expect(await state(runId)).toBe('succeeded');
   });
 

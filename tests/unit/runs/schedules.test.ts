@@ -125,6 +125,21 @@ describe('a schedule', () => {
     await end();
   });
 
+  it("waits visibly at its tenant's quota, which also refuses an extra run", async () => {
+    const { faults, begin, times, until } = setUp();
+    faults.refusal = failure('QUOTA_EXCEEDED', { tenant: 'a', quota: 'concurrent runs', limit: 1 });
+    const { scheduled, on, end } = await begin(`a: { cron: 5 * * * *, ${SKILL} }`);
+    await until('2026-01-01T00:05:10Z');
+    expect(valueIn(await on(scheduled.list()))).toMatchObject([
+      { last: null, error: expect.stringContaining('quota of 1') },
+    ]);
+    expect(await on(scheduled.trigger('a'))).toMatchObject({ error: { code: 'QUOTA_EXCEEDED' } });
+    delete faults.refusal;
+    await until('2026-01-01T00:06Z');
+    expect(times()).toEqual(['2026-01-01T00:05']);
+    await end();
+  });
+
   it('starts a run at each occurrence in its time zone, also across a daylight saving change', async () => {
     const { begin, times, finish, until } = setUp('2026-03-27T12:00Z');
     const { end } = await begin(`a: { cron: 0 8 * * *, timeZone: Europe/Vienna, ${SKILL} }`);

@@ -1,0 +1,65 @@
+/**
+ * The calls of a run that wait for their next attempt. Each deadline follows from the event history,
+ * so the run can be suspended meanwhile.
+ */
+import { CODE_LABEL } from '../../contracts/index.ts';
+import type { ActorContext } from '../../kernel/index.ts';
+import { isLost } from '../history/run-record.ts';
+import type { LiveCall } from './live-step.ts';
+import type { RunContext } from './run-context.ts';
+import { SUSPEND_MIN_MS } from './waits.ts';
+
+export class Backoffs {
+  readonly #run: RunContext;
+  readonly #ctx: ActorContext;
+  readonly #attempt: (call: LiveCall) => void;
+  /** The monotonic time at which each call is due. */
+  readonly #dueMs = new Map<LiveCall, number>();
+
+  constructor(run: RunContext, ctx: ActorContext, attempt: (call: LiveCall) => void) {
+    this.#run = run;
+    this.#ctx = ctx;
+    this.#attempt = attempt;
+  }
+
+  /** Whether a backoff needs the run to stay in memory. */
+  get keepsAwake(): boolean {
+    const { budget, record } = this.#run;
+    for (const [{ live }, dueMs] of this.#dueMs) {
+      const leftMs = dueMs - this.#ctx.clock.monotonicMs();
+      // The history does not say which calls the code has cancelled.
+      if (leftMs < SUSPEND_MIN_MS || live.cancellation) return true;
+      // The time budget of submitted code includes its waits, and only an actor enforces it.
+      if (CODE_LABEL in record.started.labels && leftMs > budget.leftMs) return true;
+    }
+    return false;
+  }
+
+  /** Continues the recorded backoff of a call, or makes its next attempt if that is due. */
+  resume(call: LiveCall): void {
+    const { retryAtMs = 0 } = this.#run.recordOf(call.step.id, call.call) ?? {};
+    const leftMs = Math.ceil(retryAtMs - this.#run.nowMs);
+    if (leftMs > 0 && !call.live.cancellation) this.start(call, leftMs);
+    else this.#retry(call);
+  }
+
+  /** Makes the next attempt of a call after a delay. A cancellation ends the delay. */
+  start(call: LiveCall, delayMs: number): void {
+    const end = (): void => {
+      if (!this.#dueMs.delete(call)) return;
+      call.live.interruptWait = undefined;
+      this.#retry(call);
+    };
+    this.#dueMs.set(call, this.#ctx.clock.monotonicMs() + delayMs);
+    call.live.interruptWait = end;
+    this.#ctx.after(`retry ${call.step.id}/${call.call}`, delayMs, 'due', end);
+  }
+
+  /** A cancelled call is repeated only if it was cut off, to learn whether it took effect. */
+  #retry(call: LiveCall): void {
+    const { live, step, call: index } = call;
+    const { error } = this.#run.recordOf(step.id, index) ?? {};
+    if (!live.cancellation || (error && isLost(error))) this.#attempt(call);
+    else this.#run.completeCall(live, index, { ok: false, error: live.cancellation });
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Decides which runs of a node make progress. A run is *queued* until it gets an actor, and *active*
+ * while it has one. An active run holds a *place* only while its code executes or its events are written.
+ */
+import {
+  type Clock,
+  LIMITS,
+  type SkeinError,
+  skeinError,
+  type TenantId,
+  type Timers,
+} from '../../contracts/index.ts';
+import { FairPlaces } from './fair-places.ts';
+import { PoolPressure, type PoolPressureParts } from './pool-pressure.ts';
+import { RunLease } from './run-lease.ts';
+import { RunMemory } from './run-memory.ts';
+import type { Priority } from './tenant-queue.ts';
+
+export interface RunSchedulerParts extends Pick<PoolPressureParts, 'waitingCalls'> {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Returns false while queued runs get no actor. Call `places.advance` when that changes. */
+  readonly isOpen: () => boolean;
+  /** Receives the duration of each wait for a place. */
+  readonly onQueued?: ((queuedMs: number) => void) | undefined;
+  /** Default: the limit of this thread's heap. */
+  readonly heapBytes?: number | undefined;
+}
+
+export class RunScheduler {
+  readonly #parts: RunSchedulerParts;
+  readonly #pool: PoolPressure;
+  readonly #memory: RunMemory;
+  readonly places: FairPlaces;
+  /** Paces the preparation and recording of new runs, which must not wait for runs that execute. */
+  readonly intake: FairPlaces;
+
+  constructor(parts: RunSchedulerParts) {
+    const { clock, timers, waitingCalls, heapBytes } = parts;
+    this.#parts = parts;
+    this.#memory = new RunMemory(heapBytes);
+    this.intake = new FairPlaces({ clock, timers });
+    this.places = new FairPlaces({
+      clock,
+      timers,
+      isAllowed: (tenant, priority) => this.#isAllowed(tenant, priority),
+    });
+    this.#pool = new PoolPressure({ timers, waitingCalls, onRelief: () => this.places.advance() });
+  }
+
+  /** The number of runs that wait for their turn. */
+  get queued(): number {
+    return this.places.queued + this.intake.queued;
+  }
+
+  get longestWaitMs(): number {
+    return Math.round(Math.max(this.places.longestWaitMs, this.intake.longestWaitMs));
+  }
+
+  /** Returns OVERLOADED if the tenant has used its share of the queue, which is as much as it leaves free. */
+  refusal(tenant: TenantId): SkeinError | undefined {
+    const own = this.places.queuedOf(tenant) + this.intake.queuedOf(tenant);
+    if (own < LIMITS.queuedRuns - this.queued) return undefined;
+    const reason = `tenant ${tenant} has ${own} queued runs, which is its share of the limit of ${LIMITS.queuedRuns} per node`;
+    return skeinError('OVERLOADED', { reason });
+  }
+
+  /** Makes a new run active if it need not wait. It has no history to load, so it can pass a closed queue. */
+  tryStart(tenant: TenantId): RunLease | undefined {
+    const mayPass = !this.#parts.isOpen() && this.#memory.hasRoom(tenant, 'start');
+    return this.places.tryTake(tenant, mayPass ? 'continue' : 'start')
+      ? this.lease(tenant)
+      : undefined;
+  }
+
+  /** Makes a run active that has just been given a place. `expectedBytes` are reserved for its values. */
+  lease(tenant: TenantId, expectedBytes = 0): RunLease {
+    const { clock, onQueued } = this.#parts;
+    return new RunLease(tenant, expectedBytes, {
+      clock,
+      places: this.places,
+      memory: this.#memory,
+      pool: this.#pool,
+      onQueued,
+    });
+  }
+
+  #isAllowed(tenant: TenantId, priority: Priority): boolean {
+    if (priority === 'continue') return true;
+    if (!this.#parts.isOpen() || !this.#memory.hasRoom(tenant, priority)) return false;
+    return priority === 'wake' || !this.#pool.isHigh(tenant);
+  }
+}

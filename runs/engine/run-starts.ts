@@ -1,0 +1,212 @@
+/** Takes a new run from its request to an actor, or to the journal and the queue if it must wait. */
+import { SpanStatusCode } from '@opentelemetry/api';
+import {
+  type CorrelationId,
+  DEFAULT_TENANT,
+  errorOf,
+  NO_USAGE,
+  onAbortDuring,
+  type Result,
+  type RunId,
+  type SkeinError,
+  SkeinException,
+  type StructuredOutcome,
+  success,
+  type TenantId,
+  type TraceContext,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { RunEvent } from '../history/events.ts';
+import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
+import type { ResumeParts } from './resume-queue.ts';
+import { notify, type RunHandle, type RunHandles } from './run-handles.ts';
+import type { RunLease } from './run-lease.ts';
+import type { NewRun } from './run-placement.ts';
+import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
+import type { RunScheduler } from './run-scheduler.ts';
+import type { TenantQuotas } from './tenant-quotas.ts';
+import { unlistedSkillError } from './unlisted-skills.ts';
+
+/** The engine that takes the new runs. */
+export interface StartTarget {
+  readonly handles: RunHandles;
+  readonly scheduler: RunScheduler;
+  readonly quotas: TenantQuotas;
+  readonly newRunId: () => RunId;
+  /** Gives a run an actor, which records its start. */
+  readonly execute: (handle: RunHandle, run: NewRun, lease: RunLease) => void;
+  readonly record: (run: NewRun) => Promise<Result<void>>;
+  /** Queues a run that has been recorded. */
+  readonly enqueue: (handle: RunHandle) => void;
+}
+
+interface Identity {
+  readonly runId: RunId;
+  readonly correlationId: CorrelationId;
+  readonly context: TraceContext | undefined;
+}
+
+interface Caller {
+  readonly onEvent: (event: RunEvent) => void;
+  readonly left: AbortSignal | undefined;
+}
+
+/**
+ * With these codes, the run either resumes later or on another node, exists already, or has not
+ * started and the caller will retry.
+ */
+const NOT_FINAL: ReadonlySet<string> = new Set([
+  'RUN_INTERRUPTED',
+  'NODE_DRAINING',
+  'OVERLOADED',
+  'QUOTA_EXCEEDED',
+  'CLUSTER_UNAVAILABLE',
+  'CLUSTER_STORAGE_FULL',
+  'POLICY_MISMATCH',
+  'RUN_CONFLICT',
+]);
+const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
+
+export class RunStarts {
+  readonly #parts: ResumeParts;
+  readonly #target: StartTarget;
+
+  constructor(parts: ResumeParts, target: StartTarget) {
+    this.#parts = parts;
+    this.#target = target;
+  }
+
+  /** Implements `NodeRuns.execute`. */
+  async execute(request: ExecuteRequest, caller: Caller): Promise<StructuredOutcome> {
+    const { system } = this.#parts;
+    const startMs = system.clock.monotonicMs();
+    const runId = runIdIn(request) ?? this.#target.newRunId();
+    const { span, correlationId, context } = beginTrace(system, runId, request);
+    try {
+      const { outcome } = await this.#begin(request, { runId, correlationId, context }, caller);
+      return await outcome;
+    } catch (thrown) {
+      const elapsedMs = system.clock.monotonicMs() - startMs;
+      const error = errorOf(thrown);
+      const ended = { ok: false, error, runId, correlationId, ...NOTHING_USED, elapsedMs } as const;
+      if (NOT_FINAL.has(error.code)) return ended;
+      // A run without an event history has only this span in its trace.
+      span.setStatus({ code: SpanStatusCode.ERROR, message: error.message }).end();
+      logRejection(system.log, ended, request);
+      return ended;
+    }
+  }
+
+  /** Implements `NodeRuns.start`. */
+  async start(run: NewRun, caller: Caller): Promise<Result<StructuredOutcome>> {
+    const { runId, tenant, input } = run.definition;
+    const refused = this.#admit(runId, input, tenant);
+    if (refused) return { ok: false, error: refused };
+    return this.#launch(run, caller).then(success, (thrown) => ({
+      ok: false,
+      error: errorOf(thrown),
+    }));
+  }
+
+  #admit(runId: RunId, given: unknown, tenant: TenantId): SkeinError | undefined {
+    const { gate, halted } = this.#parts;
+    const refused = halted?.({ tenant }) ?? this.#target.scheduler.refusal(tenant);
+    return refused ?? gate.admit(runId, given, tenant);
+  }
+
+  /** Settles when the run has been recorded. Throws if it is refused. */
+  async #begin(
+    given: ExecuteRequest,
+    identity: Identity,
+    caller: Caller,
+  ): Promise<{ readonly outcome: Promise<StructuredOutcome> }> {
+    const { gate, index, placement } = this.#parts;
+    const { scheduler, quotas, handles } = this.#target;
+    const { runId } = identity;
+    const request = valueIn(readRequest(given));
+    const { tenant = DEFAULT_TENANT } = request;
+    const refused = this.#admit(runId, request, tenant);
+    // A draining node still passes requests on to the nodes that take over its work.
+    if (refused?.code !== 'NODE_DRAINING' || !placement?.hasSuccessor()) refuseFor(refused);
+    let mustLeave = !refused;
+    try {
+      const prepared = await scheduler.intake.during(tenant, 'start', () =>
+        prepare(request, this.#parts),
+      );
+      const run = this.#runOf(request, valueIn(prepared), identity);
+      if (!placement && run.hasChosenId && valueIn(await index.find(runId)))
+        refuseFor(duplicateRunId(runId));
+      const started = await quotas.admit({ tenant }, async () => {
+        if (!placement && handles.get(runId)) return { ok: false, error: duplicateRunId(runId) };
+        // In a cluster, the node that executes the run admits it.
+        if (placement && mustLeave) gate.leave(runId);
+        mustLeave = false;
+        return success(await this.#place(run, caller));
+      });
+      return valueIn(started);
+    } finally {
+      if (mustLeave) gate.leave(runId);
+    }
+  }
+
+  /** Throws if the tenant may not start the run. */
+  #runOf(request: ExecuteRequest, prepared: Prepared, { context, ...ids }: Identity): NewRun {
+    const { halted } = this.#parts;
+    const { tenant = DEFAULT_TENANT, callerTrace } = request;
+    refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
+    const hasChosenId = request.runId !== undefined;
+    const definition = { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) };
+    return { definition, context, hasChosenId };
+  }
+
+  /** Starts a run on the node that owns it, and settles when it has been recorded or refused. */
+  async #place(
+    run: NewRun,
+    { onEvent, left }: Caller,
+  ): Promise<{ readonly outcome: Promise<StructuredOutcome> }> {
+    const { placement, system } = this.#parts;
+    const { runId } = run.definition;
+    const recorded = Promise.withResolvers<void>();
+    const listener = (event: RunEvent): void => {
+      if (event.type === 'run.started') recorded.resolve();
+      if (!left?.aborted) notify(system.log, runId, onEvent, event, 0);
+    };
+    // The start must be observed even if the caller has left, so it is detached only afterwards.
+    const detach = left && new AbortController();
+    const outcome = placement
+      ? placement.start(run, listener, detach?.signal).then(valueIn)
+      : this.#launch(run, { onEvent: listener, left: detach?.signal });
+    await Promise.race([recorded.promise, outcome]);
+    return { outcome: onAbortDuring(outcome, left, () => detach?.abort()) };
+  }
+
+  /** Executes or queues a new run that has been admitted. */
+  #launch(run: NewRun, { onEvent, left }: Caller): Promise<StructuredOutcome> {
+    const { handles, scheduler, execute } = this.#target;
+    const { runId, tenant } = run.definition;
+    const handle = handles.take(runId, tenant);
+    if (!left?.aborted) handle.listeners.add(onEvent);
+    const lease = scheduler.tryStart(tenant);
+    if (lease) execute(handle, run, lease);
+    else handle.done = this.#queue(handle, run);
+    return onAbortDuring(handle.outcome.promise, left, () =>
+      handles.removeListener(runId, onEvent),
+    );
+  }
+
+  async #queue(handle: RunHandle, run: NewRun): Promise<void> {
+    const { handles, scheduler, record, enqueue } = this.#target;
+    try {
+      valueIn(await scheduler.intake.during(handle.tenant, 'continue', () => record(run)));
+      enqueue(handle);
+    } catch (thrown) {
+      handles.reject(handle, thrown);
+    } finally {
+      this.#parts.gate.leave(handle.runId);
+    }
+  }
+}
+
+function refuseFor(error: SkeinError | undefined): void {
+  if (error) throw new SkeinException(error);
+}

@@ -1,0 +1,157 @@
+/** The real run engine on virtual time, with skills and tools that the test implements. */
+import { LocalCalls, ToolRegistry } from '../../actors/index.ts';
+import { SimulatedLife, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
+import { VM_SANDBOX } from '../../chaos/test-kit/workflows/vm-sandbox.ts';
+import { MAIN_THREAD, NO_USAGE, RateWindows, success, valueIn } from '../../contracts/index.ts';
+import { ActorSystem, defineActor } from '../../kernel/index.ts';
+import { NodeRuns, RunController, RunGate, RunIndex } from '../../runs/index.ts';
+import { Contents, memoryJournal } from '../../store/index.ts';
+import { NODE, recordingLog } from './systems.ts';
+import { runOn } from './virtual-run.ts';
+
+const TAPE = { seed: '', startWallMs: 0, effects: [] };
+const EXECUTION = { usage: NO_USAGE, tape: TAPE, limitTouched: false, thread: 't1' };
+
+const poolActor = defineActor({
+  kind: 'skills',
+  initial: (skills) => skills,
+  receive: {
+    invoke: (skills, { skill, input, attempt }, ctx) => {
+      const answer = Promise.resolve(skills[skill.manifest.name](input, attempt));
+      return ctx.replyLater(answer.then((result) => ({ ...EXECUTION, result })));
+    },
+    giveUp: () => undefined,
+  },
+});
+
+/** Virtual time that lets long chains of promises settle before it advances, so that timings are exact. */
+function patientTime() {
+  const time = simulatedTime();
+  let rounds = 0;
+  const spin = () => --rounds > 0 && time.timers.immediate(spin);
+  const patiently = (act) => (argument) => {
+    if (rounds === 0) time.timers.immediate(spin);
+    rounds = 30;
+    return act(argument);
+  };
+  const timers = {
+    after: (delayMs, fire) => time.timers.after(delayMs, patiently(fire)),
+    immediate: (fire) => time.timers.immediate(patiently(fire)),
+  };
+  return { ...time, timers, advance: patiently(time.advance), settle: patiently(time.settle) };
+}
+
+/**
+ * `skills` return a `Result`. `packages` are workflows by name. `tenants` has the form of tenants.yaml.
+ * `beforeActivation` can delay workflow code.
+ */
+export function simulatedEngine({
+  skills = {},
+  tools = {},
+  packages = {},
+  tenants = {},
+  beforeActivation = () => undefined,
+  heapBytes = 2 ** 32,
+  waitingCalls = undefined,
+} = {}) {
+  const time = patientTime();
+  const journal = memoryJournal(time);
+  const index = new RunIndex(journal, time.timers);
+  const windows = new RateWindows(time.clock);
+  const queuedMs: number[] = [];
+  const find = (name: string) => {
+    const manifest = { name, version: '1.0.0', input: true, effects: 'none' };
+    return success(packages[name] ?? { manifest, source: name, contentHash: name });
+  };
+  const open = (program) => {
+    const { activate, close } = VM_SANDBOX.open(program);
+    const delayed = async (activation) => {
+      await beforeActivation();
+      return activate(activation);
+    };
+    return { activate: delayed, close };
+  };
+  let incarnations = 0;
+
+  function boot() {
+    const life = new SimulatedLife();
+    const { clock } = time;
+    const timers = {
+      after: (delayMs, fire) => time.timers.after(delayMs, () => life.act(fire)),
+      immediate: (fire) => time.timers.immediate(() => life.act(fire)),
+    };
+    const ports = { clock, timers, random: seededRandom(`engine ${++incarnations}`) };
+    const system = new ActorSystem({
+      node: NODE,
+      thread: MAIN_THREAD,
+      ports,
+      log: recordingLog().log,
+    });
+    const pool = system.spawn(poolActor, skills);
+    const gate = new RunGate({ node: NODE, clock, timers, onWork: () => undefined });
+    const toolSet = Object.entries(tools).map(([name, run]) => [
+      name,
+      { run, effects: 'idempotent' },
+    ]);
+    const workflows = {
+      sandbox: { open },
+      tools: new ToolRegistry(new Map(toolSet)),
+      calls: new LocalCalls({ system, policy: 'grants' }),
+    };
+    const contents = new Contents(journal, clock);
+    const shared = { system, journal, index, workflows, contents, registry: { find } };
+    const runs = new NodeRuns({
+      ...shared,
+      gate,
+      pool,
+      verifier: pool,
+      heapBytes,
+      waitingCalls,
+      counter: {
+        event: () => undefined,
+        outcome: () => undefined,
+        queued: (ms) => queuedMs.push(ms),
+      },
+      quotas: {
+        of: (tenant) => tenants[tenant] ?? {},
+        acquire: async (tenant) => windows.tryAcquire(tenant, tenants[tenant].runsPerSecond),
+        search: (filter) => index.search(filter),
+      },
+    });
+    return {
+      life,
+      gate,
+      runs,
+      control: new RunController({ ...shared, runs, durability: 'memory' }),
+    };
+  }
+
+  const engine = {
+    ...boot(),
+    time,
+    queuedMs,
+    /** Returns the value of a `Result`, and lets the time pass that it needs. */
+    must: async (result) => valueIn(await runOn(time, result)),
+    list: (filter = {}) => engine.must(index.search({ limit: 1_000, ...filter })),
+    outcomeOf: ({ runId }) => engine.must(engine.runs.related.outcomeOf(runId)),
+    /** Starts a workflow or skill by name, or a plan. */
+    start(what: string | object, more: object = {}) {
+      const target =
+        typeof what === 'string' ? { kind: 'skill', skill: what } : { kind: 'plan', plan: what };
+      const runId = engine.runs.newRunId();
+      const events = [];
+      const outcome = engine.runs.execute({ target, runId, ...more }, (event) =>
+        events.push(event),
+      );
+      return { runId, events, outcome };
+    },
+    /** Loses everything but the journal, and resumes as a starting node does. */
+    async restart() {
+      engine.life.die();
+      Object.assign(engine, boot());
+      engine.runs.resume(await engine.must(index.unfinished()));
+      await runOn(time, engine.runs.wakeDue());
+    },
+  };
+  return engine;
+}
