@@ -192,6 +192,8 @@ export interface ProcessSpec {
   readonly cwd?: string;
   /** Starts the child in its own process group, so that `kill` also kills its descendants. */
   readonly isGroup?: boolean;
+  /** A kernel that runs out of memory kills the child before this process. */
+  readonly isExpendable?: boolean;
   /**
    * The child writes directly to this process's stderr and may outlive it. `onStderr` then never
    * fires.

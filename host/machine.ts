@@ -10,6 +10,8 @@ export interface Machine {
   readonly memoryBytes: number;
   /** The limit on processes and threads together, or `Infinity`. */
   readonly tasks: number;
+  /** Returns the memory that this process uses now. */
+  readonly ownBytes: () => number;
 }
 
 type ReadFile = (file: string) => string;
@@ -28,6 +30,7 @@ export function readMachine(read: ReadFile = readOrEmpty): Machine {
   return {
     cores: availableParallelism(),
     memoryBytes: Math.min(totalmem(), cgroupLimit('memory', memoryFiles, read)),
+    ownBytes: process.memoryUsage.rss,
     tasks: cgroupLimit('pids', ['pids.max'], read),
   };
 }

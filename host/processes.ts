@@ -20,6 +20,7 @@ export const realProcesses: Processes = {
       cwd: spec.cwd,
       detached: spec.isGroup === true,
     });
+    if (spec.isExpendable) makeExpendable(child.pid);
     const kill = (): void => {
       if (spec.isGroup) {
         // A new descendant may have left the process group before arranging to die with its parent.
@@ -182,6 +183,16 @@ function setSessionNice(pid: number | undefined, nice: number): boolean {
     // Any other error means that the kernel has no autogroups.
     return (thrown as NodeJS.ErrnoException).code !== 'EAGAIN';
   }
+}
+
+/** Descendants that start later inherit the score. */
+function makeExpendable(pid: number | undefined): void {
+  try {
+    writeFileSync(`/proc/${pid}/oom_score_adj`, '1000');
+  } catch {
+    // The process has exited, or the system has no such score.
+  }
+  for (const child of childrenOf(pid)) makeExpendable(child);
 }
 
 const PAGE_BYTES = 4_096;

@@ -8,7 +8,6 @@
  * all three irreversibly before it reads a frame, so no guest code runs with them. It then sends
  * `ready`, with a list of every defence that it found missing. It exits when the pipe closes.
  */
-import { Socket } from 'node:net';
 // These imports bypass the folder's index, which would load worker threads and child processes into
 // the host.
 import { realClock } from '../host/clock.ts';
@@ -24,6 +23,7 @@ import { RealmPool } from './isolate/realm-pool.ts';
 import { WorkflowInstances } from './isolate/workflow-instances.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
+import { openNodePipe } from './protocol/node-pipe.ts';
 
 const MIB = 1024 * 1024;
 /**
@@ -89,10 +89,13 @@ const meters = {
 const workflows = new WorkflowInstances({ realms, ...meters });
 let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
-const pipe = new Socket({ fd: 3, readable: true, writable: true });
+const reader = new FrameReader({
+  maxBytes: () => NODE_FRAME_BYTES_MAX,
+  onFrame: (body) => receive(JSON.parse(body.toString())),
+});
+const write = openNodePipe((chunk) => void (reader.push(chunk) || die()), die);
 const missing = dropPermissions();
 
-for (const end of ['error', 'end', 'close']) pipe.on(end, die);
 /**
  * Log frames are buffered briefly, because the run's result usually follows at once and waking the
  * node costs more than the write.
@@ -100,22 +103,16 @@ for (const end of ['error', 'end', 'close']) pipe.on(end, die);
 const held: Uint8Array[] = [];
 const BUFFER_MS = 1;
 const flush = (): void => {
-  if (held.length > 0) pipe.write(Buffer.concat(held.splice(0)));
+  if (held.length > 0) write(Buffer.concat(held.splice(0)));
 };
 const send = (json: string): void => {
+  if (held.length === 0) return write(encodeFrame(json));
   held.push(encodeFrame(json));
   flush();
 };
 const sendSoon = (json: string): void => {
   if (held.push(encodeFrame(json)) === 1) realTimers.after(BUFFER_MS, flush);
 };
-const reader = new FrameReader({
-  maxBytes: () => NODE_FRAME_BYTES_MAX,
-  onFrame: (body) => receive(JSON.parse(Buffer.from(body).toString())),
-});
-pipe.on('data', (chunk: Buffer) => {
-  if (!reader.push(chunk)) die();
-});
 send(
   JSON.stringify({ kind: 'ready', isolatedVm: ADDON_VERSION, node: process.version, missing, os }),
 );
@@ -146,8 +143,11 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
   if (frame.entry === 'workflow') {
     const end = await workflows.run(frame);
-    return send(doneJson(run, end, end.isBroken));
+    if (run > 0) send(doneJson(run, end, end.isBroken));
+    else if (end.limitTouched) die();
+    return;
   }
+  workflows.discard();
   const log = (lineJson: string): void => sendSoon(`${headOf('log', run)},${lineJson.slice(1)}`);
   const resident = realms.takeResident(frame);
   if (frame.calls) {

@@ -165,6 +165,7 @@ export {
   RUN_FINISHED,
   type RunReport,
   type RunRequest,
+  type WarmUp,
   type Withheld,
 } from './run/run-request.ts';
 export { exitFailure } from './run/run-result.ts';

@@ -31,6 +31,7 @@ import { WarmHosts } from './hosts/warm-hosts.ts';
 import type { HaltCheck } from './kill-switch/active-orders.ts';
 import { NOTHING_STOPPED, type Stopped } from './kill-switch/halt-acknowledgement.ts';
 import { RunQueue } from './run/run-queue.ts';
+import type { WarmUp } from './run/run-request.ts';
 import type { Tier } from './settings.ts';
 
 /** Dependencies and limits of a sandbox. */
@@ -65,6 +66,8 @@ export interface Sandbox {
   ) => Promise<Result<LeasedHost>>;
   /** Creates a queue whose calls, all of one skill, share a host that is leased on demand. */
   readonly queue: (tenant: TenantId, resources?: ResourceContract, tier?: Tier) => RunQueue;
+  /** Has future warm hosts of its memory class execute a warm-up. */
+  readonly warmWith: (warmUp: WarmUp, tier: Tier) => void;
   /** The defences in force. */
   readonly level: SandboxLevel;
   /** Counts the live processes, and those among them that are warm and unassigned. */
@@ -185,6 +188,9 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
       ),
     ],
     lease,
+    warmWith: (warmUp, tier) => {
+      poolOf(tier, memoryClassOf(warmUp.resources)).warmUp = warmUp;
+    },
     queue: (tenant, resources, tier) => {
       const queue: RunQueue = new RunQueue({
         ports,

@@ -46,9 +46,16 @@ export async function loadBuiltIns(): Promise<readonly Result<SkillPackage>[]> {
  * Returns the workflow that evaluates submitted code. It is in no registry, because a caller that ran
  * it by name would bypass the limit on its tools.
  */
-export function loadCodeRunner(): Promise<Result<SkillPackage>> {
-  return loadOnce('run_code');
+export async function loadCodeRunner(): Promise<Result<SkillPackage>> {
+  const loaded = await loadOnce('run_code');
+  if (loaded.ok) codeRunner = loaded.value;
+  return loaded;
 }
+
+let codeRunner: SkillPackage | undefined;
+
+/** Returns the package of `loadCodeRunner`, if this thread has loaded it. */
+export const loadedCodeRunner = (): SkillPackage | undefined => codeRunner;
 
 /** The nodes of one process share these packages. */
 const loading = new Map<string, Promise<Result<SkillPackage>>>();

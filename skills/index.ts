@@ -1,6 +1,6 @@
 /** Skill packages: loading, bundling, signing, the registry, and the built-in skills. */
 
-export { loadBuiltIns, loadCodeRunner } from './built-ins.ts';
+export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-ins.ts';
 export { isActorFile } from './packages/actor-file.ts';
 export { manifestOfActor } from './packages/actor-manifest.ts';
 export { declaredExports, globalsIn } from './packages/bundle.ts';

@@ -16,21 +16,16 @@ import {
   type TurnInput,
   within,
 } from '../../contracts/index.ts';
+import { BatchHistory } from '../scheduler/batch-history.ts';
 import type { Executed } from './pool-call.ts';
 
 /** The most turns in one batch. */
 export const BATCH_TURNS = 32;
-/** How many turns of a type must qualify in a row before the next is batched. */
-export const QUALIFYING_TURNS = 32;
-/** A longer turn gains little from a batch, and would delay the others in it. */
-const TURN_CPU_MS_MAX = 4;
 /**
  * How long a call holds back the turns after it. It may be stuck, so they then go to another host. A shorter
  * delay usually means that the machine is short of CPU, and starting that host would make it worse.
  */
 const HOLD_MS = 250;
-/** The weight of a call in the average CPU time. One garbage collection must not end batching. */
-const SMOOTHING = 1 / 8;
 
 /** Successive turns of one actor. Each after the first starts from the state that the one before it returns. */
 export interface TurnChain {
@@ -52,10 +47,7 @@ interface Waiting extends TurnChain {
 }
 
 interface TypeHistory {
-  /** The number of latest turns that could have been batched. */
-  streak: number;
-  /** The moving average of the turns' CPU time, as a share of the most that a batched turn may take. */
-  cpuShare: number;
+  readonly batching: BatchHistory;
   /** A turn has read the storage, which only the node can answer. */
   hasRead: boolean;
 }
@@ -83,8 +75,7 @@ export class TurnLane {
   }
 
   mayBatch(cause: TurnCause): boolean {
-    const history = this.#types.get(typeOf(cause));
-    return history !== undefined && history.streak >= QUALIFYING_TURNS && history.cpuShare <= 1;
+    return this.#types.get(typeOf(cause))?.batching.allowBatches === true;
   }
 
   /** Whether a turn is likely to finish at its first execution, so that another can follow it. */
@@ -104,7 +95,7 @@ export class TurnLane {
     const executed = await (this.mayBatch(cause) ? this.#asCall(execute()) : execute());
     const history = this.#historyOf(cause);
     if (executed.ok) record(history, executed.value, 1);
-    else history.streak = 0;
+    else history.batching.record(undefined);
     return executed;
   }
 
@@ -118,7 +109,10 @@ export class TurnLane {
   }
 
   #historyOf(cause: TurnCause): TypeHistory {
-    const history = this.#types.get(typeOf(cause)) ?? { streak: 0, cpuShare: 0, hasRead: false };
+    const history = this.#types.get(typeOf(cause)) ?? {
+      batching: new BatchHistory(),
+      hasRead: false,
+    };
     this.#types.set(typeOf(cause), history);
     return history;
   }
@@ -177,17 +171,11 @@ export class TurnLane {
   }
 }
 
-/** Turns qualify if a full batch of them would only compute, and use at most half of one turn's limits. */
+/** Turns qualify if a full batch of them would log nothing, and use at most half of one turn's limits. */
 function record(history: TypeHistory, { execution, resources }: Executed, turns: number): void {
-  const { result, usage, limitTouched } = execution;
-  const share = turns / (2 * BATCH_TURNS);
-  const qualifies =
-    result.ok &&
-    !limitTouched &&
-    usage.hostCalls === 0 &&
-    usage.logBytes === 0 &&
-    usage.outputBytes <= Math.min(resources.outputBytes, resources.inputBytes) * share;
-  history.streak = qualifies ? history.streak + 1 : 0;
-  const cpuShare = usage.cpuMs / Math.min(TURN_CPU_MS_MAX * turns, resources.cpuMs * share);
-  history.cpuShare += SMOOTHING * (cpuShare - history.cpuShare);
+  const { logBytes, outputBytes } = execution.usage;
+  const share = 1 / (2 * BATCH_TURNS);
+  const bytesMax = Math.min(resources.outputBytes, resources.inputBytes) * share * turns;
+  const isSmall = logBytes === 0 && outputBytes <= bytesMax;
+  history.batching.record(isSmall ? execution : undefined, turns, resources.cpuMs * share);
 }

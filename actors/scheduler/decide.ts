@@ -145,8 +145,8 @@ function runOf(queue: Queue, situation: Situation, permits: CpuPermits): Run | u
 }
 
 /** A slot holds one batch that is executing and one that is forming. */
-const takesBatches = ({ quickCalls, calls }: Slot): boolean =>
-  quickCalls.allowBatches && calls.size < 2 * BATCH_CALLS;
+const takesBatches = ({ batching, calls }: Slot): boolean =>
+  batching.allowBatches && calls.size < 2 * BATCH_CALLS;
 
 const missingBytes = (slot: Slot): number => slot.workload.reservedBytes - chargedBytes(slot);
 

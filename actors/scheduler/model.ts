@@ -1,13 +1,15 @@
 /** What the scheduler knows, and what it can decide. All times are on the monotonic clock. */
 import type { ThreadName } from '../../contracts/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
-import type { QuickCalls } from './quick-calls.ts';
+import type { BatchHistory } from './batch-history.ts';
 import type { RecentUsage } from './recent-usage.ts';
 
 /** What the sandbox hosts of a node may use. A limit that does not apply is `Infinity`. */
 export interface Capacity {
   readonly cores: number;
   readonly memoryBytes: number;
+  /** How far a call that stuck hosts are in the way of may exceed `memoryBytes`. */
+  readonly overflowBytes: number;
   /** The operator's cap on the hosts of one thread. */
   readonly slotsPerThread: number;
   /** The number of hosts that fit the operating system's limit on processes and threads. */
@@ -88,7 +90,7 @@ export interface Slot {
   usedAtMs: number;
   /** The latest call was sandboxed and made no host call, so it waited only for a CPU. */
   wasCpuBound: boolean;
-  readonly quickCalls: QuickCalls;
+  readonly batching: BatchHistory;
 }
 
 /** The input of a decision. */

@@ -16,7 +16,6 @@ const REBUILD_RESIDENCY_MS = 30_000;
 const PAUSE_MS = 250;
 /** After this wait, a request that only stuck hosts are in the way of may exceed the limits a little. */
 const OVERDUE_MS = 1_000;
-const OVERFLOW_BYTES = 256 * 1024 * 1024;
 const IDLE_MS = 600_000;
 const SURPLUS_IDLE_MS = 30_000;
 
@@ -71,6 +70,7 @@ export function judge(situation: Situation, request: Request): Verdict {
   const { threads } = request;
   const excessBytes = sumOf(slots) + request.bytes - capacity.memoryBytes;
   if (excessBytes <= 0 && !threads) return { kind: 'fits' };
+  if (threads && !fitsBesideNewHosts(situation, request)) return { kind: 'wait' };
   const others = [...slots].filter((slot) => hasHost(slot) && slot !== request.slot);
   const excessOnThread = threads
     ? leastLoaded(situation, threads)[1] + 1 - capacity.slotsPerThread
@@ -84,26 +84,39 @@ export function judge(situation: Situation, request: Request): Verdict {
     const unused = rivals.filter((slot) => isUnused(slot, nowMs));
     return evictOneOf(unused, nowMs) ?? { kind: 'skip' };
   }
-  const isStuck = (slot: Slot): boolean => slot.isPinned || isInLongCall(slot, nowMs);
-  const stuck = rivals.filter(isStuck);
+  const { overflowBytes } = capacity;
+  const stuck = rivals.filter((slot) => isStuck(slot, nowMs));
   const freeableBytes = sumOf(others) - sumOf(stuck);
   const isBlocked =
     stuck.length === rivals.length || (stuck.length > 0 && excessBytes > freeableBytes);
   const mayOverflow = isBlocked && !request.isReplacement && nowMs - request.sinceMs >= OVERDUE_MS;
   // Stuck calls may be waiting for this very request.
-  if (mayOverflow && excessHosts <= 1 && excessBytes <= OVERFLOW_BYTES) return { kind: 'fits' };
+  if (mayOverflow && excessHosts <= 1 && excessBytes <= overflowBytes) return { kind: 'fits' };
 
   const isDraining = rivals.some(
     ({ host, sinceMs }) => host === 'draining' && nowMs - sinceMs < PAUSE_MS,
   );
   // If no call can start, waiting for the minimum residency to pass would only leave the node idle.
   const isStalled = request.slot !== undefined && !others.some(isActive);
-  const needsStuck = isBlocked && !(mayOverflow && excessBytes - freeableBytes <= OVERFLOW_BYTES);
+  const needsStuck = isBlocked && !(mayOverflow && excessBytes - freeableBytes <= overflowBytes);
   const victims = (needsStuck ? stuck : rivals).filter((slot) => {
     if (slot.host !== 'ready' || slot.isPinned) return false;
     return isDraining ? isUnused(slot, nowMs) : isStalled || !isProtected(slot, nowMs);
   });
   return evictOneOf(victims, nowMs) ?? { kind: isBlocked ? 'skip' : 'wait' };
+}
+
+/**
+ * The hosts within their minimum residency must all be able to grow to their limits. Otherwise they
+ * would evict each other between a replay and the call that it prepares, and none would advance.
+ */
+function fitsBesideNewHosts({ slots, capacity, nowMs }: Situation, { bytes }: Request): boolean {
+  let promisedBytes = 0;
+  for (const slot of slots) {
+    const isNew = slot.host === 'starting' || (slot.host === 'ready' && isProtected(slot, nowMs));
+    if (isNew && !isStuck(slot, nowMs)) promisedBytes += slot.workload.reservedBytes;
+  }
+  return promisedBytes === 0 || promisedBytes + bytes <= capacity.memoryBytes;
 }
 
 /** Chooses the host whose loss disturbs least, and among equals that of the least used workload. */
@@ -134,6 +147,7 @@ function isProtected(slot: Slot, nowMs: number): boolean {
 /** A new host keeps the memory for which it was started until its first call. */
 const isActive = ({ host, calls, assigned, workload }: Slot): boolean =>
   host === 'starting' || calls.size > 0 || (assigned === 0 && workload.queues.size > 0);
+const isStuck = (slot: Slot, nowMs: number): boolean => slot.isPinned || isInLongCall(slot, nowMs);
 const isIdle = (slot: Slot): boolean => !isActive(slot) && slot.workload.queues.size === 0;
 const isUnused = (slot: Slot, nowMs: number): boolean =>
   isIdle(slot) && nowMs - slot.usedAtMs >= IN_USE_MS;

@@ -24,7 +24,7 @@ export interface SkillPoolArgs {
   /** The number of idle sandbox hosts kept ready on each thread. */
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
-  readonly capacity: Capacity;
+  readonly capacity: () => Capacity;
   /** Authorizes every execution and host call. Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
   /** Returns the generation of the current policy. */

@@ -56,6 +56,7 @@ import {
   sharedSecretsOf,
   startSandbox,
   tierOf,
+  type WarmUp,
   type WorkspaceOwner,
 } from '../../sandbox/index.ts';
 import { HOST_CALL } from '../../telemetry/index.ts';
@@ -86,6 +87,8 @@ export interface SkillActorArgs {
    */
   readonly secretsFile?: string;
   readonly warmHosts: number;
+  /** What the thread's warm hosts execute from now on. */
+  readonly warmUp?: WarmUp;
   readonly sandbox?: SandboxSettings;
   /** Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
@@ -193,16 +196,15 @@ export function secretsOf(system: ActorSystem, file: string | undefined): Secret
   }));
 }
 
-function callsOf(
-  { skill, tenant, warmHosts, sandbox: settings }: SkillActorArgs,
+async function callsOf(
+  { skill: { manifest }, tenant, warmHosts, warmUp, sandbox: settings }: SkillActorArgs,
   system: ActorSystem,
 ): Promise<Result<RunQueue>> {
-  const { manifest } = skill;
-  return sandboxOf(system, warmHosts, settings).then((sandbox) =>
-    sandbox.ok
-      ? success(sandbox.value.queue(tenant, resourcesOf(manifest), tierOf(manifest, settings)))
-      : sandbox,
-  );
+  const sandbox = await sandboxOf(system, warmHosts, settings);
+  if (!sandbox.ok) return sandbox;
+  const tier = tierOf(manifest, settings);
+  if (warmUp) sandbox.value.warmWith(warmUp, tier);
+  return success(sandbox.value.queue(tenant, resourcesOf(manifest), tier));
 }
 
 /** Resolves to undefined if the thread has no sandbox. */

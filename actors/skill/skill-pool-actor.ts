@@ -58,6 +58,8 @@ import {
 export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
+/** A tenant may queue this many calls even if others have filled the queue. */
+const QUEUED_PER_TENANT_MIN = 64;
 const SWEEP_MS = 15_000;
 /** A call stays queued this much longer than its caller waits, so that the caller reports its own timeout. */
 const TIMEOUT_LAG_MS = 100;
@@ -88,9 +90,10 @@ export const skillPoolActor = defineActor({
       if (refused) return failedExecution(refused, invocation, '');
       const barred = whyBarred(state, invocation, ctx);
       if (barred) return failedWith(barred, invocation);
-      if (state.queued.size >= LIMITS.waitingCalls)
+      const own = state.queued.sizeOf(invocation.tenant);
+      if (state.queued.size >= LIMITS.waitingCalls && own >= QUEUED_PER_TENANT_MIN)
         return unavailable(invocation, 'the queue of waiting calls is full');
-      if (state.queued.sizeOf(invocation.tenant) >= QUEUED_PER_TENANT_MAX)
+      if (own >= QUEUED_PER_TENANT_MAX)
         return unavailable(invocation, `tenant ${invocation.tenant} has too many queued calls`);
       const { promise, resolve } = Promise.withResolvers<Execution>();
       state.queued.add(queuedCall(state, invocation, resolve, ctx));
@@ -299,7 +302,7 @@ function hostsStatusOf({ slots, totals, capacity, queued }: PoolState, nowMs: nu
     resident: resident.length,
     memoryBytes: resident.reduce((sum, { bytes }) => sum + bytes, 0),
     reservedBytes: resident.reduce((sum, slot) => sum + chargedBytes(slot), 0),
-    budgetBytes: capacity.memoryBytes,
+    budgetBytes: capacity().memoryBytes,
     queuedCalls: queued.size,
     longestQueuedMs: Math.max(0, ...waitsMs),
   };

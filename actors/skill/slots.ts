@@ -4,6 +4,7 @@ import { moduleBeside } from '../../host/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { ATTEMPT_MS, type Execution } from '../execution.ts';
+import { BatchHistory } from '../scheduler/batch-history.ts';
 import { decide } from '../scheduler/decide.ts';
 import {
   type Decision,
@@ -13,7 +14,7 @@ import {
   type Slot,
   type Workload,
 } from '../scheduler/model.ts';
-import { QuickCalls } from '../scheduler/quick-calls.ts';
+import { warmUpFor } from '../workflow/warm-up.ts';
 import { GRACE_MS, MOVES_MAX, type PoolState, refuseAll, unavailable } from './pool-state.ts';
 import type { skillActor } from './skill-actor.ts';
 
@@ -37,9 +38,10 @@ export type SlotReport = { readonly slot: Slot } & (
 
 /** Does everything that the scheduler can decide now. */
 export function schedule(state: PoolState, ctx: ActorContext): void {
-  const { capacity, slots, queued, wanted } = state;
+  const { slots, queued, wanted } = state;
   const isWaiting = (): boolean => queued.size + wanted.size > 0;
   if (!isWaiting()) return;
+  const capacity = state.capacity();
   const { system } = ctx;
   const workers = system.remote.threads.filter((name) => name !== system.thread);
   const threads = workers.length > 0 ? workers : [system.thread];
@@ -114,11 +116,13 @@ function addSlot(
   ctx: ActorContext,
 ): Slot {
   const { kv, warmHosts, effects, lines, secretsFile, sandbox, policy } = state;
+  const warmUp = warmUpFor(workload.skill);
   const args = {
     skill: workload.skill,
     tenant: workload.tenant.name,
     kv,
     warmHosts,
+    ...(warmUp ? { warmUp } : {}),
     ...(effects ? { effects } : {}),
     ...(lines ? { lines } : {}),
     ...(secretsFile === undefined ? {} : { secretsFile }),
@@ -140,7 +144,7 @@ function addSlot(
     bytes: 0,
     usedAtMs: nowMs,
     wasCpuBound: false,
-    quickCalls: new QuickCalls(),
+    batching: new BatchHistory(),
   };
   state.refs.set(slot, ctx.spawnOn(SKILL_ACTOR, args, { thread }));
   state.slots.add(slot);
@@ -231,7 +235,7 @@ export function recordEnd(state: PoolState, end: CallEnd, ctx: ActorContext): vo
   slot.isPinned = false;
   slot.bytes = hostBytes ?? slot.bytes;
   slot.wasCpuBound = execution?.usage.hostCalls === 0 && isSandboxed(slot.workload);
-  slot.quickCalls.record(execution);
+  slot.batching.record(execution);
   slot.workload.tenant.cpuMs.add(execution?.usage.cpuMs ?? 0, nowMs);
   if (slot.computesSinceMs !== undefined)
     slot.computesSinceMs = slot.calls.size > 0 ? nowMs : undefined;

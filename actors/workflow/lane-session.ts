@@ -8,7 +8,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import type { Lane, LaneKind, LaneOutcome } from './lane.ts';
+import type { Lane, LaneKind, LaneOutcome, Unfinished } from './lane.ts';
 
 /** The lanes of one package and tenant. */
 export interface LaneSource {
@@ -35,7 +35,7 @@ export class LaneSession {
   readonly #instance: string;
   #lane: Lane;
   #isClosed = false;
-  #followsReplay = false;
+  #unfinished: Unfinished;
   #failuresSeen: number;
   #losses = 0;
   /** The number of instances in the host whose memory this run exhausted, until it has passed alone. */
@@ -52,10 +52,10 @@ export class LaneSession {
     activation: Omit<Activation, 'instance'>,
   ): Promise<Result<ActivationReport>> => {
     const own = { ...activation, instance: this.#instance };
-    const outcome = await this.#lane.submit(own, this.#followsReplay);
+    const outcome = await this.#lane.submit(own, this.#unfinished);
     const { report } = outcome;
     if (this.#isClosed) return report;
-    this.#followsReplay = activation.isReplay && report.ok && report.value !== null;
+    this.#unfinished = report.ok ? unfinishedAfter(own, report.value) : undefined;
     if (!report.ok) return this.#afterFailure(report.error.code, outcome);
     if (report.value === null) this.#afterLoss();
     else if (!activation.isReplay) this.#afterProgress();
@@ -101,4 +101,10 @@ export class LaneSession {
     this.#lane = this.#lanes.laneFor(kind, this.#instance).join(this.#instance);
     this.#failuresSeen = this.#lane.failures;
   }
+}
+
+/** A long replay takes turns with the other runs of its lane, as a backlog does. */
+function unfinishedAfter({ isReplay }: Activation, report: ActivationReport): Unfinished {
+  if (report?.deferred !== undefined) return 'backlog';
+  return report && isReplay ? 'replay' : undefined;
 }

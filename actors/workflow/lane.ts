@@ -32,7 +32,11 @@ export interface LaneOutcome {
   readonly neighbours: number;
 }
 
+/** What an instance has just done that an eviction would discard: a replay, or a part of its backlog. */
+export type Unfinished = 'replay' | 'backlog' | undefined;
+
 interface Queued {
+  readonly follows: Unfinished;
   readonly activation: Activation;
   readonly settle: (outcome: LaneOutcome) => void;
 }
@@ -95,11 +99,13 @@ export class Lane {
     system.tell(pool, 'leaveLane', { skill, tenant, lane, stopsHost });
   }
 
-  /** An activation that `followsReplay` goes first, before other runs displace the rebuilt instance. */
-  submit(activation: Activation, followsReplay: boolean): Promise<LaneOutcome> {
+  /** Unfinished work goes first if other runs might displace its instance meanwhile. */
+  submit(activation: Activation, follows: Unfinished): Promise<LaneOutcome> {
     return new Promise((settle) => {
-      if (followsReplay) this.#queue.unshift({ activation, settle });
-      else this.#queue.push({ activation, settle });
+      const mayBeDisplaced = this.sessions > this.#options.instancesMax();
+      if (follows === 'replay' || (follows && mayBeDisplaced))
+        this.#queue.unshift({ activation, follows, settle });
+      else this.#queue.push({ activation, follows, settle });
       if (this.#busySinceMs === undefined) void this.#drain();
     });
   }
@@ -114,8 +120,11 @@ export class Lane {
       if (batch.length >= CROWDED_ACTIVATIONS)
         this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
       this.#settle(batch, await this.#execute(batch));
-      // The replayed runs get to submit their next activations.
-      if (batch[0]?.activation.isReplay && this.#queue.length > 0)
+      // Runs with unfinished work get to submit their next activations.
+      const mayContinue = batch.some(
+        ({ activation }) => activation.isReplay || activation.inputs.length > 1,
+      );
+      if (mayContinue && this.#queue.length > 0)
         await new Promise<void>((resolve) => this.#options.system.timers.immediate(resolve));
     }
     this.#busySinceMs = undefined;
@@ -146,7 +155,9 @@ export class Lane {
     const { system, pool, program, name: lane, instancesMax } = this.#options;
     const activations = queued.map(({ activation }) => activation);
     const batch = { activations, released: this.#released.splice(0), instancesMax: instancesMax() };
-    const rebuildsLane = activations.some(({ isReplay }) => isReplay);
+    const rebuildsLane = queued.some(
+      ({ activation: { isReplay, inputs }, follows }) => isReplay || (follows && inputs.length > 1),
+    );
     const invocation = { ...activationCall(program, batch), lane, rebuildsLane };
     const answer = await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS });
     const { result, usage } = executionOf(answer, invocation);

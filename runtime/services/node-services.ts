@@ -43,7 +43,7 @@ export interface NodeServices {
   readonly pool: ActorRef;
   /** The supervisor of the sandbox managers. */
   readonly keepers: ActorRef;
-  readonly hostCapacity: Capacity;
+  readonly hostCapacity: () => Capacity;
   /** The number of calls in flight from which the node prefers to delegate. */
   readonly capacity: number;
 }
@@ -54,7 +54,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
   const { secret, skills, metrics, cluster, values } = opened;
   const { journal } = opened.stores;
   const { warmHosts = 1, slotsPerThread = PARALLEL_HOSTS_PER_THREAD, sandbox } = options;
-  const hostCapacity = hostCapacityOf(options, ports.machine?.());
+  const hostCapacity = hostCapacityOf(options, ports);
   const key = secret.key;
   const halts = new NodeHalts({ system, ports, key, options, journal, cluster, threads });
   const kv = tree.start('services', 'kv', kvActor, values);

@@ -26,7 +26,7 @@ export function openWorkflows(
       actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
-  const { cores, memoryBytes, slotsPerThread } = hostCapacity;
+  const { cores, memoryBytes, slotsPerThread } = hostCapacity();
   const busyHosts = Math.min(
     names.length * slotsPerThread,
     memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),

@@ -28,7 +28,8 @@ import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/fra
 import type { CallUnderWay, HostJob, HostSlot } from '../run/host-job.ts';
 import { HostedRun } from '../run/hosted-run.ts';
 import { refuseInput } from '../run/refuse-input.ts';
-import { RUN_FINISHED, type RunReport, type RunRequest } from '../run/run-request.ts';
+import { runFrameOf } from '../run/run-frame.ts';
+import { RUN_FINISHED, type RunReport, type RunRequest, type WarmUp } from '../run/run-request.ts';
 import { classifyExit } from '../run/run-result.ts';
 import { withoutMap } from '../run/source-positions.ts';
 import {
@@ -150,6 +151,15 @@ export class HostProcess {
 
   isAlive(): boolean {
     return this.#exit === undefined;
+  }
+
+  /** Has a ready, unassigned process execute a warm-up. */
+  warmUp(request: WarmUp): void {
+    const { skill, resources } = request;
+    const terms = { run: 0, resources, loadMs: 0, log: false, isRepeated: false, holdsHost: false };
+    this.#source = skill.source;
+    this.#send({ kind: 'module', source: withoutMap(skill.source) });
+    this.#send(runFrameOf(request, terms));
   }
 
   /** Assigns the process to a tenant permanently. */

@@ -75,7 +75,7 @@ export class HostStarter {
       processes,
       clock: ports.clock,
       timers: ports.timers,
-      spec,
+      spec: { ...spec, isExpendable: true },
       memoryClassMiB,
       startMs,
       ...(cgroup ? { wasOutOfMemory: cgroup.wasOutOfMemory } : {}),

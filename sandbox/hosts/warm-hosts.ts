@@ -1,8 +1,9 @@
 /**
- * A pool of ready, unassigned host processes that have never run a skill. Taking one refills the
+ * A pool of ready, unassigned host processes that have never run a tenant's code. Taking one refills the
  * pool in the background, one start at a time, so that starts do not compete for CPU.
  */
 import type { Timers } from '../../contracts/index.ts';
+import type { WarmUp } from '../run/run-request.ts';
 import type { HostProcess } from './host-process.ts';
 
 export interface WarmHostsOptions {
@@ -18,11 +19,13 @@ export interface WarmHostsOptions {
  * Spawning a process blocks the thread for milliseconds, so the run that took the last host goes
  * first.
  */
-const REFILL_AFTER_MS = 25;
+const REFILL_AFTER_MS = 100;
 /** Refilling stops after this many consecutive failed starts. The next `take` tries again. */
 const FAILED_STARTS_MAX = 3;
 
 export class WarmHosts {
+  /** What each host executes when it joins the pool. */
+  warmUp: WarmUp | undefined;
   readonly #options: WarmHostsOptions;
   readonly #ready: HostProcess[] = [];
   #starting = false;
@@ -41,6 +44,7 @@ export class WarmHosts {
 
   /** Adds a host to the pool. If it exits unused it is replaced, which counts as a failed start. */
   #keep(host: HostProcess): void {
+    if (this.warmUp) host.warmUp(this.warmUp);
     this.#ready.push(host);
     void host.gone.then(() => {
       if (!this.#ready.includes(host)) return;

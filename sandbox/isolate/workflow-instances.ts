@@ -62,11 +62,19 @@ export class WorkflowInstances {
     const json = limit ? batch.jsonAtLimit(limit) : batch.json();
     if (!limit) {
       this.#isBusy = false;
-      timers.after(IDLE_MS, () => this.#prepareSpare(program));
+      if (!this.#spare) timers.after(IDLE_MS, () => this.#prepareSpare(program));
     }
     if (json !== undefined)
       return endWith({ kind: 'value', value: null }, json, limit !== undefined);
     return endWith(limit ? { kind: 'limit', limit } : { kind: 'output-too-large', unit: 'bytes' });
+  }
+
+  /** Frees the isolate, because a process has room for only one. */
+  discard(): void {
+    if (!this.#program) return;
+    this.#program.realm.isolate.dispose();
+    this.#instances.clear();
+    this.#program = this.#spare = undefined;
   }
 
   async #programFor(frame: RunFrame & Skill): Promise<Program | Ending> {
@@ -74,9 +82,7 @@ export class WorkflowInstances {
     const known = this.#program;
     const isFit = known?.source === frame.source && known.realm.memoryMiB === memoryMiB;
     if (isFit) return known;
-    known?.realm.isolate.dispose();
-    this.#instances.clear();
-    this.#program = this.#spare = undefined;
+    this.discard();
     const realm = await this.#options.realms.take(memoryMiB, frame);
     const { isolate } = realm;
     try {

@@ -5,6 +5,7 @@
  */
 
 const HEADER_BYTES = 4;
+const EMPTY = Buffer.alloc(0);
 
 /** Encodes a JSON string as a length-prefixed frame. */
 export function encodeFrame(json: string): Uint8Array {
@@ -18,7 +19,7 @@ export function encodeFrame(json: string): Uint8Array {
 export interface FrameReaderOptions {
   /** Called for each header, because the limit depends on the contract of the current call. */
   readonly maxBytes: () => number;
-  readonly onFrame: (body: Uint8Array) => void;
+  readonly onFrame: (body: Buffer) => void;
 }
 
 /**
@@ -28,7 +29,7 @@ export class FrameReader {
   readonly #options: FrameReaderOptions;
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;
-  #body = Buffer.alloc(0);
+  #body = EMPTY;
   #bodyBytes = 0;
 
   constructor(options: FrameReaderOptions) {
@@ -69,7 +70,7 @@ export class FrameReader {
 
   #complete(): void {
     const body = this.#body;
-    this.#body = Buffer.alloc(0);
+    this.#body = EMPTY;
     this.#headerBytes = 0;
     this.#options.onFrame(body);
   }

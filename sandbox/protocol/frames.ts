@@ -32,6 +32,7 @@ export interface ModuleFrame {
  */
 export interface RunFrame {
   readonly kind: 'run';
+  /** Counts from 1. Run 0 is a warm-up, whose end is not reported. */
   readonly run: number;
   readonly input: Json;
   readonly entry: RunEntry['kind'];

@@ -3,8 +3,10 @@ import { hash } from 'node:crypto';
 import type { ResourceContract, SkillPackage } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { argumentBoundsOf, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
-import type { RunRequest } from './run-request.ts';
+import type { RunRequest, WarmUp } from './run-request.ts';
 import { type BatchedTurn, rulesOf } from './schema-rules.ts';
+
+type FramedRequest = WarmUp & Pick<RunRequest, 'task' | 'tape' | 'resumes' | 'mayReuseContext'>;
 
 /** What a frame holds besides the request. It can differ from one host to the next. */
 export interface ExecutionTerms {
@@ -18,10 +20,10 @@ export interface ExecutionTerms {
 }
 
 /** Returns the seed and the start time of a run. Those of an effect log take precedence. */
-export const initialStateOf = (request: RunRequest): Pick<RunRequest, 'seed' | 'startWallMs'> =>
+export const initialStateOf = (request: FramedRequest): Pick<RunRequest, 'seed' | 'startWallMs'> =>
   request.tape ?? request;
 
-export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame {
+export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFrame {
   const { skill, input, entry = { kind: 'skill' }, task = '' } = request;
   const { manifest } = skill;
   const { run, resources, loadMs, log, isRepeated, holdsHost } = terms;
@@ -53,7 +55,7 @@ export function runFrameOf(request: RunRequest, terms: ExecutionTerms): RunFrame
  * A run that is re-executed from an effect log must repeat its host calls, so the module variables
  * of other runs must not influence it.
  */
-function mayBeResident(request: RunRequest): boolean {
+function mayBeResident(request: FramedRequest): boolean {
   const { skill, entry, mayReuseContext, resumes, tape } = request;
   if (tape) return false;
   return entry?.kind === 'actor'
@@ -62,13 +64,13 @@ function mayBeResident(request: RunRequest): boolean {
 }
 
 /** Whether the request is a single sandboxed turn of a resident actor. */
-export const isResidentTurn = ({ skill: { manifest }, entry }: RunRequest): boolean =>
+export const isResidentTurn = ({ skill: { manifest }, entry }: FramedRequest): boolean =>
   entry?.kind === 'actor' &&
   !entry.batch &&
   manifest.actor?.resident === true &&
   manifest.sandbox !== false;
 
-const reusesContext = ({ skill, entry = { kind: 'skill' } }: RunRequest): boolean =>
+const reusesContext = ({ skill, entry = { kind: 'skill' } }: FramedRequest): boolean =>
   entry.kind === 'skill' && skill.manifest.reuseContext === true;
 
 const packageKeyOf = (skill: SkillPackage): string =>

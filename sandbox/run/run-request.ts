@@ -112,6 +112,12 @@ export interface RunRequest {
   readonly onHostLost?: () => void;
 }
 
+/** A batch of activations that an unassigned host executes. It must contain nothing of any tenant. */
+export type WarmUp = Pick<
+  RunRequest,
+  'skill' | 'entry' | 'input' | 'resources' | 'seed' | 'startWallMs'
+>;
+
 /** The error for a call that outlasts the deadline of its step or run. */
 export const CALL_DEADLINE_PASSED = skeinError('RUN_CANCELLED', {
   reason: 'the call exceeded the deadline set by its run',

@@ -226,6 +226,7 @@ const STAGES: readonly Rule[] = [
     what: 'the source text of a skill is read',
     pattern: /(?<!\.\.|\bd|\bHALT_ID)\.source\b/,
     allowed: {
+      'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
       'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',

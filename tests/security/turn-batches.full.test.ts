@@ -5,7 +5,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Invocation } from '../../actors/index.ts';
 import { type ModuleState, runTurn } from '../../actors/module/module-turn.ts';
-import { QUALIFYING_TURNS } from '../../actors/module/turn-lane.ts';
+import { laneOf } from '../../actors/module/resident-turns.ts';
 import {
   type Json,
   type SkeinError,
@@ -90,7 +90,7 @@ async function warmed(cpuMs = 10_000) {
     return replies;
   };
   const warm = async (): Promise<void> => {
-    for (let at = 0; at < QUALIFYING_TURNS; at++) await apart([ADD]);
+    while (!laneOf(base.skill, TENANT, deps).mayBatch(messageOf(ADD))) await apart([ADD]);
     seen.calls.length = 0;
   };
   await warm();

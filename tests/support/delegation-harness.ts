@@ -141,7 +141,13 @@ export async function delegationHarness(
     const pool = system.spawn(skillPoolActor, {
       kv,
       warmHosts: 0,
-      capacity: { cores, slotsPerThread: 4, memoryBytes: Infinity, hosts: Infinity },
+      capacity: () => ({
+        overflowBytes: 0,
+        cores,
+        slotsPerThread: 4,
+        memoryBytes: Infinity,
+        hosts: Infinity,
+      }),
       policy: 'grants',
     });
     const controls: Pick<HarnessNode, 'takesWork' | 'heldInstead'> = { takesWork: true };

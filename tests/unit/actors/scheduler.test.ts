@@ -15,23 +15,29 @@ import {
   simulatedHost,
   simulatedProcesses,
 } from '../../../chaos/environment/index.ts';
-import { sleep } from '../../../contracts/index.ts';
+import { LIMITS, sleep } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { provideModule } from '../../../kernel/index.ts';
 import { WAIT } from '../../../sandbox/capabilities/call-table.ts';
 import { memoryKeyValue } from '../../../store/index.ts';
 import { settled, testCluster } from '../../../testing.ts';
 import { runRequest } from '../../support/sandbox.ts';
+import { FULL } from '../../support/tiers.ts';
 
 provideModule(SKILL_ACTOR.url, { default: skillActor });
 
+const MIB = 2 ** 20;
 const SLOTS = 4;
 const { skill } = runRequest('source');
 const contract = { resources: { ...DEFAULT_RESOURCES, cpuMs: 60_000 }, grants: {} };
 const tenantsOf = (count: number) => Array.from({ length: count }, (_, at) => `t${at}`);
 
 /** Starts a pool on virtual time. `codeOfHost` is called for each host, which may keep state. */
-function startPool(codeOfHost: () => SimulatedSkill, limits = { slotsPerThread: SLOTS }) {
+function startPool(
+  codeOfHost: () => SimulatedSkill,
+  limits = { slotsPerThread: SLOTS },
+  mibAfter = (_calls) => 64,
+) {
   const cluster = testCluster({ nodes: 1, seed: 1 });
   const { system } = cluster.node('n-1');
   const hosts = { started: 0 };
@@ -40,21 +46,29 @@ function startPool(codeOfHost: () => SimulatedSkill, limits = { slotsPerThread: 
     simulatedHost(new Map([[skill.source, codeOfHost()]]))(process);
   };
   const owner = new SimulatedLife();
-  processesOf(
-    system,
-    simulatedProcesses({ time: cluster.time, random: seededRandom(1), owner, main }),
-  );
+  const processes = simulatedProcesses({
+    time: cluster.time,
+    random: seededRandom(1),
+    owner,
+    main,
+  });
+  const start = (spec) => {
+    let calls = 0;
+    return { ...processes.start(spec), memoryBytes: () => mibAfter(++calls) * MIB };
+  };
+  processesOf(system, { start });
   const kv = system.spawn(kvActor, memoryKeyValue(system.clock));
   const args = {
     kv,
     warmHosts: 0,
-    capacity: {
+    capacity: () => ({
+      overflowBytes: 0,
       cores: 2,
       slotsPerThread: Infinity,
       memoryBytes: Infinity,
       hosts: Infinity,
       ...limits,
-    },
+    }),
     policy: 'grants',
   };
   const pool = system.spawn(skillPoolActor, args);
@@ -195,7 +209,6 @@ it('a tenant without a slot evicts only one', async () => {
   expect(hosts.started).toBe(SLOTS + 1);
 });
 
-const MIB = 2 ** 20;
 /** A simulated host counts as 64 MiB while it is idle, and as 128 MiB while it has a call. */
 const budgetOf = (mib: number) => ({ memoryBytes: mib * MIB });
 
@@ -341,3 +354,63 @@ it('the activation of a run that has ended leaves the queue', async () => {
   expect((await finish(reports)).filter(({ ok }) => ok)).toHaveLength(1);
   expect(hosts.started).toBe(1);
 });
+
+it('two tenants that fill the queue do not lock out a third', async () => {
+  const { send, call, finish, cluster, status } = computingPool();
+  for (const tenant of tenantsOf(2))
+    for (let count = 0; count < LIMITS.waitingCalls / 2; count++) void send(tenant, { input: 50 });
+  await cluster.advance(0);
+  expect(await status()).toMatchObject({ queuedCalls: LIMITS.waitingCalls });
+  await finish([call('quiet')]);
+});
+
+it.each([256, 330, 460])(
+  'with %i MiB, each new host advances its workflow before another displaces it',
+  async (mib) => {
+    // A host is small until it has replayed its instance.
+    const pool = startPool(workflowHost(50), budgetOf(mib), (calls) => (calls > 1 ? 100 : 16));
+    const losses = await pool.finish(tenantsOf(16).map((each) => runWorkflow(pool, each, 300)));
+    expect(Math.max(...losses)).toBeLessThanOrEqual(3);
+  },
+);
+
+/** Runs random workflows and calls that compute, wait or exceed their limit, within random limits. */
+async function runMixture(seed: number) {
+  const random = seededRandom(seed);
+  const oneOf = (...values) => values[Math.floor(random.next() * values.length)];
+  const limits = {
+    ...budgetOf(oneOf(256, 400, 1_024, 4_096)),
+    overflowBytes: oneOf(0, 256 * MIB),
+    slotsPerThread: oneOf(1, 3, Infinity),
+    cores: oneOf(1, 2, 8),
+  };
+  const codeOfHost = () => {
+    const workflow = workflowHost(oneOf(2, 150, 2_500))();
+    return async (input, ctx) => {
+      if (input.activations) return workflow(input, ctx);
+      if (input.waitMs) await ctx.call(WAIT, input.waitMs);
+      return ctx.work(input.cpuMs).then(() => null);
+    };
+  };
+  const pool = startPool(codeOfHost, limits, () => oneOf(16, 40, 120));
+  const resources = { ...contract.resources, cpuMs: 2_000 };
+  const jobs = Array.from({ length: 30 }, async () => {
+    const tenant = oneOf(...tenantsOf(oneOf(2, 12)));
+    await sleep(pool.system.timers, oneOf(0, 300, 5_000));
+    if (oneOf(true, false, false))
+      return expect(await runWorkflow(pool, tenant, oneOf(1, 300, 3_000))).toBeLessThan(8);
+    const input = { cpuMs: oneOf(1, 1, 50, 800, 9_000), waitMs: oneOf(0, 0, 20, 5_000) };
+    const { result } = (await pool.send(tenant, { input, resources })).value;
+    expect(result.error?.code).toBe(input.cpuMs > 2_000 ? 'SKILL_CPU_EXCEEDED' : undefined);
+    const { reservedBytes } = await pool.status();
+    expect(reservedBytes).toBeLessThanOrEqual(limits.memoryBytes + limits.overflowBytes);
+  });
+  await pool.finish(jobs);
+  await pool.cluster.advance(11 * 60_000);
+  expect(await pool.status()).toMatchObject({ resident: 0, queuedCalls: 0 });
+}
+
+for (let seed = 1; seed <= 60; seed++)
+  it(`mixed work finishes within the budget, with seed ${seed}`, seed > 3 ? FULL : {}, () =>
+    runMixture(seed),
+  );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { QuickCalls } from '../../../actors/scheduler/quick-calls.ts';
+import { BatchHistory } from '../../../actors/scheduler/batch-history.ts';
 
 const QUICK = { result: { ok: true }, usage: { hostCalls: 0, cpuMs: 1 }, limitTouched: false };
 const DECLINED = { ...QUICK, result: { ok: false }, isDeclined: true };
@@ -11,7 +11,7 @@ function callsUntilBatches(calls) {
 }
 
 it('needs a longer streak after each interrupted batch, until batches have long succeeded', () => {
-  const calls = new QuickCalls();
+  const calls = new BatchHistory();
   const streaks = Array.from({ length: 6 }, () => {
     const count = callsUntilBatches(calls);
     for (let member = 0; member < 16; member++) calls.record(DECLINED);
@@ -24,14 +24,23 @@ it('needs a longer streak after each interrupted batch, until batches have long 
 });
 
 it.each([
-  ['is slow', { ...QUICK, usage: { hostCalls: 0, cpuMs: 3 } }],
   ['makes a host call', { ...QUICK, usage: { hostCalls: 1, cpuMs: 1 } }],
   ['fails', { ...QUICK, result: { ok: false } }],
   ['touches a limit', { ...QUICK, limitTouched: true }],
   ['is not answered', undefined],
 ])('starts a new streak after a call that %s', (_name, execution) => {
-  const calls = new QuickCalls();
+  const calls = new BatchHistory();
   callsUntilBatches(calls);
   calls.record(execution);
   expect(callsUntilBatches(calls)).toBe(8);
+});
+
+it('stops batching calls that have become slow, but not after one pause', () => {
+  const calls = new BatchHistory();
+  callsUntilBatches(calls);
+  const allowed = Array.from({ length: 3 }, () => {
+    calls.record({ ...QUICK, usage: { hostCalls: 0, cpuMs: 20 } });
+    return calls.allowBatches;
+  });
+  expect(allowed).toEqual([true, false, false]);
 });
