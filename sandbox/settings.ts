@@ -4,9 +4,10 @@ import type { SandboxLevelSetting, SkillManifest } from '../contracts/index.ts';
 
 /**
  * How a host runs. `jitless` disables V8's compilers, for the least trusted skills. `plain` is
- * unsandboxed, for skills that an operator has allowed by name.
+ * unsandboxed, for skills that an operator has allowed by name. `compact` is `jit` with a smaller
+ * heap, for workflows.
  */
-export type Tier = 'jit' | 'jitless' | 'plain';
+export type Tier = 'jit' | 'compact' | 'jitless' | 'plain';
 
 /** How strictly skills are confined. */
 export interface SandboxSettings {
@@ -20,7 +21,9 @@ export interface SandboxSettings {
 export function tierOf(
   { name, sandbox }: SkillManifest,
   { jitless = [] }: SandboxSettings = {},
+  isCompact = false,
 ): Tier {
   if (sandbox === false) return 'plain';
-  return jitless.includes('*') || jitless.includes(name) ? 'jitless' : 'jit';
+  if (jitless.includes('*') || jitless.includes(name)) return 'jitless';
+  return isCompact ? 'compact' : 'jit';
 }

@@ -120,6 +120,7 @@ export class CallQueues {
       tenant: this.#tenantOf(invocation.tenant),
       skill: invocation.skill,
       isLane: invocation.lane !== undefined,
+      isCompact: invocation.isCompact === true,
       slots: new Set(),
       queues: new Map(),
       reservedBytes: 0,

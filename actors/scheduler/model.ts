@@ -32,6 +32,7 @@ export interface Workload {
   readonly skill: Invocation['skill'];
   /** A lane has one host, because that keeps its state. */
   readonly isLane: boolean;
+  readonly isCompact: boolean;
   readonly slots: Set<Slot>;
   /** The queues that have calls, by the threads that those avoid. */
   readonly queues: Map<string, Queue>;

@@ -76,6 +76,7 @@ import { resourcesOf } from '../resources.ts';
 export interface SkillActorArgs {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
+  readonly isCompact?: boolean;
   readonly kv: ActorRef;
   /** The actor that provides workspaces, notifications, models and virtual actors to skills. */
   readonly effects?: ActorRef;
@@ -197,12 +198,12 @@ export function secretsOf(system: ActorSystem, file: string | undefined): Secret
 }
 
 async function callsOf(
-  { skill: { manifest }, tenant, warmHosts, warmUp, sandbox: settings }: SkillActorArgs,
+  { skill: { manifest }, tenant, warmHosts, warmUp, isCompact, sandbox: settings }: SkillActorArgs,
   system: ActorSystem,
 ): Promise<Result<RunQueue>> {
   const sandbox = await sandboxOf(system, warmHosts, settings);
   if (!sandbox.ok) return sandbox;
-  const tier = tierOf(manifest, settings);
+  const tier = tierOf(manifest, settings, isCompact);
   if (warmUp) sandbox.value.warmWith(warmUp, tier);
   return success(sandbox.value.queue(tenant, resourcesOf(manifest), tier));
 }

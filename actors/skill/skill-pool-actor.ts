@@ -243,6 +243,7 @@ function queuedCall(
     avoidThreads,
     place,
     lane,
+    isCompact,
     rebuildsLane,
     startByMs = Infinity,
     ...asked

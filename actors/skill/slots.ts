@@ -116,10 +116,11 @@ function addSlot(
   ctx: ActorContext,
 ): Slot {
   const { kv, warmHosts, effects, lines, secretsFile, sandbox, policy } = state;
-  const warmUp = warmUpFor(workload.skill);
+  const warmUp = workload.isCompact && warmUpFor(workload.skill);
   const args = {
     skill: workload.skill,
     tenant: workload.tenant.name,
+    isCompact: workload.isCompact,
     kv,
     warmHosts,
     ...(warmUp ? { warmUp } : {}),

@@ -41,6 +41,13 @@ interface Queued {
   readonly settle: (outcome: LaneOutcome) => void;
 }
 
+interface BatchOutcome {
+  readonly reports: ReturnType<typeof reportsIn>;
+  readonly hadLargeHeap: boolean;
+}
+
+/** A compact host spends much CPU time on collecting a heap of this size, which no run must fail for. */
+const LARGE_HEAP_BYTES = 24 * 1024 * 1024;
 /** A lane takes no new runs while one batch takes this long. */
 const BLOCKED_MS = 500;
 /** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
@@ -151,22 +158,28 @@ export class Lane {
     return batch;
   }
 
-  async #execute(queued: readonly Queued[]): Promise<ReturnType<typeof reportsIn>> {
+  async #execute(queued: readonly Queued[]): Promise<BatchOutcome> {
     const { system, pool, program, name: lane, instancesMax } = this.#options;
     const activations = queued.map(({ activation }) => activation);
     const batch = { activations, released: this.#released.splice(0), instancesMax: instancesMax() };
     const rebuildsLane = queued.some(
       ({ activation: { isReplay, inputs }, follows }) => isReplay || (follows && inputs.length > 1),
     );
-    const invocation = { ...activationCall(program, batch), lane, rebuildsLane };
+    const invocation = {
+      ...activationCall(program, batch),
+      lane,
+      rebuildsLane,
+      isCompact: this.kind === 'shared',
+    };
     const answer = await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS });
     const { result, usage } = executionOf(answer, invocation);
     this.#isPrompt = this.#nowMs - (this.#busySinceMs ?? 0) - usage.wallMs < DELAYED_MS;
-    return reportsIn(result, invocation);
+    const hadLargeHeap = invocation.isCompact && usage.heapPeakBytes > LARGE_HEAP_BYTES;
+    return { reports: reportsIn(result, invocation), hadLargeHeap };
   }
 
-  #settle(batch: readonly Queued[], reports: ReturnType<typeof reportsIn>): void {
-    const isOwn = reports.ok || batch.length === 1;
+  #settle(batch: readonly Queued[], { reports, hadLargeHeap }: BatchOutcome): void {
+    const isAttributed = reports.ok || batch.length === 1;
     const untouched: Queued[] = [];
     let hasFailed = false;
     for (const [at, queued] of batch.entries()) {
@@ -180,7 +193,8 @@ export class Lane {
       const neighbours = Math.min(this.#live.size, this.#options.instancesMax() - 1);
       if (report.ok && report.value && this.#sessions.has(instance)) this.#live.add(instance);
       hasFailed ||= !report.ok;
-      queued.settle({ report, isOwn, neighbours });
+      const isInDoubt = hadLargeHeap && !report.ok && report.error.code === 'SKILL_CPU_EXCEEDED';
+      queued.settle({ report, isOwn: isAttributed && !isInDoubt, neighbours });
     }
     if (untouched.length > 0) this.#queue = [...untouched, ...this.#queue];
     if (!hasFailed) return;

@@ -68,6 +68,7 @@ export class HostStarter {
       memoryClassMiB,
       confinement: this.#confinement,
       isJitless: tier === 'jitless',
+      isCompact: tier === 'compact',
       hostMain,
       ...(cgroup ? { cgroupProcsFile: cgroup.procsFile } : {}),
     });

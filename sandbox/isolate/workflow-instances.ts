@@ -42,20 +42,26 @@ export class WorkflowInstances {
   /** A context that no code of the package has run in yet. */
   #spare: Instance | undefined;
   #isBusy = false;
+  /** The size of the process before its first batch. */
+  #freshBytes: number | undefined;
 
   constructor(options: WorkflowInstancesOptions) {
     this.#options = options;
   }
 
   async run(frame: RunFrame & Skill): Promise<BatchEnd> {
-    const { timers, processCpuMs } = this.#options;
+    const { timers, processCpuMs, residentBytes } = this.#options;
     this.#isBusy = true;
     const program = await this.#programFor(frame);
     const startMs = processCpuMs();
+    const freshBytes = this.#freshBytes ?? residentBytes();
+    this.#freshBytes = freshBytes;
     const endWith = (ending: Ending, outputJson?: string, isBroken = false): BatchEnd => {
       const limitTouched = isBroken || ending.kind === 'limit';
       const cpuMs = processCpuMs() - startMs;
-      return { ending, outputJson, cpuMs, heapBytes: 0, limitTouched, isBroken };
+      // The statistics of an isolate cannot be read while its code runs.
+      const heapBytes = limitTouched ? Math.max(0, residentBytes() - freshBytes) : 0;
+      return { ending, outputJson, cpuMs, heapBytes, limitTouched, isBroken };
     };
     if ('kind' in program) return endWith(program);
     const { batch, limit } = await this.#execute(program, frame);

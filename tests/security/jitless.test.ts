@@ -109,6 +109,8 @@ test('the operator selects jitless skills by name or with *', () => {
   expect(tierOf(ORDERS, { jitless: ['*'] })).toBe('jitless');
   expect(tierOf(ORDERS, { jitless: ['order'] })).toBe('jit');
   expect(tierOf(ORDERS)).toBe('jit');
+  expect(tierOf(ORDERS, { jitless: ['orders'] }, true)).toBe('jitless');
+  expect(tierOf(ORDERS, {}, true)).toBe('compact');
 });
 
 test('a source checkout, which needs type stripping, refuses to start jitless hosts', async () => {

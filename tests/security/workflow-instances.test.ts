@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { runRequest, sandboxHarness } from '../support/sandbox.ts';
 
-const world = sandboxHarness();
+const world = sandboxHarness(undefined, 'compact');
 
 /** A runtime that evaluates each input, and reports the value as a command. */
 const SOURCE = `var workflow = (host) => ({

@@ -41,14 +41,14 @@ it.each([
 
 const DONE = { commands: [], logs: [], status: '' };
 
-/** `execute` gets the first input of each activation of a batch, and the kind or number of its lane. */
-function lanesWith(execute) {
+/** `execute` gets the first input of each activation of a batch. */
+function lanesWith(execute, usage = NO_USAGE) {
   const laneOfInput = new Map();
   const ask = async (_pool, _type, { lane: name, input }) => {
     const inputs = input.activations.map(({ inputs }) => inputs[0][1]);
     const [lane] = name.split(' ');
     for (const each of inputs) laneOfInput.set(each, lane);
-    return { kind: 'answered', value: { result: execute(inputs, lane), usage: NO_USAGE } };
+    return { kind: 'answered', value: { result: execute(inputs), usage } };
   };
   const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask, tell: () => {} }, {});
   const { skill, tenant, resources } = runRequest('source');
@@ -129,4 +129,12 @@ it.each([
 it('a host that defers its whole batch is not sent it again', async () => {
   const { open } = lanesWith(() => success([{ ...DONE, deferred: 1 }]));
   expect(await open()(0, 'any')).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID' } });
+});
+
+it('a run that reaches the CPU limit beside a large heap fails only if it does so again alone', async () => {
+  const { open, laneOfInput } = lanesWith(asNamed, { ...NO_USAGE, heapPeakBytes: 2 ** 26 });
+  const run = open();
+  expect(await run(0, 'cpu')).toEqual(success(null));
+  expect(await run(0, 'cpu')).toMatchObject({ error: { code: 'SKILL_CPU_EXCEEDED' } });
+  expect(laneOfInput.get('cpu')).toBe('alone');
 });
