@@ -28,6 +28,8 @@ interface Account {
 const BACKLOG_PLACES = 4;
 /** A tenant counts as active for this long after it has asked for a place. */
 const ACTIVE_MS = 1_000;
+/** A tenant that has been alone for this long may exceed its share, which saves the cost of queueing. */
+const ALONE_MS = 60_000;
 const ACTIVE_TENANTS_MAX = 8;
 
 export class FairPlaces {
@@ -35,7 +37,7 @@ export class FairPlaces {
   readonly #accounts = new Map<TenantId, Account>();
   /** The tenants with waiters, in the order in which they are served. */
   readonly #waiting = new Set<Account>();
-  /** The tenants that want more places than one tenant can have. */
+  /** The tenants that want more places than a tenant can have beside others. */
   readonly #backlogged = new Set<Account>();
   /** When tenants without a backlog last asked for a place. */
   readonly #activeAtMs = new Map<TenantId, number>();
@@ -139,21 +141,26 @@ export class FairPlaces {
 
   /** A tenant holds no more places than it leaves free. */
   #hasRoom(account: Account): boolean {
-    const share = this.#backlogged.has(account) ? this.#backlogShare() : LIMITS.busyRuns;
-    return account.held < Math.min(share, LIMITS.concurrentRuns - this.#held);
+    if (account.held >= LIMITS.concurrentRuns - this.#held) return false;
+    const share = this.#backlogged.has(account) ? this.#backlogShare(account) : LIMITS.busyRuns;
+    if (account.held < share) return true;
+    // Once work is queued, small portions let backpressure take effect in time.
+    return (
+      this.#queued === 0 && this.#accounts.size === 1 && !this.#wasOtherActive(account, ALONE_MS)
+    );
   }
 
   /** A tenant with a backlog gets at least as many places as the others hold on average. */
-  #backlogShare(): number {
+  #backlogShare(account: Account): number {
     const others = Math.max(1, this.#accounts.size - this.#backlogged.size);
     const average = (this.#held - this.#heldByBacklogged) / others;
-    const shared = this.#isOtherTenantActive() ? BACKLOG_PLACES : LIMITS.busyRuns;
+    const shared = this.#wasOtherActive(account, ACTIVE_MS) ? BACKLOG_PLACES : LIMITS.busyRuns;
     return Math.max(shared / this.#backlogged.size, average);
   }
 
-  #isOtherTenantActive(): boolean {
-    const sinceMs = this.#parts.clock.monotonicMs() - ACTIVE_MS;
-    return this.#activeAtMs.values().some((atMs) => atMs > sinceMs);
+  #wasOtherActive({ tenant }: Account, withinMs: number): boolean {
+    const sinceMs = this.#parts.clock.monotonicMs() - withinMs;
+    return this.#activeAtMs.entries().some(([other, atMs]) => other !== tenant && atMs > sinceMs);
   }
 
   #accountOf(tenant: TenantId): Account {

@@ -67,6 +67,8 @@ export class RunScheduler {
 
   /** Makes a new run active if it need not wait. It has no history to load, so it can pass a closed queue. */
   tryStart(tenant: TenantId): RunLease | undefined {
+    // The rest of a large burst is queued at once, where it holds up neither the skill pool nor a drain.
+    if (this.intake.queuedOf(tenant) > 0) return undefined;
     const mayPass = !this.#parts.isOpen() && this.#memory.hasRoom(tenant, 'start');
     return this.places.tryTake(tenant, mayPass ? 'continue' : 'start')
       ? this.lease(tenant)

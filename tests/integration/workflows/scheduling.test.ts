@@ -109,6 +109,7 @@ it('does not count the wait of an active run for a place against its time budget
   ];
   const run = engine.start({ plan: 'p', steps, budget: { wallMs: 3_000 } }, { tenant: 'a' });
   await time.advance(100);
+  start('slow', 'b');
   for (let at = 0; at < LIMITS.busyRuns; at++) start('slow');
   await time.advance(90_000);
   expect(run.events).toContainEqual(

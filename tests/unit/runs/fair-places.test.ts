@@ -28,6 +28,7 @@ function setUp() {
 it('feeds a backlog in small portions only while another tenant is active', async () => {
   const { time, ask, releaseAll, heldBy } = setUp();
   ask('flood', 1_000);
+  expect(heldBy('flood')).toBe(LIMITS.concurrentRuns / 2);
   await releaseAll();
   expect(heldBy('flood')).toBe(LIMITS.busyRuns);
   ask('quiet', 1);
@@ -67,7 +68,7 @@ it('never exceeds the limit of the node, and serves every tenant in turn', async
 
 it('prefers work that has begun, and starves no other', async () => {
   const { ask, releaseAll, served } = setUp();
-  for (const priority of ['start', 'wake', 'continue']) ask('a', 200, priority);
+  for (const priority of ['start', 'wake', 'continue']) ask('a', 400, priority);
   served.length = 0;
   await releaseAll();
   const countOf = (priority: string) => served.filter((each) => each === priority).length;

@@ -89,12 +89,12 @@ describe('runs that wait for slow calls', () => {
   it('keep further runs queued while the skill pool has a backlog', async () => {
     let waiting = 100;
     const { engine, time, calls } = setUp({ waitingCalls: async () => waiting });
-    times(200, () => engine.start('slow'));
+    times(500, () => engine.start('slow'));
     await time.advance(1_000);
     expect(engine.runs.queued).toBeGreaterThan(0);
     waiting = 0;
     await time.advance(100);
-    expect(calls).toHaveLength(200);
+    expect(calls).toHaveLength(500);
   });
 });
 
@@ -136,6 +136,20 @@ describe('queued runs', () => {
     await engine.must(engine.control.resume(runs[5].runId));
     await time.advance(11_000);
     expect(await engine.list({ state: 'succeeded' })).toHaveLength(8);
+  });
+
+  it('include the rest of a burst that a drain interrupts', async () => {
+    const { engine, time, calls } = setUp();
+    times(500, () => engine.start('slow'));
+    void engine.gate.drain(60_000);
+    engine.runs.rest();
+    await time.advance(11_000);
+    expect(engine.gate.work).toBe('drained');
+    expect(calls.length).toBeLessThan(100);
+    engine.gate.resume();
+    engine.runs.wake();
+    await time.advance(11_000);
+    expect(await engine.list({ state: 'succeeded' })).toHaveLength(500);
   });
 
   it("do not hide another tenant's timer behind those that are due before it", async () => {
