@@ -87,6 +87,8 @@ export interface Invocation extends ExecutionRequest {
   readonly lane?: string;
   /** On the pool's monotonic clock, the time at which the call leaves the queue because its caller has gone. */
   readonly startByMs?: number | undefined;
+  /** Called when the call leaves the queue. Only a caller on the pool's thread may set it. */
+  readonly onStart?: () => void;
   /** The host of the lane saves memory at the cost of CPU time. */
   readonly isCompact?: boolean;
   /** The call restores the state of its lane, so the pool keeps the host for the call that follows. */

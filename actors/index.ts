@@ -89,6 +89,7 @@ export type { Capacity } from './scheduler/model.ts';
 export { PARALLEL_HOSTS_PER_THREAD } from './scheduler/scale-out.ts';
 export { hasSideEffects, isOnce, outsideCapabilitiesOf } from './side-effects.ts';
 export type { HostsStatus, Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
+export { SLOT_WAIT } from './skill/queued-call.ts';
 export {
   BUSY_ACTORS_MAX,
   type ProfileRequest,
@@ -102,7 +103,7 @@ export {
   type ThreadOrders,
 } from './skill/sandbox-keeper-module.ts';
 export { httpClientOf, processesOf, skillActor } from './skill/skill-actor.ts';
-export { SLOT_WAIT, skillPoolActor } from './skill/skill-pool-actor.ts';
+export { skillPoolActor } from './skill/skill-pool-actor.ts';
 export { SKILL_ACTOR } from './skill/slots.ts';
 export {
   CPU_ALLOWANCE_FACTOR,

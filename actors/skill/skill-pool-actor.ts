@@ -16,25 +16,14 @@ import {
   type ActorRef,
   defineActor,
   keptAcrossRestarts,
-  type RefOf,
-  recordPause,
 } from '../../kernel/index.ts';
-import { CALL_DEADLINE_PASSED, isBatchable } from '../../sandbox/index.ts';
-import type { linesActor } from '../effects/effects-actor.ts';
-import {
-  type Execution,
-  executionOf,
-  failedExecution,
-  failedWith,
-  type Invocation,
-} from '../execution.ts';
+import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
+import { type Execution, failedExecution, failedWith, type Invocation } from '../execution.ts';
 import { CallQueues, keyOf } from '../scheduler/call-queues.ts';
 import { firstCallOf, hasHost, type QueuedCall, type Slot } from '../scheduler/model.ts';
 import { chargedBytes, hasExpired } from '../scheduler/residency.ts';
 import {
-  GRACE_MS,
   type HostsStatus,
-  MOVES_MAX,
   type PoolState,
   refuseAll,
   type SkillPoolArgs,
@@ -42,6 +31,7 @@ import {
   unavailable,
 } from './pool-state.ts';
 import { isCausedBySkill, recordCrash } from './quarantine.ts';
+import { queuedCall } from './queued-call.ts';
 import {
   type CallEnd,
   countFailedStart,
@@ -54,15 +44,12 @@ import {
   schedule,
 } from './slots.ts';
 
-/** The wait reason that a trace shows for a call that is queued for a slot. */
-export const SLOT_WAIT = 'for a free slot';
 /** One tenant may fill only half of the queue, which leaves capacity for the others. */
 const QUEUED_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 /** A tenant may queue this many calls even if others have filled the queue. */
 const QUEUED_PER_TENANT_MIN = 64;
-const SWEEP_MS = 15_000;
-/** A call stays queued this much longer than its caller waits, so that the caller reports its own timeout. */
-const TIMEOUT_LAG_MS = 100;
+/** Decisions depend on the time, so the pool takes another `look` while anything waits. */
+const DELAYS_MS = { look: 50, sweep: 15_000 } as const;
 
 /** Routes each call to a free skill actor. */
 export const skillPoolActor = defineActor({
@@ -97,7 +84,7 @@ export const skillPoolActor = defineActor({
         return unavailable(invocation, `tenant ${invocation.tenant} has too many queued calls`);
       const { promise, resolve } = Promise.withResolvers<Execution>();
       state.queued.add(queuedCall(state, invocation, resolve, ctx));
-      if (!state.isSweeping) ctx.every('sweep', SWEEP_MS, 'sweep');
+      if (!state.isSweeping) ctx.system.tell(ctx.self, 'later', 'sweep');
       state.isSweeping = true;
       schedule(state, ctx);
       return ctx.replyLater(promise);
@@ -127,6 +114,8 @@ export const skillPoolActor = defineActor({
       recordReport(state, report, ctx);
       schedule(state, ctx);
     },
+    /** Sets a timer outside the trace of the call that needed it, which would otherwise never end. */
+    later: (_state, type: keyof typeof DELAYS_MS, ctx) => ctx.after(type, DELAYS_MS[type], type),
     look: (state, _none: void, ctx) => {
       state.isCheckScheduled = false;
       const nowMs = ctx.clock.monotonicMs();
@@ -141,7 +130,7 @@ export const skillPoolActor = defineActor({
       const nowMs = ctx.clock.monotonicMs();
       for (const slot of state.slots) if (hasExpired(slot, nowMs)) retire(state, slot, ctx);
       state.isSweeping = state.queued.prune(nowMs);
-      if (!state.isSweeping) ctx.cancelTimer('sweep');
+      if (state.isSweeping) ctx.after('sweep', DELAYS_MS.sweep, 'sweep');
     },
     /** Rejects the queued calls of a lane that has no runs left, and with `stopsHost` ends its host. */
     leaveLane: (
@@ -227,73 +216,6 @@ export const skillPoolActor = defineActor({
 
 const slotOf = (state: PoolState, { incarnation }: ActorRef): Slot | undefined =>
   state.slots.values().find((slot) => refOf(state, slot).incarnation === incarnation);
-
-/** Creates the queue entry for the current message. `resolve` gets the call's execution. */
-function queuedCall(
-  state: PoolState,
-  invocation: Invocation,
-  resolve: (execution: Execution) => void,
-  ctx: ActorContext,
-): QueuedCall {
-  const { system, trace, clock, deadlineMs = Infinity } = ctx;
-  const { ask, tell } = ctx.detached();
-  const {
-    skill,
-    tenant,
-    avoidThreads,
-    place,
-    lane,
-    isCompact,
-    rebuildsLane,
-    startByMs = Infinity,
-    ...asked
-  } = invocation;
-  const [sinceMs, sinceWallMs] = [clock.monotonicMs(), clock.wallMs()];
-  const endsAtMs = sinceMs + (invocation.timeLeftMs ?? Infinity);
-  let moves = MOVES_MAX;
-  const start = (slot: Slot, isOffered: boolean): void => {
-    recordPause(trace, SLOT_WAIT, sinceWallMs, clock.wallMs());
-    const request = {
-      ...asked,
-      policyGeneration: state.policyGeneration?.() ?? 0,
-      ...(isOffered && { isOffered }),
-      ...(endsAtMs < Infinity && { timeLeftMs: endsAtMs - clock.monotonicMs() }),
-    };
-    const { cpuMs, wallMs } = request.resources;
-    const timeoutMs = cpuMs + wallMs + GRACE_MS;
-    const answer = ask(refOf(state, slot), 'invoke', request, { timeoutMs });
-    ctx.pipeToSelf(answer, 'callOver', (result): CallEnd => {
-      const { execution, hostBytes } = result.kind === 'answered' ? result.value : {};
-      return { call, slot, execution, hostBytes };
-    });
-    void answer.then(async (result) => {
-      // A call that certainly had no effect is sent again: it was declined, or its actor was ending.
-      const isAgain =
-        result.kind === 'answered'
-          ? result.value.execution.isDeclined
-          : result.kind === 'not-delivered' && --moves >= 0;
-      if (isAgain && tell(ctx.self, 'again', call).kind === 'accepted') return;
-      const execution =
-        result.kind === 'answered'
-          ? result.value.execution
-          : executionOf(result, invocation, slot.thread);
-      // A reply bypasses mailboxes, so the run could otherwise end before its lines are forwarded.
-      if (state.lines && execution.usage.logBytes > 0)
-        await system.ask(state.lines as RefOf<typeof linesActor>, 'flush', undefined);
-      resolve(execution);
-    });
-  };
-  const call: QueuedCall = {
-    invocation,
-    sinceMs,
-    untilMs: Math.min(endsAtMs, Math.min(deadlineMs, startByMs) + TIMEOUT_LAG_MS),
-    failedStarts: 0,
-    isBatchable: isBatchable(invocation),
-    start,
-    refuse: resolve,
-  };
-  return call;
-}
 
 function hostsStatusOf({ slots, totals, capacity, queued }: PoolState, nowMs: number): HostsStatus {
   const resident = [...slots].filter(hasHost);

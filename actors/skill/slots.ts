@@ -20,8 +20,6 @@ import type { skillActor } from './skill-actor.ts';
 
 /** The skill actor's module, which each worker thread loads for itself. */
 export const SKILL_ACTOR = { url: moduleBeside(import.meta.url, 'skill-actor') };
-/** Decisions depend on the time, so they are repeated this often while anything waits. */
-const RECHECK_MS = 50;
 /** The memory of a host that has not been measured yet. */
 const NEW_HOST_BYTES = 24 * 1024 * 1024;
 /** What a call costs the node, whatever it computes. */
@@ -68,7 +66,7 @@ function awaitChange(state: PoolState, ctx: ActorContext): void {
       return { kind: 'waiting', slot, assigned: kind === 'answered' ? assigned : Number.NaN };
     });
   }
-  if (!state.isCheckScheduled) ctx.after('look', RECHECK_MS, 'look');
+  if (!state.isCheckScheduled) ctx.system.tell(ctx.self, 'later', 'look');
   state.isCheckScheduled = true;
 }
 

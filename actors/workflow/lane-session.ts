@@ -33,6 +33,7 @@ const LOST: Result<ActivationReport> = success(null);
 export class LaneSession {
   readonly #lanes: LaneSource;
   readonly #instance: string;
+  readonly #onQueued: ((isQueued: boolean) => void) | undefined;
   #lane: Lane;
   #isClosed = false;
   #unfinished: Unfinished;
@@ -41,7 +42,8 @@ export class LaneSession {
   /** The number of instances in the host whose memory this run exhausted, until it has passed alone. */
   #overflowedWith: number | undefined;
 
-  constructor(lanes: LaneSource, instance: string) {
+  constructor(lanes: LaneSource, instance: string, onQueued?: (isQueued: boolean) => void) {
+    this.#onQueued = onQueued;
     this.#lanes = lanes;
     this.#instance = instance;
     this.#lane = lanes.laneFor('shared', instance).join(instance);
@@ -52,7 +54,8 @@ export class LaneSession {
     activation: Omit<Activation, 'instance'>,
   ): Promise<Result<ActivationReport>> => {
     const own = { ...activation, instance: this.#instance };
-    const outcome = await this.#lane.submit(own, this.#unfinished);
+    const outcome = await this.#lane.submit(own, this.#unfinished, this.#onQueued);
+    this.#onQueued?.(false);
     const { report } = outcome;
     if (this.#isClosed) return report;
     this.#unfinished = report.ok ? unfinishedAfter(own, report.value) : undefined;

@@ -38,6 +38,7 @@ export type Unfinished = 'replay' | 'backlog' | undefined;
 interface Queued {
   readonly follows: Unfinished;
   readonly activation: Activation;
+  readonly onQueued: ((isQueued: boolean) => void) | undefined;
   readonly settle: (outcome: LaneOutcome) => void;
 }
 
@@ -50,8 +51,6 @@ interface BatchOutcome {
 const LARGE_HEAP_BYTES = 24 * 1024 * 1024;
 /** A lane takes no new runs while one batch takes this long. */
 const BLOCKED_MS = 500;
-/** A batch that spends longer than this outside the sandbox was queued, or waited for a host to start. */
-const DELAYED_MS = 100;
 const BATCH_ACTIVATIONS = 64;
 /** A lane whose batches are this long keeps a core busy, and the node waits for it. */
 const CROWDED_ACTIVATIONS = 12;
@@ -67,9 +66,9 @@ export class Lane {
   readonly #live = new Set<string>();
   readonly #released: string[] = [];
   #queue: Queued[] = [];
-  #busySinceMs: number | undefined;
-  /** The last batch reached its host at once. */
-  #isPrompt = false;
+  #isBusy = false;
+  /** When the current batch reached its host. */
+  #startedMs = Infinity;
   #crowdedUntilMs = 0;
 
   constructor(options: LaneOptions) {
@@ -81,9 +80,9 @@ export class Lane {
     return this.#sessions.size;
   }
 
-  /** A lane that is slow because the node is overloaded does not count: another would add to the load. */
+  /** A lane that only waits for a host or a CPU does not count: another would add to the load. */
   get isBlocked(): boolean {
-    return this.#isPrompt && this.#nowMs - (this.#busySinceMs ?? Infinity) > BLOCKED_MS;
+    return this.#nowMs - this.#startedMs > BLOCKED_MS;
   }
 
   get isCrowded(): boolean {
@@ -101,19 +100,24 @@ export class Lane {
     this.#live.delete(instance);
     this.#released.push(instance);
     const stopsHost = this.kind === 'exclusive';
-    if (this.sessions > 0 || (this.#busySinceMs === undefined && !stopsHost)) return;
+    if (this.sessions > 0 || (!this.#isBusy && !stopsHost)) return;
     const { skill, tenant } = program;
     system.tell(pool, 'leaveLane', { skill, tenant, lane, stopsHost });
   }
 
   /** Unfinished work goes first if other runs might displace its instance meanwhile. */
-  submit(activation: Activation, follows: Unfinished): Promise<LaneOutcome> {
+  submit(
+    activation: Activation,
+    follows: Unfinished,
+    onQueued: Queued['onQueued'],
+  ): Promise<LaneOutcome> {
+    onQueued?.(true);
     return new Promise((settle) => {
       const mayBeDisplaced = this.sessions > this.#options.instancesMax();
       if (follows === 'replay' || (follows && mayBeDisplaced))
-        this.#queue.unshift({ activation, follows, settle });
-      else this.#queue.push({ activation, follows, settle });
-      if (this.#busySinceMs === undefined) void this.#drain();
+        this.#queue.unshift({ activation, follows, onQueued, settle });
+      else this.#queue.push({ activation, follows, onQueued, settle });
+      if (!this.#isBusy) void this.#drain();
     });
   }
 
@@ -123,9 +127,8 @@ export class Lane {
 
   async #drain(): Promise<void> {
     for (let batch = this.#nextBatch(); batch.length > 0; batch = this.#nextBatch()) {
-      this.#busySinceMs = this.#nowMs;
-      if (batch.length >= CROWDED_ACTIVATIONS)
-        this.#crowdedUntilMs = this.#busySinceMs + CROWDED_MS;
+      this.#isBusy = true;
+      if (batch.length >= CROWDED_ACTIVATIONS) this.#crowdedUntilMs = this.#nowMs + CROWDED_MS;
       this.#settle(batch, await this.#execute(batch));
       // Runs with unfinished work get to submit their next activations.
       const mayContinue = batch.some(
@@ -134,7 +137,7 @@ export class Lane {
       if (mayContinue && this.#queue.length > 0)
         await new Promise<void>((resolve) => this.#options.system.timers.immediate(resolve));
     }
-    this.#busySinceMs = undefined;
+    this.#isBusy = false;
   }
 
   /** A replay has a larger CPU allowance, which must not extend to the new inputs of other runs. */
@@ -169,11 +172,15 @@ export class Lane {
       ...activationCall(program, batch),
       lane,
       rebuildsLane,
+      onStart: (): void => {
+        this.#startedMs = this.#nowMs;
+        for (const { onQueued } of queued) onQueued?.(false);
+      },
       isCompact: this.kind === 'shared',
     };
     const answer = await system.ask(pool, 'invoke', invocation, { timeoutMs: ATTEMPT_MS });
     const { result, usage } = executionOf(answer, invocation);
-    this.#isPrompt = this.#nowMs - (this.#busySinceMs ?? 0) - usage.wallMs < DELAYED_MS;
+    this.#startedMs = Infinity;
     const hadLargeHeap = invocation.isCompact && usage.heapPeakBytes > LARGE_HEAP_BYTES;
     return { reports: reportsIn(result, invocation), hadLargeHeap };
   }
@@ -186,6 +193,7 @@ export class Lane {
       const { instance, inputs } = queued.activation;
       const report = reports.ok ? (reports.value[at] as Result<ActivationReport>) : reports;
       if (report.ok && report.value?.deferred === inputs.length) {
+        queued.onQueued?.(true);
         untouched.push(queued);
         continue;
       }

@@ -23,7 +23,11 @@ export interface WorkflowSession {
 
 /** Executes the code of workflows. */
 export interface WorkflowSandbox {
-  readonly open: (program: WorkflowProgram) => WorkflowSession;
+  /** `onQueued` is called when an activation starts and stops waiting for a host. */
+  readonly open: (
+    program: WorkflowProgram,
+    onQueued?: (isQueued: boolean) => void,
+  ) => WorkflowSession;
 }
 
 const PROGRAMS_MAX = 1_000;
@@ -63,7 +67,7 @@ export class WorkflowLanes implements WorkflowSandbox {
     this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
   }
 
-  readonly open: WorkflowSandbox['open'] = (program) => {
+  readonly open: WorkflowSandbox['open'] = (program, onQueued) => {
     const { skill, tenant, contract } = program;
     const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
     const mayLog = contract.grants.log === true;
@@ -71,7 +75,7 @@ export class WorkflowLanes implements WorkflowSandbox {
     const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
     const lanes = this.#programs.get(key) ?? new ProgramLanes(this.#node, program, terms);
     keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);
-    return new LaneSession(lanes, String(++this.#instances));
+    return new LaneSession(lanes, String(++this.#instances), onQueued);
   };
 }
 

@@ -125,7 +125,7 @@ export class ResumeQueue {
     if (!this.#mayExecute(runId) || this.has(runId) || handles.get(runId)?.ref) return;
     if (halted?.({ tenant })) return this.addLater(runId);
     const resume = (queuedMs?: number): void =>
-      void this.#resume(runId, scheduler.lease(tenant, bytes), queuedMs);
+      void this.#resume(runId, scheduler.activate(tenant, bytes), queuedMs);
     if (scheduler.places.tryTake(tenant, priority)) return resume();
     const sinceMs = system.clock.monotonicMs();
     const withdraw = scheduler.places.wait(tenant, priority, () => {

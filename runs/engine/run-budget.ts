@@ -64,6 +64,9 @@ const usable = (name: Unit, left: number): number =>
 export class RunBudget {
   /** The time for which this incarnation has waited for a place. */
   queuedMs = 0;
+  /** The time for which its code has waited for a sandbox host, apart from the current wait. */
+  #hostWaitMs = 0;
+  #hostWaitSinceMs: number | undefined;
   readonly #budget: Budget;
   readonly #steps: ReadonlyMap<string, Cost>;
   readonly #record: RunRecord;
@@ -90,8 +93,16 @@ export class RunBudget {
 
   /** The run's active time over all incarnations, excluding the time it was suspended or queued. */
   get workedMs(): number {
-    return this.#workedMs + this.#clock.monotonicMs() - this.#startMs - this.queuedMs;
+    const untilMs = this.#hostWaitSinceMs ?? this.#clock.monotonicMs();
+    return this.#workedMs + untilMs - this.#startMs - this.queuedMs - this.#hostWaitMs;
   }
+
+  /** Stops the run's time while its code waits for a sandbox host. */
+  readonly waitForHost = (isWaiting: boolean): void => {
+    const nowMs = this.#clock.monotonicMs();
+    this.#hostWaitMs += nowMs - (this.#hostWaitSinceMs ?? nowMs);
+    this.#hostWaitSinceMs = isWaiting ? nowMs : undefined;
+  };
 
   /** The run's remaining time. */
   get leftMs(): number {

@@ -24,10 +24,10 @@ export class RunPacing {
   /** Ends the run when its time budget is spent. */
   watchBudget(): void {
     const run = this.#run;
-    const { queuedMs } = run.budget;
     this.#ctx.after('time', run.budget.leftMs, 'due', () => {
-      const isCurrent = !this.#isQueued && run.budget.queuedMs === queuedMs;
-      if (isCurrent) run.end({ error: run.budget.outOfTime() });
+      if (this.#isQueued) return;
+      if (run.budget.leftMs > 1) this.watchBudget();
+      else run.end({ error: run.budget.outOfTime() });
     });
   }
 

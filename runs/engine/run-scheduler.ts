@@ -71,12 +71,12 @@ export class RunScheduler {
     if (this.intake.queuedOf(tenant) > 0) return undefined;
     const mayPass = !this.#parts.isOpen() && this.#memory.hasRoom(tenant, 'start');
     return this.places.tryTake(tenant, mayPass ? 'continue' : 'start')
-      ? this.lease(tenant)
+      ? this.activate(tenant)
       : undefined;
   }
 
   /** Makes a run active that has just been given a place. `expectedBytes` are reserved for its values. */
-  lease(tenant: TenantId, expectedBytes = 0): RunLease {
+  activate(tenant: TenantId, expectedBytes = 0): RunLease {
     const { clock, onQueued } = this.#parts;
     return new RunLease(tenant, expectedBytes, {
       clock,

@@ -77,6 +77,8 @@ export class WorkflowDriver implements RunDriver {
       definition: args,
       terms: termsNow(args),
       record,
+      // A call in flight uses the run's time, whatever the code waits for.
+      onQueued: (isQueued) => run.budget.waitForHost(isQueued && !this.#steps.hasCallsInFlight),
       load: (stored, step) => this.#load(stored, step),
     });
   }

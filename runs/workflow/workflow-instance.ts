@@ -41,6 +41,8 @@ export interface InstanceParts {
   >;
   readonly terms: ContractTerms;
   readonly record: Pick<RunRecord, 'workflow' | 'steps'>;
+  /** See `WorkflowSandbox.open`. */
+  readonly onQueued?: (isQueued: boolean) => void;
   /** Loads a value of the history. `step` is set if it is the output of one. */
   readonly load: (stored: StoredValue, step?: string) => Promise<Result<Json>>;
 }
@@ -111,13 +113,16 @@ export class WorkflowInstance {
   #open(): Result<WorkflowSession> {
     if (this.#isClosed) return failure('RUN_CANCELLED', { reason: 'the run has stopped' });
     if (this.#session) return success(this.#session);
-    const { sandbox, definition, terms } = this.#parts;
+    const { sandbox, definition, terms, onQueued } = this.#parts;
     const code = codeOf(definition);
     const skill = activatedPackage(code);
     const contract = contractOf(code.manifest, terms);
     if (!contract.ok) return contract;
     this.#batchBytes = batchBytesOf(contract.value);
-    this.#session = sandbox.open({ skill, tenant: definition.tenant, contract: contract.value });
+    this.#session = sandbox.open(
+      { skill, tenant: definition.tenant, contract: contract.value },
+      onQueued,
+    );
     return success(this.#session);
   }
 

@@ -164,7 +164,7 @@ const STAGES: readonly Rule[] = [
       'actors/delegation/delegator-actor.ts': 'passes the call to the local pool',
       'actors/delegation/delegate-actor.ts':
         'passes another node’s call to the pool, under this node’s policy',
-      'actors/skill/skill-pool-actor.ts': 'passes the call to a skill actor',
+      'actors/skill/queued-call.ts': 'passes the call to a skill actor',
       'actors/workflow/lane.ts': 'runs the activations of workflow code through the pool',
       'chaos/test-kit/workflows/fake-calls.ts': 'stands in for the pool in an author’s own test',
       'chaos/test-kit/workflows/node-incarnation.ts':

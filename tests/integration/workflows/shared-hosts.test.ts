@@ -98,3 +98,12 @@ it('scripts succeed beside others of their tenant that keep exceeding limits', F
   );
   expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => scripts[at % 4][1]));
 });
+
+it('the wait for a host does not use the time budget of a script', FULL, async () => {
+  const { node } = await open({ slotsPerThread: 1 });
+  // Each tenant keeps the only host for at least 250 ms.
+  const outcomes = await times(20, (at) =>
+    node.runCode('return 1;', { tenant: `t${at}`, budget: { wallMs: 4_000 } }),
+  );
+  expect(valuesOf(outcomes)).toEqual(Array(20).fill(1));
+});

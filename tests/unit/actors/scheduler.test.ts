@@ -28,6 +28,8 @@ provideModule(SKILL_ACTOR.url, { default: skillActor });
 
 const MIB = 2 ** 20;
 const SLOTS = 4;
+/** The host with which a sandbox tests its confinement can serve a skill, but no lane. */
+const PROBE = 1;
 const { skill } = runRequest('source');
 const contract = { resources: { ...DEFAULT_RESOURCES, cpuMs: 60_000 }, grants: {} };
 const tenantsOf = (count: number) => Array.from({ length: count }, (_, at) => `t${at}`);
@@ -145,7 +147,7 @@ it.each([12, 50])('short workflows of %i tenants need one host for each tenant',
     [1, 2, 3].map(() => runWorkflow(pool, tenant, 20)),
   );
   expect(new Set(await pool.finish(runs))).toEqual(new Set([0]));
-  expect(pool.hosts.started).toBe(count);
+  expect(pool.hosts.started).toBe(count + PROBE);
 });
 
 it.each([
@@ -228,7 +230,7 @@ it('100 tenants with slow tools start one host each, which leaves only after ten
   const pool = startPool(workflowHost(2), {});
   const losses = await pool.finish(tenantsOf(100).map((each) => runWorkflow(pool, each, 3_000)));
   expect(new Set(losses)).toEqual(new Set([0]));
-  expect(pool.hosts.started).toBe(100);
+  expect(pool.hosts.started).toBe(100 + PROBE);
   await pool.cluster.advance(9 * 60_000);
   expect(await pool.status()).toMatchObject({ resident: 100, starts: 100, evictions: 0 });
   await pool.cluster.advance(2 * 60_000);
@@ -352,7 +354,7 @@ it('the activation of a run that has ended leaves the queue', async () => {
   const reports = sessions.map((each) => each.activate({ from: 0, inputs: [[0, '{}']] }));
   for (const session of sessions.slice(1)) session.close();
   expect((await finish(reports)).filter(({ ok }) => ok)).toHaveLength(1);
-  expect(hosts.started).toBe(1);
+  expect(hosts.started).toBe(1 + PROBE);
 });
 
 it('two tenants that fill the queue do not lock out a third', async () => {
@@ -414,3 +416,11 @@ for (let seed = 1; seed <= 60; seed++)
   it(`mixed work finishes within the budget, with seed ${seed}`, seed > 3 ? FULL : {}, () =>
     runMixture(seed),
   );
+
+it('a new run gets past a run of its workflow that keeps computing', async () => {
+  const pool = startPool(workflowHost(30_000));
+  const slow = pool.lanes.open({ skill, tenant: 't0', contract });
+  void slow.activate({ from: 0, inputs: [[0, '{}']], isReplay: true });
+  await pool.cluster.advance(1_000);
+  expect(await settled(pool.cluster, runWorkflow(pool, 't0', 1), { withinMs: 1_000 })).toBe(0);
+});
