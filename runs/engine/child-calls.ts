@@ -32,6 +32,7 @@ export class ChildCalls {
       run,
       (call, child) => this.#onCreated(call, child),
       () => this.#checkIntervalMs,
+      () => this.#awaited.size > 0,
     );
   }
 
@@ -82,6 +83,7 @@ export class ChildCalls {
       if (!found.ok && found.error.code !== 'RUN_NOT_FOUND') return run.interrupt(found.error);
       this.#awaited.delete(child);
       this.#complete(call, found.ok ? (found.value as StructuredOutcome) : found);
+      if (this.#awaited.size === 0) this.starts.retry();
     });
   }
 

@@ -23,6 +23,7 @@ export class ChildStarts {
   readonly #run: RunContext;
   readonly #onCreated: (call: LiveCall, child: RunId) => void;
   readonly #checkIntervalMs: () => number;
+  readonly #awaitsChild: () => boolean;
   /** The calls whose children have an ID, and may exist. They go first. */
   readonly #recorded = new Set<LiveCall>();
   readonly #unrecorded = new Set<LiveCall>();
@@ -34,7 +35,9 @@ export class ChildStarts {
     run: RunContext,
     onCreated: (call: LiveCall, child: RunId) => void,
     checkIntervalMs: () => number,
+    awaitsChild: () => boolean,
   ) {
+    this.#awaitsChild = awaitsChild;
     this.#run = run;
     this.#onCreated = onCreated;
     this.#checkIntervalMs = checkIntervalMs;
@@ -135,7 +138,8 @@ export class ChildStarts {
     const { related, runId } = this.#run.args;
     const error = await this.#run.durable();
     if (error) return { ok: false, error };
-    const created = await related.createChild(definition, runId);
+    const isOnlyAwaited = !isDetached && this.#creating === 1 && !this.#awaitsChild();
+    const created = await related.createChild(definition, { runId, isOnlyAwaited });
     // A parent that has ended meanwhile could not cancel this child, which did not exist yet.
     if (created.ok && this.#run.record.outcome && !isDetached)
       await related.cancel(definition.runId, PARENT_ENDED);

@@ -26,7 +26,7 @@ import type { NewRun } from './run-placement.ts';
 import { beginTrace, PARENT_ENDED } from './run-request.ts';
 import type { RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
-import type { TenantQuotas } from './tenant-quotas.ts';
+import type { Parent, TenantQuotas } from './tenant-quotas.ts';
 
 export interface RelatedRunsParts {
   readonly system: ActorSystem;
@@ -85,7 +85,7 @@ export class RelatedRuns implements RunRelations {
   }
 
   /** Starts a child unless it exists. Fails with QUOTA_EXCEEDED, with OVERLOADED or as the journal does. */
-  async createChild(run: RelatedDefinition, parent: RunId): Promise<Result<void>> {
+  async createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>> {
     const { scheduler, quotas } = this.#parts;
     const { runId, tenant } = run;
     const exists = await this.exists(runId);

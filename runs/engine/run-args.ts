@@ -31,6 +31,7 @@ import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunLease } from './run-lease.ts';
 import { readsFiles } from './step-items.ts';
+import type { Parent } from './tenant-quotas.ts';
 
 /**
  * What a run executes. It is fixed at the start, whatever later happens to the files or the
@@ -59,7 +60,7 @@ export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;
 export interface RunRelations {
   newRunId(beside: RunId): RunId;
   create(run: RelatedDefinition, events?: readonly RunEvent[]): Promise<Result<void>>;
-  createChild(run: RelatedDefinition, parent: RunId): Promise<Result<void>>;
+  createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>>;
   hasQuota(tenant: TenantId): boolean;
   exists(run: RunId): Promise<Result<boolean>>;
   outcomeOf(child: RunId): Promise<Result<StructuredOutcome | null>>;

@@ -24,6 +24,13 @@ export interface QuotaSource {
   readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
 }
 
+/** The run that starts a child. */
+export interface Parent {
+  readonly runId: RunId;
+  /** It will await this child, and awaits no other. */
+  readonly isOnlyAwaited: boolean;
+}
+
 const RATE: Quota = 'runs started per second';
 const CONCURRENCY: Quota = 'concurrent runs';
 const RETRY_MS_MIN = 20;
@@ -58,7 +65,7 @@ export class TenantQuotas {
    * QUOTA_EXCEEDED, or as a search for runs does.
    */
   admit<T>(
-    { tenant, parent }: { readonly tenant: TenantId; readonly parent?: RunId },
+    { tenant, parent }: { readonly tenant: TenantId; readonly parent?: Parent },
     start: () => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const source = this.#source;
@@ -84,13 +91,18 @@ async function hasRoom(
   { search }: QuotaSource,
   tenant: TenantId,
   runsAtOnce: number,
-  parent: RunId | undefined,
+  parent: Parent | undefined,
 ): Promise<Result<boolean>> {
+  if (parent?.isOnlyAwaited) return success(true);
   const unfinished = { tenant, isOpen: true, isWhole: true };
   const open = await search({ ...unfinished, limit: runsAtOnce + 1 });
   if (!open.ok) return open;
   if (!parent) return success(open.value.length < runsAtOnce);
   if (open.value.length <= runsAtOnce) return success(true);
-  const siblings = await search({ ...unfinished, label: `${PARENT_LABEL}=${parent}`, limit: 1 });
+  const siblings = await search({
+    ...unfinished,
+    label: `${PARENT_LABEL}=${parent.runId}`,
+    limit: 1,
+  });
   return siblings.ok ? success(siblings.value.length === 0) : siblings;
 }

@@ -8,12 +8,17 @@ import { workflowFiles } from '../../support/workflows.ts';
 const SOURCE = `import { workflow } from 'skein/workflow';
 const leaf = workflow('leaf', async (ctx, n) => { await ctx.call('note', n); await ctx.sleep('10s'); });
 const pair = workflow('pair', (ctx) => Promise.all([0, 1].map((n) => ctx.child(leaf, n))));
+const idle = workflow('idle', (ctx) => ctx.signal('never'));
 const cases = {
   fan: (ctx) => Promise.all([0, 1, 2, 3, 4].map((n) => ctx.child(leaf, n))),
   tree: (ctx) => Promise.all([ctx.child(pair), ctx.child(pair)]),
   detaches: async (ctx) => {
     for (let n = 0; n < 40; n++) void ctx.child(leaf, n, { detached: true });
     await ctx.sleep(0);
+  },
+  mixes: async (ctx) => {
+    await ctx.child(idle, null, { detached: true });
+    await cases.fan(ctx);
   },
   slow: (ctx) => ctx.call('slow'),
   retries: async (ctx) => {
@@ -165,6 +170,14 @@ describe('the quotas of a tenant', () => {
     const run = start('tree');
     await time.advance(41_000);
     expect(notes).toEqual(['0 at 0', '1 at 10', '0 at 20', '1 at 30']);
+    expect(await engine.outcomeOf(run)).toMatchObject({ ok: true });
+  });
+
+  it('let a parent await children while its detached child fills the quota', async () => {
+    const { engine, time, notes, start } = setUp({ tenants: { a: { runsAtOnce: 1 } } });
+    const run = start('mixes');
+    await time.advance(51_000);
+    expect(notes).toEqual([0, 1, 2, 3, 4].map((child) => `${child} at ${10 * child}`));
     expect(await engine.outcomeOf(run)).toMatchObject({ ok: true });
   });
 
