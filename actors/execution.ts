@@ -67,6 +67,8 @@ export interface ExecutionRequest {
   readonly isAudit?: true;
   /** See `RunRequest.mayReuseContext`. */
   readonly mayReuseContext?: true;
+  /** See `RunRequest.yieldsHost`. */
+  readonly yieldsHost?: boolean;
   /** Set by the pool for a call that may run in a batch, or be declined; see `RunQueue.offer`. */
   readonly isOffered?: true;
 }

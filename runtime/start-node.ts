@@ -58,6 +58,14 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
     if (found !== undefined && read(String(found)) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found: String(found), expected: takes });
   }
+  if (typeof options.hostMemoryMiB === 'string') {
+    const found = `the string ${options.hostMemoryMiB}`;
+    return failure('ARGUMENT_INVALID', {
+      argument: 'hostMemoryMiB',
+      found,
+      expected: 'a number of MiB',
+    });
+  }
   for (const name of ['store', 'publicUrl'] as const) {
     const { takes, read } = settingOf(name).kind;
     // The value is not quoted, because it may contain a password.

@@ -62,7 +62,9 @@ export const METRICS = {
   skein_active_runs: gauge(
     'Unfinished runs, excluding suspended ones and those that are queued in the journal.',
   ),
-  skein_queued_runs: gauge('Runs that wait for their turn to start or continue.'),
+  skein_queued_runs: gauge(
+    'Runs that wait for their turn to start or continue. Those that are in memory also count as active.',
+  ),
   skein_run_queue_seconds: histogram('Time that queued runs waited for their turn.'),
   skein_unfinished_runs: gauge('Unfinished runs, by state.', 'state'),
   skein_runs: gauge(

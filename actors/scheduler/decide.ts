@@ -15,7 +15,7 @@ import {
   type Slot,
   type Workload,
 } from './model.ts';
-import { chargedBytes, judge, leastLoaded, type Verdict } from './residency.ts';
+import { chargedBytes, judge, leastLoaded, mayHoldHost, type Verdict } from './residency.ts';
 import { threadsToScaleOn } from './scale-out.ts';
 
 /** Tenants with fewer recent starts than this are equal, and are served in order of arrival. */
@@ -35,10 +35,11 @@ interface HostRequest {
 /** Returns the next thing to do, or undefined if everything that is queued has to wait. */
 export function decide(situation: Situation): Decision | undefined {
   const permits = new CpuPermits(situation);
-  return nextStart(situation, permits) ?? nextRun(situation, permits);
+  const start = nextStart(situation, permits);
+  return typeof start === 'object' ? start : nextRun(situation, permits, start === 'hold');
 }
 
-function nextStart(situation: Situation, permits: CpuPermits): Decision | undefined {
+function nextStart(situation: Situation, permits: CpuPermits): Decision | 'hold' | undefined {
   const { slots, capacity, nowMs } = situation;
   let starting = 0;
   for (const { host } of slots) if (host === 'starting') starting++;
@@ -61,6 +62,7 @@ function nextStart(situation: Situation, permits: CpuPermits): Decision | undefi
     const verdict = judge(situation, { bytes, threads, sinceMs, isOptional, isReplacement });
     if (verdict.kind === 'fits')
       return { kind: 'start', workload, slot, thread: leastLoaded(situation, threads)[0] };
+    if (verdict.kind === 'hold') return 'hold';
     if (verdict.kind !== 'skip') return evictionIn(verdict);
     skipped.add(kind);
   }
@@ -97,12 +99,16 @@ function optionalHosts(situation: Situation, permits: CpuPermits): readonly Host
   return requests;
 }
 
-/** The workloads of one tenant take turns. */
-function nextRun(situation: Situation, permits: CpuPermits): Decision | undefined {
+/** The workloads of one tenant take turns. While a start `isHolding`, only new hosts get a call. */
+function nextRun(
+  situation: Situation,
+  permits: CpuPermits,
+  isHolding: boolean,
+): Decision | undefined {
   const candidates: { run: Run; usage: number; turnMs: number; sinceMs: number }[] = [];
   for (const queue of situation.queues) {
     const run = runOf(queue, situation, permits);
-    if (!run) continue;
+    if (!run || (isHolding && run.slot.assigned > 0)) continue;
     const { tenant, servedAtMs } = queue.workload;
     const { sinceMs } = firstCallOf(queue);
     const turnMs = Math.max(servedAtMs, sinceMs);
@@ -116,10 +122,7 @@ function nextRun(situation: Situation, permits: CpuPermits): Decision | undefine
     const verdict = judge(situation, { bytes, sinceMs, slot });
     if (verdict.kind === 'fits') return run;
     if (verdict.kind === 'skip') continue;
-    const reserved = candidates.find((each) => missingBytes(each.run.slot) <= 0)?.run;
-    // While the cores are busy, it is cheaper to wait for the memory of a short call than to evict.
-    const mayEvict = permits.total.short < situation.capacity.cores;
-    return (mayEvict ? evictionIn(verdict) : undefined) ?? reserved;
+    return evictionIn(verdict) ?? candidates.find((each) => missingBytes(each.run.slot) <= 0)?.run;
   }
   return undefined;
 }
@@ -139,7 +142,7 @@ function runOf(queue: Queue, situation: Situation, permits: CpuPermits): Run | u
     const joinsBatch = isOffered && (hasPermit || slot.assigned % BATCH_CALLS !== 0);
     const canTake = slot.computesSinceMs === undefined ? hasPermit : joinsBatch;
     if (canTake && slot.calls.size < (best?.slot.calls.size ?? Infinity))
-      best = { kind: 'run', queue, slot, isOffered };
+      best = { kind: 'run', queue, slot, isOffered, mayHold: mayHoldHost(situation, slot) };
   }
   return best;
 }

@@ -82,6 +82,8 @@ export interface Slot {
   assigned: number;
   /** The slot has been asked to report when none of its calls computes. */
   isProbed: boolean;
+  /** A resident turn may keep the host while it waits. */
+  mayHold: boolean;
   /** A waiting call cannot move to another host. */
   isPinned: boolean;
   /** The latest call prepares the host for a later call of the same lane. */
@@ -111,6 +113,7 @@ export type Decision =
       readonly queue: Queue;
       readonly slot: Slot;
       readonly isOffered: boolean;
+      readonly mayHold: boolean;
     }
   | {
       readonly kind: 'start';

@@ -16,6 +16,8 @@ const REBUILD_RESIDENCY_MS = 30_000;
 const PAUSE_MS = 250;
 /** After this wait, a request that only stuck hosts are in the way of may exceed the limits a little. */
 const OVERDUE_MS = 1_000;
+/** A call that has computed for less than this is expected to return its memory soon. */
+const BRIEF_MS = 500;
 const IDLE_MS = 600_000;
 const SURPLUS_IDLE_MS = 30_000;
 
@@ -36,6 +38,8 @@ export interface Request {
 export type Verdict =
   | { readonly kind: 'fits' }
   | { readonly kind: 'evict'; readonly slot: Slot }
+  /** The request fits once some short calls have ended, so no other call may start. */
+  | { readonly kind: 'hold' }
   /** The request will fit soon, so later ones must not take its memory. */
   | { readonly kind: 'wait' }
   /** The request waits for long calls, so later ones go ahead. */
@@ -84,6 +88,8 @@ export function judge(situation: Situation, request: Request): Verdict {
     const unused = rivals.filter((slot) => isUnused(slot, nowMs));
     return evictOneOf(unused, nowMs) ?? { kind: 'skip' };
   }
+  if (excessHosts <= 0 && excessBytes <= returningBytes(situation, request))
+    return { kind: 'hold' };
   const { overflowBytes } = capacity;
   const stuck = rivals.filter((slot) => isStuck(slot, nowMs));
   const freeableBytes = sumOf(others) - sumOf(stuck);
@@ -104,6 +110,33 @@ export function judge(situation: Situation, request: Request): Verdict {
     return isDraining ? isUnused(slot, nowMs) : isStalled || !isProtected(slot, nowMs);
   });
   return evictOneOf(victims, nowMs) ?? { kind: isBlocked ? 'skip' : 'wait' };
+}
+
+/**
+ * Returns the memory that is reserved for more brief calls and starts than keep the cores busy. Waiting
+ * for that is cheaper than an eviction. Starts alone never hold back a call.
+ */
+function returningBytes({ slots, capacity, nowMs }: Situation, request: Request): number {
+  const isBrief = ({ computesSinceMs = -Infinity }: Slot): boolean =>
+    nowMs - computesSinceMs < BRIEF_MS;
+  const brief = [...slots].filter(isBrief);
+  if (brief.length === 0) return 0;
+  return [...[...slots].filter((slot) => isActive(slot) && slot.calls.size === 0), ...brief]
+    .slice(request.slot ? capacity.cores - 1 : capacity.cores)
+    .reduce((sum, slot) => sum + chargedBytes(slot) - slot.bytes, 0);
+}
+
+/**
+ * Whether a resident turn in this slot may keep its host while it waits. Such hosts cannot be evicted,
+ * so they get half of the capacity. The actors that they wait for can then always run.
+ */
+export function mayHoldHost({ slots, capacity, threads }: Situation, slot: Slot): boolean {
+  if (slot.workload.skill.manifest.actor?.resident !== true) return false;
+  if (slot.mayHold && slot.calls.size > 0) return true;
+  const holders = [...slots].filter(({ mayHold, calls }) => mayHold && calls.size > 0);
+  const hostsMax = Math.min(capacity.hosts, capacity.slotsPerThread * threads.length);
+  const bytes = sumOf(holders) + slot.workload.reservedBytes;
+  return holders.length < hostsMax / 2 && bytes <= capacity.memoryBytes / 2;
 }
 
 /**

@@ -42,6 +42,7 @@ export function queuedCall(
     const request = {
       ...asked,
       policyGeneration: state.policyGeneration?.() ?? 0,
+      ...(asked.entry?.kind === 'actor' && !slot.mayHold && { yieldsHost: true }),
       ...(isOffered && { isOffered }),
       ...(endsAtMs < Infinity && { timeLeftMs: endsAtMs - clock.monotonicMs() }),
     };

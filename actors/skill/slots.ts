@@ -72,7 +72,7 @@ function awaitChange(state: PoolState, ctx: ActorContext): void {
 
 function run(
   state: PoolState,
-  { queue, slot, isOffered }: Extract<Decision, { kind: 'run' }>,
+  { queue, slot, isOffered, mayHold }: Extract<Decision, { kind: 'run' }>,
   nowMs: number,
 ): void {
   const call = state.queued.shift(queue, nowMs);
@@ -87,6 +87,7 @@ function run(
   slot.isRebuilding =
     workload.isLane && (slot.assigned === 0 || call.invocation.rebuildsLane === true);
   slot.computesSinceMs ??= nowMs;
+  slot.mayHold = mayHold;
   slot.assigned++;
   slot.calls.add(call);
   call.start(slot, isOffered);
@@ -138,6 +139,7 @@ function addSlot(
     calls: new Set(),
     assigned: 0,
     isProbed: false,
+    mayHold: false,
     isPinned: false,
     isRebuilding: false,
     bytes: 0,

@@ -1,13 +1,7 @@
 /** Formats a node's status and its active halt orders. */
 
 import type { ControlClient } from '../../api/control/client.ts';
-import {
-  counted,
-  formatSize,
-  NATS_UPGRADE_ADVICE,
-  printable,
-  skeinError,
-} from '../../contracts/index.ts';
+import { counted, NATS_UPGRADE_ADVICE, printable, skeinError } from '../../contracts/index.ts';
 import { DIFFERENCE_ADVICE, describeDifference } from '../../runs/cluster/access-rules.ts';
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
@@ -27,12 +21,15 @@ const describeIsolation = ({ enclosure, namespaces }: SandboxLevel): string =>
 
 function hostLines(hosts: NonNullable<NodeStatus['hosts']>): readonly string[] {
   const { resident, starts, evictions, queuedCalls, longestQueuedMs, calls, queuedMs } = hosts;
-  const memory = `${formatSize(hosts.memoryBytes)} of ${formatSize(hosts.budgetBytes)}`;
-  const longest = queuedCalls > 0 ? ` for up to ${formatDuration(longestQueuedMs)}` : '';
+  const [used, reserved, budget] = [hosts.memoryBytes, hosts.reservedBytes, hosts.budgetBytes].map(
+    (bytes) => `${Math.round(bytes / 2 ** 20)} MiB`,
+  );
+  const longest = queuedCalls > 0 ? `, the oldest for ${formatDuration(longestQueuedMs)}` : '';
   const mean = calls > 0 ? `, mean queue time ${formatDuration(queuedMs / calls)}` : '';
   return [
-    `  ${counted(resident, 'resident host')} in ${memory}, ${counted(starts, 'start')}, ${counted(evictions, 'eviction')}`,
-    `  ${counted(queuedCalls, 'call')} queued${longest}${mean}`,
+    `  ${counted(resident, 'resident host')}, ${counted(starts, 'start')}, ${counted(evictions, 'eviction')}`,
+    `  host memory: ${used} used, ${reserved} reserved, ${budget} budget`,
+    `  ${counted(queuedCalls, 'call')} queued for a host${longest}${mean}`,
   ];
 }
 

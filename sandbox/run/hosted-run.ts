@@ -221,7 +221,8 @@ export class HostedRun implements HostJob {
     const { request, isRepeated } = this;
     const { resources: contract } = request;
     const { run, loadMs = 0, isSpare } = slot;
-    const holdsHost = isResidentTurn(request) && !request.tape && !isRepeated && !isSpare;
+    const mustYield = isSpare || request.yieldsHost;
+    const holdsHost = isResidentTurn(request) && !request.tape && !isRepeated && !mustYield;
     this.#phase = { kind: 'computing', slot };
     this.#holdsHost = holdsHost;
     [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];

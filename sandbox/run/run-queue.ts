@@ -122,9 +122,10 @@ export class RunQueue {
   async release(): Promise<boolean> {
     do await this.room();
     while (this.#latest?.isComputing);
-    if (this.#latest?.isHolding || this.#spare.isAlive || this.#opening) return false;
+    if (this.#latest?.isHolding || this.#spare.isComputing || this.#opening) return false;
     this.#released ??= Promise.withResolvers();
     this.#host?.dispose();
+    this.#spare.release();
     return true;
   }
 

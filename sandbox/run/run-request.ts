@@ -92,6 +92,8 @@ export interface RunRequest {
    * is compared with a replay must not set it, because replays always get a fresh context.
    */
   readonly mayReuseContext?: true;
+  /** Hosts are scarce, so a resident turn must not keep its host while it waits. */
+  readonly yieldsHost?: boolean;
   readonly effects: HostEffects;
   /** Answers the storage reads of an actor's turn. Without it they are denied. */
   readonly readStorage?: ((requests: Json) => Promise<Result<Json>>) | undefined;

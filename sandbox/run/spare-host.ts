@@ -54,6 +54,13 @@ export class SpareHost {
 
   close(): void {
     this.#isClosed = true;
+    this.release();
+  }
+
+  /** Ends the process. A run that waits in it is suspended. */
+  release(): void {
+    if (this.#isLeasing && !this.#isClosed) return;
+    this.#latest = undefined;
     this.#timer?.cancel();
     this.#host?.dispose();
   }

@@ -194,7 +194,7 @@ export const DESCRIBED_LIMITS: Readonly<
     ],
     groupWaitingRuns: ['Runs that wait while no node of a group is ready', 'OVERLOADED'],
     hostMemoryMiBMin: [
-      'Smallest memory budget for sandbox hosts',
+      'Smallest memory budget for sandbox hosts, in MiB',
       'the setting is refused',
       '`--host-memory`',
     ],

@@ -1,6 +1,7 @@
 /** Many workflows, tenants and runs on the sandbox hosts of one real node. */
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { startNode } from '../../../start.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import {
@@ -106,4 +107,43 @@ it('the wait for a host does not use the time budget of a script', FULL, async (
     node.runCode('return 1;', { tenant: `t${at}`, budget: { wallMs: 4_000 } }),
   );
   expect(valuesOf(outcomes)).toEqual(Array(20).fill(1));
+});
+
+it.each([{ slotsPerThread: 1 }, { hostMemoryMiB: 256 }, { hostMemoryMiB: 1_024 }])(
+  'resident actors of several tenants call each other within %o',
+  FULL,
+  async (limits) => {
+    const kinds = ['first', 'second', 'third'];
+    const { node } = await open({ ...limits, actorGrants: { actor: { kinds } } });
+    for (const [at, kind] of kinds.entries()) {
+      const rest = kinds[at + 1] ? `await getActor(ctx, '${kinds[at + 1]}', 'k').call.depth()` : 0;
+      const file = files.write(
+        `${kind}.ts`,
+        `import { defineDurableActor, getActor } from 'skein/actor';
+        export default defineDurableActor({
+          kind: '${kind}',
+          state: () => ({}),
+          capabilities: { actor: { kinds: ${JSON.stringify(kinds)} } },
+          methods: { depth: async (_state, _input, ctx) => 1 + ${rest} },
+        });`,
+      );
+      valueIn(await node.register(valueIn(await node.describe(file))));
+    }
+    const ask = (at) =>
+      node.actors.ask({
+        skill: 'first',
+        key: 'k',
+        type: 'depth',
+        tenant: `t${at}`,
+        timeoutMs: 30_000,
+      });
+    const tenants = limits.hostMemoryMiB > 256 ? 6 : 2;
+    expect(valuesOf(await times(tenants, ask))).toEqual(Array(tenants).fill(3));
+  },
+);
+
+it.each(['1GiB', 255, Number.NaN])('a memory budget of %s is refused', async (hostMemoryMiB) => {
+  expect(await startNode({ dataDir: 'memory', hostMemoryMiB })).toMatchObject({
+    error: { code: 'ARGUMENT_INVALID', details: { argument: 'hostMemoryMiB' } },
+  });
 });

@@ -424,3 +424,11 @@ it('a new run gets past a run of its workflow that keeps computing', async () =>
   await pool.cluster.advance(1_000);
   expect(await settled(pool.cluster, runWorkflow(pool, 't0', 1), { withinMs: 1_000 })).toBe(0);
 });
+
+it('a burst waits for the memory of brief calls, and evicts no host that fits', async () => {
+  // The budget fits the idle hosts, two calls and two starts.
+  const { call, finish, status } = computingPool(budgetOf(20 * 64 + 4 * 64));
+  for (let round = 0; round < 3; round++)
+    await finish(tenantsOf(20).map((each) => call(each, { input: 200 })));
+  expect(await status()).toMatchObject({ starts: 20, evictions: 0 });
+});
