@@ -20,13 +20,13 @@ import { type RunRecord, waitsIn } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
-import type { RelatedDefinition, RunRelations } from './run-args.ts';
+import type { Parent, RelatedDefinition, RunRelations } from './run-args.ts';
 import type { RunHandles } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
 import { beginTrace, PARENT_ENDED } from './run-request.ts';
 import type { RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
-import type { Parent, TenantQuotas } from './tenant-quotas.ts';
+import type { TenantQuotas } from './tenant-quotas.ts';
 
 export interface RelatedRunsParts {
   readonly system: ActorSystem;

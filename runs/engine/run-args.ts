@@ -31,7 +31,13 @@ import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunLease } from './run-lease.ts';
 import { readsFiles } from './step-items.ts';
-import type { Parent } from './tenant-quotas.ts';
+
+/** The run that starts a child. */
+export interface Parent {
+  readonly runId: RunId;
+  /** It will await this child, and awaits no other. */
+  readonly isOnlyAwaited: boolean;
+}
 
 /**
  * What a run executes. It is fixed at the start, whatever later happens to the files or the

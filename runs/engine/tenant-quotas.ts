@@ -4,7 +4,6 @@ import {
   KeyedMutex,
   type Quota,
   type Result,
-  type RunId,
   rateWindowOf,
   type SkeinError,
   success,
@@ -12,6 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 import { PARENT_LABEL } from '../workflow/definition.ts';
+import type { Parent } from './run-args.ts';
 
 /** Where the quotas and their usage come from. In a cluster, both cover all nodes. */
 export interface QuotaSource {
@@ -22,13 +22,6 @@ export interface QuotaSource {
   /** Counts one start against the tenant's rate limit, and returns whether it is allowed. */
   readonly acquire: (tenant: TenantId) => Promise<boolean>;
   readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
-}
-
-/** The run that starts a child. */
-export interface Parent {
-  readonly runId: RunId;
-  /** It will await this child, and awaits no other. */
-  readonly isOnlyAwaited: boolean;
 }
 
 const RATE: Quota = 'runs started per second';
