@@ -94,6 +94,8 @@ interface ScheduleState {
   times: string;
   nextAtMs: number;
   isPaused: boolean;
+  /** The due occurrence has waited for the previous run, so it is not missed however late it starts. */
+  isWaiting?: boolean;
   last: { runId: string; atMs: number } | null;
   skipped: number;
   error: string | null;
@@ -387,7 +389,8 @@ export class ScheduledRuns {
     if (answer.kind !== 'answered') return { ok: false, error: answer.error };
     const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
     const { cron, timeZone, overlap, request } = schedule;
-    const { state = null, code } = (last && (await statusOf(last, this.#parts.node))) ?? {};
+    const status = last && (await statusOf(last, this.#parts.node));
+    const { state = null, code } = (status?.ok && status.value) || {};
     const cancelled = code === 'RUN_CANCELLED' && ({ isCancelled: true } as const);
     return success({
       name,
@@ -417,22 +420,27 @@ function namesIn(target: ExecuteRequest['target']): Pick<ScheduleView, 'target' 
 
 /**
  * Returns a run's state and error code, or undefined if the run is no longer known. A workflow that has continued
- * as new is in the state of its latest run.
+ * as new is in the state of its latest run. Fails while the run's owner is unavailable.
  */
 async function statusOf(
   { runId: run, atMs }: NonNullable<ScheduleState['last']>,
   { query }: ScheduledParts['node'],
-): Promise<Pick<RunSummary, 'state' | 'code'> | undefined> {
-  const found = await query({ kind: 'run', run });
-  if (found.ok && !found.value.workflow?.continuedAs) return found.value.run;
-  // Labels have no index, so without a start time this would read every retained run.
-  const sinceMs = atMs - CLOCK_SKEW_MS;
-  const newest = await query({ kind: 'runs', label: `${FIRST_LABEL}=${run}`, sinceMs, limit: 1 });
-  const [latest] = newest.ok ? newest.value : [];
-  if (latest?.state !== 'succeeded') return latest;
+): Promise<Result<Pick<RunSummary, 'state' | 'code'> | undefined>> {
+  let found = await query({ kind: 'run', run });
+  if (found.ok ? found.value.workflow?.continuedAs : !found.error.retryable) {
+    // Labels have no index, so without a start time this would read every retained run.
+    const sinceMs = atMs - CLOCK_SKEW_MS;
+    const newest = await query({ kind: 'runs', label: `${FIRST_LABEL}=${run}`, sinceMs, limit: 1 });
+    if (!newest.ok && newest.error.retryable) return newest;
+    const [latest] = newest.ok ? newest.value : [];
+    if (latest?.state !== 'succeeded') return success(latest);
+    found = await query({ kind: 'run', run: latest.runId });
+  }
   // That run may itself have just continued.
-  const last = await query({ kind: 'run', run: latest.runId });
-  return last.ok && last.value.workflow?.continuedAs ? { state: 'running', code: null } : latest;
+  while (found.ok && found.value.workflow?.continuedAs)
+    found = await query({ kind: 'run', run: found.value.workflow.continuedAs });
+  if (found.ok) return success(found.value.run);
+  return found.error.retryable ? found : success(undefined);
 }
 
 const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
@@ -441,6 +449,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
   const setNext = (stored: ScheduleState, schedule: Schedule, ctx: VirtualContext): void => {
     const nowMs = ctx.clock.wallMs();
     const nextAtMs = nextAfter(schedule, nowMs);
+    stored.isWaiting = false;
     stored.times = nextAtMs === undefined ? '' : timesText(schedule);
     if (nextAtMs === undefined) return void ctx.cancelReminder('due');
     stored.nextAtMs = nextAtMs;
@@ -457,7 +466,8 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     key: string,
   ): Promise<SkeinError | undefined> => {
     const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
-    const isBegun = (await statusOf({ runId, atMs }, node)) !== undefined;
+    const earlier = await statusOf({ runId, atMs }, node);
+    const isBegun = earlier.ok && earlier.value !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
     // Throwing makes the reminder fire again. A mismatch or a quota can last, so the operator must see it.
     const mayLast = error?.code === 'POLICY_MISMATCH' || error?.code === 'QUOTA_EXCEEDED';
@@ -466,9 +476,11 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     if (!error) stored.last = { runId, atMs };
     return error;
   };
-  const isBusy = async ({ last }: ScheduleState): Promise<boolean> => {
-    const state = last && (await statusOf(last, node))?.state;
-    return Boolean(state) && state !== 'succeeded' && state !== 'failed';
+  const isBusy = async ({ last }: ScheduleState): Promise<boolean | 'unknown'> => {
+    const status = last && (await statusOf(last, node));
+    if (status?.ok === false) return 'unknown';
+    const state = status?.value?.state;
+    return state !== undefined && state !== 'succeeded' && state !== 'failed';
   };
   return defineVirtualActor({
     kind: 'schedule',
@@ -503,7 +515,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
       },
       resume: (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule) setNext(stored, schedule, ctx);
+        if (schedule && !stored.isWaiting) setNext(stored, schedule, ctx);
         stored.isPaused = false;
         return stored;
       },
@@ -516,12 +528,13 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         if (!schedule) return ctx.remind('due', { afterMs: WAIT_MS });
         const nowMs = ctx.clock.wallMs();
         const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
-        const isMissed = nowMs - atMs > Math.max(LATE_MS, schedule.catchUpMs);
-        const { overlap } = schedule;
-        const mustWait =
-          overlap !== 'allow' && !stored.isPaused && !isMissed && (await isBusy(stored));
-        if (mustWait && overlap === 'wait') return ctx.remind('due', { afterMs: WAIT_MS });
-        if (isMissed || mustWait) stored.skipped++;
+        const { overlap, catchUpMs } = schedule;
+        const busy = overlap !== 'allow' && !stored.isPaused && (await isBusy(stored));
+        const isMissed = !stored.isWaiting && nowMs - atMs > Math.max(LATE_MS, catchUpMs);
+        const mustWait = overlap === 'wait' && (busy === true || (busy === 'unknown' && !isMissed));
+        if (mustWait) stored.isWaiting = true;
+        if (mustWait || busy === 'unknown') return ctx.remind('due', { afterMs: WAIT_MS });
+        if (isMissed || busy) stored.skipped++;
         else if (!stored.isPaused) {
           const error = await begin(stored, schedule, atMs, ctx.key);
           if (error?.retryable) return ctx.remind('due', { afterMs: WAIT_MS });

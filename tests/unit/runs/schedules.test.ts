@@ -45,8 +45,8 @@ function setUp(start = '2026-01-01T00:00Z') {
   const time = simulatedTime(Date.parse(start));
   const clock = new DriftingClock(time.clock);
   const dataDir = mkdtempSync(join(folder, 'node-'));
-  const runs = new Map<string, { state: string; atMs: number }>();
-  const faults: { refusal?: Result<never> } = {};
+  const runs = new Map<string, { state: string; atMs: number; continuedAs?: string }>();
+  const faults: { refusal?: Result<never>; outage?: Result<never> } = {};
   const node: Pick<SkeinNode, 'execute' | 'query'> = {
     execute: (request, onEvent) => {
       if (faults.refusal) return Promise.resolve(faults.refusal as never);
@@ -55,9 +55,14 @@ function setUp(start = '2026-01-01T00:00Z') {
       onEvent?.({ type: 'run.started' } as never);
       return new Promise(() => undefined);
     },
-    query: (async ({ run }: { run: string }) => {
+    query: (async ({ run, label }: { run: string; label?: string }) => {
+      if (faults.outage) return faults.outage;
+      const runId = runs.get(label?.split('=')[1])?.continuedAs;
+      if (label) return success(runId ? [{ runId, ...runs.get(runId) }] : []);
       const found = runs.get(run);
-      return found ? success({ run: found }) : failure('RUN_NOT_FOUND', { runId: run });
+      return found
+        ? success({ run: found, workflow: found })
+        : failure('RUN_NOT_FOUND', { runId: run });
     }) as never,
   };
   const begin = async (text: string) => {
@@ -110,6 +115,34 @@ function setUp(start = '2026-01-01T00:00Z') {
 const SKILL = 'skill: hello';
 
 describe('a schedule', () => {
+  it.each(['a long run', 'a restart', 'an outage', 'continuations'])(
+    'keeps an occurrence waiting through %s',
+    async (cause) => {
+      const { begin, times, finish, until, faults, runs } = setUp();
+      const text = `a: { cron: 1 0 * * *, overlap: wait, ${SKILL} }`;
+      let node = await begin(text);
+      const { last } = valueIn(await node.on(node.scheduled.trigger('a')));
+      if (cause === 'continuations') {
+        runs.set(last.runId, { state: 'succeeded', atMs: 0, continuedAs: 'second' });
+        runs.set('second', { state: 'succeeded', atMs: 0, continuedAs: 'third' });
+        runs.set('third', { state: 'waiting', atMs: 0 });
+      }
+      const before = times();
+      await until('2026-01-01T00:01:10Z');
+      if (cause === 'a restart') await node.end();
+      if (cause === 'an outage') faults.outage = failure('CLUSTER_UNAVAILABLE', { reason: 'test' });
+      await until('2026-01-01T00:03Z');
+      expect(times()).toEqual(before);
+      finish();
+      delete faults.outage;
+      if (cause === 'a restart') node = await begin(text);
+      await until('2026-01-01T00:04Z');
+      expect(times()).toEqual([...before, '2026-01-01T00:03']);
+      expect(valueIn(await node.on(node.scheduled.list()))).toMatchObject([{ skipped: 0 }]);
+      await node.end();
+    },
+  );
+
   it('shows why nodes that differ refuse its run, and starts the run once they agree', async () => {
     const { faults, begin, times, until } = setUp();
     faults.refusal = failure('POLICY_MISMATCH', { node: 'a', owner: 'b', reason: 'they differ' });
