@@ -119,7 +119,7 @@ export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
 export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
 export { type LocalCall, LocalCalls, type LocalCallsParts } from './workflow/local-calls.ts';
-export { readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
+export { isToolName, readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
 export {
   WorkflowLanes,
   type WorkflowSandbox,

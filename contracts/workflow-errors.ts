@@ -85,6 +85,6 @@ export const WORKFLOW_ERRORS = {
   ),
   TOOL_MISSING: runError<{ tool: string }>(
     (d) => `the run needs the tool ${d.tool}, which this node does not have`,
-    'The run is paused, and nothing is lost. Start the program with this function in `startNode({ tools })`, on every node of a cluster, and then run `skein runs resume ID`.',
+    'The run is paused, and nothing is lost. Start the program with this function in `startNode({ tools })`, on every node of a cluster. The run then continues by itself.',
   ),
 } as const;

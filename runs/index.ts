@@ -119,4 +119,5 @@ export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
 export { FIRST_LABEL } from './workflow/definition.ts';
+export { DeployedTools } from './workflow/deployed-tools.ts';
 export { finalOutcome } from './workflow/follow-continuations.ts';

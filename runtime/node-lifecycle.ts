@@ -13,8 +13,8 @@ import { ActorBrowser } from './queries/actor-browser.ts';
 import { NodeActors, termsOfActors } from './services/package-actors.ts';
 import type { SkeinNode } from './skein-node.ts';
 
-/** How long calls in flight may take when the node stops. A group's supervisor waits 10 s in all. */
-const CALLS_MS = 7_000;
+/** How long calls in flight may take by default when the node stops. Kubernetes kills a container after 30 s. */
+const GRACE_MS = 25_000;
 
 type OnPhase = (name: string) => void;
 
@@ -43,6 +43,8 @@ export class NodeLifecycle {
     if (place) phase('cluster connection');
     const configured = await parts.config.start();
     if (!configured.ok) return configured;
+    // The other nodes must know this one's tools before it starts a run that calls them.
+    await parts.workflows.deployedTools?.add(parts.workflows.tools.names());
     const virtual = this.#openVirtual();
     if (!virtual.ok) return virtual;
     await this.#openHalts(virtual.value);
@@ -72,7 +74,7 @@ export class NodeLifecycle {
     return this.#resumeRuns().finally(() => parts.features.ready());
   }
 
-  async stop(): Promise<void> {
+  async stop(graceMs = GRACE_MS): Promise<void> {
     const parts = this.#parts;
     const { membership: place } = parts;
     const { ports, main } = parts.base;
@@ -81,14 +83,15 @@ export class NodeLifecycle {
     parts.stopping.abort();
     parts.faultRelay.close();
     parts.partitioned?.reconsider();
-    // Other nodes stop sending work. What they have already delegated is finished first, if that is quick.
+    // Other nodes stop sending work. What they have already delegated has the same grace period.
     place?.describe('draining');
-    const idle = place?.delegation.idle();
-    if (idle) await within(ports.timers, DRAIN_MS, idle);
+    parts.schedules?.close();
+    await Promise.all([
+      parts.runs.close(graceMs),
+      place && within(ports.timers, graceMs, place.delegation.idle()),
+    ]);
     await parts.config.close();
     rules.close();
-    parts.schedules?.close();
-    await parts.runs.close(CALLS_MS);
     await parts.traces.settle();
     await this.#endExport();
     await parts.virtual?.close();

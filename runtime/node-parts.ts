@@ -179,7 +179,7 @@ export class NodeParts {
       index: this.index,
     });
     this.workflows = {
-      ...openWorkflows(base, this.services, () => this.actors),
+      ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),
       flow: this.flow,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };

@@ -17,6 +17,7 @@ import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/i
 import { loadPackageIn } from '../skills/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { bindFollowers, executeForCaller } from './caller-context.ts';
+import { graceMsIn } from './close-options.ts';
 import { CloseGuard } from './closed-node.ts';
 import { cannotInvite } from './cluster/open-cluster.ts';
 import { startMainThread } from './main-thread.ts';
@@ -289,8 +290,10 @@ export class RunningNode implements SkeinNode {
   readonly invite: SkeinNode['invite'] = (name) =>
     this.#opened.cluster?.invite(name) ?? cannotInvite('a node that is in no cluster');
 
-  readonly close: SkeinNode['close'] = () => {
-    this.#closing ??= this.#lifecycle.stop().finally(() => this.#closeGuard.close());
+  readonly close: SkeinNode['close'] = (options?: Parameters<SkeinNode['close']>[0]) => {
+    this.#closing ??= this.#lifecycle
+      .stop(graceMsIn(options, this.system.log))
+      .finally(() => this.#closeGuard.close());
     return this.#closing;
   };
 
@@ -300,7 +303,7 @@ export class RunningNode implements SkeinNode {
   async #closeAfterFailure(): Promise<void> {
     const { reason } = await this.ended;
     if (reason.kind === 'shutdown') return;
-    await this.close().catch((thrown: unknown) =>
+    await this.close({ graceMs: 0 }).catch((thrown: unknown) =>
       this.system.log.error('failed to close the node after its failure', {
         reason: reasonOf(thrown),
       }),

@@ -289,7 +289,11 @@ export interface SkeinNode {
   readonly ended: Promise<SystemEnd>;
   /**
    * Shuts the node down gracefully, and settles once all its threads, processes and connections have
-   * ended. Later calls that need the node fail at once with SYSTEM_STOPPING.
+   * ended. Later calls that need the node fail at once with SYSTEM_STOPPING. Calls in flight get
+   * `graceMs` to finish, by default 25 s, and are then cut off as in a crash.
    */
-  readonly close: () => Promise<void>;
+  readonly close: {
+    (): Promise<void>;
+    (options?: { readonly graceMs?: number }): Promise<void>;
+  };
 }

@@ -12,6 +12,8 @@ import type { Tool, Tools } from '../../workflow.ts';
 const NAME = /^[A-Za-z_][\w.-]{0,63}$/;
 const EFFECTS: readonly unknown[] = [undefined, 'none', 'read', 'idempotent', 'once'];
 
+export const isToolName = (name: string): boolean => NAME.test(name);
+
 /** Tools in their long form, by name. */
 export type ToolSet = ReadonlyMap<string, Tool>;
 
@@ -75,7 +77,7 @@ function flawOfCollection(tools: unknown): Flaw | undefined {
 }
 
 function flawOfTool(name: string, tool: Tool): Flaw | undefined {
-  if (!NAME.test(name))
+  if (!isToolName(name))
     return { found: 'an invalid name', expected: 'up to 64 letters, digits, "_", "." and "-"' };
   const unknown = typeof tool === 'object' && tool !== null ? unknownFieldOf(tool) : undefined;
   if (unknown) return unknown;

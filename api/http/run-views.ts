@@ -29,7 +29,10 @@ const summary = {
   plan: text,
   state: RunStateSchema,
   code: orNull(
-    Type.String({ description: 'The error code of a failed run; see docs/reference/errors.md.' }),
+    Type.String({
+      description:
+        'The error code of a failed run, or TOOL_MISSING while it waits for a tool; see docs/reference/errors.md.',
+    }),
   ),
   correlationId: Type.String({ description: "Identifies the run's trace and log lines." }),
   startedAt: time,

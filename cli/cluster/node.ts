@@ -22,7 +22,7 @@ import {
 } from '../gateway/gateway-process.ts';
 import type { HttpFlags } from '../gateway/http-flags.ts';
 import { settingsAmong } from '../shared/flags.ts';
-import { startLocalNode } from '../shared/local-node.ts';
+import { SHORT_GRACE, startLocalNode } from '../shared/local-node.ts';
 import {
   type GlobalOptions,
   green,
@@ -240,7 +240,7 @@ class SupervisorLink {
   #end(): void {
     this.#isStopping = true;
     if (!this.#node) process.exit(0);
-    void this.#node.close();
+    void this.#node.close(SHORT_GRACE);
   }
 
   #sendFacts(node: SkeinNode): void {

@@ -196,6 +196,8 @@ function describeTransition(event: RunEvent): string | undefined {
     case 'run.moved':
       return 'moved to another node';
     case 'run.paused':
+      if (event.spent?.code === 'TOOL_MISSING')
+        return `paused until a deploy: ${printable(event.spent.message)}`;
       return `paused by ${printable(event.by)}${event.spent ? `: ${printable(event.spent.message)}` : ''} (use skein runs resume or skein runs cancel)`;
     case 'run.undoing': {
       const why =

@@ -8,7 +8,7 @@ const CANCELLED = 'RUN_CANCELLED';
 export const shownStateOf = ({ state, code }: Pick<RunSummary, 'state' | 'code'>): ShownState =>
   code === CANCELLED ? 'cancelled' : state;
 
-/** Returns the error code of a failed run, and the state of any other. */
+/** Returns the error code of a run that has failed or waits for a tool, and the state of any other. */
 export const outcomeText = (run: Pick<RunSummary, 'state' | 'code'>): string =>
   run.code === null || run.code === CANCELLED ? shownStateOf(run) : run.code;
 

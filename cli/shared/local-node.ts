@@ -50,13 +50,15 @@ export interface LocalNodeOptions
 
 /** The drain timeout after SIGTERM. Most init systems and orchestrators allow 30 s. */
 export const TERM_DRAIN_MS = 25_000;
+/** The grace period after a drain, and under a group's supervisor, which waits 10 s in all. */
+export const SHORT_GRACE = { graceMs: 7_000 };
 
 async function drainAndClose(node: SkeinNode): Promise<void> {
   const { activeRuns } = node.facts();
   printNote(`Draining ${activeRuns} runs. Signal again to stop immediately.`);
   const drained = await node.drain({ timeoutMs: TERM_DRAIN_MS });
   if (!drained.ok) printNote(`${drained.error.message}`);
-  await node.close();
+  await node.close(SHORT_GRACE);
 }
 
 /** Commands that print no startup phases still report migrations, which can be slow. */
@@ -70,7 +72,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     const code = signal === 'SIGINT' ? 130 : 143;
     // Sandbox hosts exit when their pipe closes, so an immediate exit leaves no processes behind.
     if (isAgain || !node) process.exit(code);
-    const { close } = node;
+    const close = async () => node?.close(options.isSupervised ? SHORT_GRACE : {});
     // The handler that cancels the run is called after this one.
     const interrupted = (): Promise<void> =>
       Promise.resolve()

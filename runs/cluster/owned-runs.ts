@@ -226,7 +226,7 @@ export class OwnedRuns {
       const waiting = runs.handles.get(run);
       const moved = skeinError('PARTITION_MOVED', { partition: partitions.of(run) });
       if (waiting && !waiting.ref) runs.handles.reject(waiting, new SkeinException(moved));
-      if (state === 'running') runs.resume([run]);
+      if (state === 'running' || state === 'paused') runs.resume([run]);
       runs.wakeBy(wake);
       return restored;
     });

@@ -118,10 +118,10 @@ export class RunCatalog extends RunTable implements Catalog {
     return success(row && summaryOf(runId, row));
   }
 
-  /** Returns the runs of a partition that are running or have requested an approval. */
+  /** Returns the runs of a partition that are running, are paused or have requested an approval. */
   toResume(partition: number): Promise<Result<readonly OpenRun[]>> {
     const select = `SELECT run, state, approvals FROM runs INDEXED BY unfinished
-      WHERE part = ? AND ${OPEN} AND (state = 'running' OR approvals) ORDER BY +started`;
+      WHERE part = ? AND ${OPEN} AND (state <> 'waiting' OR approvals) ORDER BY +started`;
     return this.query(() => this.sql(select).all(partition) as unknown as readonly OpenRun[]);
   }
 

@@ -183,7 +183,7 @@ export class NodeRuns {
     return this.#starts.execute(request, { onEvent, left });
   }
 
-  /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
+  /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true, or their missing tool is here. */
   resume(runs: readonly RunId[], isReleased = false): void {
     this.#queue.add(runs, isReleased);
   }

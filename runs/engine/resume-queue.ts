@@ -28,7 +28,7 @@ import { isTemporary } from './run-request.ts';
 import type { RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
 
-export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals'> {
+export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals' | 'workflows'> {
   readonly system: ActorSystem;
   readonly journal: Journal;
   /** Checks the kill switch. Default: nothing is halted. */
@@ -104,7 +104,7 @@ export class ResumeQueue {
     });
   }
 
-  /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true. */
+  /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true, or their missing tool is here. */
   add(runs: readonly RunId[], isReleased = false): void {
     for (const runId of runs) {
       if (!this.#mayExecute(runId)) continue;
@@ -219,6 +219,17 @@ export class ResumeQueue {
     else if (this.takeNudge(runId)) this.add([runId]);
   }
 
+  /** Returns whether a pause ends without an operator, which only one for a missing tool does. */
+  async #endsByItself(runId: RunId, cause: SkeinError | undefined): Promise<boolean> {
+    if (cause?.code !== 'TOOL_MISSING') return false;
+    const { workflows, index } = this.#parts;
+    const { tool } = (cause as SkeinError<'TOOL_MISSING'>).details;
+    if (workflows.tools.find(tool, runId)) return true;
+    // Data format 4 did not index the cause. Such a run pauses again, so that alerts can find it.
+    const found = await index.find(runId);
+    return found.ok && found.value?.code === null;
+  }
+
   /** Returns undefined if the run has got an actor, and otherwise why not. */
   async #loadAndExecute(
     runId: RunId,
@@ -236,7 +247,9 @@ export class ResumeQueue {
     const definition = placement ? await underOwnRules(stored, this.#parts) : stored;
     // A run that was not executing when it was halted resumes once the halt is lifted.
     if (halted?.({ tenant: definition.tenant })) return 'later';
-    if (past.record.paused && !this.#released.has(runId)) return 'skip';
+    const { paused } = past.record;
+    if (paused && !(await this.#endsByItself(runId, paused.spent)) && !this.#released.has(runId))
+      return 'skip';
     await restoreApprovals(past.record, { approvals, journal, system });
     if (!this.isOwned(runId)) return 'skip';
     this.#released.delete(runId);

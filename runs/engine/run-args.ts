@@ -27,6 +27,7 @@ import type { SkillRegistry } from '../../skills/index.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import type { DeployedTools } from '../workflow/deployed-tools.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunLease } from './run-lease.ts';
@@ -84,6 +85,8 @@ export interface FlowGates {
 export interface WorkflowParts {
   readonly sandbox: WorkflowSandbox;
   readonly tools: ToolRegistry;
+  /** Without it, a run waits only for the tools that its node had when it started. */
+  readonly deployedTools?: DeployedTools | undefined;
   readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'actor'>;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;

@@ -238,8 +238,10 @@ export class RunController implements RunControl {
   }
 
   readonly pause: RunControl['pause'] = (id, by) =>
-    this.#parts.runs.related.atLatest(id, async ({ runId }) => {
-      const found = await this.#find(runId, ['running', 'waiting'], 'pause');
+    this.#parts.runs.related.atLatest(id, async ({ runId, code }) => {
+      // A run that waits for a tool would continue by itself, so an operator can still pause it.
+      const forTool = code === 'TOOL_MISSING' ? (['paused'] as const) : [];
+      const found = await this.#find(runId, ['running', 'waiting', ...forTool], 'pause');
       return found.ok ? this.#parts.runs.events.append(runId, { type: 'run.paused', by }) : found;
     });
 

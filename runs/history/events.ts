@@ -113,7 +113,7 @@ export type RunEvent =
     }
   /** Written only by earlier releases: another node took over the run, so this copy of its history is stale. */
   | { readonly type: 'run.moved' }
-  /** The run was paused, and starts no calls until an operator resumes it. */
+  /** The run was paused, and starts no calls until an operator resumes it or its missing tool appears. */
   | {
       readonly type: 'run.paused';
       readonly by: string;

@@ -59,10 +59,12 @@ export function rowChanges(
       return state() === 'waiting' ? { wake: changed, changed } : { changed };
     case 'run.moved':
       return { state: MOVED, wake: null, changed };
-    case 'run.paused':
-      return { state: 'paused', wake: null, changed };
+    case 'run.paused': {
+      const code = event.spent?.code === 'TOOL_MISSING' ? event.spent.code : null;
+      return { state: 'paused', code, wake: null, changed };
+    }
     case 'run.resumed':
-      return { state: event.isPaused ? 'paused' : 'running', wake: null, changed };
+      return { state: event.isPaused ? 'paused' : 'running', code: null, wake: null, changed };
     case 'run.undoing':
     case 'run.retried':
       return { state: 'running', code: null, elapsed: null, wake: null, changed };

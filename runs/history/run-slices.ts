@@ -228,7 +228,7 @@ function totalsOf(groups: readonly Group[]): RunTotals {
     };
     count('states', code === CANCELLED ? 'cancelled' : state);
     if (code === CANCELLED) continue;
-    count('codes', code);
+    if (state === 'failed') count('codes', code);
     count('latency', bin);
   }
   return totals;

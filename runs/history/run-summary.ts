@@ -12,7 +12,7 @@ export interface RunSummary {
   readonly startedAtMs: number;
   /**
    * `waiting`: suspended for approval, a time or a signal. `paused`: held until an operator resumes
-   * it.
+   * it or, with the code TOOL_MISSING, until its node has the tool.
    */
   readonly state: RunState;
   readonly code: string | null;
@@ -50,7 +50,7 @@ export interface RunSelection {
   readonly withoutExperiments?: boolean;
   /** Excludes cancelled runs, whose state is `failed`. */
   readonly withoutCancelled?: boolean;
-  /** The error code of a failed run. */
+  /** The error code of a failed run, or TOOL_MISSING for the runs that wait for a tool. */
   readonly code?: string;
   /** The plan's name. `*part*` matches every name that contains `part`. */
   readonly plan?: string;

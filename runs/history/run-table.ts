@@ -161,9 +161,9 @@ export abstract class RunTable {
     });
   }
 
-  /** Returns the unfinished runs that are neither suspended nor paused, oldest first. */
+  /** Returns the unfinished runs that are not suspended, oldest first. A paused one may have waited for a tool. */
   async unfinished(): Promise<Result<readonly RunId[]>> {
-    const select = `SELECT run FROM runs WHERE ${OPEN} AND state = 'running' AND ${this.scope} ORDER BY +started`;
+    const select = `SELECT run FROM runs WHERE ${OPEN} AND state <> 'waiting' AND ${this.scope} ORDER BY +started`;
     return this.query(() =>
       this.sql(select)
         .all()

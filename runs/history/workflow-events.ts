@@ -56,6 +56,8 @@ export type WorkflowEvent =
     }
   /** The run keeps using these packages, which it has called for the first time. */
   | { readonly type: 'workflow.pinned'; readonly skills: Readonly<Record<string, StoredValue>> }
+  /** The target of a step was unknown when the step was recorded, and has now been found. */
+  | { readonly type: 'workflow.routed'; readonly step: string; readonly via: CommandRoute }
   /** The run continues as a new one. `signals` are the positions of the inputs that are passed on. */
   | {
       readonly type: 'workflow.continued';

@@ -105,6 +105,11 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       record.awaited = event.signals;
       record.unread = event.unread ?? [];
       return;
+    case 'workflow.routed': {
+      const command = commands.get(event.step);
+      if (command) commands.set(event.step, { ...command, via: event.via });
+      return;
+    }
     case 'workflow.continued':
       record.continued = event;
       return;

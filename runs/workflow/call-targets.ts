@@ -9,7 +9,9 @@ import {
   resourcesOf,
 } from '../../actors/index.ts';
 import {
+  type CodeInput,
   decodeValue,
+  type Failure,
   failure,
   type Json,
   NO_USAGE,
@@ -96,6 +98,13 @@ export class CallTargets {
     this.#skills = new Map(run.args.skills);
   }
 
+  /** The run may be older than the record of deployed tools, which its children and continuations need. */
+  async restoreTools(names: readonly string[]): Promise<void> {
+    this.knownTools = new Set(names);
+    if (!this.#code.manifest.workflow?.sealed)
+      await this.#run.args.workflows.deployedTools?.add(names);
+  }
+
   routeOf({ kind, target }: Command): CommandRoute {
     if (kind === 'sleep') return 'timer';
     if (kind !== 'call') return kind === 'sibling' ? 'workflow' : kind;
@@ -136,10 +145,8 @@ export class CallTargets {
     if (via === 'actor') return this.#actor(target, plain.value);
     if (via === 'host') return this.#host(target, plain.value);
     const given = options.withoutInput ? {} : plain.value;
-    const { findElsewhere } = this.#run.args.lookup;
     const found = this.#findLocally(target);
-    if (!found.ok && findElsewhere && !target.includes('/'))
-      return findElsewhere(target).then((other) => (other.ok ? other : found));
+    if (!found.ok && !target.includes('/')) return this.#findElsewhere(target, found);
     return found.ok ? this.#skill(found.value, target, given, options) : found;
   }
 
@@ -186,6 +193,18 @@ export class CallTargets {
     const found = lookup.registry.find(target);
     const tool = found.ok ? undefined : nearest(target, workflows.tools.names(runId));
     return tool ? failure('SKILL_NOT_FOUND', { skill: target, nearest: tool }) : found;
+  }
+
+  /** Looks for a skill on other nodes. Fails with TOOL_MISSING if the name is that of a tool instead. */
+  async #findElsewhere(target: string, unknown: Failure): Promise<Result<SkillPackage>> {
+    const { lookup, workflows, input } = this.#run.args;
+    const skill = await lookup.findElsewhere?.(target);
+    if (skill?.ok) return skill;
+    const isTool = this.#code.manifest.workflow?.sealed
+      ? success((input as unknown as CodeInput).tools.includes(target))
+      : await workflows.deployedTools?.has(target);
+    if (isTool?.ok === false) return isTool;
+    return isTool?.value ? failure('TOOL_MISSING', { tool: target }) : unknown;
   }
 
   #skill(

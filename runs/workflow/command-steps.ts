@@ -15,6 +15,7 @@ import { callSitesIn } from '../code/call-sites.ts';
 import { suppliedOutput } from '../engine/attempt.ts';
 import { type CallTarget, LiveStep } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
+import { isTemporary } from '../engine/run-request.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
 import { codeOf } from './definition.ts';
@@ -109,8 +110,18 @@ export class CommandSteps {
   inherit(steps: readonly (readonly [id: string, command: Command])[]): void {
     const later = [...this.#queued];
     this.#queued.clear();
-    for (const [id, command] of steps) this.#enqueue(id, command);
+    for (const [id, command] of steps) {
+      this.#reroute(id, command);
+      this.#enqueue(id, command);
+    }
     for (const step of later) this.#queued.add(step);
+  }
+
+  /** An unknown name is recorded as a skill. By now it may have turned out to be a tool or a workflow. */
+  #reroute(step: string, command: Command): void {
+    if (this.#history.commands.get(step)?.via !== 'skill' || this.#run.recordOf(step, 0)) return;
+    const via = this.#targets.routeOf(command);
+    if (via !== 'skill') this.#run.emit({ type: 'workflow.routed', step, via });
   }
 
   /** Queues a recorded step that has not ended. */
@@ -200,7 +211,8 @@ export class CommandSteps {
     const target = this.#targets.of(via, command, options.value);
     if (!(target instanceof Promise)) return this.#call(live, target);
     run.after(target, (found) => {
-      if (!found.ok) return this.complete(live, found);
+      if (!found.ok)
+        return isTemporary(found.error) ? run.interrupt(found.error) : this.#call(live, found);
       this.#targets.pin(command.target, found.value);
       this.#start(step);
     });
@@ -212,7 +224,8 @@ export class CommandSteps {
     const lacking = LACKS_OF_NODE[error.code];
     if (!lacking) this.complete(live, target);
     else if (live.cancellation) this.complete(live, this.#cancelledWithoutTool(live, error));
-    else this.#pause(lacking, error);
+    // An operator may have paused the run during the lookup, and that pause must stand.
+    else if (!this.#run.isResting) this.#pause(lacking, error);
   }
 
   /** The caller of an embedded node may only be awaiting the outcome, so the log says why none comes. */

@@ -185,7 +185,7 @@ export class WorkflowDriver implements RunDriver {
     const { record, log } = this.#run;
     const tools = await log.load(this.#history.tools ?? { value: [] });
     if (!tools.ok) return tools;
-    this.#targets.knownTools = new Set(tools.value as readonly string[]);
+    await this.#targets.restoreTools(tools.value as readonly string[]);
     const inherited: (readonly [string, Command])[] = [];
     for (const [id, { stored }] of this.#history.commands) {
       if (record.steps.get(id)?.state !== 'running') continue;

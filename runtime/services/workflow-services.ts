@@ -7,15 +7,16 @@ import {
   WorkflowLanes,
 } from '../../actors/index.ts';
 import { failure, LIMITS, valueIn } from '../../contracts/index.ts';
-import type { WorkflowParts } from '../../runs/index.ts';
+import { DeployedTools, type WorkflowParts } from '../../runs/index.ts';
 import type { NodeBase, NodeServices } from './node-services.ts';
 import type { NodeActors } from './package-actors.ts';
 
 /** `actors` returns undefined until the node is ready. */
 export function openWorkflows(
-  { options, main: { system, names } }: NodeBase,
+  { options, opened, main: { system, names } }: NodeBase,
   { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
+  stopping: AbortSignal,
 ): WorkflowParts {
   const calls = new LocalCalls({
     system,
@@ -34,6 +35,11 @@ export function openWorkflows(
   return {
     sandbox: new WorkflowLanes(system, pool, cores, busyHosts),
     tools,
+    // A temporary node serves one command, which must not wait for a deploy.
+    deployedTools:
+      options.resumesRuns === false
+        ? undefined
+        : new DeployedTools(opened.values, system.timers, stopping),
     calls,
   };
 }

@@ -140,7 +140,6 @@ it('a missing tool pauses the run until the node has it again', async () => {
   expect(valueIn(await node.query({ kind: 'run', run })).error).toContain('needs the tool ship');
   await node.close();
   node = await workflowNode({ dataDir, tools });
-  valueIn(await node.runs.resume(run));
   expect(valueIn(await node.runs.follow(run))).toMatchObject({ ok: true, value: 'shipped' });
 });
 

@@ -1,0 +1,93 @@
+/** Runs of one node whose program is deployed again, with other tools or from another folder. */
+import { join } from 'node:path';
+import { afterAll, afterEach, expect, it } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { until } from '../../support/until.ts';
+import {
+  runWorkflow,
+  startWorkflow,
+  untilState,
+  workflowFiles,
+  workflowNode,
+} from '../../support/workflows.ts';
+
+const files = workflowFiles();
+const by = 'test';
+let node: SkeinNode;
+afterEach(() => node.close());
+afterAll(() => files.remove());
+
+async function deploy(data: string, tools = {}): Promise<void> {
+  await node?.close();
+  node = await workflowNode({ dataDir: join(files.folder, data), tools });
+}
+const runs = async (filter: object) =>
+  valueIn(await node.query({ kind: 'runs', limit: 100, ...filter }));
+const outcomeOf = async (run: string) => valueIn(await node.runs.follow(run));
+
+it('new runs, children and continuations wait for a removed tool, and only an operator’s pause outlasts it', async () => {
+  const shipped = [];
+  const tools = { ship: (what) => shipped.push(what) };
+  const file = files.make(
+    `if (input === 'parent') return ctx.child(child, 'child');
+    if (input === 'first') return ctx.continueAsNew('continuation');
+    return ctx.call('ship', input);`,
+    { before: `export const child = workflow('child', (ctx, input) => ctx.call('ship', input));` },
+  );
+  await deploy('removed', tools);
+  await deploy('removed', { shop: () => 'a similar name' });
+  for (const input of ['new', 'parent', 'first']) await startWorkflow(node, file, { input });
+  const { runId: held } = await startWorkflow(node, file, { input: 'held' });
+  await until('four runs wait', async () => (await runs({ code: 'TOOL_MISSING' })).length === 4);
+  valueIn(await node.runs.pause(held, by));
+
+  await deploy('removed', tools);
+  await until(
+    'the others have succeeded',
+    async () => (await runs({ state: 'succeeded' })).length === 5,
+  );
+  expect(shipped.toSorted()).toEqual(['child', 'continuation', 'new']);
+  expect(await runs({ isOpen: true })).toMatchObject([
+    { runId: held, state: 'paused', code: null },
+  ]);
+});
+
+it('an unknown name fails at once, and one retry continues from it when it has become a tool', async () => {
+  let charges = 0;
+  const charge = () => ++charges;
+  await deploy('unknown', { charge });
+  const failed = await runWorkflow(
+    node,
+    files.make(`await ctx.call('charge'); return ctx.call('charge2');`),
+  );
+  expect(failed.error).toMatchObject({ code: 'SKILL_NOT_FOUND', details: { nearest: 'charge' } });
+
+  await deploy('unknown', { charge, charge2: () => 'done' });
+  const run = failed.runId;
+  valueIn(await node.runs.retry(run, { by }));
+  expect([(await outcomeOf(run)).value, charges]).toEqual(['done', 1]);
+  expect(valueIn(await node.query({ kind: 'run', run })).steps).toMatchObject([
+    { via: 'tool' },
+    { via: 'tool' },
+  ]);
+});
+
+it.each([
+  [Number.POSITIVE_INFINITY, { value: 'charged' }],
+  [0, { error: { code: 'EFFECT_UNKNOWN' } }],
+])('close gives a call in flight a grace period of %d ms', async (graceMs, expected) => {
+  const [began, result] = [Promise.withResolvers<void>(), Promise.withResolvers()];
+  const charge = () => {
+    began.resolve();
+    return result.promise;
+  };
+  await deploy('grace', { charge });
+  const { runId } = await startWorkflow(node, files.make(`return ctx.call('charge');`));
+  await began.promise;
+  const closed = node.close({ graceMs });
+  await (graceMs === 0 ? closed : untilState(node, runId, 'running'));
+  result.resolve('charged');
+  await deploy('grace', { charge });
+  expect(await outcomeOf(runId)).toMatchObject(expected);
+});
