@@ -225,8 +225,11 @@ export interface WorkflowOptions<Input = Untyped> {
   readonly concurrency?: Keyed<Input> & { readonly limit: number };
   /** At most `limit` runs with the same key start in any period of `per`. Further runs wait. */
   readonly rateLimit?: Keyed<Input> & { readonly limit: number; readonly per: Duration };
-  /** A run starts once no other with the same key has arrived `for` this long. Earlier ones are cancelled. */
-  readonly debounce?: Keyed<Input> & { readonly for: Duration };
+  /**
+   * A run starts once no other with the same key has been accepted `for` this long, or at the latest
+   * `maxWait` after the first of them. Earlier ones are cancelled.
+   */
+  readonly debounce?: Keyed<Input> & { readonly for: Duration; readonly maxWait?: Duration };
   /** Waiting runs with a higher integer start first. Default 0. */
   readonly priority?: number | ((input: Input) => number);
   /** Shown by `skein skills ls`. */

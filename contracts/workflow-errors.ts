@@ -43,6 +43,11 @@ export const WORKFLOW_ERRORS = {
     (d) => `workflow ${d.workflow} exceeded the limit of ${d.limit} ${d.unit}`,
     'Split the work. `ctx.continueAsNew` starts a new run with an empty history, and `ctx.child` gives a part of the work its own history.',
   ),
+  WORKFLOW_DEADLOCKED: runError<{ workflow: string; holder: string; limit: number }>(
+    (d) =>
+      `a child run of workflow ${d.workflow} would deadlock: its ancestor ${d.holder} holds a place of the same concurrency limit of ${d.limit}, and every holder awaits a queued child`,
+    'Give children another concurrency key than their ancestors, or start them as detached.',
+  ),
   QUERY_NOT_FOUND: missing<{ runId: string; query: string; known: readonly string[] }>(
     (d) =>
       `${d.runId} has no query named ${d.query}; it has ${d.known.length === 0 ? 'none' : d.known.join(', ')}`,

@@ -13,6 +13,10 @@ export type WorkflowInput =
       readonly runId: string;
       readonly input: Json;
       readonly isContinuation?: true;
+      /** The instance only issues the run's gates, and does not execute the workflow. */
+      readonly isProbe?: true;
+      /** The kinds of the `gate` commands with which the history begins. */
+      readonly gates?: readonly string[];
     }
   /** The result of the command with this sequence number, which counts from 1. */
   | { readonly kind: 'result'; readonly seq: number; readonly value: Json }
@@ -20,7 +24,7 @@ export type WorkflowInput =
   | { readonly kind: 'signal'; readonly name: string; readonly value: Json }
   | { readonly kind: 'cancel'; readonly message: string };
 
-/** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` asks for admission. */
+/** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` names a flow control gate. */
 export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate' | 'callback';
 
 /** The result of a `callback` command, whose input is `expiresAtMs`, `title` and `raw`. */
@@ -42,13 +46,18 @@ export interface CallSite {
   readonly line: string;
 }
 
-/** The input of a `gate` command. If its result is false, the signal `skein/KIND` admits the run later. */
+/**
+ * The input of a `gate` command. The runtime of data format 4 issues these in every instance, so its
+ * histories have them. If the result of one is false, it awaits the signal `skein/KIND`.
+ */
 export interface FlowGate {
   readonly kind: 'concurrency' | 'rateLimit' | 'debounce';
   readonly key: string;
   readonly limit: number;
   /** The window of a rate limit, or the quiet time of a debounce. */
   readonly periodMs: number;
+  /** The longest time for which a debounce postpones a start. */
+  readonly maxWaitMs?: number;
   readonly priority: number;
 }
 
@@ -98,6 +107,8 @@ export interface WorkflowStatus {
   /** The open commands whose results it no longer wants. */
   readonly cancelling: readonly number[];
   readonly ending?: WorkflowEnding;
+  /** The instance is a probe, and has issued all gates. */
+  readonly isProbe?: true;
   /** The result of the query that the activation asked. */
   readonly answer?: WorkflowEnding;
 }

@@ -120,6 +120,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   after: true,
   agent: true,
   args: true,
+  arrivingBeforeMs: true,
   bucketMs: true,
   by: true,
   call: true,

@@ -175,8 +175,9 @@ export class NodeParts {
     this.flow = new FlowControl({
       virtual: () => this.virtual?.actors,
       control: () => this.control,
-      find: (run) => node.query({ kind: 'runs', of: [run], limit: 1 }),
+      search: (filter) => node.query({ kind: 'runs', ...filter }),
       index: this.index,
+      resumesRuns: options.resumesRuns,
     });
     this.workflows = {
       ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),

@@ -40,6 +40,10 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     name: text('The name of the signal.'),
     by,
   }),
+  'run.queued': event('Flow control holds the run.', {
+    gate: Type.Enum(['debounce', 'concurrency', 'rateLimit']),
+  }),
+  'run.admitted': event('The run passed flow control.'),
   'run.parked': event('The run was suspended.'),
   'run.cancelling': event('A workflow was asked to cancel, and may clean up first.', {
     error: failed('The cancellation.'),

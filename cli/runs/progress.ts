@@ -191,6 +191,8 @@ function describeTransition(event: RunEvent): string | undefined {
       return `${printable(event.by)} sent signal ${event.name}`;
     case 'run.cancelling':
       return `cancelling: ${printable(event.error.message)}`;
+    case 'run.queued':
+      return `queued by the workflow's ${event.gate} option`;
     case 'run.upgraded':
       return `upgraded to the current code by ${printable(event.by)}`;
     case 'run.moved':

@@ -42,13 +42,14 @@ export const FIELDS = [
   'last',
   'pinned',
   'approvals',
+  'arriving',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
 export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field]);
 
 export const decodeRow = (summary: Json): CatalogRow =>
   Object.fromEntries(
-    FIELDS.map((field, at) => [field, (summary as readonly Json[])[at]]),
+    FIELDS.map((field, at) => [field, (summary as readonly Json[])[at] ?? null]),
   ) as unknown as CatalogRow;
 
 /** Returns a run as it appears in a list. */
@@ -112,6 +113,7 @@ const checkRow = checker(
     wake: Type.Union([time, Type.Null()]),
     changed: time,
     imported: time,
+    arriving: Type.Union([time, Type.Null()]),
     last: time,
   }),
 );

@@ -153,6 +153,7 @@ export class ClusterRuns implements RunControl {
     this.#steer('findCallback', id, [token]);
   readonly completeCallback: RunControl['completeCallback'] = (url, body) =>
     completeCallback(this, url, body);
+  readonly invite: RunControl['invite'] = (id, gate) => this.#steer('invite', id, [gate]);
   readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
 
   /** Every signal gets a key, so that it can be sent again when the run's owner fails. */

@@ -45,6 +45,7 @@ const selection = {
   longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
   of: Type.Optional(Type.Array(text)),
   prefix: some,
+  arrivingBeforeMs: Type.Optional(Type.Number()),
 };
 
 const QuerySchema = Type.Union([
@@ -118,6 +119,7 @@ const ForwardedRunSchema = Type.Object({
     terms: Type.Object({ grants: Type.Unknown(), ceilings: Type.Array(Type.Object({})) }),
     folder: Type.String(),
     workflow: some,
+    acceptedAtMs: Type.Optional(Type.Number({ minimum: 0 })),
     callerTrace: Type.Optional(TraceHeadersSchema),
   }),
   skills: Type.Record(
@@ -141,6 +143,7 @@ const SteeringSchema = Type.Union([
   steering('durability'),
   steering('query', text, Type.Unknown()),
   steering('findCallback', text),
+  steering('invite', text),
   steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
   steering(

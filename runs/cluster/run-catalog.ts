@@ -28,6 +28,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
+    arriving REAL,
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -35,10 +36,11 @@ const SCHEMA = `
   CREATE INDEX newest_unsucceeded ON runs (part, started, run) WHERE ${UNSUCCEEDED};
   CREATE INDEX unfinished ON runs (part, state) WHERE ${OPEN};
   CREATE INDEX wakes ON runs (part, wake) WHERE wake IS NOT NULL;
+  CREATE INDEX arrivals ON runs (part, tenant, plan, arriving) WHERE arriving IS NOT NULL;
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 1 };
+const VIEW = { schema: SCHEMA, version: 2 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
@@ -234,7 +236,7 @@ export class RunCatalog extends RunTable implements Catalog {
   }
 
   #insert(run: string, { partition, segment, summary }: Change): void {
-    const fields = (summary as readonly SQLInputValue[]).slice(0, FIELDS.length);
+    const fields = FIELDS.map((_, at) => (summary as readonly SQLInputValue[])[at] ?? null);
     this.sql(INSERT).run(run, partition, segment ?? null, ...fields);
   }
 

@@ -105,7 +105,7 @@ export class ChildStarts {
     const run = this.#run;
     const runId = recorded ?? run.args.related.newRunId(run.args.runId);
     const { skill, wanted, input, child: { name = skill.manifest.name, isDetached } = {} } = call;
-    const definition = childDefinition(run.args, { runId, name, wanted, skill, input });
+    const definition = childDefinition(run.args, { runId, name, wanted, skill, input, isDetached });
     if (!definition.ok) return run.completeCall(call.live, call.call, definition);
     const detached = isDetached ? { isDetached } : {};
     const wait = { kind: 'child', run: runId, untilMs: null, ...detached } as const;

@@ -21,6 +21,7 @@ import type { RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents } from '../../store/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
+import { AcceptanceClock } from '../flow/acceptance-clock.ts';
 import type { RunEvent } from '../history/events.ts';
 import { storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
@@ -87,6 +88,7 @@ export class NodeRuns {
     const handles = new RunHandles(parts);
     const locks = new KeyedMutex();
     const quotas = new TenantQuotas(parts.quotas);
+    const acceptance = new AcceptanceClock(parts.system.clock);
     const scheduler = new RunScheduler({
       clock: parts.system.clock,
       timers: parts.system.timers,
@@ -101,6 +103,7 @@ export class NodeRuns {
       handles,
       scheduler,
       quotas,
+      acceptance,
       newRunId: () => this.newRunId(),
       execute: (handle, { definition, context }, lease) =>
         void this.#execute(handle, definition, { context, lease }),
@@ -124,6 +127,7 @@ export class NodeRuns {
       handles,
       scheduler,
       quotas,
+      acceptance,
       resumes: parts.resumes ?? true,
       newRunId: (beside) => this.newRunId(beside),
       record: (run, events) => this.record(run, events),

@@ -14,6 +14,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import { type AcceptanceClock, acceptedAt } from '../flow/acceptance-clock.ts';
 import type { RunEvent } from '../history/events.ts';
 import { outcomeOf } from '../history/load-run.ts';
 import { type RunRecord, waitsIn } from '../history/run-record.ts';
@@ -35,6 +36,7 @@ export interface RelatedRunsParts {
   readonly handles: RunHandles;
   readonly scheduler: RunScheduler;
   readonly quotas: TenantQuotas;
+  readonly acceptance: AcceptanceClock;
   /** False for a node that executes only the runs that a caller waits for. */
   readonly resumes: boolean;
   readonly newRunId: (beside: RunId) => RunId;
@@ -81,19 +83,21 @@ export class RelatedRuns implements RunRelations {
   async create(run: RelatedDefinition, events: readonly RunEvent[] = []): Promise<Result<void>> {
     const exists = await this.exists(run.runId);
     if (!exists.ok) return exists;
-    return exists.value ? success(undefined) : this.#record(run, events, 'wake');
+    if (exists.value) return success(undefined);
+    return this.#record(acceptedAt(run, this.#parts.acceptance.nextMs()), events, 'wake');
   }
 
   /** Starts a child unless it exists. Fails with QUOTA_EXCEEDED, with OVERLOADED or as the journal does. */
   async createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>> {
-    const { scheduler, quotas } = this.#parts;
+    const { scheduler, quotas, acceptance } = this.#parts;
     const { runId, tenant } = run;
+    const accepted = acceptedAt(run, acceptance.nextMs());
     const exists = await this.exists(runId);
     if (!exists.ok) return exists;
     if (exists.value) return success(undefined);
     const error = scheduler.refusal(tenant);
     if (error) return { ok: false, error };
-    const record = (): Promise<Result<void>> => this.#record(run, [], 'start');
+    const record = (): Promise<Result<void>> => this.#record(accepted, [], 'start');
     return quotas.admit({ tenant, parent }, () => scheduler.intake.during(tenant, 'wake', record));
   }
 

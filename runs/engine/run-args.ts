@@ -9,6 +9,7 @@ import type {
 } from '../../actors/index.ts';
 import type {
   CorrelationId,
+  FlowGate,
   Json,
   NodeId,
   Plan,
@@ -24,6 +25,7 @@ import type {
 } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
+import type { Claim, ClaimAnswer, FlowScope } from '../flow/claims.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
@@ -58,6 +60,10 @@ export interface RunDefinition {
   readonly workflow?: string | undefined;
   /** The W3C Trace Context of the client that started the run or its first ancestor. */
   readonly callerTrace?: TraceHeaders | undefined;
+  /** See `RunStarted`. Only the definition of a new run has it. */
+  readonly acceptedAtMs?: number | undefined;
+  /** The ancestors with flow control that cannot finish before this run. */
+  readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;
 }
 
 /** A definition that still lacks the trace of its run. */
@@ -77,8 +83,10 @@ export interface RunRelations {
 
 /** How a run passes its flow control gates. `FlowControl` implements it. */
 export interface FlowGates {
-  enter(run: RunStarted, gate: Json): Promise<Result<Json>>;
-  leave(record: RunRecord): Promise<void>;
+  claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>>;
+  haveArrived(scope: FlowScope, beforeMs: number): Promise<boolean>;
+  leave(record: RunRecord, kept?: readonly FlowGate[]): Promise<void>;
+  leaveGate(record: RunRecord, gate: FlowGate): Promise<void>;
 }
 
 /** The node services that workflow code depends on. */
@@ -196,6 +204,7 @@ export function runStarted(
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
     ...(args.workflow === undefined ? {} : { isWorkflow: true }),
+    ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
     ...(args.callerTrace ? { traceparent: args.callerTrace.traceparent } : {}),

@@ -97,8 +97,8 @@ export class RunBudget {
     return this.#workedMs + untilMs - this.#startMs - this.queuedMs - this.#hostWaitMs;
   }
 
-  /** Stops the run's time while its code waits for a sandbox host. */
-  readonly waitForHost = (isWaiting: boolean): void => {
+  /** Stops the run's time while it waits for a sandbox host or a flow control gate. */
+  readonly setQueued = (isWaiting: boolean): void => {
     const nowMs = this.#clock.monotonicMs();
     this.#hostWaitMs += nowMs - (this.#hostWaitSinceMs ?? nowMs);
     this.#hostWaitSinceMs = isWaiting ? nowMs : undefined;

@@ -63,6 +63,8 @@ export interface RunDriver {
   readonly keepsAwake: boolean;
   /** Whether the driver awaits work of its own, for which the run keeps its place. */
   readonly isComputing: boolean;
+  /** Set while flow control holds the run. It wakes at this time, whatever its calls wait for. */
+  readonly queuedUntilMs?: number | undefined;
   /** Restores what earlier incarnations did. */
   begin(): void;
   /** Starts whatever can start. It is called at the end of every turn. */

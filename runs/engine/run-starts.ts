@@ -16,6 +16,7 @@ import {
   type TraceContext,
   valueIn,
 } from '../../contracts/index.ts';
+import { type AcceptanceClock, acceptedAt } from '../flow/acceptance-clock.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
 import type { ResumeParts } from './resume-queue.ts';
@@ -32,6 +33,7 @@ export interface StartTarget {
   readonly handles: RunHandles;
   readonly scheduler: RunScheduler;
   readonly quotas: TenantQuotas;
+  readonly acceptance: AcceptanceClock;
   readonly newRunId: () => RunId;
   /** Gives a run an actor, which records its start. */
   readonly execute: (handle: RunHandle, run: NewRun, lease: RunLease) => void;
@@ -44,6 +46,7 @@ interface Identity {
   readonly runId: RunId;
   readonly correlationId: CorrelationId;
   readonly context: TraceContext | undefined;
+  readonly acceptedAtMs: number;
 }
 
 interface Caller {
@@ -82,8 +85,10 @@ export class RunStarts {
     const startMs = system.clock.monotonicMs();
     const runId = runIdIn(request) ?? this.#target.newRunId();
     const { span, correlationId, context } = beginTrace(system, runId, request);
+    const acceptedAtMs = this.#target.acceptance.nextMs();
+    const identity = { runId, correlationId, context, acceptedAtMs };
     try {
-      const { outcome } = await this.#begin(request, { runId, correlationId, context }, caller);
+      const { outcome } = await this.#begin(request, identity, caller);
       return await outcome;
     } catch (thrown) {
       const elapsedMs = system.clock.monotonicMs() - startMs;
@@ -150,13 +155,17 @@ export class RunStarts {
   }
 
   /** Throws if the tenant may not start the run. */
-  #runOf(request: ExecuteRequest, prepared: Prepared, { context, ...ids }: Identity): NewRun {
+  #runOf(
+    request: ExecuteRequest,
+    prepared: Prepared,
+    { context, acceptedAtMs, ...ids }: Identity,
+  ): NewRun {
     const { halted } = this.#parts;
     const { tenant = DEFAULT_TENANT, callerTrace } = request;
     refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
     const hasChosenId = request.runId !== undefined;
     const definition = { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) };
-    return { definition, context, hasChosenId };
+    return { definition: acceptedAt(definition, acceptedAtMs), context, hasChosenId };
   }
 
   /** Starts a run on the node that owns it, and settles when it has been recorded or refused. */

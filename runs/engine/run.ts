@@ -573,7 +573,8 @@ export class Run implements RunContext {
   #write(): void {
     const mayPark = this.isWaiting && (this.isResting || !this.#driver.keepsAwake);
     const nextCheck = { untilMs: this.children.nextCheckMs };
-    const wakeAtMs = earliest(mayPark ? [...waitsIn(this.record), nextCheck] : []);
+    const wakeAtMs =
+      this.#driver.queuedUntilMs ?? earliest(mayPark ? [...waitsIn(this.record), nextCheck] : []);
     if (mayPark && !this.isResting) this.#driver.suspend?.();
     if (mayPark && !this.isResting) this.emit({ type: 'run.parked', wakeAtMs });
     const [events, begun] = [this.#events, this.#scheduled];

@@ -1,60 +1,32 @@
-/** Passes the runs of a node through their flow control gates. */
-import Type from 'typebox';
-import { hashOf } from '../../actors/index.ts';
+/** Connects the runs of a node to their flow control gates. */
 import { INTERNAL_ACCESS, type VirtualActors } from '../../cluster/index.ts';
-import {
-  checker,
-  closed,
-  type FlowGate,
-  failure,
-  type Json,
-  type Result,
-  type RunId,
-  success,
-} from '../../contracts/index.ts';
+import { type FlowGate, failure, type Result, success } from '../../contracts/index.ts';
 import type { FlowGates } from '../engine/run-args.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RunRecord } from '../history/run-record.ts';
-import type { RunSummary } from '../history/run-summary.ts';
+import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
-import { type GateRuns, gateActor } from './gate-actor.ts';
+import { type Claim, type ClaimAnswer, type FlowScope, gateKeyOf, laterRun } from './claims.ts';
+import { gateActor } from './gate-actor.ts';
+import { recordedGates } from './read-gates.ts';
 
 export interface FlowControlParts {
   /** Returns undefined until the node has started. */
   readonly virtual: () => VirtualActors | undefined;
   /** These two reach the runs of the whole cluster. */
-  readonly control: () => Pick<RunControl, 'signal' | 'cancel'>;
-  readonly find: (run: RunId) => Promise<Result<readonly RunSummary[]>>;
+  readonly control: () => Pick<RunControl, 'invite' | 'cancel'>;
+  readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
   /** The runs of this node. */
   readonly index: Pick<RunTable, 'search'>;
+  /** False for a node that was started for a single command, which leaves earlier runs where they are. */
+  readonly resumesRuns?: boolean | undefined;
 }
 
-type Passing = Pick<RunRecord['started'], 'runId' | 'tenant' | 'plan'>;
+const ASK_MS = 10_000;
+const FINISHED: readonly string[] = ['RUN_CONFLICT', 'RUN_NOT_FOUND'];
 
-const ASK_MS = 30_000;
-const checkGate = checker(
-  Type.Object(
-    {
-      kind: Type.Unsafe<FlowGate['kind']>({ enum: ['concurrency', 'rateLimit', 'debounce'] }),
-      key: Type.String({ maxLength: 500 }),
-      limit: Type.Integer({ minimum: 1, maximum: 1_000_000 }),
-      periodMs: Type.Integer({ minimum: 0, maximum: 365 * 86_400_000 }),
-      priority: Type.Integer({ minimum: -1e9, maximum: 1e9 }),
-    },
-    closed,
-  ),
-);
-
-const keyOf = ({ tenant, plan }: Passing, { kind, key }: FlowGate): string =>
-  `${kind}.${hashOf([tenant, plan, key]).slice(0, 32)}`;
-
-function isOpenAfter(result: Result<unknown>): boolean | undefined {
-  if (result.ok) return true;
-  return ['RUN_CONFLICT', 'RUN_NOT_FOUND'].includes(result.error.code) ? false : undefined;
-}
-
-/** Queues runs at their gates, and hosts the gates' actors. */
+/** Sends the claims of runs to their gates, and hosts the gates' actors. */
 export class FlowControl implements FlowGates {
   readonly #parts: FlowControlParts;
   readonly #actor: ReturnType<typeof gateActor>;
@@ -63,51 +35,58 @@ export class FlowControl implements FlowGates {
   #isSearchDue = false;
 
   constructor(parts: FlowControlParts) {
-    const { control, find } = parts;
-    const runs: GateRuns = {
-      admit: async (run, gate) => {
-        const sent = { by: 'flow control', idempotencyKey: `skein/${gate}` };
-        return isOpenAfter(await control().signal(run, `skein/${gate.split('.')[0]}`, sent));
+    const { control, search } = parts;
+    this.#parts = parts;
+    this.#actor = gateActor({
+      invite: async (run, gate) => {
+        const answer = await control().invite(run, gate);
+        return answer.ok ? answer.value : undefined;
       },
-      supersede: async (run, by) => isOpenAfter(await control().cancel(run, `the later run ${by}`)),
+      supersede: async (run, by) => {
+        const cancelled = await control().cancel(run, laterRun(by));
+        return cancelled.ok || FINISHED.includes(cancelled.error.code) ? 'finished' : undefined;
+      },
       isOpen: async (run) => {
-        const found = await find(run);
+        const found = await search({ of: [run], limit: 1 });
         return found.ok ? found.value.some(({ elapsedMs }) => elapsedMs === null) : undefined;
       },
-    };
-    this.#parts = parts;
-    this.#actor = gateActor(runs);
+    });
   }
 
-  /**
-   * Queues a run at a gate, and returns whether it is admitted already. Idempotent. Fails with
-   * ARGUMENT_INVALID, or with a retryable error if the gate cannot be reached.
-   */
-  async enter(run: Passing, given: Json): Promise<Result<Json>> {
-    const gate = checkGate(given);
-    if (!gate.ok) {
-      const argument = `${String(Object(given).kind)}${gate.mismatch.pointer.replace('/', '.')} of workflow ${run.plan}`;
-      return failure('ARGUMENT_INVALID', { argument, ...gate.mismatch });
-    }
+  /** Fails if the gate cannot be reached. */
+  async claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>> {
     const virtual = await this.#register();
     if (!virtual.ok) return virtual;
     const answer = await virtual.value
-      .get(this.#actor, keyOf(run, gate.value))
-      .ask('enter', { run: run.runId, gate: gate.value }, { timeoutMs: ASK_MS });
-    if (answer.kind === 'answered') return success(answer.value);
-    return { ok: false, error: { ...answer.error, retryable: true } };
+      .get(this.#actor, gateKeyOf(scope, claim.gate))
+      .ask('claim', claim, { timeoutMs: ASK_MS });
+    return answer.kind === 'answered' ? success(answer.value) : { ok: false, error: answer.error };
   }
 
-  /** Frees the places of a run that has finished. A gate that is not reached finds out by itself. */
-  async leave({ started, workflow }: RunRecord): Promise<void> {
-    for (const { via, stored } of workflow?.commands.values() ?? []) {
-      // The gates are the first commands, and are small enough to be stored inline.
-      const gate = via === 'gate' && 'value' in stored && checkGate(Object(stored.value).input);
-      if (!gate) return;
-      const virtual = await this.#register();
-      if (gate.ok && virtual.ok)
-        void virtual.value.get(this.#actor, keyOf(started, gate.value)).ask('leave', started.runId);
+  /** Returns whether the runs that were accepted before a time are known to have reached their first gates. */
+  async haveArrived({ tenant, plan }: FlowScope, beforeMs: number): Promise<boolean> {
+    const { search, resumesRuns } = this.#parts;
+    if (resumesRuns === false) return true;
+    const found = await search({ tenant, plan, arrivingBeforeMs: beforeMs, limit: 1 });
+    return found.ok && found.value.length === 0;
+  }
+
+  /** Takes a run out of the gates in its history, except for `kept`. */
+  async leave(record: RunRecord, kept: readonly FlowGate[] = []): Promise<void> {
+    const { admission, workflow } = record;
+    for (const gate of admission.gates ?? (workflow ? recordedGates(workflow) : [])) {
+      const isKept = kept.some(({ kind, key }) => kind === gate.kind && key === gate.key);
+      const isPassed = gate.kind !== 'concurrency' && admission.stage === 'started';
+      if (!isKept && !isPassed) await this.leaveGate(record, gate);
     }
+  }
+
+  /** A gate that is not reached finds out by itself. */
+  async leaveGate({ started, admission: { retries } }: RunRecord, gate: FlowGate): Promise<void> {
+    const virtual = await this.#register();
+    if (!virtual.ok) return;
+    const actor = virtual.value.get(this.#actor, gateKeyOf(started, gate));
+    void actor.ask('leave', { run: started.runId, retries });
   }
 
   /** Hosts the gates if this node has unfinished runs that use them, whose reminders must fire. */

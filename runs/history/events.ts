@@ -33,6 +33,8 @@ export interface RunStarted {
   readonly steps: number;
   /** The run executes workflow code. Each of its calls and timers becomes a step. */
   readonly isWorkflow?: true;
+  /** Set if the run uses flow control, which follows the order of these times. */
+  readonly acceptedAtMs?: number;
   readonly budget: Budget;
   /** The plan, input, skills and grants, as they were at the start. */
   readonly definition: StoredValue;

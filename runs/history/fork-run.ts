@@ -157,7 +157,11 @@ export async function forkStarted(
   const stored = await loadValue(record.started.definition, journal);
   if (!stored.ok) return stored;
   // The original's caller did not ask for the fork, so the fork starts a trace of its own.
-  const { callerTrace: _caller, ...old } = stored.value as unknown as StoredDefinition;
+  const {
+    callerTrace: _caller,
+    awaitedBy: _ancestors,
+    ...old
+  } = stored.value as unknown as StoredDefinition;
   const skills = { ...old.skills, ...record.skills, ...replacements };
   const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
   const written = await kept.written;
@@ -169,6 +173,7 @@ export async function forkStarted(
     context: _,
     atMs: __,
     traceparent: ___,
+    acceptedAtMs: _accepted,
     ...started
   }: RunStarted & { atMs?: number } = record.started;
   return success({

@@ -19,7 +19,10 @@ import { recordOf } from './run-record.ts';
 
 /** The definition that is stored when a run starts. */
 export interface StoredDefinition
-  extends Pick<RunDefinition, 'plan' | 'input' | 'terms' | 'folder' | 'workflow' | 'callerTrace'> {
+  extends Pick<
+    RunDefinition,
+    'plan' | 'input' | 'terms' | 'folder' | 'workflow' | 'callerTrace' | 'awaitedBy'
+  > {
   readonly skills: Readonly<Record<string, StoredValue>>;
 }
 
@@ -144,7 +147,7 @@ export async function outcomeIn(
 
 /** Stores the plan, input and skills that `loadRun` later returns. */
 export function storeDefinition(
-  { plan, input, terms, skills, folder, workflow, callerTrace }: RunDefinition,
+  { plan, input, terms, skills, folder, workflow, callerTrace, awaitedBy }: RunDefinition,
   log: RunLog,
 ): RunArgs['stored'] {
   const packages = [...skills].map(
@@ -158,6 +161,7 @@ export function storeDefinition(
     skills: Object.fromEntries(packages),
     ...(workflow && { workflow }),
     ...(callerTrace && { callerTrace }),
+    ...(awaitedBy?.length && { awaitedBy }),
   };
   return {
     definition: log.store(definition as unknown as Json),

@@ -11,13 +11,14 @@ const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL
   ) STRICT;
   CREATE INDEX newest ON runs (started, run);
   CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
   CREATE INDEX newest_unsucceeded ON runs (started, run) WHERE ${UNSUCCEEDED};
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
+  CREATE INDEX arrivals ON runs (tenant, plan, arriving) WHERE arriving IS NOT NULL;
   CREATE INDEX correlations ON runs (correlation);
   CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
   CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
@@ -25,7 +26,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 11 };
+export const VIEW = { schema: SCHEMA, version: 12 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**
@@ -65,7 +66,7 @@ export function indexEvent(
   const event = { type, ...(body as object) } as RunEvent;
   if (event.type === 'run.started') {
     const columns =
-      'run, correlation, tenant, node, plan, skills, labels, started, state, code, elapsed, wake, changed, imported';
+      'run, correlation, tenant, node, plan, skills, labels, started, state, code, elapsed, wake, changed, imported, arriving';
     const row = Object.values(firstRow(event, atMs));
     prepare(`INSERT OR REPLACE INTO runs (${columns}) VALUES (?${', ?'.repeat(row.length)})`).run(
       run,

@@ -16,6 +16,12 @@ import {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
+import {
+  type AdmissionRecord,
+  applyToAdmission,
+  isWaiver,
+  newAdmissionRecord,
+} from './admission-record.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
 import {
   applyToWorkflow,
@@ -108,6 +114,7 @@ export interface RunRecord {
   readonly steps: Map<string, StepRecord>;
   /** Set if the run executes workflow code. */
   readonly workflow?: WorkflowRecord;
+  readonly admission: AdmissionRecord;
   attempts: number;
   usage: Usage;
   /** The first failure. */
@@ -143,6 +150,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   startedAtMs: atMs,
   steps: new Map(),
   ...(started.isWorkflow && { workflow: newWorkflowRecord(started.inherited) }),
+  admission: newAdmissionRecord(started, atMs),
   attempts: 0,
   usage: NO_USAGE,
   failed: undefined,
@@ -194,6 +202,8 @@ const IDLE: ReadonlySet<RunEvent['type']> = new Set([
     'run.moved',
     'run.cancelling',
     'run.upgraded',
+    'run.queued',
+    'run.admitted',
   ] as const),
 ]);
 
@@ -218,7 +228,8 @@ function trackActiveTime(record: RunRecord, event: RunEvent, atMs: number): void
 export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): void {
   trackActiveTime(record, event, atMs);
   if (record.started.imported) startImportedAttempt(record, event);
-  if (record.workflow) applyToWorkflow(record.workflow, event);
+  if (record.workflow && !isWaiver(record, event)) applyToWorkflow(record.workflow, event);
+  if (record.workflow) applyToAdmission(record.admission, record.workflow, event, atMs);
   switch (event.type) {
     case 'step.started': {
       const { step, calls } = event;

@@ -22,6 +22,8 @@ export interface RunRow {
   readonly changed: number;
   /** When the run was migrated from an earlier data format, or 0. */
   readonly imported: number;
+  /** The time of acceptance of a run that has not reached its first flow control gate. */
+  readonly arriving: number | null;
 }
 
 /** Returns the row of a run that has just started. */
@@ -39,6 +41,7 @@ export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   wake: null,
   changed: atMs,
   imported: event.imported?.atMs ?? 0,
+  arriving: event.acceptedAtMs ?? null,
 });
 
 /** Returns the fields that a later event changes, if any. `state` returns the run's current state. */
@@ -57,6 +60,9 @@ export function rowChanges(
     case 'run.cancelling':
     case 'run.upgraded':
       return state() === 'waiting' ? { wake: changed, changed } : { changed };
+    case 'run.queued':
+    case 'run.admitted':
+      return { arriving: null };
     case 'run.moved':
       return { state: MOVED, wake: null, changed };
     case 'run.paused': {
@@ -76,6 +82,7 @@ export function rowChanges(
         code,
         elapsed: outcome.elapsedMs,
         wake: null,
+        arriving: null,
         changed,
       };
     }

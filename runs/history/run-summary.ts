@@ -73,6 +73,11 @@ export interface RunSelection {
   readonly of?: readonly string[];
   /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
   readonly prefix?: string;
+  /**
+   * Selects the runs that were accepted before this time, and have not reached their first flow control gate.
+   * @internal
+   */
+  readonly arrivingBeforeMs?: number;
 }
 
 /** Selects one page of a list of runs. */

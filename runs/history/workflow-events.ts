@@ -1,5 +1,5 @@
 /** The events, and parts of events, that only runs of workflow code have. */
-import type { RunId, SkeinError } from '../../contracts/index.ts';
+import type { FlowGate, RunId, SkeinError } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 
 /** What executes a command. */
@@ -39,6 +39,14 @@ export interface InheritedIdentity {
 
 /** The events that only runs of workflow code have. */
 export type WorkflowEvent =
+  /** Flow control holds the run at `gate`, which is the kind of one of its `gates`. */
+  | {
+      readonly type: 'run.queued';
+      readonly gate: FlowGate['kind'];
+      readonly gates: readonly FlowGate[];
+    }
+  /** The run has passed flow control. */
+  | { readonly type: 'run.admitted'; readonly gates: readonly FlowGate[] }
   /** The code receives its inputs up to the first `inputs`, with its clock at `nowMs`. */
   | {
       readonly type: 'workflow.activated';

@@ -4,6 +4,7 @@ import { type JournalReader, loadValue } from '../../store/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { Wait } from '../engine/waits.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
+import { gateSignal } from './admission-record.ts';
 import type { LoadedRun } from './load-run.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
 import { reportStep, type StepReport } from './step-report.ts';
@@ -138,6 +139,8 @@ function commandSteps(
 }
 
 function waitsOf(record: RunRecord, { awaited = [] }: WorkflowRecord): readonly Wait[] {
+  const { waitsAt } = record.admission;
+  if (waitsAt) return [{ kind: 'signal', name: gateSignal(waitsAt), untilMs: null }];
   const signals = awaited.map((name) => ({ kind: 'signal', name, untilMs: null }) as const);
   return [...signals, ...waitsIn(record)].sort(
     (a, b) =>

@@ -137,7 +137,8 @@ export class CallTargets {
       });
     }
     if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input);
-    if (via === 'gate') return this.#gate(target, input);
+    // The run has been admitted before its code started.
+    if (via === 'gate') return this.#ofEngine(target, input, async () => success(true));
     if (via === 'workflow') return this.#child(command, options);
     const plain = plainInput(command);
     if (!plain.ok) return plain;
@@ -272,12 +273,6 @@ export class CallTargets {
       perform: (attempt) =>
         this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) => calls.actor(kind, input, call)),
     });
-  }
-
-  #gate(kind: string, input: Json): Result<CallTarget> {
-    const { args, record } = this.#run;
-    const enter = async () => args.workflows.flow?.enter(record.started, input) ?? success(true);
-    return this.#ofEngine(kind, input, enter);
   }
 
   #callback(request: Json): Result<CallTarget> {

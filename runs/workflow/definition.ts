@@ -69,6 +69,7 @@ export interface Child {
   readonly wanted: string;
   readonly skill: SkillPackage;
   readonly input: Json;
+  readonly isDetached?: boolean | undefined;
 }
 
 /**
@@ -76,8 +77,17 @@ export interface Child {
  * than its parent's. Fails with WORKFLOW_LIMIT_EXCEEDED.
  */
 export function childDefinition(
-  { runId: parent, plan, skills, terms, tenant, folder, callerTrace }: RunDefinition,
-  { runId, name, wanted, skill, input }: Child,
+  {
+    runId: parent,
+    plan,
+    skills,
+    terms,
+    tenant,
+    folder,
+    callerTrace,
+    awaitedBy = [],
+  }: RunDefinition,
+  { runId, name, wanted, skill, input, isDetached }: Child,
 ): Result<RelatedDefinition> {
   const depth = Number(plan.labels?.[DEPTH_LABEL] ?? 0) + 1;
   if (depth > LIMITS.workflowDepth) {
@@ -88,6 +98,7 @@ export function childDefinition(
   const budget = tighter(skill.manifest.workflow?.budget, plan.budget);
   const paths = [...skills].filter(([key]) => key.includes('/'));
   const { origin: _, ...inherited } = terms;
+  const holders = plan.labels?.[FLOW_LABEL] ? [{ runId: parent, workflow: plan.plan }] : [];
   return success({
     runId,
     tenant,
@@ -96,6 +107,7 @@ export function childDefinition(
     workflow: name,
     terms: inherited,
     callerTrace,
+    awaitedBy: isDetached ? [] : [...awaitedBy, ...holders],
     plan: workflowPlan(name, wanted, { ...skill.manifest.workflow, budget, labels }),
     skills: new Map([...(skill.manifest.workflow?.uses ? paths : []), [wanted, skill]]),
   });
@@ -126,10 +138,10 @@ export function continuationOf(
   runId: RunId,
   input: Json,
 ): RelatedDefinition {
-  const { plan, skills, terms, tenant, folder, workflow, callerTrace } = before;
+  const { plan, skills, terms, tenant, folder, workflow, callerTrace, awaitedBy } = before;
   const { 'skein/request': _, ...kept } = plan.labels ?? {};
   const labels = { [FIRST_LABEL]: before.runId, ...kept };
   const own = [...skills].filter(([key]) => key.includes('/') || key === codeKeyOf(before));
-  const same = { terms, tenant, folder, workflow, callerTrace };
+  const same = { terms, tenant, folder, workflow, callerTrace, awaitedBy };
   return { ...same, runId, input, plan: { ...plan, labels }, skills: new Map(own) };
 }

@@ -70,6 +70,7 @@ const checkStatus = checker(
     unread: Type.Optional(Type.Record(Type.String(), count, { maxProperties: 100 })),
     cancelling: Type.Array(count),
     ending: Type.Optional(EndingSchema),
+    isProbe: Type.Optional(Type.Literal(true)),
     answer: Type.Optional(EndingSchema),
   }),
 );

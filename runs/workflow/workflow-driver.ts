@@ -23,6 +23,9 @@ import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { heapBytesOf } from '../engine/run-memory.ts';
 import { isTemporary } from '../engine/run-request.ts';
 import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/waits.ts';
+import { readGates } from '../flow/read-gates.ts';
+import { RunAdmission } from '../flow/run-admission.ts';
+import { FLOW_SENDER, isGateSignal } from '../history/admission-record.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
@@ -50,12 +53,15 @@ export class WorkflowDriver implements RunDriver {
   readonly #targets: CallTargets;
   readonly #steps: CommandSteps;
   readonly #instance: WorkflowInstance;
+  /** Set until the run has passed flow control. */
+  #admission: RunAdmission | undefined;
   /** The steps that earlier incarnations left open. */
   #inherited: readonly (readonly [id: string, command: Command])[] = [];
   /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
   #awaited: readonly string[] | undefined;
   #unread: readonly string[] = [];
   #isBusy = false;
+  #hasSentAdmission = false;
   /** Whether the code has handled the inputs with which this incarnation began. */
   #hasCaughtUp = false;
   #lingersUntilMs = 0;
@@ -69,6 +75,7 @@ export class WorkflowDriver implements RunDriver {
     this.#name = args.workflow ?? '';
     this.#history = record.workflow as WorkflowRecord;
     this.#awaited = this.#history.awaited;
+    this.#admission = RunAdmission.of(run);
     this.#targets = new CallTargets(run);
     this.#steps = new CommandSteps(run, this.#targets);
     this.#sealed = codeOf(args).manifest.workflow?.sealed && new SealedRun(run, this.#steps);
@@ -78,7 +85,7 @@ export class WorkflowDriver implements RunDriver {
       terms: termsNow(args),
       record,
       // A call in flight uses the run's time, whatever the code waits for.
-      onQueued: (isQueued) => run.budget.waitForHost(isQueued && !this.#steps.hasCallsInFlight),
+      onQueued: (isQueued) => run.budget.setQueued(isQueued && !this.#steps.hasCallsInFlight),
       load: (stored, step) => this.#load(stored, step),
     });
   }
@@ -89,6 +96,10 @@ export class WorkflowDriver implements RunDriver {
 
   get isComputing(): boolean {
     return this.#isBusy;
+  }
+
+  get queuedUntilMs(): number | undefined {
+    return this.#admission?.claimsAtMs;
   }
 
   get keepsAwake(): boolean {
@@ -106,7 +117,7 @@ export class WorkflowDriver implements RunDriver {
 
   advance(): void {
     const run = this.#run;
-    if (run.isResting) return;
+    if (run.isResting || !this.#passFlowControl()) return;
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
     if (this.#isBusy && this.#inherited.length > 0) return;
@@ -145,6 +156,29 @@ export class WorkflowDriver implements RunDriver {
   release(): void {
     this.#instance.close();
     this.#targets.abort();
+  }
+
+  /** Returns whether the code may execute. */
+  #passFlowControl(): boolean {
+    const run = this.#run;
+    const admission = this.#admission;
+    if (this.#isBusy) return !admission;
+    if (admission?.needsGates) {
+      this.#work(
+        this.#withRetries(() => readGates(run)),
+        (gates) => (gates.ok ? admission.setGates(gates.value) : this.#fail(gates.error)),
+      );
+      return false;
+    }
+    if (admission && !admission.advance()) return false;
+    this.#admission = undefined;
+    // A run that was queued in data format 4 awaits its admission as a signal.
+    const name = !this.#hasWork && this.#awaited?.find(isGateSignal);
+    if (name && run.record.admission.stage === 'admitted' && !this.#hasSentAdmission) {
+      this.#hasSentAdmission = true;
+      run.emit({ type: 'run.signalled', name, by: FLOW_SENDER, value: { value: null } });
+    }
+    return true;
   }
 
   #watchNextTimer(): void {
@@ -220,14 +254,15 @@ export class WorkflowDriver implements RunDriver {
       if (activated === 0) this.#targets.knownTools = new Set(names);
       run.emit({ type: 'workflow.activated', inputs: length, nowMs, ...tools });
     }
-    this.#work(this.#advanceInstance(length), (progress) =>
-      progress.ok ? this.#apply(progress.value) : this.#fail(progress.error),
+    this.#work(
+      this.#withRetries(() => this.#instance.advance(length)),
+      (progress) => (progress.ok ? this.#apply(progress.value) : this.#fail(progress.error)),
     );
   }
 
-  async #advanceInstance(length: number): Promise<Result<Progress>> {
+  async #withRetries<T>(activate: () => Promise<Result<T>>): Promise<Result<T>> {
     for (let tries = 1; ; tries++) {
-      const progress = await this.#instance.advance(length);
+      const progress = await activate();
       const isFinal = progress.ok || !progress.error.retryable || progress.error.code === 'HALTED';
       if (isFinal || tries === ACTIVATION_TRIES || this.#run.isResting) return progress;
       await sleep(this.#run.system.timers, ACTIVATION_RETRY_MS * 2 ** tries);

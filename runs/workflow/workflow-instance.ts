@@ -28,7 +28,7 @@ import type { StoredValue } from '../../store/index.ts';
 import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
-import type { InputRecord, WorkflowRecord } from '../history/workflow-record.ts';
+import type { InputRecord, RecordedCommand, WorkflowRecord } from '../history/workflow-record.ts';
 import { codeOf, FIRST_LABEL } from './definition.ts';
 import { contrast } from './divergence.ts';
 import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
@@ -41,6 +41,8 @@ export interface InstanceParts {
   >;
   readonly terms: ContractTerms;
   readonly record: Pick<RunRecord, 'workflow' | 'steps'>;
+  /** The code only issues the run's flow control gates. */
+  readonly isProbe?: true;
   /** See `WorkflowSandbox.open`. */
   readonly onQueued?: (isQueued: boolean) => void;
   /** Loads a value of the history. `step` is set if it is the output of one. */
@@ -58,6 +60,7 @@ export interface Progress {
 const NEW_INPUTS_MAX = 500;
 const REPLAYED_INPUTS_MAX = 5_000;
 const LOSSES_MAX = 16;
+const GATES_MAX = 3;
 /** When the commands of several inputs exceed the output limit, this share of the inputs is tried. */
 const SPLIT_SHARE = 1 / 8;
 
@@ -148,7 +151,8 @@ export class WorkflowInstance {
       for (const command of report.value.commands) {
         bytes += command.length;
         if (++this.#issued > recorded) commands.push(command);
-        else if (command !== digests[this.#issued - 1]?.digest) return this.#differs(this.#issued);
+        else if (!isRecordedAs(command, digests[this.#issued - 1]))
+          return this.#differs(this.#issued);
       }
       for (const line of report.value.logs) logs.push(line);
       if (deferred !== undefined) continue;
@@ -238,7 +242,11 @@ export class WorkflowInstance {
       const isContinuation =
         definition.plan.labels?.[FIRST_LABEL] ?? this.#history.inherited?.isContinuation;
       const continued = isContinuation ? { isContinuation: true as const } : {};
-      return success({ kind: 'start', workflow: this.#name, runId, input, ...continued });
+      const start = { kind: 'start', workflow: this.#name, runId, input, ...continued } as const;
+      if (this.#parts.isProbe) return success({ ...start, isProbe: true });
+      const gates = [...this.#history.commands.values()].filter(({ via }) => via === 'gate');
+      const kinds = gates.slice(0, GATES_MAX).map(({ target }) => target);
+      return success(kinds.length > 0 ? { ...start, gates: kinds } : start);
     }
     if (cause.type === 'run.cancelling')
       return success({ kind: 'cancel', message: cause.error.message });
@@ -259,6 +267,10 @@ export class WorkflowInstance {
     });
   }
 }
+
+/** The input of a gate is settings, which may differ. */
+const isRecordedAs = (digest: string, recorded: RecordedCommand | undefined): boolean =>
+  digest === recorded?.digest || recorded?.via === 'gate';
 
 /** Keeps plain JSON that resembles an encoded value from being decoded. */
 function escaped(json: Json): Json {

@@ -1,7 +1,10 @@
 /** Derives the manifest and the entry module of a workflow's package. */
+import Type from 'typebox';
 import {
+  checker,
   failure,
   LIMITS,
+  type Mismatch,
   type Result,
   type SkillManifest,
   success,
@@ -38,24 +41,68 @@ import definition from ${specifier};
 export { definition };
 export { performHostCall as default, createInstance as workflow } from 'skein/workflow';`;
 
+const OPTIONS: readonly string[] = [
+  'description',
+  'version',
+  'input',
+  'capabilities',
+  'effects',
+  'budget',
+  'limits',
+  'concurrency',
+  'rateLimit',
+  'debounce',
+  'priority',
+];
+/** The manifest's schema checks the fields of the other options. */
+const FLOW_FIELDS: ReadonlyMap<string, readonly string[]> = new Map([
+  ['concurrency', ['limit', 'key']],
+  ['rateLimit', ['limit', 'per', 'key']],
+  ['debounce', ['for', 'maxWait', 'key']],
+]);
+
+const checkOptionNames = checker(
+  Type.Array(
+    Type.Tuple([Type.String(), Type.Array(Type.Tuple([Type.String(), Type.Array(Type.String())]))]),
+  ),
+);
+
+/** Returns the first misspelt option of any workflow in a file, given the names of their options and fields. */
+function unknownOption(names: unknown): Mismatch | undefined {
+  const workflows = checkOptionNames(names);
+  if (!workflows.ok) return workflows.mismatch;
+  for (const [name, options] of workflows.value) {
+    const mismatch = (pointer: string, known: readonly string[]): Mismatch => ({
+      pointer,
+      found: `an unknown option of workflow ${name}`,
+      expected: `${known.slice(0, -1).join(', ')} or ${known.at(-1)}`,
+    });
+    for (const [option, fields] of options) {
+      if (!OPTIONS.includes(option)) return mismatch(`/${option}`, OPTIONS);
+      const known = FLOW_FIELDS.get(option);
+      const field = known && fields.find((each) => !known.includes(each));
+      if (field) return mismatch(`/${option}/${field}`, known);
+    }
+  }
+  return undefined;
+}
+
 /**
  * Returns the manifest for the data of a definition and its bundled source. Fails with
  * MANIFEST_INVALID and a pointer to the option.
  */
 export function manifestOfWorkflow(
-  definition: Omit<Workflow, 'run' | 'input'> & { readonly hasGates?: boolean },
+  definition: Omit<Workflow, 'run' | 'input'> & {
+    readonly hasGates?: boolean;
+    readonly options?: unknown;
+  },
   source: string,
   file: string,
 ): Result<SkillManifest> {
-  const { name, version, description, capabilities, effects, budget, limits, hasGates, ...rest } =
+  const { name, version, description, capabilities, effects, budget, limits, hasGates, options } =
     definition;
-  const [unknown] = Object.keys(rest);
-  if (unknown !== undefined) {
-    const expected =
-      'description, version, input, capabilities, effects, budget, limits, concurrency, rateLimit, debounce or priority';
-    const found = 'an unknown option';
-    return failure('MANIFEST_INVALID', { file, pointer: `/${unknown}`, found, expected });
-  }
+  const unknown = unknownOption(options);
+  if (unknown) return failure('MANIFEST_INVALID', { file, ...unknown });
   const uses = [...new Set([...source.matchAll(PATH_CALL)].map(([, path]) => path))].sort();
   const checked = checkManifest({
     name,

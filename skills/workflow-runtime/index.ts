@@ -32,7 +32,17 @@ export const workflow: typeof define = (name, run, options) => {
 /** Returns the data of a definition from which the manifest of its package is derived. */
 export function describeWorkflow(definition: Workflow): object {
   const { run, input, concurrency, rateLimit, debounce, priority, ...data } = definition;
-  return { ...data, hasGates: [...defined.values()].some(hasGates) };
+  const all = [...defined.values()];
+  return { ...data, hasGates: all.some(hasGates), options: all.map(optionNamesOf) };
+}
+
+/** Returns a workflow's name, and the names of its options with those of their fields. */
+function optionNamesOf({ name, run: _, ...options }: Workflow): readonly [string, object] {
+  const given = (value: unknown) =>
+    Object.entries(Object(value)).filter(([, each]) => each !== undefined);
+  const fieldsOf = (value: unknown) =>
+    typeof value === 'object' ? given(value).map(([field]) => field) : [];
+  return [name, given(options).map(([option, value]) => [option, fieldsOf(value)])];
 }
 
 /** The package's `workflow` export, through which the sandbox executes one run. */

@@ -22,7 +22,7 @@ import {
   type Workflow,
 } from '../../workflow.ts';
 import { contextOf, type Operations } from './context.ts';
-import { hasGates, passGates } from './gates.ts';
+import { gatesOf, hasGates, replayGates } from './gates.ts';
 import { Mailbox } from './mailbox.ts';
 import { installPromiseHooks } from './promise-hooks.ts';
 import { Refusals } from './refusals.ts';
@@ -52,6 +52,11 @@ interface Issue {
   readonly path?: readonly unknown[];
 }
 
+interface Validated {
+  readonly value?: unknown;
+  readonly issues?: readonly Issue[];
+}
+
 export class Instance implements WorkflowGuest, Operations {
   readonly mailbox = new Mailbox();
   readonly queries = new Map<string, (input: unknown) => unknown>();
@@ -68,6 +73,7 @@ export class Instance implements WorkflowGuest, Operations {
   readonly #unobserved = new Map<Task, unknown>();
   /** Whether the code has been given a `CancelledError`. */
   #hasInterrupted = false;
+  #isProbe: true | undefined;
   #issued = 0;
   #inputs = 0;
   /** The number of open commands other than timers. The run does not end before they have. */
@@ -115,6 +121,7 @@ export class Instance implements WorkflowGuest, Operations {
       signals,
       unread: this.mailbox.unread,
       cancelling,
+      isProbe: this.#isProbe,
       ending: isStuck ? { kind: 'stuck' } : this.#isDone ? this.#finalEnding() : undefined,
       answer: query === undefined ? undefined : this.#answer(query),
     };
@@ -169,22 +176,37 @@ export class Instance implements WorkflowGuest, Operations {
   }
 
   async #start(start: Extract<WorkflowInput, { kind: 'start' }>): Promise<void> {
-    const { workflow, runId, input, isContinuation = false } = start;
+    const { workflow, runId, input, gates, isProbe } = start;
+    this.#isProbe = isProbe;
     const definition = this.#workflows.get(workflow);
     if (!definition) return this.#end({ kind: 'unknown', known: [...this.#workflows.keys()] });
     try {
-      const ctx = contextOf(this, runId);
       const given = decodeValue(input);
+      if (isProbe) return await this.#probe(definition, given, start.isContinuation === true);
+      const ctx = contextOf(this, runId);
       const { value, issues } = (
         definition.input ? await definition.input['~standard'].validate(given) : { value: given }
-      ) as { readonly value?: unknown; readonly issues?: readonly Issue[] };
+      ) as Validated;
       if (issues?.[0]) return this.#end(invalidInput(issues[0]));
-      if (hasGates(definition)) await passGates(this, definition, { input: value, isContinuation });
+      if (gates) await replayGates(this, gates);
       const output: unknown = await definition.run(ctx, value);
       this.#end({ kind: 'value', value: encodeValue(output ?? null) });
     } catch (thrown) {
       this.#end(this.#endingOf(thrown));
     }
+  }
+
+  async #probe(definition: Workflow, given: unknown, isContinuation: boolean): Promise<void> {
+    if (hasGates(definition)) {
+      const validate = async () => definition.input?.['~standard'].validate(given);
+      // A schema that makes calls throws in a probe. It then checks the input once the run is admitted.
+      const validated = (await validate().catch(() => undefined)) ?? { value: given };
+      const { value: input, issues } = validated as Validated;
+      if (issues?.[0]) return this.#end(invalidInput(issues[0]));
+      for (const gate of gatesOf(definition, { input, isContinuation }))
+        void this.issue('gate', gate.kind, gate);
+    }
+    this.#end({ kind: 'value', value: null });
   }
 
   #settle(input: Extract<WorkflowInput, { seq: number }>): void {

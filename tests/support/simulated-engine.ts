@@ -1,10 +1,16 @@
 /** The real run engine on virtual time, with skills and tools that the test implements. */
 import { LocalCalls, ToolRegistry } from '../../actors/index.ts';
-import { SimulatedLife, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
+import {
+  SimulatedLife,
+  seededRandom,
+  simulatedState,
+  simulatedTime,
+} from '../../chaos/environment/index.ts';
 import { VM_SANDBOX } from '../../chaos/test-kit/workflows/vm-sandbox.ts';
+import { VirtualActors } from '../../cluster/index.ts';
 import { MAIN_THREAD, NO_USAGE, RateWindows, success, valueIn } from '../../contracts/index.ts';
 import { ActorSystem, defineActor } from '../../kernel/index.ts';
-import { NodeRuns, RunController, RunGate, RunIndex } from '../../runs/index.ts';
+import { FlowControl, NodeRuns, RunController, RunGate, RunIndex } from '../../runs/index.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import { NODE, recordingLog } from './systems.ts';
 import { runOn } from './virtual-run.ts';
@@ -66,11 +72,12 @@ export function simulatedEngine({
   const open = (program) => {
     const { activate, close } = VM_SANDBOX.open(program);
     const delayed = async (activation) => {
-      await beforeActivation();
+      await beforeActivation(activation);
       return activate(activation);
     };
     return { activate: delayed, close };
   };
+  const server = simulatedState(time, seededRandom('gates'));
   let incarnations = 0;
 
   function boot() {
@@ -84,6 +91,7 @@ export function simulatedEngine({
     const system = new ActorSystem({
       node: NODE,
       thread: MAIN_THREAD,
+      epoch: incarnations,
       ports,
       log: recordingLog().log,
     });
@@ -93,7 +101,24 @@ export function simulatedEngine({
       name,
       { run, effects: 'idempotent' },
     ]);
+    const virtual = VirtualActors.open({
+      system,
+      ports,
+      log: system.log,
+      candidates: () => [{ node: NODE, labels: {}, weight: 1 }],
+      openState: async () => success(server.join(NODE, life)),
+      openLogs: async () => success(server.joinLogs(NODE, life)),
+      partitions: 1,
+      terms: { isStateForgetful: false },
+    });
+    const flow = new FlowControl({
+      virtual: () => valueIn(virtual),
+      control: () => engine.control,
+      search: (filter) => index.search(filter),
+      index,
+    });
     const workflows = {
+      flow,
       sandbox: { open },
       tools: new ToolRegistry(new Map(toolSet)),
       calls: new LocalCalls({ system, policy: 'grants' }),
@@ -120,15 +145,23 @@ export function simulatedEngine({
     });
     return {
       life,
+      flow,
       gate,
       runs,
-      control: new RunController({ ...shared, runs, durability: 'memory' }),
+      control: new RunController({
+        ...shared,
+        runs,
+        durability: 'memory',
+        accounts: { wrongStepsOf: async () => success([]) },
+      }),
     };
   }
 
   const engine = {
     ...boot(),
     time,
+    journal,
+    index,
     queuedMs,
     /** Returns the value of a `Result`, and lets the time pass that it needs. */
     must: async (result) => valueIn(await runOn(time, result)),
@@ -151,6 +184,7 @@ export function simulatedEngine({
       Object.assign(engine, boot());
       engine.runs.resume(await engine.must(index.unfinished()));
       await runOn(time, engine.runs.wakeDue());
+      void engine.flow.hostIfNeeded();
     },
   };
   return engine;

@@ -1,0 +1,42 @@
+/** The messages between runs and their flow control gates. */
+import { hashOf } from '../../actors/index.ts';
+import type { FlowGate, RunId, TenantId } from '../../contracts/index.ts';
+
+/** A run's request to pass a gate now. If it cannot, it is queued. */
+export interface Claim {
+  readonly run: RunId;
+  readonly retries: number;
+  readonly gate: FlowGate;
+  /** Decides the run's position in the queue. */
+  readonly acceptedAtMs: number;
+  /** A debounce counts from this time. */
+  readonly recordedAtMs: number;
+  readonly codeAtMs: number;
+  /** False while a run that could go first, or supersede this one, has not reached its gate. */
+  readonly isInOrder: boolean;
+  readonly isWaived: boolean;
+  /** The runs of the same workflow that await this one. */
+  readonly ancestors: readonly RunId[];
+}
+
+export type ClaimAnswer =
+  /** `early`: the run is queued only because its claim was not in order. */
+  | { readonly kind: 'admitted' | 'queued' | 'early' }
+  | { readonly kind: 'superseded'; readonly by: RunId }
+  | { readonly kind: 'deadlocked'; readonly holder: RunId; readonly limit: number };
+
+/** What a run does when its turn has come. `elsewhere`: it is unfinished, but not at this gate. */
+export type InvitationAnswer = 'claims' | 'paused' | 'elsewhere' | 'finished';
+
+/** The runs that share limits. */
+export interface FlowScope {
+  readonly tenant: TenantId;
+  readonly plan: string;
+}
+
+/** Returns the key of a gate's actor. Stored gates depend on this formula. */
+export const gateKeyOf = ({ tenant, plan }: FlowScope, { kind, key }: FlowGate): string =>
+  `${kind}.${hashOf([tenant, plan, key]).slice(0, 32)}`;
+
+/** Names the run that has superseded another, as the one who cancelled it. */
+export const laterRun = (run: RunId): string => `the later run ${run}`;

@@ -1,0 +1,150 @@
+/**
+ * Takes a run through its flow control gates before its code starts, and again after a retry. A run
+ * that must wait is suspended until its gate invites it.
+ */
+import { type FlowGate, type Result, skeinError, sleep } from '../../contracts/index.ts';
+import type { FlowGates } from '../engine/run-args.ts';
+import type { RunContext } from '../engine/run-context.ts';
+import { type AdmissionRecord, gateSignal } from '../history/admission-record.ts';
+import { codeOf } from '../workflow/definition.ts';
+import { type ClaimAnswer, laterRun } from './claims.ts';
+
+/** A run that waits only for earlier runs to reach their gates checks after these delays, and is then suspended. */
+const EARLY_DELAYS_MS = [5, 10, 20, 40, 80, 160, 320];
+/** A queued run claims again when its age has doubled, in case its gate has been deleted. */
+const RECLAIM_MS_MIN = 600_000;
+const UNREACHABLE_MS = 5_000;
+
+export class RunAdmission {
+  /** The wall-clock time of the next claim, once the run has been told to wait. */
+  claimsAtMs: number | undefined;
+  readonly #run: RunContext;
+  readonly #flow: FlowGates;
+  readonly #record: AdmissionRecord;
+  #gates: readonly FlowGate[] | undefined;
+  /** The gates that the run has yet to pass. */
+  #ahead: FlowGate[] = [];
+  #isClaiming = false;
+  #earlyClaims = 0;
+  /** The waivers that the latest claim knew of. */
+  #waived: readonly string[] = [];
+
+  /** Returns undefined if the run has nothing to pass. */
+  static of(run: RunContext): RunAdmission | undefined {
+    const { flow } = run.args.workflows;
+    const { admission, started } = run.record;
+    const mayHaveGates =
+      codeOf(run.args).manifest.workflow?.flow ?? admission.gates ?? started.acceptedAtMs;
+    const isNeeded = mayHaveGates !== undefined && admission.stage !== 'started';
+    return flow && isNeeded ? new RunAdmission(run, flow) : undefined;
+  }
+
+  private constructor(run: RunContext, flow: FlowGates) {
+    this.#run = run;
+    this.#flow = flow;
+    this.#record = run.record.admission;
+    const { gates, isOutdated } = this.#record;
+    if (gates && !isOutdated) this.setGates(gates);
+  }
+
+  get needsGates(): boolean {
+    return this.#gates === undefined;
+  }
+
+  /** Sets the gates, and leaves those that the run's code no longer has. */
+  setGates(gates: readonly FlowGate[]): void {
+    const { isPastDebounce } = this.#record;
+    this.#gates = gates;
+    this.#ahead = gates.filter(({ kind }) => kind !== 'debounce' || !isPastDebounce);
+    void this.#flow.leave(this.#run.record, gates);
+  }
+
+  /** Returns true once the run is admitted. */
+  advance(): boolean {
+    const run = this.#run;
+    const gates = this.#gates ?? [];
+    if (this.#isClaiming) return false;
+    const { inputs = [], activated, cancellation } = run.record.workflow ?? {};
+    const isCancelled = inputs
+      .slice(activated)
+      .some(({ cause }) => cause.type === 'run.cancelling');
+    const [gate] = this.#ahead;
+    if (cancellation && isCancelled && gates.length > 0) {
+      // The history may not have these gates yet.
+      for (const each of gates) void this.#flow.leaveGate(run.record, each);
+      run.end({ error: cancellation });
+    } else if (!gate) {
+      run.emit({ type: 'run.admitted', gates });
+      return true;
+    } else if (this.claimsAtMs === undefined || this.#waived !== this.#record.waived) {
+      this.claimsAtMs = undefined;
+      this.#waived = this.#record.waived;
+      this.#isClaiming = true;
+      run.budget.setQueued(true);
+      run.after(this.#claim(gate), (answer) => this.#onAnswer(gate, answer));
+    }
+    return false;
+  }
+
+  async #claim(gate: FlowGate): Promise<Result<ClaimAnswer>> {
+    const { record, args, system } = this.#run;
+    const { runId, plan, acceptedAtMs = record.startedAtMs } = record.started;
+    const delayMs = EARLY_DELAYS_MS[this.#earlyClaims - 1];
+    if (delayMs) await sleep(system.timers, delayMs);
+    // A run that is not recorded must not supersede another.
+    const error = await this.#run.durable();
+    if (error) return { ok: false, error };
+    const isInOrder = await this.#isInOrder(gate, acceptedAtMs);
+    const ancestors = (args.awaitedBy ?? []).filter(({ workflow }) => workflow === plan);
+    return this.#flow.claim(record.started, {
+      run: runId,
+      retries: this.#record.retries,
+      gate,
+      acceptedAtMs,
+      recordedAtMs: record.startedAtMs,
+      codeAtMs: this.#record.codeAtMs,
+      isInOrder,
+      isWaived: this.#waived.includes(gateSignal(gate.kind)),
+      ancestors: ancestors.map((each) => each.runId),
+    });
+  }
+
+  /** Runs reach their first gate in any order, because each needs a sandbox to compute its keys. */
+  async #isInOrder(gate: FlowGate, acceptedAtMs: number): Promise<boolean> {
+    const { record, nowMs } = this.#run;
+    if (gate !== this.#gates?.[0]) return true;
+    if (gate.kind !== 'debounce') return this.#flow.haveArrived(record.started, acceptedAtMs);
+    const quietAtMs = record.startedAtMs + gate.periodMs;
+    return quietAtMs <= nowMs && this.#flow.haveArrived(record.started, quietAtMs);
+  }
+
+  #onAnswer(gate: FlowGate, result: Result<ClaimAnswer>): void {
+    const run = this.#run;
+    this.#isClaiming = false;
+    run.budget.setQueued(false);
+    if (!result.ok) {
+      this.claimsAtMs = Math.ceil(run.nowMs + UNREACHABLE_MS);
+      return;
+    }
+    const answer = result.value;
+    if (answer.kind === 'superseded') {
+      const reason = `${laterRun(answer.by)} cancelled it`;
+      return run.end({ error: skeinError('RUN_CANCELLED', { reason }) });
+    }
+    if (answer.kind === 'deadlocked') {
+      const { holder, limit } = answer;
+      const details = { workflow: run.record.started.plan, holder, limit };
+      return run.end({ error: skeinError('WORKFLOW_DEADLOCKED', details) });
+    }
+    if (answer.kind === 'admitted') {
+      this.#earlyClaims = 0;
+      return void this.#ahead.shift();
+    }
+    if (this.#record.waitsAt !== gate.kind || this.#record.isOutdated)
+      run.emit({ type: 'run.queued', gate: gate.kind, gates: this.#gates ?? [] });
+    const isEarly = answer.kind === 'early' && ++this.#earlyClaims <= EARLY_DELAYS_MS.length;
+    if (isEarly) return;
+    const ageMs = run.nowMs - run.record.startedAtMs;
+    this.claimsAtMs = Math.ceil(run.nowMs + Math.max(RECLAIM_MS_MIN, ageMs));
+  }
+}
