@@ -436,6 +436,7 @@ export class NodeParts {
           return accounts?.wrongStepsOf(run, payers) ?? success([]);
         },
       },
+      findOnNode: this.partitioned?.findOnNode,
       durability: this.partitioned ? 'replicated' : this.durability,
       resumesRuns: options.resumesRuns,
     });

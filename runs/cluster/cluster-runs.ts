@@ -23,6 +23,7 @@ import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
+import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { mergeLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
 import {
@@ -30,6 +31,7 @@ import {
   isReadOnly,
   type OwnedRuns,
   type PartialAnswer,
+  takesNewCode,
 } from './owned-runs.ts';
 import { isResult, isUnknownMethod, type PeerCalls } from './peer-calls.ts';
 import type { MethodName } from './peer-methods.ts';
@@ -55,6 +57,7 @@ export interface ClusterRunsParts {
   readonly calls: PeerCalls;
   readonly owned: OwnedRuns;
   readonly forwarded: ForwardedRuns;
+  readonly offers: CodeOffers;
   readonly rules: ClusterRules;
   /** Returns the other nodes that may be running. */
   readonly others: () => readonly NodeId[];
@@ -277,7 +280,7 @@ export class ClusterRuns implements RunControl {
     args: readonly unknown[],
     scope?: RuleScope,
   ): Promise<Result<T>> {
-    const { router, calls, rules, fullStorage } = this.#parts;
+    const { router, calls, rules, offers, fullStorage } = this.#parts;
     const run = await this.#locate(id);
     if (!run.ok) return run;
     const request = { operation, run: run.value, args };
@@ -293,7 +296,9 @@ export class ClusterRuns implements RunControl {
     };
     const result = await router.atOwner({
       key: run.value,
-      send,
+      send: takesNewCode(operation, args)
+        ? (owner) => offers.during(owner, () => send(owner))
+        : send,
       isRepeatable: isKeyed || operation === 'signal' || isReadOnly(operation),
       isWriting: () => !isReadOnly(operation),
     });

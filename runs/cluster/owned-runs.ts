@@ -16,7 +16,7 @@ import {
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { RetryRun, RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
@@ -33,6 +33,11 @@ export type ControlOperation = Exclude<keyof RunControl, 'follow' | 'resume' | '
 
 export const isReadOnly = (operation: ControlOperation): boolean =>
   operation === 'durability' || operation === 'query' || operation === 'findCallback';
+
+/** Returns whether an operation moves a run to the deployed code. */
+export const takesNewCode = (operation: ControlOperation, [how]: readonly unknown[]): boolean =>
+  operation === 'upgrade' ||
+  (operation === 'retry' && (how as RetryRun | undefined)?.skills === true);
 
 /** An answer that concerns only some partitions. */
 export interface PartialAnswer<T> {

@@ -27,6 +27,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
+import type { DeployedCodeParts } from '../engine/deployed-code.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { PrepareParts } from '../engine/prepare-run.ts';
 import type { RunController } from '../engine/run-controller.ts';
@@ -40,6 +41,7 @@ import { clusterApprovals } from './cluster-approvals.ts';
 import { ClusterRules, type RuleSources } from './cluster-rules.ts';
 import { ClusterRuns } from './cluster-runs.ts';
 import { ClusterStorage, type StorageAccess } from './cluster-storage.ts';
+import { CodeOffers, fetchCode } from './code-offers.ts';
 import { ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
 import { OwnedRuns } from './owned-runs.ts';
@@ -214,6 +216,7 @@ export class PartitionedRuns {
       query,
     });
     const forwarded = new ForwardedRuns(history, engine.prepare);
+    const offers = new CodeOffers(engine.prepare);
     const subscriptions = new Subscriptions(ports);
     const list: NodeApprovals['list'] = async (...scope) => {
       const [partition] = this.#acquiring;
@@ -226,6 +229,7 @@ export class PartitionedRuns {
         owned,
         subscriptions,
         forwarded,
+        offers,
         approvals: { list, vote: (vote) => approvals.vote(vote) },
         query,
         isOwn,
@@ -245,6 +249,7 @@ export class PartitionedRuns {
       calls,
       owned,
       forwarded,
+      offers,
       rules,
       others,
       fullStorage: () => this.fullStorage(),
@@ -298,6 +303,11 @@ export class PartitionedRuns {
       outage: this.outage() ?? null,
     };
   }
+
+  readonly findOnNode: DeployedCodeParts['findOnNode'] = async (node, origin) =>
+    this.#attached
+      ? fetchCode(this.#attached.calls, node, origin)
+      : clusterUnavailable('the node is starting');
 
   /** Describes how a node's policy differs from this one's, unless they are known to be equal. */
   async policyMismatch(node: NodeId): Promise<string | undefined> {

@@ -10,12 +10,20 @@ import {
 } from '../../contracts/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
+import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { RuleSources } from './cluster-rules.ts';
+import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
-import type { ControlOperation, CopyExtent, OwnedRuns, RunCopy } from './owned-runs.ts';
+import {
+  type ControlOperation,
+  type CopyExtent,
+  type OwnedRuns,
+  type RunCopy,
+  takesNewCode,
+} from './owned-runs.ts';
 import type { PeerMethod } from './peer-calls.ts';
 import { REQUESTS } from './peer-schemas.ts';
 import type { Subscriptions } from './subscriptions.ts';
@@ -24,6 +32,7 @@ export interface PeerMethodParts {
   readonly owned: OwnedRuns;
   readonly subscriptions: Subscriptions;
   readonly forwarded: ForwardedRuns;
+  readonly offers: CodeOffers;
   readonly approvals: Pick<NodeApprovals, 'list' | 'vote'>;
   readonly rules: RuleSources['own'];
   /** Answers a query from this node's own data. */
@@ -44,6 +53,8 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
   const { owned, subscriptions, forwarded, approvals, isOwn } = parts;
   const isForeign = (from: NodeId | undefined): boolean => from !== undefined && !isOwn(from);
   const steer: PeerMethod<Steering>['serve'] = async ({ operation, run, args }, from) => {
+    if (takesNewCode(operation, args))
+      return owned.steer(operation, run, [{ ...(args[0] as object), requester: from }]);
     const { target, skills } = Object(args[0]) as ForkRun;
     const readsFiles = operation === 'fork' && (target !== undefined || skills === true);
     return readsFiles && isForeign(from) ? refuseFork(run) : owned.steer(operation, run, args);
@@ -60,6 +71,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     detach: async (subscription: string) => success(subscriptions.close(subscription)),
     steer,
     steerOnce: steer,
+    code: (origin: CodeOrigin, from) => parts.offers.serve(origin, from),
     revoke: ({ run, answer }: { readonly run: RunId; readonly answer: RevokedAnswer }) =>
       owned.revoke(run, answer),
     query: ({ run, query }: { readonly run: RunId; readonly query: RunQuery }) =>

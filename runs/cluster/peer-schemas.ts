@@ -118,6 +118,7 @@ const ForwardedRunSchema = Type.Object({
     input: Type.Unknown(),
     terms: Type.Object({ grants: Type.Unknown(), ceilings: Type.Array(Type.Object({})) }),
     folder: Type.String(),
+    workDir: Type.Optional(Type.String()),
     workflow: some,
     acceptedAtMs: Type.Optional(Type.Number({ minimum: 0 })),
     callerTrace: Type.Optional(TraceHeadersSchema),
@@ -172,6 +173,14 @@ export const REQUESTS = {
   steer: checker(SteeringSchema),
   /** A keyed fork or retry has its own method, so that an earlier release refuses it instead of ignoring the key. */
   steerOnce: checker(SteeringSchema),
+  code: checker(
+    Type.Object({
+      plan: ForwardedRunSchema.properties.definition.properties.plan,
+      folder: Type.String(),
+      workDir: Type.Optional(Type.String()),
+      names: Type.Record(Type.String(), text),
+    }),
+  ),
   revoke: checker(
     Type.Object({
       run,
@@ -267,6 +276,15 @@ export const isAccessRules = checker(
     ...closed,
     maxProperties: 1_000,
   }),
+);
+
+const PackageShape = Type.Object({
+  manifest: Type.Object({ name: text }),
+  source: Type.String(),
+  contentHash: text,
+});
+export const isOfferedCode = checker(
+  Type.Union([Type.Record(Type.String(), PackageShape), Type.Null()]),
 );
 
 export const isBatch = checker(

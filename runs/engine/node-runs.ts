@@ -28,8 +28,9 @@ import { RunLog } from '../history/run-log.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { isOwnHalt } from './attempt.ts';
+import { findDeployed } from './deployed-code.ts';
 import { ExternalEvents } from './external-events.ts';
-import { type ExecuteRequest, findSkills } from './prepare-run.ts';
+import type { ExecuteRequest } from './prepare-run.ts';
 import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import { type Incarnation, type ResumeParts, ResumeQueue } from './resume-queue.ts';
@@ -349,7 +350,7 @@ export class NodeRuns {
       lookup: {
         registry,
         findElsewhere,
-        findCode: ({ plan, folder }: RelatedDefinition) => findSkills(plan, folder, this.#parts),
+        findCode: (next: RelatedDefinition) => findDeployed(next, this.#parts),
       },
       publish: (event: RunEvent) => this.handles.publish(runId, event),
     };

@@ -41,6 +41,7 @@ import {
   workflowPlan,
 } from '../workflow/definition.ts';
 import { undoName } from './compensation.ts';
+import { inThisRelease } from './release-paths.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
 import { readsFiles } from './step-items.ts';
@@ -118,7 +119,7 @@ export interface PrepareParts {
 
 export type Prepared = Pick<
   RunDefinition,
-  'plan' | 'input' | 'skills' | 'terms' | 'folder' | 'workflow'
+  'plan' | 'input' | 'skills' | 'terms' | 'folder' | 'workDir' | 'workflow'
 >;
 
 /**
@@ -160,7 +161,7 @@ export async function prepare(
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
   const given = isLeftToPolicy ? 'to-policy' : { ...grantsFrom(plan.grants), ...grants };
   const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
-  const prepared = { plan, input, folder, skills: skills.value, terms };
+  const prepared = { plan, input, folder, workDir: process.cwd(), skills: skills.value, terms };
   const { name = '', workflow } = (target.kind === 'skill' && codeOf(prepared)?.manifest) || {};
   if (!workflow) return success(prepared);
   const own = workflowPlan(name, codeKeyOf(prepared), { ...workflow, labels });
@@ -175,6 +176,7 @@ export async function findSkills(
   plan: Plan,
   folder: string,
   { registry, findElsewhere, peers }: PrepareParts,
+  locate = (path: string): string => pathOf(folder, path),
 ): Promise<Result<ReadonlyMap<string, SkillPackage>>> {
   const skills = new Map<string, SkillPackage>();
   const steps = plan.steps.flatMap(({ undo, ...step }) => [
@@ -194,7 +196,9 @@ export async function findSkills(
       const reason = `step ${step.id} sets \`place\`, but this node is not in a cluster; start it with \`skein up --nodes 1\``;
       return failure('DELEGATION_FAILED', { skill: step.skill, reason });
     }
-    const held = await findSkill(step.skill, folder, registry);
+    const held = isFolder(step.skill)
+      ? await registry.read(locate(step.skill))
+      : registry.find(step.skill);
     const isMissing = !held.ok && held.error.code === 'SKILL_NOT_FOUND';
     const found = isMissing ? await findElsewhere?.(step.skill) : held;
     const skill = found?.ok ? found : held;
@@ -290,18 +294,10 @@ export async function checkTarget(request: ExecuteRequest): Promise<Result<unkno
 }
 
 /** A name with a slash or a leading dot is a path. Any other name is looked up in the registry. */
-const isFolder = (wanted: string): boolean => wanted.includes('/') || wanted.startsWith('.');
+export const isFolder = (wanted: string): boolean => wanted.includes('/') || wanted.startsWith('.');
 
 const pathOf = (base: string, folder: string): string =>
   isAbsolute(folder) ? folder : resolve(base, folder);
-
-async function findSkill(
-  wanted: string,
-  base: string,
-  registry: SkillRegistry,
-): Promise<Result<SkillPackage>> {
-  return isFolder(wanted) ? registry.read(pathOf(base, wanted)) : registry.find(wanted);
-}
 
 /** Returns whether a run names paths on the node that executes it: input files, or the folder of an unsandboxed skill. */
 export const readsNodeFiles = ({ plan, skills }: RunDefinition): boolean =>
@@ -318,7 +314,9 @@ export async function underOwnRules(
 ): Promise<RunDefinition> {
   const { skills, folder, terms } = definition;
   for (const [wanted, { manifest }] of skills)
-    if (manifest.sandbox === false && isFolder(wanted)) await registry.read(pathOf(folder, wanted));
+    if (manifest.sandbox === false && isFolder(wanted))
+      for (const path of new Set([pathOf(folder, wanted), inThisRelease(wanted, definition)]))
+        await registry.read(path);
   return policy
     ? { ...definition, terms: { ...terms, ceilings: [...terms.ceilings, policy] } }
     : definition;

@@ -56,6 +56,8 @@ export interface RunDefinition {
   readonly terms: ContractTerms;
   /** The directory against which the plan's relative skill paths are resolved. */
   readonly folder: string;
+  /** The working directory of the node that prepared the run. Default: `folder`. */
+  readonly workDir?: string | undefined;
   /** Set if the run executes workflow code: its name in the package of the plan's only step. */
   readonly workflow?: string | undefined;
   /** The W3C Trace Context of the client that started the run or its first ancestor. */

@@ -13,7 +13,6 @@ import {
   LIMITS,
   type NodeId,
   onAbortDuring,
-  type Plan,
   type Result,
   type RunId,
   type SkeinError,
@@ -40,6 +39,7 @@ import { completeCallback } from '../workflow/complete-callback.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
+import { type DeployedCodeParts, type Forwarded, findDeployed } from './deployed-code.ts';
 import {
   earlierFork,
   forkIdForKey,
@@ -48,14 +48,14 @@ import {
   isRetried,
 } from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
-import { findSkills, type PrepareParts, planOf, prepare } from './prepare-run.ts';
+import { type Prepared, planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
 import type { RetryRun, RunControl } from './run-control.ts';
 import { isTemporary } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
 
-export interface RunControlParts extends PrepareParts {
+export interface RunControlParts extends DeployedCodeParts {
   readonly workflows: Pick<WorkflowParts, 'sandbox' | 'tools'>;
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
@@ -296,7 +296,12 @@ export class RunController implements RunControl {
 
   async #retry(
     id: string,
-    { output, skills: wantsNew, ...rest }: RetryRun & { readonly idempotency?: Idempotency },
+    {
+      output,
+      skills: wantsNew,
+      requester,
+      ...rest
+    }: RetryRun & Forwarded & { readonly idempotency?: Idempotency },
   ): Promise<Result<void>> {
     const found = await this.#find(id, ['failed'], 'retry');
     if (!found.ok) return found;
@@ -320,12 +325,14 @@ export class RunController implements RunControl {
     }
     const wrong = output === undefined ? undefined : await this.#checkOutput(runId, output);
     if (wrong) return wrong;
-    const skills = wantsNew ? await this.#skillsNow(runId) : success(undefined);
+    const skills = wantsNew ? await this.#skillsNow(runId, requester) : success(undefined);
     if (!skills.ok) return skills;
     const kept = output === undefined ? success(undefined) : await this.#store(output);
     if (!kept.ok) return kept;
     const child =
-      output === undefined && past && (await this.#retryChildrenOf(past, rest.by, wantsNew));
+      output === undefined &&
+      past &&
+      (await this.#retryChildrenOf(past, { by: rest.by, skills: wantsNew, requester }));
     if (child && !child.ok) return child;
     const event = {
       type: 'run.retried',
@@ -339,11 +346,11 @@ export class RunController implements RunControl {
   }
 
   /** Retries the failed children of a retried run, which would otherwise only read their failures again. */
-  async #retryChildrenOf(record: RunRecord, by: string, skills = false): Promise<Result<void>> {
+  async #retryChildrenOf(record: RunRecord, how: RetryRun & Forwarded): Promise<Result<void>> {
     for (const each of childrenToRetry(record)) {
       const child = await this.#parts.runs.related.latest(each);
       const isFailed = child.ok && child.value.state === 'failed';
-      const retried = isFailed ? await this.retry(child.value.runId, { by, skills }) : child;
+      const retried = isFailed ? await this.retry(child.value.runId, how) : child;
       if (!retried.ok) return retried;
     }
     return success(undefined);
@@ -415,8 +422,8 @@ export class RunController implements RunControl {
     if (!next.ok) return next;
     if (next.value?.workflow !== undefined)
       return refusePlan('a workflow', 'a plan, because the run is that of a plan');
-    const { plan, folder } = next.value ?? run.definition;
-    const skills = how.skills || next.value ? await this.#skillsOf(plan, folder) : success({});
+    const skills =
+      how.skills || next.value ? await this.#skillsOf(next.value ?? run.definition) : success({});
     return skills.ok
       ? forkRun(run, how, { ...parts, skills: skills.value, next: next.value })
       : skills;
@@ -551,13 +558,16 @@ export class RunController implements RunControl {
    * Resolves the run's skills again, because a folder may have been fixed or a newer version
    * published.
    */
-  async #skillsNow(runId: RunId): Promise<Result<Readonly<Record<string, StoredValue>>>> {
+  async #skillsNow(
+    runId: RunId,
+    requester: NodeId | undefined,
+  ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
     const { journal } = this.#parts;
     const recalled = await loadRun(runId, journal, true);
     if (!recalled.ok || !recalled.value) return recalled.ok ? success({}) : recalled;
-    if (recalled.value.past.record.workflow) return this.#workflows.currentSkills(recalled.value);
-    const { plan, folder } = recalled.value.definition;
-    return this.#skillsOf(plan, folder);
+    if (recalled.value.past.record.workflow)
+      return this.#workflows.currentSkills(recalled.value, requester);
+    return this.#skillsOf(recalled.value.definition, requester);
   }
 
   /** Prepares a different plan with those parts of the run's input that it accepts. */
@@ -570,10 +580,10 @@ export class RunController implements RunControl {
   }
 
   async #skillsOf(
-    plan: Plan,
-    folder: string,
+    run: Prepared,
+    requester?: NodeId,
   ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
-    const skills = await findSkills(plan, folder, this.#parts);
+    const skills = await findDeployed(run, this.#parts, requester);
     if (!skills.ok) return skills;
     const stored = new Map<string, StoredValue>();
     for (const [wanted, skill] of skills.value) {

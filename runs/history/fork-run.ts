@@ -150,7 +150,7 @@ export async function forkRun(
 /** Stores the definition of a fork, and returns its first event. Fails as the journal does. */
 export async function forkStarted(
   record: RunRecord,
-  { plan, terms, folder, input, skills: used }: RunDefinition,
+  { plan, terms, folder, workDir = folder, input, skills: used }: RunDefinition,
   forkOf: NonNullable<RunStarted['forkOf']>,
   { system, journal, contents, skills: replacements, runId, idempotency }: ForkParts,
 ): Promise<Result<RunStarted>> {
@@ -163,7 +163,15 @@ export async function forkStarted(
     ...old
   } = stored.value as unknown as StoredDefinition;
   const skills = { ...old.skills, ...record.skills, ...replacements };
-  const kept = contents.store({ ...old, plan, terms, folder, input, skills } as unknown as Json);
+  const kept = contents.store({
+    ...old,
+    plan,
+    terms,
+    folder,
+    workDir,
+    input,
+    skills,
+  } as unknown as Json);
   const written = await kept.written;
   if (written?.ok === false) return written;
   const { context, correlationId } = beginTrace(system, runId);

@@ -21,7 +21,7 @@ import { recordOf } from './run-record.ts';
 export interface StoredDefinition
   extends Pick<
     RunDefinition,
-    'plan' | 'input' | 'terms' | 'folder' | 'workflow' | 'callerTrace' | 'awaitedBy'
+    'plan' | 'input' | 'terms' | 'folder' | 'workDir' | 'workflow' | 'callerTrace' | 'awaitedBy'
   > {
   readonly skills: Readonly<Record<string, StoredValue>>;
 }
@@ -147,7 +147,17 @@ export async function outcomeIn(
 
 /** Stores the plan, input and skills that `loadRun` later returns. */
 export function storeDefinition(
-  { plan, input, terms, skills, folder, workflow, callerTrace, awaitedBy }: RunDefinition,
+  {
+    plan,
+    input,
+    terms,
+    skills,
+    folder,
+    workDir = folder,
+    workflow,
+    callerTrace,
+    awaitedBy,
+  }: RunDefinition,
   log: RunLog,
 ): RunArgs['stored'] {
   const packages = [...skills].map(
@@ -158,6 +168,7 @@ export function storeDefinition(
     input,
     terms,
     folder,
+    ...(workDir !== folder && { workDir }),
     skills: Object.fromEntries(packages),
     ...(workflow && { workflow }),
     ...(callerTrace && { callerTrace }),

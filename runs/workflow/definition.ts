@@ -84,6 +84,7 @@ export function childDefinition(
     terms,
     tenant,
     folder,
+    workDir,
     callerTrace,
     awaitedBy = [],
   }: RunDefinition,
@@ -103,6 +104,7 @@ export function childDefinition(
     runId,
     tenant,
     folder,
+    workDir,
     input,
     workflow: name,
     terms: inherited,
@@ -138,10 +140,10 @@ export function continuationOf(
   runId: RunId,
   input: Json,
 ): RelatedDefinition {
-  const { plan, skills, terms, tenant, folder, workflow, callerTrace, awaitedBy } = before;
+  const { plan, skills, terms, tenant, folder, workDir, workflow, callerTrace, awaitedBy } = before;
   const { 'skein/request': _, ...kept } = plan.labels ?? {};
   const labels = { [FIRST_LABEL]: before.runId, ...kept };
   const own = [...skills].filter(([key]) => key.includes('/') || key === codeKeyOf(before));
-  const same = { terms, tenant, folder, workflow, callerTrace, awaitedBy };
+  const same = { terms, tenant, folder, workDir, workflow, callerTrace, awaitedBy };
   return { ...same, runId, input, plan: { ...plan, labels }, skills: new Map(own) };
 }

@@ -6,6 +6,7 @@ import {
   failure,
   type Journal,
   type Json,
+  type NodeId,
   RequestCoalescer,
   type Result,
   type RunId,
@@ -14,8 +15,8 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
+import { type DeployedCodeParts, type Forwarded, findDeployed } from '../engine/deployed-code.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
-import { findSkills, type PrepareParts } from '../engine/prepare-run.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl, Upgraded } from '../engine/run-control.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
@@ -27,7 +28,7 @@ import { resultOfEnding } from './endings.ts';
 import { notLoadable, whyNotUpgradable } from './upgrade-check.ts';
 import { WorkflowInstance } from './workflow-instance.ts';
 
-export interface WorkflowControlParts extends PrepareParts {
+export interface WorkflowControlParts extends DeployedCodeParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
@@ -120,7 +121,10 @@ export class WorkflowControl {
     return result.ok ? success(result.value) : { ok: false, error: result.error };
   };
 
-  readonly upgrade: RunControl['upgrade'] = (id, { by }) => {
+  readonly upgrade: RunControl['upgrade'] = (
+    id,
+    { by, requester }: Forwarded & { readonly by: string },
+  ) => {
     const { runs } = this.#parts;
     return runs.related.atLatest(id, async ({ runId, state }) => {
       if (state === 'succeeded' || state === 'failed')
@@ -129,7 +133,7 @@ export class WorkflowControl {
       const appended = await runs.events.appendAtRest(runId, async () => {
         const run = await this.#load(runId, 'upgrade');
         if (!run.ok) return run;
-        const moved = await this.#withCurrentCode(run.value);
+        const moved = await this.#withCurrentCode(run.value, requester);
         if (!moved.ok) return moved;
         upgraded = changeOf(run.value.definition, moved.value.definition);
         const skills =
@@ -145,18 +149,21 @@ export class WorkflowControl {
    * Resolves and stores the current versions of a run's code and of the skills that it has called.
    * Fails with WORKFLOW_DIVERGED unless that code replays the run's history without a difference.
    */
-  async currentSkills(run: LoadedRun): Promise<Result<StoredSkills>> {
-    const moved = await this.#withCurrentCode(run);
+  async currentSkills(run: LoadedRun, requester?: NodeId): Promise<Result<StoredSkills>> {
+    const moved = await this.#withCurrentCode(run, requester);
     return moved.ok ? ((await this.replayProblem(moved.value)) ?? this.#store(moved.value)) : moved;
   }
 
-  async #withCurrentCode(run: LoadedRun): Promise<Result<LoadedRun>> {
+  async #withCurrentCode(
+    run: LoadedRun,
+    requester: NodeId | undefined,
+  ): Promise<Result<LoadedRun>> {
     const { definition } = run;
     const code = codeOf(definition);
     // Submitted code is part of its run's input, so only the skills that it calls have newer versions.
     const found = code.manifest.workflow?.sealed
       ? success(new Map([[codeKeyOf(definition), code]]))
-      : await findSkills(definition.plan, definition.folder, this.#parts);
+      : await findDeployed(definition, this.#parts, requester);
     if (!found.ok) return found;
     const skills = new Map<string, SkillPackage>(found.value);
     for (const wanted of definition.skills.keys()) {

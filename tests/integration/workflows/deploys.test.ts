@@ -1,6 +1,6 @@
 /** Runs of one node whose program is deployed again, with other tools or from another folder. */
 import { join } from 'node:path';
-import { afterAll, afterEach, expect, it } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { until } from '../../support/until.ts';
@@ -90,4 +90,44 @@ it.each([
   result.resolve('charged');
   await deploy('grace', { charge });
   expect(await outcomeOf(runId)).toMatchObject(expected);
+});
+
+it('upgrades, retries and continuations read the folder of the current release, and keep their ctx.kv values', async () => {
+  const home = process.cwd();
+  onTestFinished(() => process.chdir(home));
+  const release = (name: string): void => {
+    files.write(
+      `${name}/flow.ts`,
+      `import { workflow } from 'skein/workflow';
+      export default workflow('flow', async (ctx, input) => {
+        if (input === 'retry' && '${name}' === 'first') throw new Error('a bug');
+        if (input === 'upgrade') await ctx.kv.set('note', 'kept');
+        if (input === 'upgrade' || input === 'continue') await ctx.signal('go');
+        if (input === 'continue') return ctx.continueAsNew('continued', { upgrade: true });
+        return ['${name}', await ctx.kv.get('note')];
+      }, { capabilities: { kv: true } });`,
+    );
+    process.chdir(join(files.folder, name));
+  };
+  const start = (path: string, input: string) =>
+    startWorkflow(node, path, { input, grants: { kv: true } });
+  await deploy('releases');
+  release('first');
+  const upgraded = await start('./flow.ts', 'upgrade');
+  const continued = await start('./flow.ts', 'continue');
+  const retried = await start(join(process.cwd(), 'flow.ts'), 'retry');
+  await untilState(node, upgraded.runId, 'waiting');
+  await retried.outcome;
+
+  release('second');
+  expect(valueIn(await node.runs.upgrade(upgraded.runId, { by })).isChanged).toBe(true);
+  valueIn(await node.runs.retry(retried.runId, { by, skills: true }));
+  for (const { runId } of [upgraded, continued])
+    valueIn(await node.runs.signal(runId, 'go', { by }));
+  const outcomes = await Promise.all([
+    upgraded.outcome,
+    continued.outcome,
+    outcomeOf(retried.runId),
+  ]);
+  expect(outcomes.map(({ value }) => value)).toEqual(Array(3).fill(['second', 'kept']));
 });
