@@ -461,6 +461,7 @@ export class NodeParts {
       journal: this.journal,
       contents: this.#contents,
       index: this.localIndex,
+      isRetried: (runId) => this.#localControl.retries.isUnderWay(runId),
       mover,
       keep: options.keep,
       clock: ports.clock,

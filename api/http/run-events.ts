@@ -127,6 +127,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'attempt.recovered': null,
   'workflow.activated': null,
   'workflow.pinned': null,
+  'workflow.inherited': null,
   'workflow.routed': null,
   'workflow.continued': null,
 };

@@ -43,6 +43,7 @@ export const FIELDS = [
   'pinned',
   'approvals',
   'arriving',
+  'continued',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
 export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field]);

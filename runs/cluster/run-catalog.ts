@@ -16,7 +16,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { openView, unavailable } from '../../store/index.ts';
-import { ENDED, OPEN, UNSUCCEEDED } from '../history/run-conditions.ts';
+import { ENDED, OPEN, RELATION_COLUMNS, UNSUCCEEDED } from '../history/run-conditions.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { RunTable, runIdOf } from '../history/run-table.ts';
 import { type CatalogRow, decodeRow, FIELDS, summaryOf } from './catalog-row.ts';
@@ -28,7 +28,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
-    arriving REAL,
+    arriving REAL, continued INTEGER, ${RELATION_COLUMNS},
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -37,8 +37,9 @@ const SCHEMA = `
   CREATE INDEX unfinished ON runs (part, state) WHERE ${OPEN};
   CREATE INDEX wakes ON runs (part, wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (part, tenant, plan, arriving) WHERE arriving IS NOT NULL;
+  CREATE INDEX chains ON runs (part, first_run, started) WHERE first_run IS NOT NULL;
   CREATE INDEX correlations ON runs (part, correlation);
-  CREATE INDEX ends ON runs (part, state, changed) WHERE ${ENDED};
+  CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
 const VIEW = { schema: SCHEMA, version: 2 };
 /** The cache holds the pages of a partition that is being loaded. */
@@ -97,6 +98,10 @@ export class RunCatalog extends RunTable implements Catalog {
 
   protected override get dueScope(): string {
     return 'part IN (SELECT part FROM held WHERE staying)';
+  }
+
+  protected override get relatedScope(): string {
+    return 'part = own.part';
   }
 
   /** Returns a run's summary. The caller must hold its partition. */

@@ -105,7 +105,7 @@ export class RunOwnership {
       );
       for (const { runId } of found.ok ? found.value : []) changed.add(partitions.of(runId));
       deleted += results.filter(({ ok }) => ok).length;
-      isMore = results.length === DELETED_AT_ONCE && results.every(({ ok }) => ok);
+      isMore = results.length > 0 && results.every(({ ok }) => ok);
     }
     if (deleted > 0) system.log.info('finished runs deleted from the cluster', { runs: deleted });
     // Each snapshot needs free space until it is committed, so they are taken one at a time.

@@ -128,6 +128,7 @@ export class ExternalEvents {
     await done;
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
+    if (events.value.length === 0) return failure('RUN_NOT_FOUND', { runId });
     const record = FOR_CODE.has(type) ? recordOf(events.value) : undefined;
     const refused = refusalBy(record, event, system.clock.wallMs());
     if (refused) return resultOf(refused);

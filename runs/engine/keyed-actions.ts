@@ -56,20 +56,6 @@ async function eventsOf(runId: RunId, journal: Journal): Promise<Result<readonly
     : read;
 }
 
-/** Returns whether a run has already had this retry. Fails with IDEMPOTENCY_KEY_REUSED, or as the journal does. */
-export async function isRetried(
-  runId: RunId,
-  { key, hash: request }: Idempotency,
-  journal: Journal,
-): Promise<Result<boolean>> {
-  const events = await eventsOf(runId, journal);
-  if (!events.ok) return events;
-  for (const event of events.value)
-    if (event.type === 'run.retried' && event.idempotency?.key === key)
-      return event.idempotency.hash === request ? success(true) : keyReused(key);
-  return success(false);
-}
-
 /** Rebuilds the answer to the request that created a fork. Fails with IDEMPOTENCY_KEY_REUSED, or as the journal does. */
 export async function earlierFork(
   runId: RunId,

@@ -30,6 +30,7 @@ import type { StoredTraces } from '../history/stored-traces.ts';
 import { isOwnHalt } from './attempt.ts';
 import { findDeployed } from './deployed-code.ts';
 import { ExternalEvents } from './external-events.ts';
+import { InheritedKeys } from './inherited-keys.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
 import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
@@ -83,6 +84,7 @@ export class NodeRuns {
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
+  readonly inheritedKeys: InheritedKeys;
 
   constructor(parts: NodeRunsParts) {
     this.#parts = parts;
@@ -121,7 +123,9 @@ export class NodeRuns {
         this.related.ended(record);
       },
     });
+    this.inheritedKeys = new InheritedKeys(parts.journal, parts.contents);
     this.related = new RelatedRuns({
+      inheritedKeys: this.inheritedKeys,
       system: parts.system,
       journal: parts.journal,
       index: parts.index,

@@ -21,6 +21,7 @@ import { type RunRecord, waitsIn } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
+import type { InheritedKeys } from './inherited-keys.ts';
 import type { Parent, RelatedDefinition, RunRelations } from './run-args.ts';
 import type { RunHandles } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
@@ -32,7 +33,8 @@ import type { TenantQuotas } from './tenant-quotas.ts';
 export interface RelatedRunsParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
-  readonly index: Pick<RunTable, 'find' | 'search'>;
+  readonly index: Pick<RunTable, 'find' | 'newestInChain'>;
+  readonly inheritedKeys: InheritedKeys;
   readonly handles: RunHandles;
   readonly scheduler: RunScheduler;
   readonly quotas: TenantQuotas;
@@ -77,13 +79,20 @@ export class RelatedRuns implements RunRelations {
   }
 
   /**
-   * Starts a continuation unless it exists. It replaces a run, so no quota applies. `events` follow its
-   * first one. Fails as the journal does.
+   * Starts a continuation unless it exists. It replaces a run, so no quota applies. It gets `signals`,
+   * and the idempotency keys of the run `before` it. Fails as the journal does.
    */
-  async create(run: RelatedDefinition, events: readonly RunEvent[] = []): Promise<Result<void>> {
+  async create(
+    run: RelatedDefinition,
+    before: RunRecord,
+    signals: readonly RunEvent[],
+  ): Promise<Result<void>> {
     const exists = await this.exists(run.runId);
     if (!exists.ok) return exists;
     if (exists.value) return success(undefined);
+    const keys = await this.#parts.inheritedKeys.passOn(before);
+    if (!keys.ok) return keys;
+    const events = [...keys.value, ...signals];
     return this.#record(acceptedAt(run, this.#parts.acceptance.nextMs()), events, 'wake');
   }
 
@@ -129,16 +138,25 @@ export class RelatedRuns implements RunRelations {
       if (ended?.ok === false) return ended;
       const next = ended?.value?.ok ? ended.value.continuedAs : undefined;
       if (found.value && !next) break;
-      // The label leads past a long chain, and past runs that retention has deleted.
-      const label = `${FIRST_LABEL}=${id}`;
-      const open = isSearched ? undefined : await index.search({ label, isOpen: true, limit: 1 });
+      // The search leads past a long chain, and past runs that retention has deleted.
+      const newest = isSearched
+        ? success(undefined)
+        : await index.newestInChain(found.value?.runId ?? id);
       isSearched = true;
-      if (open?.ok && open.value[0]) return success(open.value[0]);
-      if (!next) break;
-      found = await index.find(next);
+      if (!newest.ok || newest.value) found = newest;
+      else if (next) found = await index.find(next);
+      else break;
     }
     if (!found.ok) return found;
     return found.value ? success(found.value) : failure('RUN_NOT_FOUND', { runId: id });
+  }
+
+  /** If retention has deleted the run as which an outcome continues, names the workflow's latest run instead. */
+  async pastDeletedRuns(outcome: StructuredOutcome): Promise<StructuredOutcome> {
+    if (!outcome.ok || !outcome.continuedAs) return outcome;
+    const exists = await this.exists(outcome.continuedAs);
+    const latest = exists.ok && !exists.value ? await this.latest(outcome.runId) : undefined;
+    return latest?.ok ? { ...outcome, continuedAs: latest.value.runId } : outcome;
   }
 
   /** Applies a request to the latest run of `id`, and repeats it if that run is just continuing as new. */

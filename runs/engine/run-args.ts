@@ -74,7 +74,11 @@ export type RelatedDefinition = Omit<RunDefinition, 'correlationId'>;
 /** How a run reaches its children, its continuation and its parent. `RelatedRuns` implements it. */
 export interface RunRelations {
   newRunId(beside: RunId): RunId;
-  create(run: RelatedDefinition, events?: readonly RunEvent[]): Promise<Result<void>>;
+  create(
+    run: RelatedDefinition,
+    before: RunRecord,
+    signals: readonly RunEvent[],
+  ): Promise<Result<void>>;
   createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>>;
   hasQuota(tenant: TenantId): boolean;
   exists(run: RunId): Promise<Result<boolean>>;

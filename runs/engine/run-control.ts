@@ -67,7 +67,7 @@ export interface RunControl {
    * Sends a signal to a run. The signal is recorded durably and consumed by one `ctx.signal` or
    * `signal` step of that name, now or when the step starts. `value` becomes the step's output, and defaults to
    * null.
-   * A signal that repeats an `idempotencyKey` of this run succeeds without being recorded again,
+   * A signal that repeats an `idempotencyKey` of this workflow succeeds without being recorded again,
    * even if the run has finished. With another name or value it fails with IDEMPOTENCY_KEY_REUSED.
    * Fails with RUN_NOT_FOUND, with RUN_CONFLICT if the run has finished, or with ARGUMENT_INVALID
    * if no step can wait for that name or too many signals are pending. A value that exceeds a
@@ -124,8 +124,8 @@ export interface RunControl {
   readonly durability: (run: string) => Promise<Result<Durability>>;
   /**
    * Retries a failed run under the same run ID, with a fresh budget. Completed calls keep their
-   * results, and the rest are executed again. The promise resolves when the retry is recorded; use
-   * `follow` for the outcome.
+   * results, and the rest are executed again, as are its failed children. The run passes flow control
+   * again. The promise resolves when the retry is recorded; use `follow` for the outcome.
    * Fails with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has not failed or has been
    * compensated.
    * @example

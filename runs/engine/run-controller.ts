@@ -2,7 +2,6 @@
 
 import { hashOf } from '../../actors/index.ts';
 import {
-  checker,
   type Durability,
   errorOf,
   type Failure,
@@ -16,7 +15,6 @@ import {
   type Result,
   type RunId,
   type SkeinError,
-  type StructuredOutcome,
   skeinError,
   success,
 } from '../../contracts/index.ts';
@@ -24,34 +22,26 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
 import { inviteRun } from '../flow/invite-run.ts';
-import type { Idempotency, RunEvent } from '../history/events.ts';
+import type { RunEvent } from '../history/events.ts';
 import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';
 import { forkWorkflow } from '../history/fork-workflow.ts';
 import { type LoadedRun, loadRun, outcomeIn, readRun } from '../history/load-run.ts';
-import { CallInputs } from '../history/recording.ts';
-import { childrenToRetry, type RunRecord, recordOf } from '../history/run-record.ts';
+import { recordOf } from '../history/run-record.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
-import { isPastFailure } from '../history/workflow-record.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
-import { skillKeyOf } from '../workflow/definition.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
-import { type DeployedCodeParts, type Forwarded, findDeployed } from './deployed-code.ts';
-import {
-  earlierFork,
-  forkIdForKey,
-  idempotencyOfFork,
-  idempotencyOfRetry,
-  isRetried,
-} from './keyed-actions.ts';
+import { type DeployedCodeParts, findDeployed } from './deployed-code.ts';
+import { earlierFork, forkIdForKey, idempotencyOfFork } from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { type Prepared, planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
-import type { RetryRun, RunControl } from './run-control.ts';
+import type { RunControl } from './run-control.ts';
 import { isTemporary } from './run-request.ts';
+import { RunRetries } from './run-retries.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
 
@@ -85,9 +75,10 @@ export class RunController implements RunControl {
   readonly #parts: RunControlParts;
   /** Delivers one signal at a time to each run, so that each sees the ones before it. */
   readonly #signalling = new KeyedMutex();
-  /** Makes a repeat of a keyed fork or retry wait for the first request. */
+  /** Makes a repeat of a keyed fork wait for the first request. */
   readonly #repeats = new KeyedMutex();
   readonly #workflows: WorkflowControl;
+  readonly retries: RunRetries;
   readonly query: RunControl['query'];
   readonly upgrade: RunControl['upgrade'];
   readonly findCallback: RunControl['findCallback'];
@@ -98,6 +89,17 @@ export class RunController implements RunControl {
   constructor(parts: RunControlParts) {
     this.#parts = parts;
     this.#workflows = new WorkflowControl(parts);
+    this.retries = new RunRetries({
+      journal: parts.journal,
+      runs: parts.runs,
+      halted: parts.halted,
+      store: (value) => this.#store(value),
+      currentSkills: (run, requester) =>
+        run.past.record.workflow
+          ? this.#workflows.currentSkills(run, requester)
+          : this.#skillsOf(run.definition, requester),
+      replayProblem: (run) => this.#workflows.replayProblem(run),
+    });
     this.query = this.#workflows.query;
     this.upgrade = this.#workflows.upgrade;
     this.findCallback = this.#workflows.findCallback;
@@ -154,7 +156,8 @@ export class RunController implements RunControl {
     const over = await outcomeIn(runId, past.value, journal);
     const isWaiting = over.ok && !over.value;
     if (!isWaiting || !isHere || left?.aborted) detach();
-    if (!isWaiting) return over as Result<StructuredOutcome>;
+    if (!over.ok) return over;
+    if (over.value) return success(await runs.related.pastDeletedRuns(over.value));
     if (!isHere)
       return failure('RUN_INTERRUPTED', { runId, reason: 'this node is not executing the run' });
     const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));
@@ -266,99 +269,16 @@ export class RunController implements RunControl {
 
   readonly goOn: RunControl['goOn'] = this.resume;
 
-  readonly retry: RunControl['retry'] = async (
-    id,
-    { idempotencyKey: key, isRepeatOnly, ...how },
-  ) => {
-    if (key === undefined) return this.#retry(id, how);
-    return this.#once(id, idempotencyOfRetry(key, how), async (runId, idempotency) => {
-      const isRepeat = await isRetried(runId, idempotency, this.#parts.journal);
-      if (!isRepeat.ok) return isRepeat;
-      if (isRepeat.value) return success(undefined);
-      return isRepeatOnly
-        ? failure('RUN_CONFLICT', { runId, state: 'not retried with this key', wish: 'retry' })
-        : this.#retry(runId, { ...how, idempotency });
-    });
-  };
-
-  /** Performs the keyed actions on a run one at a time. */
-  async #once<T>(
-    id: string,
-    idempotency: Result<Idempotency>,
-    act: (runId: RunId, idempotency: Idempotency) => Promise<Result<T>>,
-  ): Promise<Result<T>> {
-    if (!idempotency.ok) return idempotency;
-    const found = await this.#find(id);
-    if (!found.ok) return found;
-    const { runId } = found.value;
-    return this.#repeats.take(runId, () => act(runId, idempotency.value));
-  }
-
-  async #retry(
-    id: string,
-    {
-      output,
-      skills: wantsNew,
-      requester,
-      ...rest
-    }: RetryRun & Forwarded & { readonly idempotency?: Idempotency },
-  ): Promise<Result<void>> {
-    const found = await this.#find(id, ['failed'], 'retry');
-    if (!found.ok) return found;
-    const { runId, tenant } = found.value;
-    const halted = this.#parts.halted?.({ tenant });
-    if (halted) return { ok: false, error: halted };
-    const recalled = await loadRun(runId, this.#parts.journal, true);
-    if (!recalled.ok) return recalled;
-    const past = recalled.value?.past.record;
-    if (found.value.code === 'ANSWER_REVOKED' || (past?.undoing && !past.failed))
-      return failure('RUN_CONFLICT', { runId, state: 'taken back', wish: 'retry' });
-    if (past?.workflow && isPastFailure(past.workflow, past.outcome))
-      return failure('RUN_CONFLICT', { runId, state: 'past its failure', wish: 'retry' });
-    const called = past?.steps.get(past.failed?.step ?? '')?.called.values() ?? [];
-    if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard)) {
-      const details = {
-        found: 'a step that failed on a peer cluster',
-        expected: 'a local step; use `skein fork` instead',
-      };
-      return failure('ARGUMENT_INVALID', { argument: 'new skills', ...details });
-    }
-    const wrong = output === undefined ? undefined : await this.#checkOutput(runId, output);
-    if (wrong) return wrong;
-    const skills = wantsNew ? await this.#skillsNow(runId, requester) : success(undefined);
-    if (!skills.ok) return skills;
-    const kept = output === undefined ? success(undefined) : await this.#store(output);
-    if (!kept.ok) return kept;
-    const child =
-      output === undefined &&
-      past &&
-      (await this.#retryChildrenOf(past, { by: rest.by, skills: wantsNew, requester }));
-    if (child && !child.ok) return child;
-    const event = {
-      type: 'run.retried',
-      ...rest,
-      output: kept.value,
-      skills: skills.value,
-    } as const;
-    const noted = await this.#parts.runs.events.append(runId, event);
-    if (noted.ok) this.#parts.runs.resume([runId]);
-    return noted;
-  }
-
-  /** Retries the failed children of a retried run, which would otherwise only read their failures again. */
-  async #retryChildrenOf(record: RunRecord, how: RetryRun & Forwarded): Promise<Result<void>> {
-    for (const each of childrenToRetry(record)) {
-      const child = await this.#parts.runs.related.latest(each);
-      const isFailed = child.ok && child.value.state === 'failed';
-      const retried = isFailed ? await this.retry(child.value.runId, how) : child;
-      if (!retried.ok) return retried;
-    }
-    return success(undefined);
-  }
+  readonly retry: RunControl['retry'] = (id, how) => this.retries.retry(id, how);
 
   readonly fork: RunControl['fork'] = async (id, { idempotencyKey: key, ...how }) => {
     if (key === undefined) return this.#startFork(id, how);
-    return this.#once(id, idempotencyOfFork(key, how), async (original, idempotency) => {
+    const keyed = idempotencyOfFork(key, how);
+    if (!keyed.ok) return keyed;
+    const found = await this.#find(id);
+    if (!found.ok) return found;
+    const [original, idempotency] = [found.value.runId, keyed.value];
+    return this.#repeats.take(original, async () => {
       const runId = forkIdForKey(original, key);
       const earlier = await this.#parts.index.find(runId);
       if (!earlier.ok) return earlier;
@@ -445,6 +365,11 @@ export class RunController implements RunControl {
     if (!signal.ok) return signal;
     return this.#parts.runs.related.atLatest(id, ({ runId }) =>
       this.#signalling.take(runId, async () => {
+        const { idempotency } = signal.value;
+        const { inheritedKeys } = this.#parts.runs;
+        const repeat =
+          idempotency && (await inheritedKeys.answerToRepeat(runId, 'signal', idempotency));
+        if (repeat) return repeat;
         for (let tries = 0; tries < SIGNAL_TRIES; tries++) {
           const delivered = await this.#deliver(runId, signal.value);
           if (delivered) return delivered;
@@ -536,40 +461,6 @@ export class RunController implements RunControl {
     return failure('ARGUMENT_INVALID', { argument: 'signal', found: name, expected });
   }
 
-  /**
-   * Checks a supplied output against the schema of the skill that failed. Fails with
-   * SKILL_OUTPUT_INVALID.
-   */
-  async #checkOutput(runId: RunId, output: Json): Promise<Failure | undefined> {
-    const recalled = await loadRun(runId, this.#parts.journal, true);
-    if (!recalled.ok) return recalled;
-    if (!recalled.value) return undefined;
-    const key = await failedSkillOf(recalled.value);
-    if (!key.ok) return key;
-    const { name = '', output: schema = true } =
-      recalled.value.definition.skills.get(key.value ?? '')?.manifest ?? {};
-    const checked = checker(schema as object)(output);
-    return checked.ok
-      ? undefined
-      : failure('SKILL_OUTPUT_INVALID', { skill: name, ...checked.mismatch });
-  }
-
-  /**
-   * Resolves the run's skills again, because a folder may have been fixed or a newer version
-   * published.
-   */
-  async #skillsNow(
-    runId: RunId,
-    requester: NodeId | undefined,
-  ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
-    const { journal } = this.#parts;
-    const recalled = await loadRun(runId, journal, true);
-    if (!recalled.ok || !recalled.value) return recalled.ok ? success({}) : recalled;
-    if (recalled.value.past.record.workflow)
-      return this.#workflows.currentSkills(recalled.value, requester);
-    return this.#skillsOf(recalled.value.definition, requester);
-  }
-
   /** Prepares a different plan with those parts of the run's input that it accepts. */
   async #prepared({ definition }: LoadedRun, { target, input }: ForkRun) {
     if (!target) return success(undefined);
@@ -606,27 +497,6 @@ export class RunController implements RunControl {
     const kept = await written;
     return kept?.ok === false ? kept : success(stored);
   }
-}
-
-/**
- * Returns the key of the skill whose call failed the run, if it called one. Fails with ARGUMENT_INVALID
- * if a workflow failed by itself, because no call could then take a supplied output.
- */
-async function failedSkillOf(run: LoadedRun): Promise<Result<string | undefined>> {
-  const { definition, past } = run;
-  const { workflow, outcome, failed } = past.record;
-  if (workflow) {
-    const command = workflow.commands.get((outcome?.ok === false && outcome.step) || '');
-    if (command)
-      return success(command.via === 'skill' ? skillKeyOf(definition, command.target) : undefined);
-    const expected =
-      'none, because no call failed the workflow; fix its code and use `--new-skills`';
-    return failure('ARGUMENT_INVALID', { argument: 'output', found: 'an output', expected });
-  }
-  const step = definition.plan.steps.find((each) => each.id === failed?.step);
-  // In a step with tools, the failed call may be a tool call.
-  const made = step?.tools && (await new CallInputs(run).of(step, failed?.item ?? 0));
-  return success(made?.ok ? made.value.skill : step?.skill);
 }
 
 const failureOf = (thrown: unknown): Result<never> => ({ ok: false, error: errorOf(thrown) });

@@ -131,6 +131,11 @@ export type RunEvent =
       readonly type: 'run.retried';
       readonly by: string;
       readonly idempotency?: Idempotency;
+      /**
+       * The retry of a workflow takes back every failure since the code's last command, and the earlier
+       * inputs at these positions. Data format 4 has no such list, and took back only the fatal failure.
+       */
+      readonly withdrawn?: readonly number[];
       /** The output supplied for the failed call, which then counts as successful. */
       readonly output?: StoredValue;
       /** A budget that replaces the plan's, such as what a requesting peer cluster has left. */

@@ -8,6 +8,7 @@ import {
   type Clock,
   type Journal,
   type Log,
+  type RunId,
   reasonOf,
   type TimerHandle,
   type Timers,
@@ -58,6 +59,8 @@ export interface RetentionParts {
   readonly clock: Clock;
   readonly log: Log;
   readonly index: RunIndex;
+  /** Returns whether a finished run is being reopened. */
+  readonly isRetried?: (runId: RunId) => boolean;
   readonly timers: Timers;
   readonly keep: KeepSettings | undefined;
 }
@@ -114,9 +117,11 @@ export class Retention {
         clock.wallMs(),
         AT_ONCE,
       );
-      const gone = found.ok && (await this.#delete(found.value));
-      if (!found.ok || !gone) break;
-      forgotten += found.value.length;
+      if (!found.ok) break;
+      const over = found.value.filter(({ runId }) => !this.#parts.isRetried?.(runId));
+      const gone = await this.#delete(over);
+      if (!gone) break;
+      forgotten += over.length;
       const wasTooLarge = isTooLarge;
       isTooLarge = gone.bytes > journalMiB * MIB;
       if (gone.count > 0 || (isTooLarge && !wasTooLarge)) continue;

@@ -1,6 +1,7 @@
 /** Translates a filter of runs into SQL. */
 
 import type { SQLInputValue } from 'node:sqlite';
+import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
 import { MOVED } from './run-row.ts';
 import type { RunSelection } from './run-summary.ts';
 
@@ -8,6 +9,16 @@ import type { RunSelection } from './run-summary.ts';
 export const OPEN = `state IN ('running', 'waiting', 'paused')`;
 export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
 export const UNSUCCEEDED = `state <> 'succeeded'`;
+
+/** Returns the SQL for the run ID in a label. As in `hasLabelStart`, only the start of a label can match. */
+function runInLabel(name: string): string {
+  const start = `,"${name}=`;
+  const at = `nullif(instr(',' || substr(labels, 2), '${start}'), 0)`;
+  return `substr(labels, ${at} + ${start.length}, ${'run-0123456789abcdef'.length})`;
+}
+
+/** The columns that relate a run to others. Stored rows of every format have the labels that they come from. */
+export const RELATION_COLUMNS = `first_run TEXT AS (${runInLabel(FIRST_LABEL)}), parent_run TEXT AS (${runInLabel(PARENT_LABEL)})`;
 
 /** The error code of a cancelled run, whose state is `failed`. */
 export const CANCELLED = 'RUN_CANCELLED';

@@ -4,14 +4,14 @@ import type { StatementSync } from 'node:sqlite';
 import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts';
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
-import { UNSUCCEEDED } from './run-conditions.ts';
+import { RELATION_COLUMNS, UNSUCCEEDED } from './run-conditions.ts';
 import { firstRow, MOVED, rowChanges } from './run-row.ts';
 
 const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL, continued INTEGER, ${RELATION_COLUMNS}
   ) STRICT;
   CREATE INDEX newest ON runs (started, run);
   CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
@@ -19,8 +19,9 @@ const SCHEMA = `
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (tenant, plan, arriving) WHERE arriving IS NOT NULL;
+  CREATE INDEX chains ON runs (first_run, started) WHERE first_run IS NOT NULL;
   CREATE INDEX correlations ON runs (correlation);
-  CREATE INDEX ends ON runs (state, changed) WHERE state IN ('succeeded', 'failed', '${MOVED}');
+  CREATE INDEX ends ON runs (state, changed, run) WHERE state IN ('succeeded', 'failed', '${MOVED}');
   CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
   CREATE TABLE unmoved (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
   CREATE INDEX large ON spoken (run) WHERE large;
@@ -66,7 +67,7 @@ export function indexEvent(
   const event = { type, ...(body as object) } as RunEvent;
   if (event.type === 'run.started') {
     const columns =
-      'run, correlation, tenant, node, plan, skills, labels, started, state, code, elapsed, wake, changed, imported, arriving';
+      'run, correlation, tenant, node, plan, skills, labels, started, state, code, elapsed, wake, changed, imported, arriving, continued';
     const row = Object.values(firstRow(event, atMs));
     prepare(`INSERT OR REPLACE INTO runs (${columns}) VALUES (?${', ?'.repeat(row.length)})`).run(
       run,

@@ -10,7 +10,6 @@ import {
   CODE_LABEL,
   NO_USAGE,
   type RecordedEvent,
-  type RunId,
   type SkeinError,
   type Usage,
 } from '../../contracts/index.ts';
@@ -25,7 +24,6 @@ import {
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
 import {
   applyToWorkflow,
-  hasActedOn,
   newWorkflowRecord,
   rewind,
   type WorkflowRecord,
@@ -127,6 +125,8 @@ export interface RunRecord {
   readonly signals: Map<string, StoredValue[]>;
   /** The hashes of the signals that were sent with an idempotency key, by key. */
   readonly signalKeys: Map<string, string>;
+  /** The same for retries. */
+  readonly retryKeys: Map<string, string>;
   /** The events of the run's approvals, by approval ID. */
   readonly approvals: Map<string, readonly StoredValue[]>;
   /** Skills that a retry has replaced, keyed by their names in the plan. */
@@ -159,6 +159,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   paused: undefined,
   signals: new Map(),
   signalKeys: new Map(),
+  retryKeys: new Map(),
   approvals: new Map(),
   skills: {},
   atMs,
@@ -343,7 +344,8 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       endBackoffs(record);
       record.paused = undefined;
       record.budget = event.budget ?? record.budget;
-      return retry(record, event.output);
+      if (event.idempotency) record.retryKeys.set(event.idempotency.key, event.idempotency.hash);
+      return retry(record, event);
     case 'workflow.pinned':
       record.skills = { ...record.skills, ...event.skills };
       return;
@@ -459,10 +461,13 @@ function renewBudget(record: RunRecord): void {
  * is given. Completed calls are kept. Any other call with an unknown side effect stays failed, so
  * that it is still reported.
  */
-function retry(record: RunRecord, output: StoredValue | undefined): void {
+function retry(
+  record: RunRecord,
+  { output, withdrawn }: Extract<RunEvent, { type: 'run.retried' }>,
+): void {
   const { workflow, outcome } = record;
   const { step, item = 0 } = (workflow && outcome?.ok === false ? outcome : record.failed) ?? {};
-  const reopened = workflow && rewind(workflow, step);
+  const reopened = workflow && rewind(workflow, { withdrawn, failedStep: step });
   record.outcome = undefined;
   record.failed = undefined;
   renewBudget(record);
@@ -508,14 +513,3 @@ export const waitsIn = ({ steps }: RunRecord): readonly Wait[] =>
   [...steps.values()].flatMap(({ called, state: ofStep }) =>
     [...(ofStep === 'running' ? called.values() : [])].flatMap(waitsOfCall),
   );
-
-/** Returns the child whose failure ended a run, and those that were cancelled because of it. */
-export function childrenToRetry({ outcome, steps, workflow }: RunRecord): readonly RunId[] {
-  const { step: failed, item = 0 } = outcome?.ok === false ? outcome : {};
-  return [...steps].flatMap(([id, { called }]) => {
-    const { waitsFor, error } = called.get(id === failed ? item : 0) ?? {};
-    if (waitsFor?.kind !== 'child') return [];
-    const isTakenBack = error?.code === 'RUN_CANCELLED' && workflow && !hasActedOn(workflow, id);
-    return id === failed || isTakenBack ? [waitsFor.run] : [];
-  });
-}

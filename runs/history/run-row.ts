@@ -24,6 +24,8 @@ export interface RunRow {
   readonly imported: number;
   /** The time of acceptance of a run that has not reached its first flow control gate. */
   readonly arriving: number | null;
+  /** 1 if the run has continued as new. The rows of data format 4 do not tell. */
+  readonly continued: 1 | null;
 }
 
 /** Returns the row of a run that has just started. */
@@ -42,6 +44,7 @@ export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   changed: atMs,
   imported: event.imported?.atMs ?? 0,
   arriving: event.acceptedAtMs ?? null,
+  continued: null,
 });
 
 /** Returns the fields that a later event changes, if any. `state` returns the run's current state. */
@@ -83,6 +86,7 @@ export function rowChanges(
         elapsed: outcome.elapsedMs,
         wake: null,
         arriving: null,
+        continued: outcome.ok && outcome.continuedAs ? 1 : null,
         changed,
       };
     }

@@ -4,17 +4,13 @@ import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import type { NodeId, Result, RunId, TenantId, Timers } from '../../contracts/index.ts';
 import { isRunId } from '../../contracts/index.ts';
 import { limitClause } from '../../store/index.ts';
+import { type ExpiredRun, ExpiredRuns, type RetentionPeriods } from './expired-runs.ts';
 import { ENDED, OPEN } from './run-conditions.ts';
-import { MOVED } from './run-row.ts';
 import { RunSearch, SUMMARY } from './run-search.ts';
 import type { RunStatisticsQuery, RunTotals } from './run-statistics.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
 
-/** The retention periods for finished runs. */
-export interface RetentionPeriods {
-  readonly succeededMs: number;
-  readonly failedMs: number;
-}
+export type { RetentionPeriods };
 
 /** A position in the order in which suspended runs are due. */
 export interface DuePosition {
@@ -47,6 +43,13 @@ export abstract class RunTable {
     query: (query) => this.query(query),
     pause: () => this.pause(),
   });
+  readonly #expired = new ExpiredRuns({
+    scope: () => this.ownedScope,
+    relatedScope: () => this.relatedScope,
+    sql: (text) => this.sql(text),
+    query: (query) => this.query(query),
+    pause: () => this.pause(),
+  });
 
   constructor(timers: Pick<Timers, 'immediate'>) {
     this.#timers = timers;
@@ -59,6 +62,11 @@ export abstract class RunTable {
 
   /** An SQL condition that selects the rows which retention may delete. */
   protected get ownedScope(): string {
+    return this.scope;
+  }
+
+  /** An SQL condition that selects the rows which can be a parent or a continuation of the row `own`. */
+  protected get relatedScope(): string {
     return this.scope;
   }
 
@@ -95,6 +103,13 @@ export abstract class RunTable {
     const runId = runIdOf(id);
     const select = `SELECT ${SUMMARY} FROM runs WHERE ${runId || id.startsWith('run-') ? 'run' : 'correlation'} = ? AND ${this.scope} LIMIT 1`;
     return this.query(() => this.sql(select).get(runId ?? id) as unknown as RunSummary | undefined);
+  }
+
+  /** Returns the newest continuation in the chain of a run. If that is the first, it may have been deleted. */
+  async newestInChain(run: string): Promise<Result<RunSummary | undefined>> {
+    const first = `coalesce((SELECT first_run FROM runs WHERE run = ?1 AND ${this.scope}), ?1)`;
+    const select = `SELECT ${SUMMARY} FROM runs INDEXED BY chains WHERE first_run = ${first} AND continued IS NULL AND ${this.scope} ORDER BY started DESC LIMIT 1`;
+    return this.query(() => this.sql(select).get(run) as unknown as RunSummary | undefined);
   }
 
   /** Returns the runs of one trace. There can be several if a peer cluster requested them. */
@@ -171,25 +186,12 @@ export abstract class RunTable {
     );
   }
 
-  /**
-   * Returns the finished runs whose retention period has ended, oldest first. For an imported run,
-   * that period starts at the migration.
-   */
-  async expired(
-    { succeededMs, failedMs }: RetentionPeriods,
+  /** Returns the oldest finished runs whose retention period has ended, and that no other run needs. */
+  expired(
+    periods: RetentionPeriods,
     nowMs: number,
     limit: number,
-  ): Promise<Result<readonly Pick<RunSummary, 'runId' | 'correlationId'>[]>> {
-    // One index range per state, so that a pass with nothing to delete reads no rows.
-    const inState = (state: string, before: string) =>
-      `SELECT * FROM (SELECT run, correlation, changed FROM runs WHERE ${ENDED} AND state = '${state}' AND changed < ${before}
-        AND imported < ${before} AND ${this.ownedScope} ORDER BY changed ${limitClause('?3')})`;
-    const all = [inState('succeeded', '?1'), inState(MOVED, '?1'), inState('failed', '?2')].join(
-      ' UNION ALL ',
-    );
-    const select = `SELECT run AS runId, correlation AS correlationId FROM (${all}) ORDER BY changed ${limitClause('?3')}`;
-    return this.query(
-      () => this.sql(select).all(nowMs - succeededMs, nowMs - failedMs, limit) as never,
-    );
+  ): Promise<Result<readonly ExpiredRun[]>> {
+    return this.#expired.oldest(periods, nowMs, limit);
   }
 }

@@ -75,6 +75,12 @@ export type WorkflowEvent =
       /** The new run takes the current version of the code. */
       readonly upgrade?: true;
     }
+  /** The second event of a continuation: the digests of its predecessors' idempotency keys. */
+  | {
+      readonly type: 'workflow.inherited';
+      readonly pages: readonly StoredValue[];
+      readonly generated: readonly string[];
+    }
   /** The run has been asked to cancel. Its code may clean up before it ends. */
   | { readonly type: 'run.cancelling'; readonly error: SkeinError }
   /** The run has moved to other code, which replays its history without a difference. */

@@ -124,38 +124,45 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
 export const actedLength = ({ inputs, commands }: WorkflowRecord): number =>
   inputs.findLastIndex((input) => input.commands < commands.size) + 1;
 
-const settledLength = (record: WorkflowRecord): number => Math.max(1, actedLength(record));
+export const settledLength = (record: WorkflowRecord): number => Math.max(1, actedLength(record));
 
-/** Returns whether the code has acted on the result of a step, which then cannot be replaced. */
-export const hasActedOn = (record: WorkflowRecord, step: string): boolean =>
-  record.inputs
-    .slice(0, settledLength(record))
-    .some(({ cause }) => 'step' in cause && cause.step === step);
-
-/** Returns whether the code has acted on the failure that ended its run, which then cannot be retried. */
+/** Returns whether the code has issued commands since the failure that ended its run, which may rule out a retry. */
 export const isPastFailure = (
   record: WorkflowRecord,
   outcome: { readonly ok: boolean; readonly step?: string } | undefined,
-): boolean => outcome?.step !== undefined && hasActedOn(record, outcome.step);
+): boolean =>
+  record.inputs
+    .slice(0, settledLength(record))
+    .some(({ cause }) => 'step' in cause && cause.step === outcome?.step);
 
-/**
- * Prepares a retry. It takes back the inputs that ended the run and that the code has not acted on: the
- * failure of `failedStep`, and cancellations. Returns the steps that are open again.
- */
-export function rewind(record: WorkflowRecord, failedStep: string | undefined): Set<string> {
+/** Returns whether an input is of a kind that a retry takes back. */
+export const isSetback = ({ type }: InputRecord['cause']): boolean =>
+  type === 'step.failed' || type === 'run.cancelling';
+
+/** Takes back the inputs that a `run.retried` event names, and returns the steps that are open again. */
+export function rewind(
+  record: WorkflowRecord,
+  {
+    withdrawn,
+    failedStep,
+  }: { readonly withdrawn?: readonly number[]; readonly failedStep?: string },
+): Set<string> {
   const reopened = new Set<string>();
-  const kept = settledLength(record);
-  const rest = record.inputs.splice(kept);
-  for (const { cause } of rest) {
-    if (cause.type === 'run.cancelling') record.cancellation = undefined;
-    else if (
-      cause.type === 'step.failed' &&
-      (cause.step === failedStep || cause.error.code === 'RUN_CANCELLED')
-    )
-      reopened.add(cause.step);
-    else record.inputs.push(inputOf(cause));
-  }
-  record.activated = Math.min(record.activated, kept);
+  const settled = settledLength(record);
+  const earlier = new Set(withdrawn);
+  const isTakenBack = (cause: InputRecord['cause']): boolean =>
+    cause.type === 'step.failed' && !withdrawn
+      ? cause.step === failedStep || cause.error.code === 'RUN_CANCELLED'
+      : isSetback(cause);
+  record.inputs = record.inputs.flatMap((input, at) => {
+    const { cause } = input;
+    if (at < settled && !earlier.has(at)) return input;
+    if (!isTakenBack(cause)) return inputOf(cause);
+    if ('step' in cause) reopened.add(cause.step);
+    else record.cancellation = undefined;
+    return [];
+  });
+  record.activated = Math.min(record.activated, settled - earlier.size);
   record.awaited = undefined;
   return reopened;
 }

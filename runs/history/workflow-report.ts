@@ -24,7 +24,7 @@ export interface WorkflowReport {
   readonly continuedAs: RunId | null;
   /** The run has been asked to cancel, and its code is cleaning up. */
   readonly isCancelling: boolean;
-  /** The code made further calls after the failure that ended the run, so it cannot be retried. */
+  /** The code made further calls after the failure that ended the run, so a retry may be refused. */
   readonly isPastFailure: boolean;
   /** The names of the packages that the run uses, including its own. */
   readonly skills: readonly string[];

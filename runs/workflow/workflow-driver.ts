@@ -368,6 +368,7 @@ export class WorkflowDriver implements RunDriver {
     const same = continuationOf(args, as, input.value);
     const created = await args.related.create(
       upgrade ? await upgraded(same, this.#run) : same,
+      this.#run.record,
       passedOn,
     );
     return created.ok ? success(as) : created;

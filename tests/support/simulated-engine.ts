@@ -146,6 +146,7 @@ export function simulatedEngine({
     return {
       life,
       flow,
+      contents,
       gate,
       runs,
       control: new RunController({

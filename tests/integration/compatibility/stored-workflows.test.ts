@@ -3,16 +3,19 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { SOURCES } from '../../../scripts/data-fixtures/open-workflows.ts';
+import { loadSkillPackage } from '../../../skills/index.ts';
 import { startNode } from '../../../start.ts';
 import { portsAt, unzip } from '../../support/data-fixtures.ts';
 import { FULL } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { startWorkflow, untilState } from '../../support/workflows.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/workflows');
 /** Every timer of the fixtures is due by then, and their callback has not expired. */
 const LATER_MS = 2 * 3_600_000;
 
-async function expectToFinish(fixture: string, options: object = {}): Promise<void> {
+async function open(fixture: string, options: object = {}) {
   const dataDir = join(unzip(join(FIXTURES, `${fixture}.zip`)), 'data');
   const { endedAtMs, runs, states, callbackUrl } = JSON.parse(
     fs.readFileSync(join(FIXTURES, `${fixture}.json`), 'utf8'),
@@ -34,6 +37,11 @@ async function expectToFinish(fixture: string, options: object = {}): Promise<vo
     const outcome = valueIn(await node.runs.follow(runId));
     return outcome.continuedAs ? resultOf(outcome.continuedAs) : valueIn(outcome);
   };
+  return { node, dataDir, runs, states, callbackUrl, notes, resultOf };
+}
+
+async function expectToFinish(fixture: string, options?: object): Promise<void> {
+  const { node, runs, states, callbackUrl, notes, resultOf } = await open(fixture, options);
   const resultsOf = async (names: string[]) =>
     Object.fromEntries(
       await Promise.all(names.map(async (name) => [name, await resultOf(runs[name])])),
@@ -81,4 +89,26 @@ describe.each(['60d2dff7'])('the runs that %s left open finish', { timeout: 240_
   withNats.it('in a cluster', FULL, () =>
     expectToFinish(`${commit}-cluster`, { cluster: { name: 'shop' } }),
   );
+});
+
+it('the runs and packages of 60d2dff7 pass flow control after a retry, and take another limit', async () => {
+  const { node, dataDir, runs, notes, resultOf } = await open('60d2dff7-standalone');
+  const by = 'test';
+  const fresh = await startWorkflow(node, 'limited', { input: 'fresh' });
+  valueIn(await node.runs.cancel(runs.queued, by));
+  await untilState(node, runs.queued, 'failed');
+  valueIn(await node.runs.retry(runs.queued, { by }));
+  for (const run of [runs.queued, fresh.runId]) await untilState(node, run, 'waiting');
+  expect(notes.filter((note) => note === 'queued' || note === 'fresh')).toEqual([]);
+
+  const file = join(dataDir, '../limited.ts');
+  fs.writeFileSync(file, SOURCES.limited.replace('{ limit: 1 }', "{ limit: 2 }, version: '2.0.0'"));
+  valueIn(await node.register(valueIn(await loadSkillPackage(file))));
+  for (const run of [runs.admitted, runs.queued])
+    expect(valueIn(await node.runs.upgrade(run, { by })).code).toBe('limited@2.0.0');
+  const { queued, admitted } = runs;
+  for (const [name, run] of Object.entries({ queued, fresh: fresh.runId, admitted })) {
+    valueIn(await node.runs.signal(run, 'go', { by, value: 'now' }));
+    expect(await resultOf(run)).toEqual([name, 'now']);
+  }
 });
