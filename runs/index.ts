@@ -90,6 +90,7 @@ export type {
   RunSummary,
 } from './history/run-summary.ts';
 export type { RunTable } from './history/run-table.ts';
+export { MIDWAY_MARK } from './history/run-table.ts';
 export {
   describeUsage,
   STORAGE_ADVICE,

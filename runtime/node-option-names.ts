@@ -163,6 +163,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   trace: true,
   untilMs: true,
   withinMs: true,
+  marksMidway: true,
   withDecisions: true,
   withLabels: true,
   withoutCancelled: true,

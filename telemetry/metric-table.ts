@@ -71,6 +71,10 @@ export const METRICS = {
     'Deprecated name of skein_unfinished_runs. It is absent from the OpenMetrics format, where skein_runs_total has this name.',
     'state',
   ),
+  skein_runs_missing_tool: gauge('Runs of this node that wait for a tool which it does not have.'),
+  skein_midway_failures_total: counter(
+    'Runs that failed halfway with an input error. They count against the success objective.',
+  ),
   skein_schedule_failing: clusterGauge(
     'Whether the last run of a schedule could not start (1) or not (0). It is 0 while the schedule is paused.',
     'schedule',

@@ -38,7 +38,7 @@ export async function sloCommand(options: SloOptions): Promise<number> {
   const latency: Levels = {};
   let ends: OutcomeCounts = {};
   for (const [span, hours] of Object.entries(spans)) {
-    const query = { kind: 'ends', sinceMs: nowMs - hours * HOUR_MS } as const;
+    const query = { kind: 'ends', sinceMs: nowMs - hours * HOUR_MS, marksMidway: true } as const;
     const found = await askJournals(data, query);
     if (!found.ok) return reportError(found.error, json);
     const timed = await askJournals(data, { ...query, withinMs: latencyThreshold * 1_000 });

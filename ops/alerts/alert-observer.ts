@@ -3,6 +3,7 @@ import { groupDirOf } from '../../data-directory/index.ts';
 import { type RunSummary, rulesInForce } from '../../runs/index.ts';
 import type { Membership, SkeinNode } from '../../runtime/index.ts';
 import { readTenants, withoutStorageFull } from '../../runtime/index.ts';
+import type { MissingTool } from './alert-rules.ts';
 import type { AlertsParts } from './alerts.ts';
 import type { OutcomeCounts } from './service-levels.ts';
 
@@ -40,6 +41,21 @@ function lastMinute({ monotonicMs }: Clock): (total: number) => number {
 /** Returns the node that observes the whole cluster: the live member with the lowest ID. Members are sorted. */
 export const clusterObserverOf = (self: NodeId, place: Membership | undefined): NodeId =>
   place?.members().find(({ node }) => node < self)?.node ?? self;
+
+/** Returns the runs that wait for a tool, oldest first, and what the first of them needs. */
+async function missingToolIn(node: ObserverParts['node']): Promise<MissingTool | undefined> {
+  const found = await node.query({
+    kind: 'runs',
+    state: 'paused',
+    code: 'TOOL_MISSING',
+    order: 'oldest',
+    limit: 1_000,
+  });
+  const runs = found.ok ? found.value.map(({ runId }) => runId) : [];
+  if (runs[0] === undefined) return undefined;
+  const first = await node.query({ kind: 'run', run: runs[0] });
+  return { runs, reason: first.ok ? first.value.error : null };
+}
 
 /** Returns a function that observes the node, and the cluster if that is this node's task. */
 export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
@@ -84,7 +100,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     };
     const endsIn = async (spanMs: number): Promise<OutcomeCounts> => {
       const ends = isWhole
-        ? await node.query({ kind: 'ends', sinceMs: nowMs - spanMs })
+        ? await node.query({ kind: 'ends', sinceMs: nowMs - spanMs, marksMidway: true })
         : undefined;
       return ends?.ok ? ends.value : {};
     };
@@ -124,6 +140,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         replicaWarnings,
         unsafeNats,
         failingSchedules,
+        missingTool: isWhole ? await missingToolIn(node) : undefined,
       },
     };
   };

@@ -26,6 +26,12 @@ import {
   serviceLevelOf,
 } from './service-levels.ts';
 
+/** The runs that wait for a tool, and the error with which the first of them was paused. */
+export interface MissingTool {
+  readonly runs: readonly string[];
+  readonly reason: string | null;
+}
+
 /** The observations from which alerts are derived. */
 export interface AlertFacts {
   readonly node: NodeId;
@@ -78,6 +84,7 @@ export interface AlertFacts {
         readonly replicaWarnings?: readonly string[] | undefined;
         /** Names the NATS servers that are too old for replicated streams. */
         readonly unsafeNats?: string | undefined;
+        readonly missingTool?: MissingTool | undefined;
         /** The schedules whose last run could not start. */
         readonly failingSchedules?: readonly { readonly name: string; readonly error: string }[];
       }
@@ -94,6 +101,7 @@ const STUCK_MS = 300_000;
 const CALLS_MIN = 10;
 /** Fewer rejected packets may be ordinary network corruption. */
 const FORGED_MIN = 100;
+const RUNS_NAMED = 5;
 
 /** The runbook for each reason why a node is not ready. */
 const RUNBOOKS = [
@@ -273,9 +281,22 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     ...storageAlerts(cluster.storage),
     ...(isBurning || isAcute ? [failing] : []),
     ...schedules,
+    ...(cluster.missingTool ? [missingToolAlert(cluster.missingTool)] : []),
     ...(awaitedMs > HOUR_MS ? [awaited] : []),
     ...(stalledCount > 0 ? [stalled] : []),
   ];
+}
+
+function missingToolAlert({ runs, reason }: MissingTool): Alert {
+  const named = runs
+    .slice(0, RUNS_NAMED)
+    .map((run, at) => (at === 0 && reason ? `${run} (${reason})` : run));
+  return {
+    name: 'runs wait for a missing tool',
+    summary: `${counted(runs.length, 'run is', 'runs are')} waiting for a missing tool: ${named.join(', ')}${runs.length > RUNS_NAMED ? ', …' : ''}`,
+    advice:
+      'deploy the tool to every node, and the runs continue by themselves; skein runs --state paused lists them',
+  };
 }
 
 /** The warning stays while the storage is full, so that it is not reported as resolved. */

@@ -34,6 +34,17 @@ const byOutcome = (bad: string, all: string): Indicator => ({
   all: (window) => rateOf(all, window),
 });
 
+/** Input errors are left out by their codes, so those that ended a run halfway are added again. */
+function failedRuns(): Indicator {
+  const excluded = Object.keys(ERROR_TABLE).filter(isExcluded).join('|');
+  const allBut = (codes: string, window: string): string =>
+    `sum(rate(skein_runs_total{code!~"${codes}"}[${window}]) or rate(skein_midway_failures_total[${window}]))`;
+  return {
+    bad: (window) => `(${allBut(`OK|${excluded}`, window)} or vector(0))`,
+    all: (window) => allBut(excluded, window),
+  };
+}
+
 function slowerThan(histogram: string, seconds: number): Indicator {
   // Prometheus 3 stores the bucket 10 as "10.0".
   const le = Number.isInteger(seconds) ? `le=~"${seconds}|${seconds}[.]0"` : `le="${seconds}"`;
@@ -51,16 +62,12 @@ export const badShareOf = ({ bad, all }: Indicator, window: string): string =>
 
 /** Returns all objectives with the given targets. */
 export function objectivesOf(targets: Targets): readonly ObjectiveDefinition[] {
-  const excluded = Object.keys(ERROR_TABLE).filter(isExcluded).join('|');
   return [
     {
       name: 'runs',
       percent: targets.objective,
       statement: 'runs succeed',
-      ...byOutcome(
-        `skein_runs_total{code!~"OK|${excluded}"}`,
-        `skein_runs_total{code!~"${excluded}"}`,
-      ),
+      ...failedRuns(),
       series: 'runs_not_well',
       alert: 'SkeinErrorBudget',
       pages: true,

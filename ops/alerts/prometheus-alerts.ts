@@ -130,6 +130,16 @@ export const ALERTS: readonly Rule[] = [
     ],
   ),
   alert(
+    'SkeinRunsWaitForTool',
+    'page',
+    // Runs wait for a short time during any rolling deploy that adds a tool.
+    ['sum(skein_runs_missing_tool) > 0', '10m'],
+    [
+      'Runs are waiting for a missing tool ({{ $value }})',
+      'skein alerts names the runs and the tool. Deploy it to every node, and the runs continue by themselves.',
+    ],
+  ),
+  alert(
     'SkeinScheduleCannotStart',
     'ticket',
     ['max by (schedule) (skein_schedule_failing) == 1', '1m'],

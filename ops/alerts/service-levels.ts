@@ -1,10 +1,11 @@
 /** Computes service levels from the counts of finished runs. */
 import { ERROR_TABLE, type ErrorCode } from '../../contracts/index.ts';
+import { MIDWAY_MARK } from '../../runs/index.ts';
 
 /** The number of finished runs, by error code or OK. */
 export type OutcomeCounts = Readonly<Record<string, number>>;
 
-/** Deliberate outcomes do not count against the SLO. Neither does invalid input. */
+/** Deliberate outcomes do not count against the SLO. Neither does invalid input, unless its code has MIDWAY_MARK. */
 const DELIBERATE_OUTCOMES: ReadonlySet<string> = new Set([
   'RUN_CANCELLED',
   'APPROVAL_DENIED',
@@ -58,6 +59,7 @@ export const failureCauses = (
 ): readonly (readonly [code: string, count: number])[] =>
   Object.entries(ends)
     .filter(([code]) => code !== 'OK' && !isExcluded(code))
+    .map(([code, count]) => [code.replace(MIDWAY_MARK, ''), count] as const)
     .sort(([, a], [, b]) => b - a);
 
 /** The burn rate at which a 30-day error budget lasts two days. */

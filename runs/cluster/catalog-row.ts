@@ -44,9 +44,10 @@ export const FIELDS = [
   'approvals',
   'arriving',
   'continued',
+  'midway',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
-export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field]);
+export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field] ?? null);
 
 export const decodeRow = (summary: Json): CatalogRow =>
   Object.fromEntries(

@@ -75,6 +75,7 @@ const QuerySchema = Type.Union([
   Type.Object({
     kind: Type.Literal('ends'),
     sinceMs: Type.Number(),
+    marksMidway: flag,
     withinMs: Type.Optional(Type.Number()),
   }),
   Type.Object({

@@ -28,7 +28,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
-    arriving REAL, continued INTEGER, ${RELATION_COLUMNS},
+    arriving REAL, midway INTEGER, continued INTEGER, ${RELATION_COLUMNS},
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -41,7 +41,7 @@ const SCHEMA = `
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 2 };
+const VIEW = { schema: SCHEMA, version: 3 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';

@@ -60,6 +60,7 @@ import {
 import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
+import { isMidwayFailure } from './midway-failures.ts';
 import { PlanDriver } from './plan-driver.ts';
 import { classifyFailure, decideRetry, type RetryDecision } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
@@ -634,7 +635,8 @@ export class Run implements RunContext {
     const recorded: RecordedOutcome = outcome.ok
       ? { ...outcome, value: this.args.log.store(outcome.value as Json) }
       : outcome;
-    this.emit({ type: 'run.completed', outcome: recorded });
+    const isMidway = !outcome.ok && isMidwayFailure(outcome.error, this.record);
+    this.emit({ type: 'run.completed', outcome: recorded, ...(isMidway && { isMidway }) });
   }
 
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {

@@ -283,7 +283,12 @@ export type RunEvent =
       readonly error: SkeinError;
     }
   | { readonly type: 'step.skipped'; readonly step: string; readonly because: string }
-  | { readonly type: 'run.completed'; readonly outcome: RecordedOutcome }
+  | {
+      readonly type: 'run.completed';
+      readonly outcome: RecordedOutcome;
+      /** The run failed with an input error that its request did not cause. */
+      readonly isMidway?: true;
+    }
   | TransientEvent;
 const TRANSIENT: ReadonlySet<string> = new Set([
   'skill.logged',

@@ -24,6 +24,8 @@ export interface RunRow {
   readonly imported: number;
   /** The time of acceptance of a run that has not reached its first flow control gate. */
   readonly arriving: number | null;
+  /** 1 if the run's latest end was a midway failure. */
+  readonly midway?: number | null;
   /** 1 if the run has continued as new. The rows of data format 4 do not tell. */
   readonly continued: 1 | null;
 }
@@ -83,6 +85,7 @@ export function rowChanges(
       return {
         state: outcome.ok ? 'succeeded' : 'failed',
         code,
+        midway: event.isMidway ? 1 : null,
         elapsed: outcome.elapsedMs,
         wake: null,
         arriving: null,

@@ -24,6 +24,9 @@ export interface DueRun extends DuePosition {
   readonly tenant: TenantId;
 }
 
+/** Follows the code of an input error in the counts of runs that failed with it halfway through. */
+export const MIDWAY_MARK = ' midway';
+
 /** The maximum number of due runs in one page. */
 const DUE_MAX = 500;
 
@@ -147,6 +150,12 @@ export abstract class RunTable {
     return this.query(() => this.sql(select).all() as never);
   }
 
+  /** Counts the runs that wait for a missing tool. */
+  async countMissingTool(): Promise<Result<number>> {
+    const select = `SELECT count(*) AS runs FROM runs WHERE ${OPEN} AND state = 'paused' AND code = 'TOOL_MISSING' AND ${this.scope}`;
+    return this.query(() => Number(this.sql(select).get()?.runs));
+  }
+
   /** Counts the unfinished runs by state. */
   async counts(): Promise<Result<readonly (readonly [RunState, number])[]>> {
     const states = ['running', 'waiting', 'paused'] as const;
@@ -163,10 +172,12 @@ export abstract class RunTable {
   async ends(
     sinceMs: number,
     withinMs?: number,
+    marksMidway = false,
   ): Promise<Result<Readonly<Record<string, number>>>> {
+    const mark = marksMidway ? ` || iif(midway, '${MIDWAY_MARK}', '')` : '';
     const [key, limit] =
       withinMs === undefined
-        ? ["coalesce(code, 'OK')", []]
+        ? [`coalesce(code, 'OK')${mark}`, []]
         : ["iif(elapsed > ?, 'slower', 'within')", [withinMs]];
     const select = `SELECT ${key} AS code, count(*) AS runs FROM runs
       WHERE ${ENDED} AND state IN ('succeeded', 'failed') AND changed >= ? AND heard = 0 AND ${this.scope} GROUP BY 1`;

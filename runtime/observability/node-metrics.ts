@@ -230,6 +230,7 @@ export interface ObservedParts {
 async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const { node, index, rules, stores } = parts;
   const runs = await index.counts();
+  const missingTool = await index.countMissingTool();
   const approvals = await rules.approvals.list();
   const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
   const pool = await poolCounts(node.system, parts.pool);
@@ -244,6 +245,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_config_drift_items', node.config.view().drift.length],
     ['skein_active_runs', node.facts().activeRuns],
     ['skein_queued_runs', parts.queuedRuns()],
+    ...(missingTool.ok ? [['skein_runs_missing_tool', missingTool.value] as const] : []),
     ['skein_halt_orders', node.halts.status().standing.length],
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
     ['skein_approvals_waiting', waiting.length],

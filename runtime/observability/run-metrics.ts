@@ -29,6 +29,9 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
   const egress = counterOf(meter, 'skein_cost_egress_bytes_total');
   const verifications = counterOf(meter, 'skein_verifications_total');
   const runs = counterOf(meter, 'skein_runs_total');
+  const midway = counterOf(meter, 'skein_midway_failures_total');
+  // Prometheus sees no increase in the first sample of a series.
+  midway.add(0);
   const callSeconds = histogramOf(meter, 'skein_call_duration_seconds');
   const runSeconds = histogramOf(meter, 'skein_run_duration_seconds');
   const queueSeconds = histogramOf(meter, 'skein_run_queue_seconds');
@@ -41,6 +44,7 @@ export function countRuns({ meter, exemplars }: Metrics, clock: Clock): RunCount
   return {
     queued: (queuedMs) => queueSeconds.record(queuedMs / 1_000),
     event: (event) => {
+      if (event.type === 'run.completed' && event.isMidway) midway.add(1);
       if (event.type === 'step.verified') {
         const { skill, usage, output } = event;
         // Both series exist from the first verification, so that Prometheus sees a later increase.

@@ -76,7 +76,7 @@ export async function answerFromJournal(
     case 'trace':
       return success(await traceIn(journal, runs, query.trace));
     case 'ends':
-      return runs.ends(query.sinceMs, query.withinMs);
+      return runs.ends(query.sinceMs, query.withinMs, query.marksMidway);
     case 'logs':
       return success(await readLogs(join(dataDir, LOG_FOLDER), query));
     case 'last-outcome':

@@ -78,9 +78,15 @@ export type Query =
   | { readonly kind: 'trace'; readonly trace: string }
   /**
    * Counts the runs that have finished since a time, by error code or OK. With `withinMs`, it counts
-   * them by their duration instead, as `within` or `slower`.
+   * them by their duration instead, as `within` or `slower`. With `marksMidway`, an input error that
+   * ended a run halfway has a key of its own, such as `INPUT_INVALID midway`.
    */
-  | ({ readonly kind: 'ends'; readonly sinceMs: number; readonly withinMs?: number } & ClusterScope)
+  | ({
+      readonly kind: 'ends';
+      readonly sinceMs: number;
+      readonly withinMs?: number;
+      readonly marksMidway?: boolean;
+    } & ClusterScope)
   /** Returns the newest `limit` log lines, oldest first. `of: [runId]` selects those of a run. */
   | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
   /** Lists the skills that may be called under a resource profile and the node's limits. */

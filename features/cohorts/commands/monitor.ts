@@ -48,7 +48,11 @@ export function startMonitor(dataDir: string): () => void {
     const first = readCohorts(dataDir);
     if (!first.ok || !first.value)
       return first.ok ? undefined : `${first.error.message}; no node can join`;
-    const query = { kind: 'ends', sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs() };
+    const query = {
+      kind: 'ends',
+      marksMidway: true,
+      sinceMs: first.value.seen.watch?.sinceMs ?? clock.wallMs(),
+    };
     const ends = await new ControlClient(dataDir).post<OutcomeCounts>('/v1/queries', query);
     const alive = await aliveIn(dataDir);
     // The file is read again, because a node may have joined during the queries.

@@ -187,6 +187,11 @@ it.each<[string, Series, Expected]>([
     { 4: [], 9: ['SkeinMemberDead'], 18: [] },
   ],
   [
+    'SkeinRunsWaitForTool',
+    { skein_runs_missing_tool: '3x14 0x4' },
+    { 5: [], 12: ['SkeinRunsWaitForTool'], 18: [] },
+  ],
+  [
     'SkeinScheduleCannotStart',
     { 'skein_schedule_failing{schedule="typo"}': '0x4 1x4 0x4' },
     { 4: [], 8: ['SkeinScheduleCannotStart'], 12: [] },

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { failureCauses, serviceLevelOf } from '../../../ops/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { until } from '../../support/until.ts';
 import {
@@ -20,10 +21,11 @@ afterAll(() => files.remove());
 
 async function deploy(data: string, tools = {}): Promise<void> {
   await node?.close();
-  node = await workflowNode({ dataDir: join(files.folder, data), tools });
+  node = await workflowNode({ dataDir: join(files.folder, data), tools, metrics: { port: 0 } });
 }
 const runs = async (filter: object) =>
   valueIn(await node.query({ kind: 'runs', limit: 100, ...filter }));
+const metrics = async () => (await fetch(node.metricsUrl)).text();
 const outcomeOf = async (run: string) => valueIn(await node.runs.follow(run));
 
 it('new runs, children and continuations wait for a removed tool, and only an operator’s pause outlasts it', async () => {
@@ -40,13 +42,18 @@ it('new runs, children and continuations wait for a removed tool, and only an op
   for (const input of ['new', 'parent', 'first']) await startWorkflow(node, file, { input });
   const { runId: held } = await startWorkflow(node, file, { input: 'held' });
   await until('four runs wait', async () => (await runs({ code: 'TOOL_MISSING' })).length === 4);
+  const alerts = await node.alerts.list();
+  expect(alerts).toMatchObject([{ name: 'runs wait for a missing tool' }]);
+  for (const text of [held, 'the tool ship']) expect(alerts[0].summary).toContain(text);
   valueIn(await node.runs.pause(held, by));
+  expect(await metrics()).toMatch(/^skein_runs_missing_tool\S* 3$/m);
 
   await deploy('removed', tools);
   await until(
     'the others have succeeded',
     async () => (await runs({ state: 'succeeded' })).length === 5,
   );
+  expect(await node.alerts.list()).toEqual([]);
   expect(shipped.toSorted()).toEqual(['child', 'continuation', 'new']);
   expect(await runs({ isOpen: true })).toMatchObject([
     { runId: held, state: 'paused', code: null },
@@ -71,6 +78,17 @@ it('an unknown name fails at once, and one retry continues from it when it has b
     { via: 'tool' },
     { via: 'tool' },
   ]);
+});
+
+it('the success objective counts an input error only if it ends a run halfway', async () => {
+  await deploy('objective', { charge: () => 'paid' });
+  const file = files.make('for (const name of input) await ctx.call(name, 7);');
+  for (const input of [['charge'], ['hello'], ['charge', 'hello'], ['invoice']])
+    await runWorkflow(node, file, { input });
+  const ends = valueIn(await node.query({ kind: 'ends', sinceMs: 0, marksMidway: true }));
+  expect(serviceLevelOf(ends, { percent: 99 })).toMatchObject({ runs: 3, notWell: 2 });
+  expect(Object.fromEntries(failureCauses(ends))).toEqual({ INPUT_INVALID: 1, SKILL_NOT_FOUND: 1 });
+  expect(await metrics()).toMatch(/^skein_midway_failures_total\S* 2$/m);
 });
 
 it.each([
