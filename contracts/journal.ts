@@ -5,7 +5,7 @@
 import type { Json, Result } from './outcome.ts';
 
 /** The format of the data directories and event bodies that this release writes. docs/guides/upgrading.md lists all formats. */
-export const DATA_FORMAT = 4;
+export const DATA_FORMAT = 5;
 
 /**
  * The durability of a write: lost with the process, replicated to other nodes, or synced to disk.

@@ -63,6 +63,7 @@ export {
 export { HaltFolder } from './kill-switch/halt-folder.ts';
 export {
   DAMAGED,
+  FORMAT_ORDERS,
   HALT_ID,
   HALT_TEXT_MAX,
   type HaltOrder,

@@ -68,7 +68,7 @@ export async function checkClusterFormat(options: MigrateClusterOptions): Promis
   const pending = pendingFormat(options.dataDir);
   if (!pending.ok) return pending;
   if (pending.value !== DATA_FORMAT) return success(undefined);
-  const { fenceOlderReleases } = await import('./format-3/fence-older-releases.ts');
+  const { fenceOlderReleases } = await import('./fence-older-releases.ts');
   const ignore = (): void => undefined;
   const fenced = await withCluster(options, async (context) => {
     const step = { ...context, ports: realPorts, progress: ignore, notice: ignore };

@@ -26,7 +26,6 @@ import {
   writeClusterJson,
 } from '../../cluster/index.ts';
 import {
-  DATA_FORMAT,
   failure,
   isSafeName,
   type Journal,
@@ -146,9 +145,12 @@ interface JoinPlan {
   readonly joinSecret: string | undefined;
   /** Undefined for an embedded server. */
   readonly external: NatsAccess | undefined;
-  /** Whether the directory's state in NATS has an earlier format. */
+  /** Whether the directory's state in NATS must be migrated before its membership can be checked. */
   readonly isMigrating: boolean;
 }
+
+/** From this data format on, a directory proves its membership before a migration writes to NATS. */
+const MEMBERSHIP_CHECK_FORMAT = 4;
 
 /** What has to be undone if joining fails. */
 interface Attempt {
@@ -199,7 +201,7 @@ function planJoin(options: JoinOptions): Result<JoinPlan> {
     invitation: invitation.value,
     joinSecret: joinSecret.value,
     external: url === undefined ? undefined : accessAt(url, options, stored.value),
-    isMigrating: format.value !== DATA_FORMAT,
+    isMigrating: format.value < MEMBERSHIP_CHECK_FORMAT,
   });
 }
 

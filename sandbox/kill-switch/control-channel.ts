@@ -18,10 +18,10 @@ import {
   within,
 } from '../../contracts/index.ts';
 import {
+  FORMAT_ORDERS,
   type HaltOrder,
   type HaltRecord,
   LEASE,
-  OLDER_RELEASES_ORDER,
   readHaltRecord,
   type TrustsKey,
   verifyHaltRecord,
@@ -189,7 +189,7 @@ export class ControlChannel {
     const { killSwitch, trusts } = this.#options;
     const record = readHaltRecord(value);
     if (typeof record === 'string') return this.#logRejected(key.slice(0, 100), record);
-    if (record.id === OLDER_RELEASES_ORDER) return;
+    if (FORMAT_ORDERS.includes(record.id)) return;
     const reason = verifyHaltRecord(record, trusts);
     if (reason === undefined) return void killSwitch.take(record);
     // The member list may lag briefly, especially on a starting node, so the order is checked again

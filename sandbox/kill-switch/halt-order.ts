@@ -5,7 +5,7 @@
  */
 
 import Type from 'typebox';
-import { canonicalJson, checker, closed, type NodeId } from '../../contracts/index.ts';
+import { canonicalJson, checker, closed, DATA_FORMAT, type NodeId } from '../../contracts/index.ts';
 import { isSignedBy, type NodeKey, parseKeyText } from '../../transport/index.ts';
 import { signatureOf } from './signature.ts';
 
@@ -59,11 +59,16 @@ export const DAMAGED = 'damaged-';
 /** Whether the node issued the order to itself. Such an order does not apply to other nodes. */
 export const isOwnOrder = (id: string): boolean => id === LEASE || id.startsWith(DAMAGED);
 
-/**
- * The ID of the order that halts the releases before data format 4 in an upgraded cluster. Later
- * releases ignore it.
- */
-export const OLDER_RELEASES_ORDER = 'h-da7af0a7da7a0004';
+const orderOfFormat = (format: number): string =>
+  `h-da7af0a7da7a${String(format).padStart(4, '0')}`;
+
+/** The ID of the order that halts the releases of earlier data formats in an upgraded cluster. */
+export const OLDER_RELEASES_ORDER = orderOfFormat(DATA_FORMAT);
+
+/** A release ignores that order of its own format and of earlier ones, and obeys those of later formats. */
+export const FORMAT_ORDERS: readonly string[] = Array.from({ length: DATA_FORMAT }, (_, at) =>
+  orderOfFormat(at + 1),
+);
 
 /** The format of a halt order ID. */
 export const HALT_ID = /^h-[0-9a-f]{16}$/;

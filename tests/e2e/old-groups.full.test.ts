@@ -257,7 +257,7 @@ withNats.it(
   SLOW_MS,
 );
 
-withNats.it.each([3, 4])(
+withNats.it.each([3, 4, 5])(
   'a group of format %i opens intact',
   async (format) => {
     const fixture = unpack(format, 'group');

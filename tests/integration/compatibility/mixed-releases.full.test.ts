@@ -1,4 +1,4 @@
-/** A cluster never has working nodes of data format 3 and of a later format at once. */
+/** A cluster never has working nodes of two data formats at once. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,9 +29,9 @@ async function start(dataDir: string, cluster: NodeOptions['cluster']) {
   return node;
 }
 
-withNats.it(
-  'a node neither joins nor migrates beside a node of format 3, and halts only such nodes',
-  async () => {
+withNats.it.each([3, 4])(
+  'a node neither joins nor migrates beside a node of format %i, and halts only such nodes',
+  async (format) => {
     const folder = fs.mkdtempSync(join(tmpdir(), 'skein-mixed-'));
     onTestFinished(() => fs.rmSync(folder, { recursive: true, force: true, maxRetries: 10 }));
     const [firstDir, secondDir] = [join(folder, 'a'), join(folder, 'b')];
@@ -51,7 +51,8 @@ withNats.it(
     const runs = valueIn(await openBucket('runs', context));
     const halts = valueIn(await openBucket('halts', context));
 
-    // These are the checks that format 3 makes before it obeys an order.
+    // These are the checks that an older release makes before it obeys an order.
+    expect(OLDER_RELEASES_ORDER).not.toBe('h-da7af0a7da7a0004');
     const stored = valueIn(await halts.get(`order.${OLDER_RELEASES_ORDER}`));
     const order = readHaltRecord(stored?.value) as HaltRecord;
     expect(order).toMatchObject({ order: { scope: { kind: 'all' } }, release: null });
@@ -59,7 +60,12 @@ withNats.it(
     expect(verifyHaltRecord(order, (key) => key === member)).toBeUndefined();
     expect(first.halts.status().standing).toEqual([]);
 
-    const oldLease = { state: 'stopping', partitions: [], isRestoring: false };
+    const oldLease = {
+      state: 'stopping',
+      partitions: [],
+      isRestoring: false,
+      ...(format > 3 && { format }),
+    };
     const whileRenewing = async <T>(lease: Json, work: () => Promise<T>): Promise<T> => {
       const renew = () => runs.put('lease.n-aaaaaaaaaaaaaaaa', lease);
       valueIn(await renew());
@@ -76,8 +82,8 @@ withNats.it(
     valueIn(await runs.delete('lease.n-aaaaaaaaaaaaaaaa'));
     await valueIn(await start(secondDir, invited)).close();
 
-    // The directory now stands for one of format 3 that was started after the others had upgraded.
-    writeMarker(secondDir, { format: 3 });
+    // The directory now stands for an older one that was started after the others had upgraded.
+    writeMarker(secondDir, { format });
     valueIn(new HaltFolder(secondDir).keep(order));
     expect(await whileRenewing(oldLease, () => start(secondDir, invited))).toMatchObject(refusal);
     // The old node was killed, so its lease is still there.

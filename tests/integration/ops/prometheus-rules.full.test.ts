@@ -80,6 +80,16 @@ const OBJECTIVES: readonly (readonly [alert: string, flag: string, budget: numbe
       'skein_runs_total{code="RUN_CANCELLED"}',
     ),
   ],
+  [
+    'SkeinErrorBudget',
+    '--objective',
+    100,
+    outcomes(
+      'skein_runs_total{code="OK"}',
+      'skein_midway_failures_total',
+      'skein_runs_total{code="INPUT_INVALID"}',
+    ),
+  ],
   ['SkeinRunLatency', '--latency-objective', 500, RUN_LATENCY],
   [
     'SkeinDispatchLatency',

@@ -1,7 +1,7 @@
 /**
- * Keeps a cluster from running actors of format 3 and format 4 side by side, which would give one
- * key two activations with separate state. An older release reads no format number from NATS, but it
- * obeys halt orders before it hosts anything. The fence is therefore an order that only it obeys.
+ * Keeps a cluster from running nodes of two data formats side by side. An older release that restarts
+ * reads no format number from NATS, but it obeys halt orders before it hosts anything. The fence is
+ * therefore an order that only older releases obey.
  */
 import {
   DATA_FORMAT,
@@ -11,17 +11,30 @@ import {
   type SharedState,
   sleep,
   success,
-} from '../../../contracts/index.ts';
-import { OLDER_RELEASES_ORDER, signOrder } from '../../../sandbox/index.ts';
-import { openBucket } from '../format-1/shared-state.ts';
-import type { ClusterContext, StepContext } from '../migration.ts';
+} from '../../contracts/index.ts';
+import { FORMAT_ORDERS, HaltFolder, OLDER_RELEASES_ORDER, signOrder } from '../../sandbox/index.ts';
+import { nodeDirsIn } from '../last-start.ts';
+import { openBucket } from './format-1/shared-state.ts';
+import type { ClusterContext, DiskContext, Migration, StepContext } from './migration.ts';
 
 const LEASE_PREFIX = 'lease.';
 /** A node renews its lease every second, and the others expire it after this time. */
 const LEASE_MS = 4_000;
 const POLL_MS = 250;
-const REASON =
-  'DATA_TOO_NEW: this cluster has data format 4, which this release cannot read. Upgrade this node, and do not release this order';
+const REASON = `DATA_TOO_NEW: this cluster has data format ${DATA_FORMAT}, which this release cannot read. Upgrade this node, and do not release this order`;
+
+/** The steps of a migration that only has to keep older releases away. */
+export const FENCE_STEPS: Pick<Migration, 'diskSteps' | 'clusterSteps'> = {
+  diskSteps: [{ name: 'remove the halt order for older releases', run: removeFence }],
+  clusterSteps: [{ name: 'halt the nodes of older releases', run: fenceOlderReleases }],
+};
+
+/** A node that was started with its old release in an upgraded cluster has stored the order. */
+async function removeFence({ dataDir }: DiskContext) {
+  for (const dir of nodeDirsIn(dataDir))
+    for (const order of FORMAT_ORDERS) new HaltFolder(dir).forget(order);
+  return success(undefined);
+}
 
 /** Fails with CLUSTER_NOT_UPGRADED, DATA_TOO_NEW, NATS_FAILED or STATE_UNAVAILABLE. */
 export async function fenceOlderReleases(context: ClusterContext): Promise<Result<unknown>> {
