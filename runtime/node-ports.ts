@@ -1,6 +1,7 @@
 /**
  * A node's interface to its machine. `realNode` is the real one; the simulator supplies another.
  */
+import type { WorkflowSandbox } from '../actors/index.ts';
 import type { Log, Ports, Result, Threads } from '../contracts/index.ts';
 import { type NodeSecret, openNodeKey, openStores, type Stores } from '../data-directory/index.ts';
 import {
@@ -55,6 +56,8 @@ export interface NodePorts extends Ports {
   readonly machine?: () => Machine;
   /** Replaces the process launcher and HTTP client of the main thread. Default: the real ones. */
   readonly equip?: (system: ActorSystem) => void;
+  /** @internal Executes workflow code in a simulation. Default: the node's sandbox hosts. */
+  readonly workflowSandbox?: WorkflowSandbox;
   /** The restart strategy for lost threads. Default: that of `startThreads`. */
   readonly threadStrategy?: Strategy;
   /** The restart limit of the node's other supervisors; default RESTART_LIMIT. */

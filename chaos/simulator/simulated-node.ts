@@ -641,7 +641,7 @@ export class SimulatedNode {
   }
 }
 
-const joinedBy = (sessions: PeerSessions): Joined => ({
+export const joinedBy = (sessions: PeerSessions): Joined => ({
   peers: () => sessions.status(),
   isConnected: () => true,
   isRefused: () => false,
@@ -653,4 +653,4 @@ const joinedBy = (sessions: PeerSessions): Joined => ({
 const unused = (): never => {
   throw new Error('the simulator does not implement this');
 };
-const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };
+export const NO_STREAMS = { hostId: () => '', socketFolder: unused, listen: unused, dial: unused };

@@ -13,7 +13,7 @@ import type { NodeActors } from './package-actors.ts';
 
 /** `actors` returns undefined until the node is ready. */
 export function openWorkflows(
-  { options, opened, main: { system, names } }: NodeBase,
+  { options, ports, opened, main: { system, names } }: NodeBase,
   { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
@@ -33,7 +33,7 @@ export function openWorkflows(
     memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),
   );
   return {
-    sandbox: new WorkflowLanes(system, pool, cores, busyHosts),
+    sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, cores, busyHosts),
     tools,
     // A temporary node serves one command, which must not wait for a deploy.
     deployedTools:

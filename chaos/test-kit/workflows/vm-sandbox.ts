@@ -37,7 +37,7 @@ export function compile({ source, contentHash }: SkillPackage): Script | undefin
  * Workflow code may await a rejected promise after a later input. Node.js would report that as an
  * unhandled rejection of the test, so every promise that `act` settles is marked as handled.
  */
-function withHandledRejections<T>(act: () => T): T {
+export function withHandledRejections<T>(act: () => T): T {
   const settled: Promise<unknown>[] = [];
   const stop = promiseHooks.onSettled((promise) => void settled.push(promise));
   try {

@@ -1,0 +1,142 @@
+/** Executes a scenario on virtual time, ends its faults, lets the runs settle and applies the rules. */
+import { setImmediate } from 'node:timers/promises';
+import {
+  type SimulatedTime,
+  seededRandom,
+  simulatedTime,
+} from '../../../chaos/environment/index.ts';
+import { type Log, reasonOf, sleep } from '../../../contracts/index.ts';
+import { silentLog } from '../../../telemetry/index.ts';
+import { Client, type Trace } from './client.ts';
+import { Fleet, SCHEDULE, type StartNode, startNode } from './fleet.ts';
+import { History } from './history.ts';
+import { OPERATIONS } from './operations.ts';
+import type { Releases } from './releases.ts';
+import { type Violation, violationsIn } from './rules/index.ts';
+import { runsSettle } from './rules/liveness.ts';
+import type { Scenario } from './scenario.ts';
+import { Services } from './services.ts';
+
+/** What an operation acts on. */
+export interface World {
+  readonly fleet: Fleet;
+  readonly client: Client;
+  readonly services: Services;
+  readonly history: History;
+  readonly time: SimulatedTime;
+  readonly sleep: (ms: number) => Promise<void>;
+}
+
+export interface ExecutionOptions {
+  /** Starts nodes that have a planted bug. */
+  readonly start?: StartNode;
+  /** Receives a line for each operation, call, change of a run and log entry. */
+  readonly print?: (line: string) => void;
+}
+
+/** This is far below the shortest retention period, so the end of every run is seen. */
+const OBSERVE_MS = 4_000;
+/** This exceeds the longest sleep, call and backoff of one generated run. */
+const STALLED_MS = 200_000;
+const SCENARIO_MS_MAX = 7_200_000;
+
+export async function execute(
+  releases: Releases,
+  scenario: Scenario,
+  { start = startNode, print }: ExecutionOptions = {},
+): Promise<{ history: History; violations: Violation[] }> {
+  releases.reset();
+  const time = simulatedTime();
+  const trace: Trace = (what, details = '') =>
+    print?.(`${(time.clock.monotonicMs() / 1_000).toFixed(3)} ${what} ${JSON.stringify(details)}`);
+  const logOf = (node: string): Log => {
+    const write: Trace = (message, fields) => trace(`${node}: ${message}`, fields);
+    const log = {
+      ...silentLog(time.clock),
+      info: write,
+      warn: write,
+      error: write,
+      child: () => log,
+    };
+    return log;
+  };
+  const history = new History(scenario);
+  const services = new Services(time, (call) => {
+    history.calls.push(call);
+    trace(`${call.tool} ${call.path}`, call.hasEffect ? call.signal : 'outage');
+  });
+  const random = seededRandom(scenario.seed);
+  const fleet = new Fleet({ time, random, history, releases, services, start, logOf });
+  const client = new Client(fleet, history, time, trace);
+  const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
+  const problem = await drive(time, play(world, trace));
+  fleet.killAll();
+  // The garbage of a scenario is released only in a turn of the real event loop.
+  await setImmediate();
+  const violations = problem ? [{ rule: 'nodesRespond', message: problem }] : violationsIn(history);
+  return { history, violations };
+}
+
+/** Advances time until the work ends. Returns why it did not succeed. */
+async function drive(time: SimulatedTime, work: Promise<void>): Promise<string | undefined> {
+  let ended: { problem?: string } | undefined;
+  work.then(
+    () => {
+      ended = {};
+    },
+    (thrown) => {
+      ended = { problem: reasonOf(thrown) };
+    },
+  );
+  while (!ended && time.clock.monotonicMs() < SCENARIO_MS_MAX) await time.advance(5);
+  return ended ? ended.problem : 'an operation did not return';
+}
+
+async function play(world: World, trace: Trace): Promise<void> {
+  await world.fleet.recovered;
+  // A failure to restart a node also reaches the operations, which report it.
+  keepObserving(world).catch(() => undefined);
+  for (const { kind, ...args } of world.history.scenario.operations) {
+    trace(`> ${kind}`, args);
+    await OPERATIONS[kind].apply(world, args);
+  }
+  trace('> heal');
+  await heal(world);
+  await settle(world);
+}
+
+async function keepObserving(world: World): Promise<never> {
+  for (;;) {
+    await world.sleep(OBSERVE_MS);
+    await world.client.observe();
+  }
+}
+
+/** Ends the outage, deploys every tool, resumes what the operator has paused and stops the schedule. */
+async function heal(world: World): Promise<void> {
+  const { fleet, services, history, time } = world;
+  services.isDown = false;
+  for (const [at, { deployment }] of fleet.replicas.entries())
+    if (!deployment.hasInvoice)
+      await fleet.takeDown(at, 'close', 100, { ...deployment, hasInvoice: true });
+  await fleet.recovered;
+  history.healedAtMs = time.clock.wallMs();
+  await OPERATIONS['resume all'].apply(world, {});
+  const node = await fleet.anyNode();
+  while (history.scenario.scheduledRunMs && !(await node.schedules.pause(SCHEDULE)).ok)
+    await world.sleep(OBSERVE_MS);
+}
+
+/** Waits until two observations in a row find the runs at rest, or until they make no progress. */
+async function settle(world: World): Promise<void> {
+  const { client, history, time } = world;
+  const isAtRest = () => runsSettle(history).next().done;
+  for (let quiet = 0; quiet < 2; ) {
+    const { length } = history.calls;
+    await world.sleep(OBSERVE_MS / 2);
+    const lastMs = Math.max(history.healedAtMs, history.calls.at(-1)?.fromMs ?? 0);
+    const isStalled = time.clock.wallMs() > lastMs + STALLED_MS;
+    const isRead = (isStalled || isAtRest()) && (await client.observe('unfinished'));
+    quiet = isRead && (isStalled || isAtRest()) && history.calls.length === length ? quiet + 1 : 0;
+  }
+}

@@ -1,0 +1,107 @@
+/** What clients, tools and operators saw during a scenario. The rules read nothing else. */
+import type { SkeinError } from '../../../contracts/index.ts';
+import type { RunReport } from '../../../runs/index.ts';
+import { type Job, rootOf, type Scenario } from './scenario.ts';
+
+export interface Period {
+  readonly fromMs: number;
+  untilMs: number;
+}
+
+/** One attempt of a tool. */
+export interface Call extends Period {
+  readonly tool: string;
+  readonly path: string;
+  readonly runId: string;
+  readonly idempotencyKey: string;
+  /** False during an outage. */
+  readonly hasEffect: boolean;
+  /** The first call of each run reports when its code started. */
+  readonly startedAtMs?: number;
+  /** The value of a signal that the code has consumed. */
+  readonly signal?: string;
+}
+
+export interface Request extends Period {
+  readonly kind: string;
+  readonly job: string;
+  /** Undefined if the request was acknowledged. */
+  readonly error?: SkeinError;
+  readonly signal?: string;
+  /** The releases that were deployed on any node at the time. */
+  readonly releases: readonly number[];
+}
+
+/** A period in which a node does not work. */
+export interface Downtime extends Period {
+  readonly kind: 'crash' | 'close' | 'drain';
+}
+
+export type Report = RunReport & { readonly input: Job };
+
+/** The time that a cluster may take to move partitions after a node has left or returned. */
+const RECOVERY_MS = 20_000;
+
+export const isOpen = ({ run }: Report): boolean =>
+  run.state !== 'succeeded' && run.state !== 'failed';
+export const nameOf = ({ input, run }: Report): string =>
+  `${input.id}/${input.round ?? 0} (${run.plan})`;
+
+export class History {
+  readonly scenario: Scenario;
+  readonly calls: Call[] = [];
+  readonly requests: Request[] = [];
+  readonly downtimes: Downtime[] = [];
+  /** The latest report of each run, including the runs that retention has deleted since. */
+  readonly reports = new Map<string, Report>();
+  /** The report of each failure, including those that were retried. */
+  readonly failures: Report[] = [];
+  /** The time at which each release was first deployed. */
+  readonly deployedAtMs = new Map<number, number>();
+  /** The time at which the first node with the tool `invoice` was ready. */
+  invoiceSinceMs = Number.POSITIVE_INFINITY;
+  /** The time at which the operations and the faults ended. */
+  healedAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(scenario: Scenario) {
+    this.scenario = scenario;
+  }
+
+  get runs(): Report[] {
+    return [...this.reports.values()];
+  }
+
+  /** Returns the last run in a job's chain of continuations. */
+  latest(job: string): Report | undefined {
+    const chain = this.runs.filter(({ input }) => input.id === job);
+    return chain.sort((a, b) => (a.input.round ?? 0) - (b.input.round ?? 0)).at(-1);
+  }
+
+  /** Returns the requests of these kinds for a run's job, or for the job that it descends from. */
+  requestsFor({ input }: Report, ...kinds: string[]): Request[] {
+    return this.requests.filter(
+      ({ job, kind }) => job === rootOf(input.id) && kinds.includes(kind),
+    );
+  }
+
+  callsOf({ run }: Report): Call[] {
+    return this.calls.filter(({ runId }) => runId === run.runId);
+  }
+
+  /** Returns when a run's code started, if it has. */
+  startOf(report: Report): number | undefined {
+    return this.callsOf(report)[0]?.startedAtMs;
+  }
+
+  /** Returns the newest release that had been deployed by a time. It has the highest limits. */
+  newestRelease(atMs: number): number {
+    return Math.max(...[...this.deployedAtMs].map(([release, ms]) => (ms <= atMs ? release : 1)));
+  }
+
+  /** Returns whether a node was down, or the cluster was recovering, at some time in a period. */
+  isDisturbed(fromMs: number, untilMs: number): boolean {
+    return this.downtimes.some(
+      (down) => down.fromMs <= untilMs && fromMs <= down.untilMs + RECOVERY_MS,
+    );
+  }
+}

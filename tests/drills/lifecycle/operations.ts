@@ -1,0 +1,163 @@
+/** What clients, operators and the environment do. To add an operation, add an entry to the table. */
+import type { Draws } from './draws.ts';
+import type { World } from './execution.ts';
+import { isOpen } from './history.ts';
+import { RELEASES } from './releases.ts';
+import { rootOf } from './scenario.ts';
+
+export interface OperationType<Args = object> {
+  /** How often it is drawn, relative to the others. */
+  readonly weight: number;
+  readonly restartsNode?: true;
+  readonly draw: (draws: Draws) => Args;
+  /** It must be valid in any state, because shrinking removes the operations before it. */
+  readonly apply: (world: World, args: Args) => unknown;
+}
+
+const by = 'operator';
+const define = <Args>(type: OperationType<Args>) => type;
+const aJob = (draws: Draws) => ({ job: draws.recentJob() });
+const someJobs = (draws: Draws) => ({ jobs: draws.list(1, 4, () => draws.recentJob()) });
+const aDowntime = (draws: Draws) => ({
+  node: draws.between(0, 2),
+  ms: draws.pick([100, 2_000, 15_000]),
+});
+
+export const OPERATIONS = {
+  start: define({
+    weight: 4,
+    draw: (draws) => ({
+      workflow: draws.pick(draws.workflows),
+      tenant: draws.chance(0.75) ? 'acme' : 'globex',
+      jobs: draws.list(1, 3, () => draws.newJob()),
+    }),
+    apply: async ({ client }, { workflow, tenant, jobs }) => {
+      const target = { kind: 'skill', skill: workflow };
+      for (const input of jobs)
+        await client.start(
+          { kind: 'start', job: input.id },
+          { target, tenant, input, idempotencyKey: input.id },
+        );
+    },
+  }),
+  wait: define({
+    weight: 6,
+    draw: (draws) => ({ ms: draws.pick([10, 50, 200, 1_000, 3_000, 3_000, 8_000, 42_000]) }),
+    apply: (world, { ms }) => world.sleep(ms),
+  }),
+  'repeat starts': define({
+    weight: 2,
+    draw: () => ({}),
+    apply: async ({ client, history }) => {
+      for (const [job, { request }] of client.started) {
+        const latest = (await client.observe()) && history.latest(job);
+        // The key of a finished workflow may have expired.
+        if (latest && isOpen(latest)) await client.start({ kind: 'repeat start', job }, request);
+      }
+    },
+  }),
+  signal: define({
+    weight: 4,
+    draw: (draws) => ({ ...someJobs(draws), signal: draws.pick(['s1', 's1', 's2', 's3']) }),
+    apply: async ({ client }, { jobs, signal }) => {
+      const sent = { by, value: signal, idempotencyKey: signal };
+      for (const job of jobs)
+        await client.control({ kind: 'signal', job, signal }, (runs, id) =>
+          runs.signal(id, 'go', sent),
+        );
+    },
+  }),
+  cancel: define({
+    weight: 1,
+    draw: aJob,
+    apply: ({ client }, { job }) =>
+      client.control({ kind: 'cancel', job }, (runs, id) => runs.cancel(id, by)),
+  }),
+  pause: define({
+    weight: 1,
+    draw: aJob,
+    apply: ({ client }, { job }) =>
+      client.control({ kind: 'pause', job }, (runs, id) => runs.pause(id, by)),
+  }),
+  'resume all': define({
+    weight: 1,
+    draw: () => ({}),
+    apply: async ({ client, history }) => {
+      const paused = new Set<string>();
+      for (const { kind, job, error } of history.requests) {
+        if (kind === 'pause') paused.add(job);
+        if (kind === 'resume' && !error) paused.delete(job);
+      }
+      for (const job of paused)
+        await client.control({ kind: 'resume', job }, (runs, id) => runs.resume(id));
+    },
+  }),
+  outage: define({
+    weight: 2,
+    draw: () => ({}),
+    apply: ({ services }) => {
+      services.isDown = true;
+    },
+  }),
+  'recover and retry': define({
+    weight: 2,
+    draw: (draws) => ({ afterMs: draws.pick([0, 2_000, 10_000]) }),
+    apply: async ({ client, history, services, sleep }, { afterMs }) => {
+      await sleep(afterMs);
+      services.isDown = false;
+      if (!(await client.observe())) return;
+      for (const job of client.started.keys()) {
+        // Retrying a run that reports an effect in doubt is a request to repeat that effect.
+        const isInDoubt = history.runs.some(
+          ({ input, run }) => rootOf(input.id) === job && run.code === 'EFFECT_UNKNOWN',
+        );
+        const { run } = history.latest(job) ?? {};
+        if (run?.state === 'failed' && !isInDoubt)
+          await client.control({ kind: 'retry', job }, (runs) => runs.retry(run.runId, { by }));
+      }
+    },
+  }),
+  upgrade: define({
+    weight: 2,
+    draw: someJobs,
+    apply: async ({ client }, { jobs }) => {
+      for (const job of jobs)
+        await client.control({ kind: 'upgrade', job }, (runs, id) => runs.upgrade(id, { by }));
+    },
+  }),
+  drain: define({
+    weight: 1,
+    draw: aDowntime,
+    apply: ({ fleet }, { node, ms }) => fleet.takeDown(node, 'drain', ms),
+  }),
+  crash: define({
+    weight: 1,
+    restartsNode: true,
+    draw: aDowntime,
+    apply: ({ fleet }, { node, ms }) => fleet.takeDown(node, 'crash', ms),
+  }),
+  // A run records a result, ends or continues as new in the milliseconds after a call.
+  'crash after call': define({
+    weight: 1,
+    restartsNode: true,
+    draw: (draws) => ({ ...aDowntime(draws), afterMs: draws.between(0, 12) }),
+    apply: async ({ fleet, history, time, sleep }, { node, ms, afterMs }) => {
+      await fleet.recovered;
+      await sleep(100);
+      const leftMs = (history.calls.at(-1)?.untilMs ?? 0) - time.clock.wallMs();
+      await sleep(Math.max(0, leftMs) + afterMs);
+      await fleet.takeDown(node, 'crash', ms);
+    },
+  }),
+  deploy: define({
+    weight: 2,
+    restartsNode: true,
+    draw: (draws) => ({
+      ...aDowntime(draws),
+      release: draws.pick(RELEASES),
+      hasInvoice: draws.chance(0.6),
+    }),
+    apply: ({ fleet }, { node, ms, release, hasInvoice }) =>
+      fleet.takeDown(node, 'close', ms, { release, hasInvoice }),
+  }),
+};

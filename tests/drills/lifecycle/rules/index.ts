@@ -1,0 +1,28 @@
+/** A rule reads a history and yields a message for each violation. Every export of these modules is one. */
+import type { History } from '../history.ts';
+import * as effects from './effects.ts';
+import * as flowControl from './flow-control.ts';
+import * as liveness from './liveness.ts';
+import * as outcomes from './outcomes.ts';
+import * as schedules from './schedules.ts';
+import * as signals from './signals.ts';
+
+export interface Violation {
+  readonly rule: string;
+  readonly message: string;
+}
+
+export const RULES: Record<string, (history: History) => Generator<string>> = {
+  ...effects,
+  ...outcomes,
+  ...flowControl,
+  ...signals,
+  ...schedules,
+  ...liveness,
+};
+
+/** Returns the first violation of each rule. */
+export const violationsIn = (history: History): Violation[] =>
+  Object.entries(RULES).flatMap(([rule, check]) =>
+    [...check(history).take(1)].map((message) => ({ rule, message })),
+  );

@@ -1,0 +1,34 @@
+/** A signal's value is its idempotency key, and the code reports each one that it consumes. */
+import { type History, isOpen } from '../history.ts';
+import { rootOf } from '../scenario.ts';
+
+const consumedBy = ({ calls }: History, job: string, signal: string): Set<string> =>
+  new Set(
+    calls
+      .filter((call) => call.signal === signal && rootOf(call.path) === job)
+      .map(({ path }) => path),
+  );
+
+export function* noSignalRepeats(history: History) {
+  for (const { job, signal } of history.requests.filter(({ kind }) => kind === 'signal')) {
+    const paths = consumedBy(history, job, signal);
+    if (paths.size > 1) yield `signal ${signal} was consumed at ${[...paths].join(' and ')}`;
+  }
+}
+
+/** A finished run lists no signals, so there a loss shows as a later signal that was consumed instead. */
+export function* noSignalIsLost(history: History) {
+  const acknowledged = history.requests.filter(({ kind, error }) => kind === 'signal' && !error);
+  for (const [job, requests] of Map.groupBy(acknowledged, (request) => request.job)) {
+    const sent = [...new Set(requests.map(({ signal }) => signal))];
+    const isConsumed = sent.map((signal) => consumedBy(history, job, signal).size > 0);
+    const at = isConsumed.indexOf(false);
+    const latest = history.latest(job);
+    if (at < 0 || !latest) continue;
+    const isAwaited = latest.waits.some(({ name }) => name === 'go');
+    if (isOpen(latest) && (isAwaited || !latest.signals.includes('go')))
+      yield `signal ${sent[at]} of ${job} is neither consumed nor unread`;
+    if (latest.run.state === 'succeeded' && isConsumed.includes(true, at))
+      yield `signal ${sent[at]} of ${job} was passed over`;
+  }
+}

@@ -1,0 +1,65 @@
+/** A scenario is plain data, so that it can be printed, shrunk and replayed. */
+import type { WorkflowName } from './releases.ts';
+
+/** `charge` must not be repeated, `invoice` comes and goes, and `chrage` never exists. */
+export type ToolName = 'charge' | 'ship' | 'invoice' | 'chrage';
+
+export type Step =
+  | { kind: 'call'; tool: ToolName; ms: number; retries?: boolean }
+  | { kind: 'sleep'; ms: number }
+  | { kind: 'signal' }
+  | { kind: 'child'; workflow: WorkflowName; rounds: Step[][] }
+  | { kind: 'parallel'; branches: Step[][] };
+
+/** The input of a workflow. It continues as new after each round but the last. */
+export interface Job {
+  /** The ID of a child is the path of the step that starts it, such as `j1/0.2`. */
+  id: string;
+  /** The key for flow control. */
+  key: string;
+  rounds: Step[][];
+  round?: number;
+  priority?: number;
+  isScheduled?: boolean;
+}
+
+/** The version of the program that starts a node. */
+export interface Deployment {
+  release: number;
+  hasInvoice: boolean;
+}
+
+/** An entry of `OPERATIONS`, with its arguments. */
+export interface Operation {
+  kind: string;
+  [argument: string]: unknown;
+}
+
+export interface Scenario {
+  /** Determines all latencies, and the node that receives each request. */
+  seed: number;
+  /** The size of the cluster, or 0 for a node that is in none. */
+  members: number;
+  /** Whether the first deployment has the tool `invoice`. */
+  hasInvoice: boolean;
+  keep: { succeededMs: number; failedMs: number };
+  /** If set, a schedule starts runs that take this long. */
+  scheduledRunMs?: number;
+  operations: Operation[];
+}
+
+export const SCHEDULE_PERIOD_MS = 120_000;
+
+/** Returns the ID of the job that a client started, given the path of a step or the ID of a child. */
+export const rootOf = (path: string): string => path.split('/')[0];
+
+/** Returns the steps of one run with their paths, including those in parallel branches. */
+export function stepsOf({ id, round = 0, rounds }: Job): [string, Step][] {
+  const walk = (steps: Step[], path: string): [string, Step][] =>
+    steps.flatMap((step, at) =>
+      step.kind === 'parallel'
+        ? step.branches.flatMap((branch, index) => walk(branch, `${path}.${at}.${index}`))
+        : [[`${path}.${at}`, step]],
+    );
+  return walk(rounds[round] ?? [], `${id}/${round}`);
+}

@@ -1,0 +1,59 @@
+/** The external services behind the tools. They record every attempt, and can have an outage. */
+import type { SimulatedLife, SimulatedTime } from '../../../chaos/environment/index.ts';
+import { sleep } from '../../../contracts/index.ts';
+import type { ToolContext, Tools } from '../../../workflow.ts';
+import type { Call } from './history.ts';
+import type { Deployment } from './scenario.ts';
+
+type Input = Pick<Call, 'path' | 'signal' | 'startedAtMs'> & { readonly ms?: number };
+
+/** Returns when the call that threw this error was made, if an outage caused it. */
+export function outageTimeIn(message: string | null): number | undefined {
+  const found = /outage at (\d+)/.exec(message ?? '');
+  return found ? Number(found[1]) : undefined;
+}
+
+export class Services {
+  isDown = false;
+  readonly #time: SimulatedTime;
+  readonly #onCall: (call: Call) => void;
+
+  constructor(time: SimulatedTime, onCall: (call: Call) => void) {
+    this.#time = time;
+    this.#onCall = onCall;
+  }
+
+  toolsOf({ hasInvoice }: Deployment, life: SimulatedLife): Tools {
+    const run = (tool: string) => (input: Input, ctx: ToolContext) =>
+      new Promise((resolve, reject) => {
+        life.act(() => {
+          this.#serve(tool, input, ctx, life).then(
+            () => life.act(() => resolve(null)),
+            (error) => life.act(() => reject(error)),
+          );
+        });
+      });
+    return {
+      record: { effects: 'idempotent', run: run('record') },
+      ship: { effects: 'idempotent', run: run('ship') },
+      charge: run('charge'),
+      ...(hasInvoice && { invoice: run('invoice') }),
+    };
+  }
+
+  async #serve(tool: string, { ms = 0, ...input }: Input, ctx: ToolContext, life: SimulatedLife) {
+    const { clock, timers } = this.#time;
+    const { runId, idempotencyKey } = ctx;
+    const fromMs = clock.wallMs();
+    const hasEffect = tool === 'record' || !this.isDown;
+    const call = { tool, ...input, runId, idempotencyKey, hasEffect, fromMs, untilMs: fromMs + ms };
+    const cutOff = (): void => {
+      call.untilMs = Math.min(call.untilMs, clock.wallMs());
+    };
+    life.onDeath(cutOff);
+    ctx.signal.addEventListener('abort', cutOff);
+    this.#onCall(call);
+    await sleep(timers, ms);
+    if (!hasEffect) throw new Error(`outage at ${Math.ceil(fromMs)}`);
+  }
+}
