@@ -418,7 +418,7 @@ export class NodeParts {
   }
 
   #openControl(): RunController {
-    const { options, main } = this.base;
+    const { main } = this.base;
     return new RunController({
       ...this.#prepare,
       system: main.system,
@@ -438,7 +438,6 @@ export class NodeParts {
       },
       findOnNode: this.partitioned?.findOnNode,
       durability: this.partitioned ? 'replicated' : this.durability,
-      resumesRuns: options.resumesRuns,
     });
   }
 

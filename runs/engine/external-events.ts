@@ -45,25 +45,33 @@ const WHILE_RUNNING: ReadonlySet<string> = new Set([
   'run.signalled',
   'run.approval',
   'run.paused',
+  'run.resumed',
   'run.cancelling',
 ]);
 
-/** The events that workflow code must still be there to receive. */
-const FOR_CODE: ReadonlySet<string> = new Set(['run.signalled', 'run.cancelling', 'run.upgraded']);
+/** The requests that a run refuses if it has finished since their sender looked, by their events. */
+const REQUESTS: Partial<Record<RunEvent['type'], string>> = {
+  'run.signalled': 'signal',
+  'run.cancelling': 'cancel',
+  'run.upgraded': 'upgrade',
+  'run.paused': 'pause',
+  'run.resumed': 'resume',
+};
 
 function refusalBy(
   record: RunRecord | undefined,
   event: RunEvent,
   nowMs: number,
 ): SkeinError | undefined {
-  if (!record?.workflow) return undefined;
   const { type } = event;
+  const wish = REQUESTS[type];
+  if (!record || !wish || (type === 'run.signalled' && !record.workflow)) return undefined;
   const closed = type === 'run.signalled' && refusalOfAnswer(event.name, record, nowMs);
   if (closed) return closed.error;
   const { started, outcome, workflow } = record;
-  if (workflow.continued) return continuingError(started.runId);
-  const wish =
-    { 'run.signalled': 'signal', 'run.cancelling': 'cancel' }[type as string] ?? 'upgrade';
+  // A run can be paused before it has handed over to its continuation.
+  const isHandoverPause = !outcome && (type === 'run.resumed' || 'spent' in event);
+  if (workflow?.continued && !isHandoverPause) return continuingError(started.runId);
   const state = outcome?.ok ? 'succeeded' : 'failed';
   return outcome && skeinError('RUN_CONFLICT', { runId: started.runId, state, wish });
 }
@@ -129,7 +137,7 @@ export class ExternalEvents {
     const events = await readRun(journal, runId);
     if (!events.ok) return events;
     if (events.value.length === 0) return failure('RUN_NOT_FOUND', { runId });
-    const record = FOR_CODE.has(type) ? recordOf(events.value) : undefined;
+    const record = type in REQUESTS ? recordOf(events.value) : undefined;
     const refused = refusalBy(record, event, system.clock.wallMs());
     if (refused) return resultOf(refused);
     if (event.type === 'run.cancelling' && this.#parts.isQueued(runId) && isUnstarted(record))

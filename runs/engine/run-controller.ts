@@ -61,8 +61,6 @@ export interface RunControlParts extends DeployedCodeParts {
   readonly journal: Journal;
   readonly contents: Contents;
   readonly index: Pick<RunTable, 'find'>;
-  /** False for a node that was started for a single command. */
-  readonly resumesRuns?: boolean | undefined;
   /** The durability of `journal`. */
   readonly durability: Durability;
 }
@@ -250,22 +248,16 @@ export class RunController implements RunControl {
       return found.ok ? this.#parts.runs.events.append(runId, { type: 'run.paused', by }) : found;
     });
 
-  readonly resume: RunControl['resume'] = async (id) => {
-    const latest = await this.#parts.runs.related.latest(id);
-    const found = latest.ok ? await this.#find(latest.value.runId, ['paused'], 'resume') : latest;
-    if (!found.ok) return found;
-    const { runs, system, resumesRuns, durability } = this.#parts;
-    const { runId } = found.value;
-    // The next node to start learns of the resume from the event history.
-    const resumed = { type: 'run.resumed', node: system.node } as const;
-    if (resumesRuns === false && !runs.handles.get(runId))
-      return runs.events.append(runId, resumed);
-    // In a cluster the run may move before it resumes, so the decision is recorded first.
-    const isRecorded = durability === 'replicated' && !runs.handles.get(runId)?.ref;
-    const recorded = isRecorded ? await runs.events.append(runId, resumed) : success(undefined);
-    if (recorded.ok) runs.resume([runId], true);
-    return recorded;
-  };
+  readonly resume: RunControl['resume'] = (id) =>
+    this.#parts.runs.related.atLatest(id, async ({ runId }) => {
+      const found = await this.#find(runId, ['paused'], 'resume');
+      if (!found.ok) return found;
+      const { runs, system } = this.#parts;
+      // The node may stop, or the run may move, before it executes, so the decision is recorded first.
+      const recorded = await runs.events.append(runId, { type: 'run.resumed', node: system.node });
+      if (recorded.ok) runs.resume([runId]);
+      return recorded;
+    });
 
   readonly goOn: RunControl['goOn'] = this.resume;
 

@@ -62,6 +62,8 @@ class RunSpans {
   #node: string;
   /** The run is paused. In-flight calls can still finish and add events. */
   #isPaused = false;
+  /** An operator has resumed the run. Its next incarnation records another `run.resumed`. */
+  #isReleased = false;
   #last: { readonly type: RunEvent['type']; readonly atMs: number };
   #waits = 0;
 
@@ -84,6 +86,7 @@ class RunSpans {
         break;
       }
       case 'attempt.started':
+        this.#isReleased = false;
         this.#endWait(event, atMs);
         this.#attempt(event, event.attempt, atMs);
         this.#atPeer(event, event.peer);
@@ -195,6 +198,7 @@ class RunSpans {
         if (
           !wasOnlyQueued &&
           !this.#isPaused &&
+          !this.#isReleased &&
           !IDLE_AFTER.has(type) &&
           type !== 'run.retried' &&
           type !== 'run.undoing' &&
@@ -204,6 +208,7 @@ class RunSpans {
           this.#wait(undefined, lastMs, `for failover: ${this.#node} was unavailable`);
           this.#endWait(undefined, atMs);
         }
+        this.#isReleased = this.#isPaused;
         this.#isPaused = false;
         this.#node = event.node;
         return;
