@@ -18,6 +18,7 @@ jobs:
             long,
             rounds,
             sweeps,
+            lifecycle-model,
             profiles,
             soak,
             runbooks,

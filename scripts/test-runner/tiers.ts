@@ -87,6 +87,7 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
   const {
     install = [],
     sweeps = [],
+    'lifecycle-model': lifecycle = [],
     profiles = [],
     soak = [],
     runbooks = [],
@@ -94,7 +95,9 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     long = [],
   } = Object.groupBy(
     filesOf('nightly'),
-    (file) => /\/(install|sweeps|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ?? 'long',
+    (file) =>
+      /\/(install|sweeps|lifecycle-model|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ??
+      'long',
   );
   const sandbox = filesOf('gate').filter(
     (file) =>
@@ -119,6 +122,7 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     long: [stage('long tests in shared files', filesTagged('nightly')), stage('long tests', long)],
     rounds: [{ title: 'randomized tests with all rounds', files: randomized, allRounds: true }],
     sweeps: [stage('simulator sweeps', sweeps)],
+    'lifecycle-model': [stage('the lifecycle model', lifecycle)],
     profiles: [stage('fault profiles', profiles)],
     soak: [stage('delegation soak', soak)],
     runbooks: [stage('runbooks', runbooks)],

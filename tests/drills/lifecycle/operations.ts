@@ -23,6 +23,17 @@ const aDowntime = (draws: Draws) => ({
   ms: draws.pick([100, 2_000, 15_000]),
 });
 
+/**
+ * Waits for the end of the latest call, and returns its job. In the milliseconds around it, a run
+ * records a result, ends or continues as new.
+ */
+async function endOfCall({ history, time, sleep }: World, afterMs: number): Promise<string> {
+  await sleep(200);
+  const { untilMs = 0, path = '' } = history.calls.at(-1) ?? {};
+  await sleep(Math.max(0, untilMs + afterMs - time.clock.wallMs()));
+  return rootOf(path);
+}
+
 export const OPERATIONS = {
   start: define({
     weight: 4,
@@ -136,17 +147,25 @@ export const OPERATIONS = {
     draw: aDowntime,
     apply: ({ fleet }, { node, ms }) => fleet.takeDown(node, 'crash', ms),
   }),
-  // A run records a result, ends or continues as new in the milliseconds after a call.
   'crash after call': define({
     weight: 1,
     restartsNode: true,
     draw: (draws) => ({ ...aDowntime(draws), afterMs: draws.between(0, 12) }),
-    apply: async ({ fleet, history, time, sleep }, { node, ms, afterMs }) => {
-      await fleet.recovered;
-      await sleep(100);
-      const leftMs = (history.calls.at(-1)?.untilMs ?? 0) - time.clock.wallMs();
-      await sleep(Math.max(0, leftMs) + afterMs);
-      await fleet.takeDown(node, 'crash', ms);
+    apply: async (world, { node, ms, afterMs }) => {
+      await world.fleet.recovered;
+      await endOfCall(world, afterMs);
+      await world.fleet.takeDown(node, 'crash', ms);
+    },
+  }),
+  'request after call': define({
+    weight: 3,
+    draw: (draws) => ({
+      request: draws.pick(['pause', 'cancel', 'upgrade', 'signal']),
+      afterMs: draws.between(-6, 10),
+    }),
+    apply: async (world, { request, afterMs }) => {
+      const job = await endOfCall(world, afterMs);
+      await OPERATIONS[request].apply(world, { job, jobs: [job], signal: 's4' });
     },
   }),
   deploy: define({

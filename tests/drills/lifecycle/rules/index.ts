@@ -3,6 +3,7 @@ import type { History } from '../history.ts';
 import * as effects from './effects.ts';
 import * as flowControl from './flow-control.ts';
 import * as liveness from './liveness.ts';
+import * as operators from './operators.ts';
 import * as outcomes from './outcomes.ts';
 import * as schedules from './schedules.ts';
 import * as signals from './signals.ts';
@@ -15,6 +16,7 @@ export interface Violation {
 export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...effects,
   ...outcomes,
+  ...operators,
   ...flowControl,
   ...signals,
   ...schedules,

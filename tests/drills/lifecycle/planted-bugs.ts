@@ -1,0 +1,145 @@
+/** For each rule, a node with a bug that violates it, and a small scenario that shows the bug. */
+import { failure, success } from '../../../contracts/index.ts';
+import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
+import { type StartNode, startNode } from './fleet.ts';
+import type { Report } from './history.ts';
+import type { Job, Operation, Scenario, Step } from './scenario.ts';
+
+export interface PlantedBug {
+  readonly start: StartNode;
+  readonly scenario: Scenario;
+}
+
+const overriding = <T extends object>(real: T, changes: Partial<T>): T =>
+  new Proxy(real, { get: (_, name) => changes[name] ?? real[name] });
+
+const withNode =
+  (change: (node: SkeinNode) => Partial<SkeinNode>): StartNode =>
+  async (options, ports) => {
+    const node = await startNode(options, ports);
+    return overriding(node, change(node));
+  };
+const withRuns = (change: (runs: SkeinNode['runs']) => Partial<SkeinNode['runs']>): StartNode =>
+  withNode(({ runs }) => ({ runs: overriding(runs, change(runs)) }));
+const withOptions =
+  (change: (options: NodeOptions) => Partial<NodeOptions>): StartNode =>
+  (options, ports) =>
+    startNode({ ...options, ...change(options) }, ports);
+const withRequests = (changes: object): StartNode =>
+  withNode((node) => ({
+    execute: (request, ...rest) => node.execute({ ...request, ...changes }, ...rest),
+  }));
+
+const reporting =
+  (node: SkeinNode, change: (report: Report) => Partial<Report>): SkeinNode['query'] =>
+  async (query) => {
+    const answer = await node.query(query);
+    return answer.ok && query.kind === 'run'
+      ? success({ ...answer.value, ...change(answer.value) })
+      : answer;
+  };
+
+/** Flow control sees another job than the one that the reports show. */
+const misreading = (change: (job: Job) => Partial<Job>): StartNode =>
+  withNode((node) => ({
+    execute: ({ input, ...request }, ...rest) =>
+      node.execute({ ...request, input: { ...input, ...change(input), original: input } }, ...rest),
+    query: reporting(node, ({ input }) => ({ input: input.original })),
+  }));
+
+const ignoresKeys = misreading(({ id }) => ({ key: id }));
+const servesNewestFirst = misreading(({ id }) => ({ priority: Number(id.slice(1)) }));
+const reversesAcceptance = withNode((node) => ({
+  query: reporting(node, ({ run }) => ({ run: { ...run, startedAtMs: -run.startedAtMs } })),
+}));
+const keepsFirstResult = withOptions(({ tools }) => {
+  let first: unknown;
+  return { tools: { ...tools, charge: (input, ctx) => (first ??= tools.charge(input, ctx)) } };
+});
+const skipsOverlaps = withOptions(({ schedules }) => ({
+  schedules: new Map([...schedules].map(([name, each]) => [name, { ...each, overlap: 'skip' }])),
+}));
+const wakesLate: StartNode = (options, ports) => {
+  const after = (ms: number, fire: () => void) => ports.timers.after(ms * 2, fire);
+  return startNode(options, { ...ports, timers: { ...ports.timers, after } });
+};
+const acknowledge = async () => success(undefined);
+
+const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
+const AWAIT: Step = { kind: 'signal' };
+const WAIT = { kind: 'wait', ms: 1_000 };
+const SIGNAL = { kind: 'signal', jobs: ['j1'], signal: 's1' };
+const DEPLOY = { kind: 'deploy', node: 0, ms: 100, release: 2, hasInvoice: true };
+
+function starting(workflow: string, count: number, ...steps: Step[]): Operation {
+  const jobs = Array.from({ length: count }, (_, at) => ({
+    id: `j${at + 1}`,
+    key: 'a',
+    rounds: [steps],
+  }));
+  return { kind: 'start', workflow, tenant: 'acme', jobs };
+}
+
+function bug(start: StartNode, operations: Operation[], more?: Partial<Scenario>): PlantedBug {
+  const keep = { succeededMs: 86_400_000, failedMs: 86_400_000 };
+  return { start, scenario: { seed: 1, members: 0, hasInvoice: true, keep, operations, ...more } };
+}
+
+export const PLANTED_BUGS: Record<string, PlantedBug> = {
+  noEffectRepeats: bug(withRequests({ idempotencyKey: undefined }), [
+    starting('plain', 1, CHARGE),
+    { kind: 'repeat starts' },
+  ]),
+  noStepIsSkipped: bug(keepsFirstResult, [starting('plain', 2, CHARGE)]),
+  failuresHaveCauses: bug(
+    withNode((node) => ({ close: () => node.close({ graceMs: 0 }) })),
+    [starting('plain', 1, { ...CHARGE, ms: 12_000 }), WAIT, DEPLOY],
+  ),
+  oneRetryIsEnough: bug(keepsFirstResult, [
+    { kind: 'outage' },
+    starting('plain', 1, CHARGE),
+    { kind: 'recover and retry', afterMs: 3_000 },
+  ]),
+  upgradesUseDeployedCode: bug(
+    withRuns(() => ({ upgrade: acknowledge })),
+    [starting('plain', 1, AWAIT), DEPLOY, WAIT, { kind: 'upgrade', jobs: ['j1'] }, SIGNAL],
+  ),
+  unfinishedWorkflowsAreFound: bug(
+    withRuns(() => ({ signal: async (runId) => failure('RUN_NOT_FOUND', { runId }) })),
+    [starting('plain', 1, AWAIT), SIGNAL],
+  ),
+  requestsAreServed: bug(withRequests({ tenant: '' }), [starting('plain', 1)]),
+  pausesHold: bug(
+    withRuns(() => ({ pause: acknowledge })),
+    [starting('plain', 1, AWAIT), { kind: 'pause', job: 'j1' }, WAIT, SIGNAL, WAIT],
+  ),
+  cancellationsHold: bug(
+    withRuns(() => ({ cancel: acknowledge })),
+    [starting('plain', 1, AWAIT), { kind: 'cancel', job: 'j1' }],
+  ),
+  concurrencyHolds: bug(ignoresKeys, [starting('limited', 2, CHARGE)]),
+  rateLimitHolds: bug(ignoresKeys, [starting('rated', 2)]),
+  queuesKeepOrder: bug(servesNewestFirst, [starting('limited', 3, CHARGE)]),
+  debounceKeepsLatest: bug(reversesAcceptance, [starting('debounced', 2)]),
+  debounceWaitsForQuiet: bug(ignoresKeys, [
+    starting('debounced', 1),
+    WAIT,
+    starting('debounced', 2),
+  ]),
+  debounceWaitIsBounded: bug(wakesLate, [starting('debounced', 1)]),
+  noSignalRepeats: bug(
+    withRuns((runs) => ({
+      signal: (id, name, { by, value }) => runs.signal(id, name, { by, value }),
+    })),
+    [starting('plain', 1, AWAIT, AWAIT), SIGNAL, SIGNAL],
+  ),
+  noSignalIsLost: bug(
+    withRuns(() => ({ signal: acknowledge })),
+    [starting('plain', 1, AWAIT), SIGNAL],
+  ),
+  schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
+  runsSettle: bug(
+    withRuns(() => ({ resume: acknowledge })),
+    [starting('plain', 1, AWAIT), { kind: 'pause', job: 'j1' }],
+  ),
+};

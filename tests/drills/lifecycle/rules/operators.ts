@@ -1,0 +1,35 @@
+/** An acknowledged pause or cancellation holds for the whole chain of continuations. */
+import { type History, isOpen, type Request } from '../history.ts';
+
+/** A call that was recorded before the request may still be on its way to its tool. */
+const LATENCY_MS = 500;
+
+/** Returns a call that the job made after a request, and before any request that lifts it. */
+function callAfter(history: History, { job, untilMs }: Request, liftedBy: string[]) {
+  const lifted = history.requests.find(
+    (each) => each.job === job && each.fromMs >= untilMs && liftedBy.includes(each.kind),
+  );
+  const call = history.calls.find(
+    ({ runId, fromMs }) =>
+      history.reports.get(runId)?.input.id === job && fromMs > untilMs + LATENCY_MS,
+  );
+  return lifted && call && lifted.fromMs <= call.fromMs ? undefined : call;
+}
+
+export function* pausesHold(history: History) {
+  for (const request of history.requests.filter(({ kind, error }) => kind === 'pause' && !error)) {
+    const call = callAfter(history, request, ['resume', 'cancel', 'retry']);
+    if (call) yield `${request.job} called ${call.tool} at ${call.path} while it was paused`;
+  }
+}
+
+export function* cancellationsHold(history: History) {
+  for (const request of history.requests.filter(({ kind, error }) => kind === 'cancel' && !error)) {
+    const { job } = request;
+    const call = callAfter(history, request, ['retry']);
+    if (call) yield `${job} called ${call.tool} at ${call.path} after its cancellation`;
+    const latest = history.latest(job);
+    if (latest && isOpen(latest) && history.requestsFor(latest, 'retry').length === 0)
+      yield `${job} has survived its cancellation`;
+  }
+}

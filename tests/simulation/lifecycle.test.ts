@@ -1,0 +1,51 @@
+/** A few seeds of the lifecycle model, and the tests of its rules. The nightly tier runs 2,000 seeds. */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { type ExecutionOptions, execute } from '../drills/lifecycle/execution.ts';
+import { explain } from '../drills/lifecycle/explain.ts';
+import { generateScenario } from '../drills/lifecycle/generate.ts';
+import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
+import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
+import { RULES } from '../drills/lifecycle/rules/index.ts';
+import type { Scenario } from '../drills/lifecycle/scenario.ts';
+
+let releases: Releases;
+beforeAll(async () => {
+  releases = await buildReleases();
+});
+
+const violatedBy = async (scenario: Scenario, options?: ExecutionOptions) =>
+  (await execute(releases, scenario, options)).violations.map(({ rule }) => rule);
+
+describe('the run lifecycle', () => {
+  it.for([1, 2, 3, 4, 5])('violates no rule in seed %i', async (seed) => {
+    const scenario = generateScenario(seed);
+    const { history, violations } = await execute(releases, scenario);
+    if (violations[0]) expect.fail(await explain(releases, scenario, violations[0]));
+    expect(history.calls.length).toBeGreaterThan(0);
+  });
+});
+
+describe('the lifecycle model', () => {
+  it('repeats a scenario exactly', async () => {
+    const scenario = { ...PLANTED_BUGS.upgradesUseDeployedCode.scenario, members: 3 };
+    const traces: string[][] = [[], []];
+    for (const lines of traces)
+      await execute(releases, scenario, { print: (line) => lines.push(line) });
+    expect(traces[1]).toEqual(traces[0]);
+  });
+
+  it.for(Object.keys(RULES))('finds a planted bug with the rule %s', async (rule) => {
+    const { scenario, start } = PLANTED_BUGS[rule];
+    expect(await violatedBy(scenario)).toEqual([]);
+    expect(await violatedBy(scenario, { start })).toContain(rule);
+  });
+
+  it('shrinks a failure, and prints a scenario that replays it', async () => {
+    const { scenario, start } = PLANTED_BUGS.noSignalIsLost;
+    const operations = scenario.operations.flatMap((each) => [{ kind: 'wait', ms: 10 }, each]);
+    const violation = { rule: 'noSignalIsLost', message: '' };
+    const text = await explain(releases, { ...scenario, operations }, violation, { start });
+    const smallest = JSON.parse(/--scenario '(.*)'/.exec(text)[1]);
+    expect(smallest).toEqual(scenario);
+  });
+});
