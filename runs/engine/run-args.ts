@@ -90,6 +90,7 @@ export interface RunRelations {
 /** How a run passes its flow control gates. `FlowControl` implements it. */
 export interface FlowGates {
   claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>>;
+  confirmStart(scope: FlowScope, gate: FlowGate, start: number): Promise<void>;
   haveArrived(scope: FlowScope, beforeMs: number): Promise<boolean>;
   leave(record: RunRecord, kept?: readonly FlowGate[]): Promise<void>;
   leaveGate(record: RunRecord, gate: FlowGate): Promise<void>;

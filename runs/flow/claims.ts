@@ -20,8 +20,10 @@ export interface Claim {
 }
 
 export type ClaimAnswer =
+  /** Under a rate limit, the run confirms the start with this number once its code has begun. */
+  | { readonly kind: 'admitted'; readonly start?: number }
   /** `early`: the run is queued only because its claim was not in order. */
-  | { readonly kind: 'admitted' | 'queued' | 'early' }
+  | { readonly kind: 'queued' | 'early' }
   | { readonly kind: 'superseded'; readonly by: RunId }
   | { readonly kind: 'deadlocked'; readonly holder: RunId; readonly limit: number };
 

@@ -55,11 +55,9 @@ export class FlowControl implements FlowGates {
 
   /** Fails if the gate cannot be reached. */
   async claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>> {
-    const virtual = await this.#register();
-    if (!virtual.ok) return virtual;
-    const answer = await virtual.value
-      .get(this.#actor, gateKeyOf(scope, claim.gate))
-      .ask('claim', claim, { timeoutMs: ASK_MS });
+    const actor = await this.#actorOf(scope, claim.gate);
+    if (!actor.ok) return actor;
+    const answer = await actor.value.ask('claim', claim, { timeoutMs: ASK_MS });
     return answer.kind === 'answered' ? success(answer.value) : { ok: false, error: answer.error };
   }
 
@@ -83,10 +81,13 @@ export class FlowControl implements FlowGates {
 
   /** A gate that is not reached finds out by itself. */
   async leaveGate({ started, admission: { retries } }: RunRecord, gate: FlowGate): Promise<void> {
-    const virtual = await this.#register();
-    if (!virtual.ok) return;
-    const actor = virtual.value.get(this.#actor, gateKeyOf(started, gate));
-    void actor.ask('leave', { run: started.runId, retries });
+    const actor = await this.#actorOf(started, gate);
+    if (actor.ok) void actor.value.ask('leave', { run: started.runId, retries });
+  }
+
+  async confirmStart(scope: FlowScope, gate: FlowGate, start: number): Promise<void> {
+    const actor = await this.#actorOf(scope, gate);
+    if (actor.ok) void actor.value.ask('confirm', start);
   }
 
   /** Hosts the gates if this node has unfinished runs that use them, whose reminders must fire. */
@@ -101,6 +102,11 @@ export class FlowControl implements FlowGates {
       if (found.ok && found.value.length > 0) await this.#register();
     }
     this.#isSearching = false;
+  }
+
+  async #actorOf(scope: FlowScope, gate: FlowGate) {
+    const virtual = await this.#register();
+    return virtual.ok ? success(virtual.value.get(this.#actor, gateKeyOf(scope, gate))) : virtual;
   }
 
   /** Most nodes never use flow control, so the actor type is registered on first use. */

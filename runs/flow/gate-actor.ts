@@ -21,6 +21,7 @@ export const gateActor = (runs: GateRuns) =>
     }),
     receive: {
       claim: (state, claim: Claim, ctx) => new Gate(state, ctx).claim(claim),
+      confirm: (state, start: number, ctx) => new Gate(state, ctx).confirm(start),
       leave: (state, { run, retries }: Pick<Claim, 'run' | 'retries'>, ctx) =>
         new Gate(state, ctx).leave(run, retries),
     },

@@ -41,6 +41,8 @@ const NEXT_PAGE_MS = 1_000;
 /** A run's notice that it has ended is not durable, so the gate also checks: often while others wait. */
 const CHECK_MS = 15_000;
 const IDLE_CHECK_MS = 3_600_000;
+/** A run that has not confirmed its start is taken to start this long after its admission. */
+const UNCONFIRMED_MS = 10_000;
 /** For this long after a debounced run has started, it still supersedes an earlier one that arrives late. */
 const SUPERSEDES_MS = 86_400_000;
 
@@ -68,7 +70,14 @@ export class Gate {
     else if (answer.kind === 'early') this.#notices.postpone(run);
     else if (answer.kind !== 'queued') this.#queue.remove(run);
     this.settle();
-    return answer;
+    const isCounted = answer.kind === 'admitted' && gate.kind === 'rateLimit';
+    return isCounted ? { ...answer, start: this.#state.admissions - 1 } : answer;
+  }
+
+  /** Counts a start from now. Code that began late would otherwise crowd the next period. */
+  confirm(start: number): void {
+    if (this.#rows.get(`time/${padded(start)}`) !== undefined) this.#setStart(start, this.#nowMs);
+    this.settle();
   }
 
   /** Removes a run, unless it has been retried and has claimed since. */
@@ -136,7 +145,8 @@ export class Gate {
     if (positionOf(claim) < latest) return { kind: 'superseded', by: runIn(latest) };
     const isOverdue = gate.kind === 'debounce' && this.#debounce(claim);
     this.#queue.add(claim);
-    if (this.#waitMs(this.#state.waiting - 1) <= 0 || this.#fitting().includes(run))
+    const allFit = this.#waitMs(0) <= 0 && this.#waitMs(this.#state.waiting - 1) <= 0;
+    if (allFit || this.#fitting().includes(run))
       return { kind: claim.isInOrder || isOverdue ? 'admitted' : 'early' };
     const holder = ancestors.find((each) => this.#queue.holdsPlace(each));
     const { limit } = this.#state.gate ?? gate;
@@ -166,9 +176,9 @@ export class Gate {
     const { kind, periodMs } = state.gate ?? claim.gate;
     if (kind === 'concurrency') return this.#queue.hold(claim);
     this.#queue.remove(claim.run);
-    state.expiresAtMs = this.#nowMs + (kind === 'debounce' ? SUPERSEDES_MS : periodMs);
-    if (kind === 'rateLimit') this.#recordStart(periodMs);
-    else if (state.latest === positionOf(claim)) state.latestAdmitted = state.latest;
+    if (kind === 'rateLimit') return this.#recordStart(periodMs);
+    state.expiresAtMs = this.#nowMs + SUPERSEDES_MS;
+    if (state.latest === positionOf(claim)) state.latestAdmitted = state.latest;
   }
 
   #remove(run: RunId): void {
@@ -203,7 +213,13 @@ export class Gate {
     // Deleting up to two rows for each new one clears those of an earlier burst too.
     for (const [row, atMs] of this.#rows.range({ prefix: 'time/', limit: 2 }))
       if ((atMs as number) + periodMs <= this.#nowMs) this.#rows.delete(row);
-    this.#rows.put(`time/${padded(this.#state.admissions++)}`, this.#nowMs);
+    this.#setStart(this.#state.admissions++, this.#nowMs + UNCONFIRMED_MS);
+  }
+
+  #setStart(start: number, atMs: number): void {
+    const state = this.#state;
+    this.#rows.put(`time/${padded(start)}`, atMs);
+    state.expiresAtMs = Math.max(state.expiresAtMs, atMs + (state.gate?.periodMs ?? 0));
   }
 
   #deadlockedRun(): RunId | undefined {

@@ -25,6 +25,9 @@ export class RunAdmission {
   /** The gates that the run has yet to pass. */
   #ahead: FlowGate[] = [];
   #isClaiming = false;
+  #isAdmitted = false;
+  /** The start that a rate limit has yet to be told of. */
+  #unconfirmed: { readonly gate: FlowGate; readonly start: number } | undefined;
   #earlyClaims = 0;
   /** The waivers that the latest claim knew of. */
   #waived: readonly string[] = [];
@@ -47,6 +50,10 @@ export class RunAdmission {
     if (gates && !isOutdated) this.setGates(gates);
   }
 
+  get isAdmitted(): boolean {
+    return this.#isAdmitted;
+  }
+
   get needsGates(): boolean {
     return this.#gates === undefined;
   }
@@ -59,11 +66,11 @@ export class RunAdmission {
     void this.#flow.leave(this.#run.record, gates);
   }
 
-  /** Returns true once the run is admitted. */
-  advance(): boolean {
+  /** Claims the next gate, or admits the run. */
+  advance(): void {
     const run = this.#run;
     const gates = this.#gates ?? [];
-    if (this.#isClaiming) return false;
+    if (this.#isClaiming) return;
     const { inputs = [], activated, cancellation } = run.record.workflow ?? {};
     const isCancelled = inputs
       .slice(activated)
@@ -75,7 +82,7 @@ export class RunAdmission {
       run.end({ error: cancellation });
     } else if (!gate) {
       run.emit({ type: 'run.admitted', gates });
-      return true;
+      this.#isAdmitted = true;
     } else if (this.claimsAtMs === undefined || this.#waived !== this.#record.waived) {
       this.claimsAtMs = undefined;
       this.#waived = this.#record.waived;
@@ -83,7 +90,15 @@ export class RunAdmission {
       run.budget.setQueued(true);
       run.after(this.#claim(gate), (answer) => this.#onAnswer(gate, answer));
     }
-    return false;
+  }
+
+  /** Tells the rate limit that the run has started, as soon as the calls of this turn can begin. */
+  async confirmStart(): Promise<void> {
+    if (!this.#unconfirmed) return;
+    const { gate, start } = this.#unconfirmed;
+    this.#unconfirmed = undefined;
+    await this.#run.durable();
+    await this.#flow.confirmStart(this.#run.record.started, gate, start);
   }
 
   async #claim(gate: FlowGate): Promise<Result<ClaimAnswer>> {
@@ -137,6 +152,7 @@ export class RunAdmission {
       return run.end({ error: skeinError('WORKFLOW_DEADLOCKED', details) });
     }
     if (answer.kind === 'admitted') {
+      if (answer.start !== undefined) this.#unconfirmed = { gate, start: answer.start };
       this.#earlyClaims = 0;
       return void this.#ahead.shift();
     }

@@ -53,8 +53,8 @@ export class WorkflowDriver implements RunDriver {
   readonly #targets: CallTargets;
   readonly #steps: CommandSteps;
   readonly #instance: WorkflowInstance;
-  /** Set until the run has passed flow control. */
-  #admission: RunAdmission | undefined;
+  /** Set if the run must pass flow control in this incarnation. */
+  readonly #admission: RunAdmission | undefined;
   /** The steps that earlier incarnations left open. */
   #inherited: readonly (readonly [id: string, command: Command])[] = [];
   /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
@@ -130,6 +130,8 @@ export class WorkflowDriver implements RunDriver {
     // A call that has just failed may stop the run too.
     this.#sealed?.cancelIfStopped();
     if (run.isResting) return;
+    if (!this.#isBusy) this.#signalAdmission();
+    if (run.record.admission.stage === 'started') void this.#admission?.confirmStart();
     if (!this.#isBusy && this.#hasWork) this.#activate();
     // A cancellation does not wait for code that is computing.
     const failed = (!this.#isBusy || this.#history.cancellation) && this.#sealed?.failure();
@@ -154,6 +156,7 @@ export class WorkflowDriver implements RunDriver {
   }
 
   release(): void {
+    void this.#admission?.confirmStart();
     this.#instance.close();
     this.#targets.abort();
   }
@@ -162,23 +165,25 @@ export class WorkflowDriver implements RunDriver {
   #passFlowControl(): boolean {
     const run = this.#run;
     const admission = this.#admission;
-    if (this.#isBusy) return !admission;
-    if (admission?.needsGates) {
+    if (!admission || admission.isAdmitted) return true;
+    if (this.#isBusy) return false;
+    if (admission.needsGates) {
       this.#work(
         this.#withRetries(() => readGates(run)),
         (gates) => (gates.ok ? admission.setGates(gates.value) : this.#fail(gates.error)),
       );
       return false;
     }
-    if (admission && !admission.advance()) return false;
-    this.#admission = undefined;
-    // A run that was queued in data format 4 awaits its admission as a signal.
-    const name = !this.#hasWork && this.#awaited?.find(isGateSignal);
-    if (name && run.record.admission.stage === 'admitted' && !this.#hasSentAdmission) {
-      this.#hasSentAdmission = true;
-      run.emit({ type: 'run.signalled', name, by: FLOW_SENDER, value: { value: null } });
-    }
-    return true;
+    admission.advance();
+    return admission.isAdmitted;
+  }
+
+  /** A run that was queued in data format 4 awaits its admission as a signal. */
+  #signalAdmission(): void {
+    const name = this.#admission && !this.#hasWork && this.#awaited?.find(isGateSignal);
+    if (!name || this.#hasSentAdmission) return;
+    this.#hasSentAdmission = true;
+    this.#run.emit({ type: 'run.signalled', name, by: FLOW_SENDER, value: { value: null } });
   }
 
   #watchNextTimer(): void {

@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(files.remove);
 
-/** The code of a run whose ID starts with `slow` gets its first sandbox 8 s late. */
+/** The code of a run whose ID starts with `slow` reaches its gates 8 s late, and that of `late` starts that late. */
 function setUp(version: keyof typeof OPTIONS) {
   const packages = { job: built[version] };
   const service = { isDown: false, ids: [] as string[], times: [] as number[] };
@@ -39,7 +39,7 @@ function setUp(version: keyof typeof OPTIONS) {
     service.times.push(engine.time.clock.monotonicMs());
   };
   const beforeActivation = ({ inputs }) =>
-    /"slow.*isProbe/.test(inputs[0]?.[1]) && sleep(engine.time.timers, 8_000);
+    /"slow.*isProbe|"late","kind/.test(inputs[0]?.[1]) && sleep(engine.time.timers, 8_000);
   const engine = simulatedEngine({ packages, tools: { note }, beforeActivation });
   return {
     engine,
@@ -64,6 +64,13 @@ describe('a queue', () => {
       expect(service.ids).toEqual(['slow', 'b', 'c']);
     },
   );
+
+  it('counts a rate from the time at which the code starts', async () => {
+    const { start, pass, gaps } = setUp('rate');
+    start('late', 'b');
+    await pass(30);
+    expect(gaps()).toEqual([10]);
+  });
 
   it('passes over a paused run, which gets its position back', async () => {
     const { start, pass, steer, service } = setUp('rate');
