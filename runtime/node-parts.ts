@@ -173,6 +173,7 @@ export class NodeParts {
       peers: () => this.features.configured('remoteSteps'),
     };
     this.flow = new FlowControl({
+      ports,
       virtual: () => this.virtual?.actors,
       control: () => this.control,
       search: (filter) => node.query({ kind: 'runs', ...filter }),

@@ -45,7 +45,7 @@ const selection = {
   longer: Type.Optional(Type.Object({ thanMs: Type.Number(), atMs: Type.Number() })),
   of: Type.Optional(Type.Array(text)),
   prefix: some,
-  arrivingBeforeMs: Type.Optional(Type.Number()),
+  isArriving: flag,
 };
 
 const QuerySchema = Type.Union([

@@ -91,7 +91,7 @@ export interface RunRelations {
 export interface FlowGates {
   claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>>;
   confirmStart(scope: FlowScope, gate: FlowGate, start: number): Promise<void>;
-  haveArrived(scope: FlowScope, beforeMs: number): Promise<boolean>;
+  haveArrived(record: RunRecord, beforeMs: number): Promise<boolean>;
   leave(record: RunRecord, kept?: readonly FlowGate[]): Promise<void>;
   leaveGate(record: RunRecord, gate: FlowGate): Promise<void>;
 }

@@ -4,19 +4,18 @@ import { type FlowGate, failure, type Result, success } from '../../contracts/in
 import type { FlowGates } from '../engine/run-args.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RunRecord } from '../history/run-record.ts';
-import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
+import { Arrivals, type ArrivalsParts } from './arrivals.ts';
 import { type Claim, type ClaimAnswer, type FlowScope, gateKeyOf, laterRun } from './claims.ts';
 import { gateActor } from './gate-actor.ts';
 import { recordedGates } from './read-gates.ts';
 
-export interface FlowControlParts {
+export interface FlowControlParts extends ArrivalsParts {
   /** Returns undefined until the node has started. */
   readonly virtual: () => VirtualActors | undefined;
-  /** These two reach the runs of the whole cluster. */
+  /** Reaches the runs of the whole cluster. */
   readonly control: () => Pick<RunControl, 'invite' | 'cancel'>;
-  readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
   /** The runs of this node. */
   readonly index: Pick<RunTable, 'search'>;
   /** False for a node that was started for a single command, which leaves earlier runs where they are. */
@@ -30,6 +29,7 @@ const FINISHED: readonly string[] = ['RUN_CONFLICT', 'RUN_NOT_FOUND'];
 export class FlowControl implements FlowGates {
   readonly #parts: FlowControlParts;
   readonly #actor: ReturnType<typeof gateActor>;
+  readonly #arrivals: Arrivals;
   #registered: Promise<Result<VirtualActors>> | undefined;
   #isSearching = false;
   #isSearchDue = false;
@@ -37,6 +37,7 @@ export class FlowControl implements FlowGates {
   constructor(parts: FlowControlParts) {
     const { control, search } = parts;
     this.#parts = parts;
+    this.#arrivals = new Arrivals(parts);
     this.#actor = gateActor({
       invite: async (run, gate) => {
         const answer = await control().invite(run, gate);
@@ -62,11 +63,8 @@ export class FlowControl implements FlowGates {
   }
 
   /** Returns whether the runs that were accepted before a time are known to have reached their first gates. */
-  async haveArrived({ tenant, plan }: FlowScope, beforeMs: number): Promise<boolean> {
-    const { search, resumesRuns } = this.#parts;
-    if (resumesRuns === false) return true;
-    const found = await search({ tenant, plan, arrivingBeforeMs: beforeMs, limit: 1 });
-    return found.ok && found.value.length === 0;
+  async haveArrived(record: RunRecord, beforeMs: number): Promise<boolean> {
+    return this.#parts.resumesRuns === false || this.#arrivals.areComplete(record, beforeMs);
   }
 
   /** Takes a run out of the gates in its history, except for `kept`. */

@@ -38,6 +38,8 @@ export interface GateState extends QueueCounts {
 const INVITED_MAX = 32;
 const REQUESTS_AT_ONCE = 16;
 const NEXT_PAGE_MS = 1_000;
+/** A run whose claim was early repeats it by itself for a while. */
+const EARLY_MS = 5_000;
 /** A run's notice that it has ended is not durable, so the gate also checks: often while others wait. */
 const CHECK_MS = 15_000;
 const IDLE_CHECK_MS = 3_600_000;
@@ -67,7 +69,7 @@ export class Gate {
     if (codeAtMs >= (this.#state.codeAtMs ?? 0)) Object.assign(this.#state, { gate, codeAtMs });
     const answer = this.#decide(claim);
     if (answer.kind === 'admitted') this.#admit(claim);
-    else if (answer.kind === 'early') this.#notices.postpone(run);
+    else if (answer.kind === 'early') this.#notices.postpone(run, EARLY_MS);
     else if (answer.kind !== 'queued') this.#queue.remove(run);
     this.settle();
     const isCounted = answer.kind === 'admitted' && gate.kind === 'rateLimit';

@@ -9,8 +9,10 @@ import { type AdmissionRecord, gateSignal } from '../history/admission-record.ts
 import { codeOf } from '../workflow/definition.ts';
 import { type ClaimAnswer, laterRun } from './claims.ts';
 
-/** A run that waits only for earlier runs to reach their gates checks after these delays, and is then suspended. */
-const EARLY_DELAYS_MS = [5, 10, 20, 40, 80, 160, 320];
+/** A run that waits only for other runs to reach their gates checks for this long, and is then suspended. */
+const EARLY_WAIT_MS = 30_000;
+const EARLY_CHECK_MS_MIN = 5;
+const EARLY_CHECK_MS_MAX = 500;
 /** A queued run claims again when its age has doubled, in case its gate has been deleted. */
 const RECLAIM_MS_MIN = 600_000;
 const UNREACHABLE_MS = 5_000;
@@ -28,7 +30,8 @@ export class RunAdmission {
   #isAdmitted = false;
   /** The start that a rate limit has yet to be told of. */
   #unconfirmed: { readonly gate: FlowGate; readonly start: number } | undefined;
-  #earlyClaims = 0;
+  /** Set once the gate would have admitted the run if its claim had been in order. */
+  #earlySinceMs: number | undefined;
   /** The waivers that the latest claim knew of. */
   #waived: readonly string[] = [];
 
@@ -102,14 +105,12 @@ export class RunAdmission {
   }
 
   async #claim(gate: FlowGate): Promise<Result<ClaimAnswer>> {
-    const { record, args, system } = this.#run;
+    const { record, args } = this.#run;
     const { runId, plan, acceptedAtMs = record.startedAtMs } = record.started;
-    const delayMs = EARLY_DELAYS_MS[this.#earlyClaims - 1];
-    if (delayMs) await sleep(system.timers, delayMs);
     // A run that is not recorded must not supersede another.
     const error = await this.#run.durable();
     if (error) return { ok: false, error };
-    const isInOrder = await this.#isInOrder(gate, acceptedAtMs);
+    const isInOrder = await this.#awaitOrder(gate, acceptedAtMs);
     const ancestors = (args.awaitedBy ?? []).filter(({ workflow }) => workflow === plan);
     return this.#flow.claim(record.started, {
       run: runId,
@@ -124,13 +125,31 @@ export class RunAdmission {
     });
   }
 
+  /** Returns whether a claim is in order. After an early one, it waits for that unless the run has other news. */
+  async #awaitOrder(gate: FlowGate, acceptedAtMs: number): Promise<boolean> {
+    const run = this.#run;
+    const { atMs } = run.record;
+    while (!(await this.#isInOrder(gate, acceptedAtMs))) {
+      const waitedMs = run.nowMs - (this.#earlySinceMs ?? -Infinity);
+      if (waitedMs >= EARLY_WAIT_MS) return false;
+      await sleep(
+        run.system.timers,
+        Math.min(EARLY_CHECK_MS_MAX, Math.max(EARLY_CHECK_MS_MIN, waitedMs)),
+      );
+      // Only the gate knows when the longest wait of a debounce ends.
+      if (run.isResting || run.record.atMs !== atMs || gate.maxWaitMs !== undefined)
+        return this.#isInOrder(gate, acceptedAtMs);
+    }
+    return true;
+  }
+
   /** Runs reach their first gate in any order, because each needs a sandbox to compute its keys. */
   async #isInOrder(gate: FlowGate, acceptedAtMs: number): Promise<boolean> {
     const { record, nowMs } = this.#run;
     if (gate !== this.#gates?.[0]) return true;
-    if (gate.kind !== 'debounce') return this.#flow.haveArrived(record.started, acceptedAtMs);
+    if (gate.kind !== 'debounce') return this.#flow.haveArrived(record, acceptedAtMs);
     const quietAtMs = record.startedAtMs + gate.periodMs;
-    return quietAtMs <= nowMs && this.#flow.haveArrived(record.started, quietAtMs);
+    return quietAtMs <= nowMs && this.#flow.haveArrived(record, quietAtMs);
   }
 
   #onAnswer(gate: FlowGate, result: Result<ClaimAnswer>): void {
@@ -153,13 +172,15 @@ export class RunAdmission {
     }
     if (answer.kind === 'admitted') {
       if (answer.start !== undefined) this.#unconfirmed = { gate, start: answer.start };
-      this.#earlyClaims = 0;
+      this.#earlySinceMs = undefined;
       return void this.#ahead.shift();
     }
     if (this.#record.waitsAt !== gate.kind || this.#record.isOutdated)
       run.emit({ type: 'run.queued', gate: gate.kind, gates: this.#gates ?? [] });
-    const isEarly = answer.kind === 'early' && ++this.#earlyClaims <= EARLY_DELAYS_MS.length;
-    if (isEarly) return;
+    if (answer.kind === 'early') {
+      this.#earlySinceMs ??= run.nowMs;
+      if (run.nowMs - this.#earlySinceMs < EARLY_WAIT_MS) return;
+    }
     const ageMs = run.nowMs - run.record.startedAtMs;
     this.claimsAtMs = Math.ceil(run.nowMs + Math.max(RECLAIM_MS_MIN, ageMs));
   }

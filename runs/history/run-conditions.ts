@@ -86,7 +86,7 @@ export function sourceOf(selection: RunSelection): RunSource {
   const ofTenant: Condition | false = tenant !== undefined && ['tenant = ?', tenant];
   const ordered = isUnsucceeded ? 'newest_unsucceeded' : ofTenant ? 'newest_of_tenant' : 'newest';
   const part = planPartIn(plan);
-  const { prefix, arrivingBeforeMs } = selection;
+  const { prefix } = selection;
   const hasPrefix = prefix !== undefined && idStartsWith(prefix);
   const isById = of !== undefined || isSelective(prefix);
   const indexed = allOf(
@@ -98,7 +98,6 @@ export function sourceOf(selection: RunSelection): RunSource {
     indexed,
     !isById && hasPrefix,
     isUnsucceeded && ofTenant,
-    arrivingBeforeMs !== undefined && ["arriving < ? AND state <> 'paused'", arrivingBeforeMs],
     state !== undefined && ['state = ?', state],
     code !== undefined && ['code = ?', code],
     plan !== undefined && (part === undefined ? ['plan = ?', plan] : ['instr(plan, ?) > 0', part]),
@@ -115,6 +114,5 @@ export function sourceOf(selection: RunSelection): RunSource {
       ],
     skill !== undefined && ['EXISTS (SELECT 1 FROM json_each(skills) WHERE value = ?)', skill],
   );
-  if (arrivingBeforeMs !== undefined) return { index: 'arrivals', indexed: matching, matching };
   return { index: isById ? 'sqlite_autoindex_runs_1' : ordered, indexed, matching };
 }

@@ -73,11 +73,6 @@ export interface RunSelection {
   readonly of?: readonly string[];
   /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
   readonly prefix?: string;
-  /**
-   * Selects the runs that were accepted before this time, and have not reached their first flow control gate.
-   * @internal
-   */
-  readonly arrivingBeforeMs?: number;
 }
 
 /** Selects one page of a list of runs. */
@@ -88,6 +83,12 @@ export interface RunFilter extends RunSelection {
   readonly withLabels?: boolean;
   /** Selects the runs that are listed after this one. Pass the last run of the previous page. */
   readonly after?: ListPosition;
+  /**
+   * Lists only the earliest run of `tenant` and `plan` that has not reached its first flow control gate,
+   * and is not paused. Its `startedAtMs` is the time of its acceptance.
+   * @internal
+   */
+  readonly isArriving?: boolean;
   /** The maximum number of runs. */
   readonly limit: number;
 }

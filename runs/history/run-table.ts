@@ -93,7 +93,11 @@ export abstract class RunTable {
 
   /** Returns the matching runs, by default newest first, or an error of the journal. */
   search(filter: RunFilter): Promise<Result<readonly RunSummary[]>> {
-    return this.#search.list(filter);
+    if (!filter.isArriving) return this.#search.list(filter);
+    const { tenant = '', plan = '' } = filter;
+    const select = `SELECT ${SUMMARY.replace('started AS', 'arriving AS')} FROM runs INDEXED BY arrivals
+      WHERE tenant = ? AND plan = ? AND arriving IS NOT NULL AND state <> 'paused' AND ${this.scope} ORDER BY arriving LIMIT 1`;
+    return this.query(() => this.sql(select).all(tenant, plan) as unknown as RunSummary[]);
   }
 
   /** Returns the totals of the matching runs in each bucket of start time, oldest first. */

@@ -1,0 +1,53 @@
+/**
+ * Tells up to which time of acceptance a workflow's runs have reached their first gates. That takes a
+ * request to every node, so the runs of a workflow share the answers.
+ */
+import { keepNewest, type Ports, RequestCoalescer, type Result } from '../../contracts/index.ts';
+import type { RunRecord } from '../history/run-record.ts';
+import type { RunFilter, RunSummary } from '../history/run-summary.ts';
+import type { FlowScope } from './claims.ts';
+
+export interface ArrivalsParts {
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  /** Searches the runs of the whole cluster. */
+  readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
+}
+
+interface Watermark {
+  readonly askedAtMs: number;
+  /** The time of acceptance of the earliest run that had not arrived. */
+  readonly earliestMs: number;
+}
+
+/** Runs that are started together may be listed this much later than one of them was recorded. */
+const RECORDING_MS = 1_000;
+const WORKFLOWS_MAX = 1_000;
+
+export class Arrivals {
+  readonly #parts: ArrivalsParts;
+  readonly #requests: RequestCoalescer;
+  readonly #watermarks = new Map<string, Watermark>();
+
+  constructor(parts: ArrivalsParts) {
+    this.#parts = parts;
+    this.#requests = new RequestCoalescer(parts.ports.timers);
+  }
+
+  /** Returns whether the runs of this run's workflow that were accepted before a time are known to have arrived. */
+  async areComplete({ started, startedAtMs }: RunRecord, beforeMs: number): Promise<boolean> {
+    const name = `${started.tenant} ${started.plan}`;
+    const known = this.#watermarks.get(name);
+    const isRecent = known && known.askedAtMs > Math.max(beforeMs, startedAtMs) + RECORDING_MS;
+    if (isRecent && known.earliestMs >= beforeMs) return true;
+    const watermark = await this.#requests.ask(name, () => this.#read(started));
+    keepNewest(this.#watermarks, name, watermark, WORKFLOWS_MAX);
+    return watermark.earliestMs >= beforeMs;
+  }
+
+  async #read({ tenant, plan }: FlowScope): Promise<Watermark> {
+    const { search, ports } = this.#parts;
+    const askedAtMs = ports.clock.wallMs();
+    const found = await search({ tenant, plan, isArriving: true, order: 'oldest', limit: 1 });
+    return { askedAtMs, earliestMs: found.ok ? (found.value[0]?.startedAtMs ?? Infinity) : 0 };
+  }
+}
