@@ -12,6 +12,7 @@ import type { Tool, Tools } from '../../workflow.ts';
 const NAME = /^[A-Za-z_][\w.-]{0,63}$/;
 const EFFECTS: readonly unknown[] = [undefined, 'none', 'read', 'idempotent', 'once'];
 
+/** Returns whether a tool may have this name. */
 export const isToolName = (name: string): boolean => NAME.test(name);
 
 /** Tools in their long form, by name. */

@@ -161,7 +161,8 @@ export async function prepare(
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
   const given = isLeftToPolicy ? 'to-policy' : { ...grantsFrom(plan.grants), ...grants };
   const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
-  const prepared = { plan, input, folder, workDir: process.cwd(), skills: skills.value, terms };
+  const workDir = [...skills.value.keys()].some(isFolder) ? process.cwd() : undefined;
+  const prepared = { plan, input, folder, workDir, skills: skills.value, terms };
   const { name = '', workflow } = (target.kind === 'skill' && codeOf(prepared)?.manifest) || {};
   if (!workflow) return success(prepared);
   const own = workflowPlan(name, codeKeyOf(prepared), { ...workflow, labels });

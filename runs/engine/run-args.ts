@@ -56,7 +56,7 @@ export interface RunDefinition {
   readonly terms: ContractTerms;
   /** The directory against which the plan's relative skill paths are resolved. */
   readonly folder: string;
-  /** The working directory of the node that prepared the run. Default: `folder`. */
+  /** The working directory of the node that prepared the run, if the plan has paths. Default: `folder`. */
   readonly workDir?: string | undefined;
   /** Set if the run executes workflow code: its name in the package of the plan's only step. */
   readonly workflow?: string | undefined;

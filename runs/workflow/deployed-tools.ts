@@ -8,6 +8,7 @@ import { type KeyValue, type Result, success, type Timers } from '../../contract
 const SPACE = 'deployed-tools';
 const RETRY_MS = 1_000;
 
+/** The names of all tools that have been deployed. */
 export class DeployedTools {
   readonly #values: KeyValue;
   readonly #timers: Timers;
