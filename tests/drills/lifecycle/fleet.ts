@@ -54,6 +54,9 @@ interface Replica {
   node?: SkeinNode;
 }
 
+/** The state loses no writes, as with three replicas. Otherwise the first queued run would wait out a lease. */
+const VIRTUAL = { partitions: 2, terms: { isStateForgetful: false } };
+
 export const SCHEDULE = 'periodic';
 
 function schedulesOf(ms: number): Schedules {
@@ -166,7 +169,7 @@ export class Fleet {
       sandbox: { level: 'process' },
       keep,
       tools: services.toolsOf(deployment, life),
-      ...(this.#network && { cluster: { name: CLUSTER }, virtual: { partitions: 2 } }),
+      ...(this.#network && { cluster: { name: CLUSTER }, virtual: VIRTUAL }),
       ...(scheduledRunMs && { schedules: schedulesOf(scheduledRunMs) }),
     };
     const ports = nodePortsOf({

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import type { WorkflowSandbox } from '../../../actors/index.ts';
 import { type SkillPackage, valueIn } from '../../../contracts/index.ts';
-import { loadSkillPackage } from '../../../skills/index.ts';
+import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 import { ReusedContexts } from '../workflows/reused-contexts.ts';
 
@@ -28,18 +28,31 @@ export function limitsOf(workflow: string, release = 1): Limits {
   return limits[workflow] ?? {};
 }
 
-function sourceOf(name: WorkflowName, release: number): string {
+function definitionOf(name: WorkflowName, release: number): string {
   const limits = Object.entries(limitsOf(name, release)).map(
     ([kind, settings]) => `${kind}: { ...${JSON.stringify(settings)}, key: (job) => job.key },`,
   );
-  return `
-    import { workflow } from 'skein/workflow';
-    import { interpret } from './interpreter.ts';
-    export default workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
+  return `export const ${name} = workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
       version: '${release}.0.0',
       priority: (job) => job.priority ?? 0,
       ${limits.join('\n')}
     });`;
+}
+
+/** Building is slow, so the workflows of a release share one bundle. */
+const sourceOf = (release: number): string => `
+  import { workflow } from 'skein/workflow';
+  import { interpret } from './interpreter.ts';
+  ${WORKFLOWS.map((name) => definitionOf(name, release)).join('\n')}
+  export default plain;`;
+
+/** Returns the package that a workflow would have in a file of its own, without the source. */
+function packageFor(name: WorkflowName, { manifest }: SkillPackage): SkillPackage {
+  const { flow: _, ...withoutFlow } = manifest.workflow;
+  return packageOf(
+    { ...manifest, name, workflow: name === 'plain' ? withoutFlow : manifest.workflow },
+    '',
+  );
 }
 
 export interface Releases {
@@ -58,25 +71,16 @@ export async function buildReleases(): Promise<Releases> {
       fs.readFileSync(new URL('interpreter.ts', import.meta.url), 'utf8'),
     );
     for (const release of RELEASES) {
-      for (const name of WORKFLOWS) {
-        const file = files.write(`${name}-${release}.ts`, sourceOf(name, release));
-        built.set(
-          `${name}@${release}.0.0`,
-          new ReusedContexts(valueIn(await loadSkillPackage(file))),
-        );
-      }
+      const file = files.write(`release-${release}.ts`, sourceOf(release));
+      built.set(`${release}.0.0`, new ReusedContexts(valueIn(await loadSkillPackage(file))));
     }
   } finally {
     files.remove();
   }
   return {
-    packagesOf: (release) => WORKFLOWS.map((name) => built.get(`${name}@${release}.0.0`).skill),
-    sandbox: {
-      open: (program) => {
-        const { name, version } = program.skill.manifest;
-        return built.get(`${name}@${version}`).open(program);
-      },
-    },
+    packagesOf: (release) =>
+      WORKFLOWS.map((name) => packageFor(name, built.get(`${release}.0.0`).skill)),
+    sandbox: { open: (program) => built.get(program.skill.manifest.version).open(program) },
     reset: () => {
       for (const contexts of built.values()) contexts.reset();
     },
