@@ -5,11 +5,16 @@ import { type History, isOpen, type Request } from '../history.ts';
 const LATENCY_MS = 500;
 
 /** Returns a call that the job made after a request, and before any request that lifts it. */
-function callAfter(history: History, { job, untilMs }: Request, liftedBy: string[]) {
+function callAfter(
+  history: History,
+  { job, untilMs }: Request,
+  liftedBy: string[],
+  calls = history.calls,
+) {
   const lifted = history.requests.find(
     (each) => each.job === job && each.fromMs >= untilMs && liftedBy.includes(each.kind),
   );
-  const call = history.calls.find(
+  const call = calls.find(
     ({ runId, fromMs }) =>
       history.reports.get(runId)?.input.id === job && fromMs > untilMs + LATENCY_MS,
   );
@@ -24,9 +29,14 @@ export function* pausesHold(history: History) {
 }
 
 export function* cancellationsHold(history: History) {
+  // An idempotent call that a crash has cut off is repeated, so that the code learns its result.
+  const newCalls = history.calls.filter(
+    (call, at, all) =>
+      !all.slice(0, at).some(({ path, hasEffect }) => path === call.path && hasEffect),
+  );
   for (const request of history.requests.filter(({ kind, error }) => kind === 'cancel' && !error)) {
     const { job } = request;
-    const call = callAfter(history, request, ['retry']);
+    const call = callAfter(history, request, ['retry'], newCalls);
     if (call) yield `${job} called ${call.tool} at ${call.path} after its cancellation`;
     const latest = history.latest(job);
     if (latest && isOpen(latest) && history.requestsFor(latest, 'retry').length === 0)
