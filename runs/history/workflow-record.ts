@@ -40,7 +40,7 @@ export interface WorkflowRecord {
   signals: number;
   /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
   awaited: readonly string[] | undefined;
-  /** The names of the signals that the code had not consumed when it last waited. */
+  /** The names of the signals that the code is known to have received but not consumed. */
   unread: readonly string[];
   tools: StoredValue | undefined;
   cancellation: SkeinError | undefined;
@@ -99,6 +99,7 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
         Object.assign(input, { nowMs: event.nowMs, commands: commands.size });
       record.activated = event.inputs;
       record.tools ??= event.tools;
+      record.unread = [];
       record.awaited = undefined;
       return;
     case 'workflow.waiting':

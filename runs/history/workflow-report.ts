@@ -68,7 +68,7 @@ export async function reportWorkflow(
         }
       : null,
     waits: waits.slice(0, WAITS_MAX),
-    signals: [...new Set([...(outcome || !history.awaited ? [] : history.unread), ...signals])],
+    signals: [...new Set([...(outcome ? [] : history.unread), ...signals])],
     workflow: {
       commands: history.commands.size,
       omittedWaits: Math.max(0, waits.length - WAITS_MAX),

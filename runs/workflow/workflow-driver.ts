@@ -26,6 +26,7 @@ import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/waits.ts';
 import { readGates } from '../flow/read-gates.ts';
 import { RunAdmission } from '../flow/run-admission.ts';
 import { FLOW_SENDER, isGateSignal } from '../history/admission-record.ts';
+import type { RunFailure } from '../history/events.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
@@ -287,6 +288,9 @@ export class WorkflowDriver implements RunDriver {
     const run = this.#run;
     this.#hasCaughtUp = true;
     for (const line of logs) this.#log(line);
+    this.#unread = Object.keys(status.unread ?? {}).map((name) =>
+      name.slice(0, 200).toWellFormed(),
+    );
     if (status.ending) return this.#end(status.ending);
     if (this.#history.commands.size + commands.length > LIMITS.workflowEvents) {
       const limit = { limit: LIMITS.workflowEvents, unit: 'calls and timers' };
@@ -301,9 +305,6 @@ export class WorkflowDriver implements RunDriver {
     }
     this.#steps.cancel(status.cancelling);
     this.#awaited = status.signals;
-    this.#unread = Object.keys(status.unread ?? {}).map((name) =>
-      name.slice(0, 200).toWellFormed(),
-    );
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
     if (status.signals.length > 0 && status.cancelling.length === 0) this.suspend();
     const { length } = this.#history.inputs;
@@ -328,7 +329,7 @@ export class WorkflowDriver implements RunDriver {
     const history = this.#history;
     const code = codeOf(run.args);
     if (ending.kind === 'continued' && !this.#sealed) {
-      if (history.cancellation) return run.end({ error: history.cancellation });
+      if (history.cancellation) return this.#endFailed({ error: history.cancellation });
       const as = run.args.related.newRunId(run.args.runId);
       const input = run.log.store(ending.input);
       const { inputs, activated } = history;
@@ -342,9 +343,16 @@ export class WorkflowDriver implements RunDriver {
       });
     }
     const { step, ...result } = resultOfEnding(ending, this.#name, { code, history });
-    if (!result.ok) return run.end({ error: result.error, ...(step && { step }) });
+    if (!result.ok) return this.#endFailed({ error: result.error, ...(step && { step }) });
     this.#output = result;
     run.end(undefined);
+  }
+
+  /** A retried run lists its unread signals while it is queued, before its code can report them again. */
+  #endFailed(failed: RunFailure): void {
+    if (this.#unread.length > 0)
+      this.#run.emit({ type: 'workflow.waiting', signals: [], unread: this.#unread });
+    this.#run.end(failed);
   }
 
   #continue(): void {

@@ -6,7 +6,7 @@ import { generateScenario } from '../drills/lifecycle/generate.ts';
 import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
 import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
 import { RULES } from '../drills/lifecycle/rules/index.ts';
-import type { Scenario } from '../drills/lifecycle/scenario.ts';
+import type { Scenario, Step } from '../drills/lifecycle/scenario.ts';
 
 let releases: Releases;
 beforeAll(async () => {
@@ -22,6 +22,33 @@ describe('the run lifecycle', () => {
     const { history, violations } = await execute(releases, scenario);
     if (violations[0]) expect.fail(await explain(releases, scenario, violations[0]));
     expect(history.calls.length).toBeGreaterThan(0);
+  });
+
+  it('lists the unread signals of a retried run while it is queued', async () => {
+    const starting = (id: string, ...steps: Step[]) => ({
+      kind: 'start',
+      workflow: 'limited',
+      tenant: 'acme',
+      jobs: [{ id, key: 'a', rounds: [steps] }],
+    });
+    const operations = [
+      { kind: 'outage' },
+      starting('j1', { kind: 'sleep', ms: 500 }, { kind: 'call', tool: 'charge', ms: 0 }),
+      { kind: 'signal', jobs: ['j1'], signal: 's1' },
+      starting('j2', { kind: 'signal' }),
+      { kind: 'recover and retry', afterMs: 3_000 },
+    ];
+    const { history } = await execute(releases, {
+      seed: 1,
+      members: 0,
+      hasInvoice: true,
+      keep: {},
+      operations,
+    });
+    expect(history.latest('j1')).toMatchObject({
+      waits: [{ name: 'skein/concurrency' }],
+      signals: ['go'],
+    });
   });
 });
 
