@@ -175,7 +175,7 @@ export class NodeParts {
     this.flow = new FlowControl({
       ports,
       virtual: () => this.virtual?.actors,
-      control: () => this.control,
+      control: () => this.clusterRuns ?? this.#localControl,
       search: (filter) => node.query({ kind: 'runs', ...filter }),
       index: this.index,
       resumesRuns: options.resumesRuns,

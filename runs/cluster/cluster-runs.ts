@@ -17,6 +17,7 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { checkSent } from '../engine/signals.ts';
+import type { QueuedRuns } from '../flow/claims.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
@@ -156,7 +157,7 @@ export class ClusterRuns implements RunControl {
     this.#steer('findCallback', id, [token]);
   readonly completeCallback: RunControl['completeCallback'] = (url, body) =>
     completeCallback(this, url, body);
-  readonly invite: RunControl['invite'] = (id, gate) => this.#steer('invite', id, [gate]);
+  readonly invite: QueuedRuns['invite'] = (id, gate) => this.#steer('invite', id, [gate]);
   readonly durability: RunControl['durability'] = (id) => this.#steer('durability', id, []);
 
   /** Every signal gets a key, so that it can be sent again when the run's owner fails. */

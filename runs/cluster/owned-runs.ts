@@ -29,7 +29,9 @@ import type { RunCatalog } from './run-catalog.ts';
  * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
  * which is the name that earlier releases accept.
  */
-export type ControlOperation = Exclude<keyof RunControl, 'follow' | 'resume' | 'completeCallback'>;
+export type ControlOperation =
+  | Exclude<keyof RunControl, 'follow' | 'resume' | 'completeCallback'>
+  | 'invite';
 
 export const isReadOnly = (operation: ControlOperation): boolean =>
   operation === 'durability' || operation === 'query' || operation === 'findCallback';
@@ -67,7 +69,7 @@ export interface OwnedRunsParts {
   readonly catalog: RunCatalog;
   readonly history: PartitionedJournal;
   readonly runs: NodeRuns;
-  readonly control: RunControl & Pick<RunController, 'revoke'>;
+  readonly control: RunControl & Pick<RunController, 'revoke' | 'invite'>;
   readonly approvals: NodeApprovals;
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;

@@ -11,7 +11,6 @@ import type {
   TenantId,
 } from '../../contracts/index.ts';
 
-import type { InvitationAnswer } from '../flow/claims.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { Forked, ForkRun } from '../history/fork-run.ts';
 import type { CallbackState } from '../workflow/callbacks.ts';
@@ -94,11 +93,6 @@ export interface RunControl {
    * @internal
    */
   readonly findCallback: (run: string, token: string) => Promise<Result<FoundCallback>>;
-  /**
-   * Wakes a run whose turn at a flow control gate has come.
-   * @internal
-   */
-  readonly invite: (run: RunId, gate: string) => Promise<Result<InvitationAnswer>>;
   /**
    * Reads the state of a workflow through a handler that it has registered with `ctx.query`. It works
    * on running, suspended and finished runs, and does not change them.

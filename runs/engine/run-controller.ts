@@ -21,6 +21,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
+import type { QueuedRuns } from '../flow/claims.ts';
 import { inviteRun } from '../flow/invite-run.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';
@@ -82,7 +83,7 @@ export class RunController implements RunControl {
   readonly findCallback: RunControl['findCallback'];
   readonly completeCallback: RunControl['completeCallback'] = (url, body) =>
     completeCallback(this, url, body);
-  readonly invite: RunControl['invite'] = (run, gate) => inviteRun(run, gate, this.#parts);
+  readonly invite: QueuedRuns['invite'] = (run, gate) => inviteRun(run, gate, this.#parts);
 
   constructor(parts: RunControlParts) {
     this.#parts = parts;

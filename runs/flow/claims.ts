@@ -1,6 +1,6 @@
 /** The messages between runs and their flow control gates. */
 import { hashOf } from '../../actors/index.ts';
-import type { FlowGate, RunId, TenantId } from '../../contracts/index.ts';
+import type { FlowGate, Result, RunId, TenantId } from '../../contracts/index.ts';
 
 /** A run's request to pass a gate now. If it cannot, it is queued. */
 export interface Claim {
@@ -29,6 +29,12 @@ export type ClaimAnswer =
 
 /** What a run does when its turn has come. `elsewhere`: it is unfinished, but not at this gate. */
 export type InvitationAnswer = 'claims' | 'paused' | 'elsewhere' | 'finished';
+
+/** Reaches the runs that wait at gates. */
+export interface QueuedRuns {
+  /** Wakes a run whose turn has come. */
+  readonly invite: (run: RunId, gate: string) => Promise<Result<InvitationAnswer>>;
+}
 
 /** The runs that share limits. */
 export interface FlowScope {

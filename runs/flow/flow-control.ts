@@ -7,7 +7,14 @@ import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
 import { Arrivals, type ArrivalsParts } from './arrivals.ts';
-import { type Claim, type ClaimAnswer, type FlowScope, gateKeyOf, laterRun } from './claims.ts';
+import {
+  type Claim,
+  type ClaimAnswer,
+  type FlowScope,
+  gateKeyOf,
+  laterRun,
+  type QueuedRuns,
+} from './claims.ts';
 import { gateActor } from './gate-actor.ts';
 import { recordedGates } from './read-gates.ts';
 
@@ -15,7 +22,7 @@ export interface FlowControlParts extends ArrivalsParts {
   /** Returns undefined until the node has started. */
   readonly virtual: () => VirtualActors | undefined;
   /** Reaches the runs of the whole cluster. */
-  readonly control: () => Pick<RunControl, 'invite' | 'cancel'>;
+  readonly control: () => QueuedRuns & Pick<RunControl, 'cancel'>;
   /** The runs of this node. */
   readonly index: Pick<RunTable, 'search'>;
   /** False for a node that was started for a single command, which leaves earlier runs where they are. */
