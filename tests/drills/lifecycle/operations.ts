@@ -93,14 +93,17 @@ export const OPERATIONS = {
   'resume all': define({
     weight: 1,
     draw: () => ({}),
-    apply: async ({ client, history }) => {
+    apply: async ({ client, history, sleep }) => {
       const paused = new Set<string>();
       for (const { kind, job, error } of history.requests) {
         if (kind === 'pause') paused.add(job);
         if (kind === 'resume' && !error) paused.delete(job);
       }
-      for (const job of paused)
-        await client.control({ kind: 'resume', job }, (runs, id) => runs.resume(id));
+      for (const job of paused) {
+        const resume = () => client.control({ kind: 'resume', job }, (runs, id) => runs.resume(id));
+        await resume();
+        while (history.requests.at(-1).error?.retryable) await sleep(1_000).then(resume);
+      }
     },
   }),
   outage: define({
