@@ -192,7 +192,9 @@ function describeTransition(event: RunEvent): string | undefined {
     case 'run.cancelling':
       return `cancelling: ${printable(event.error.message)}`;
     case 'run.queued':
-      return `queued by the workflow's ${event.gate} option`;
+      return event.gate === 'concurrency'
+        ? 'queued by the concurrency limit until an earlier run finishes, which needs a running node (skein runs lists them)'
+        : `queued by the workflow's ${event.gate} option`;
     case 'run.upgraded':
       return `upgraded to the current code by ${printable(event.by)}`;
     case 'run.moved':

@@ -36,6 +36,7 @@ import {
 import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
+import { runsToRetry } from './bulk-retry.ts';
 import type { DrawnStep } from './picture.ts';
 import { inState, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
 import { signalCommandLine } from './signal-hint.ts';
@@ -309,6 +310,12 @@ function reportLines(report: RunReport): readonly string[] {
   ];
 }
 
+/** Returns the flow control option that a wait stands for, if any. */
+const gateOf = (wait: RunReport['waits'][number]): string | undefined =>
+  wait.kind === 'signal'
+    ? /^skein\/(debounce|concurrency|rateLimit)$/.exec(wait.name)?.[1]
+    : undefined;
+
 /** Completes the phrase "waiting …". `signals` are those that have already arrived. */
 export function waitText(
   wait: RunReport['waits'][number],
@@ -320,6 +327,8 @@ export function waitText(
     return `for peer ${wait.peer} since ${shortTime(wait.sinceMs)}: ${printable(wait.reason)}`;
   if (wait.kind === 'signal' && signals.includes(wait.name))
     return `to process signal ${printable(wait.name)}, which has arrived`;
+  const gate = gateOf(wait);
+  if (gate) return `for its turn under the option ${gate} (signal skein/${gate})`;
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
@@ -370,6 +379,12 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
     return ['', dim(`skein fork ${runId}   # re-execute from the revoked result`)];
   if (code === 'UNDO_FAILED')
     return ['', dim(`skein runs retry ${runId}   # resume the compensation`)];
+  if (code === 'TOOL_MISSING')
+    return [
+      '',
+      dim('The run continues once its node has the tool. After a rollback:'),
+      dim(`  skein runs upgrade ${runId}   # move it to the deployed code`),
+    ];
   if (code === 'EFFECT_UNKNOWN')
     return [
       '',
@@ -397,6 +412,11 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
   };
   const lines = waits.flatMap((wait) => {
     if (wait.kind === 'signal' && signals.includes(wait.name)) return [];
+    if (gateOf(wait))
+      return [
+        `skein runs --plan ${printable(run.plan)}   # see the runs that share its limits`,
+        `skein runs signal ${runId} skein/${gateOf(wait)}   # bypass the limit`,
+      ];
     if (wait.kind === 'signal') return `${signalCommandLine(runId, wait.name)}   # send the signal`;
     if (wait.kind === 'peer') return 'skein peers   # check which peers are reachable';
     return wait.kind === 'approval'
@@ -516,7 +536,7 @@ export async function runActionCommand(
   const value = await readInput(output, '--output');
   if (!value.ok) return reportError(value.error, json);
   const given = value.value === undefined ? {} : { output: value.value as Json };
-  const wanted = ids.length > 0 ? success(ids) : await failedRuns(options);
+  const wanted = ids.length > 0 ? success(ids) : await runsToRetry(options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const resumes = action === 'resume' || action === 'retry';
   const isStopped =
@@ -526,13 +546,13 @@ export async function runActionCommand(
     : DONE[action];
   let exitCode = 0;
   let count = 0;
-  const left = new Map<string, number>();
+  const left = new Map<string, string[]>();
   for (const id of wanted.value) {
     const result = await applyAction(action, id, options, given);
     // A bulk retry skips runs that were compensated or are already running.
     if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
       const { state } = result.error.details as { readonly state: string };
-      left.set(state, (left.get(state) ?? 0) + 1);
+      left.set(state, [...(left.get(state) ?? []), id]);
       continue;
     }
     if (!result.ok) {
@@ -546,7 +566,8 @@ export async function runActionCommand(
       printLine(`To end it at once, cancel it again: skein runs cancel ${id}`);
     } else printLine(`${id} ${done}`);
   }
-  for (const [state, runs] of left) printNote(`Skipped runs that are ${state}: ${runs}`);
+  for (const [state, runs] of left)
+    printNote(`Skipped each run that is ${state}: ${runs.join(' ')}`);
   if (count > 0) await warnIfNotReplicated(options.data);
   return exitCode;
 }
@@ -556,40 +577,6 @@ async function isCleaningUp(id: string, data: string): Promise<boolean> {
   const report = await askJournals(data, { kind: 'run', run: id });
   const { isCancelling = false, continuedAs } = (report.ok && report.value.workflow) || {};
   return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
-}
-
-const BULK_RETRY_MAX = 1_000;
-
-/**
- * Returns the failed runs that are safe to retry in bulk. Fails with ARGUMENT_INVALID without
- * `--since`.
- */
-async function failedRuns({
-  data,
-  since: sinceMs,
-  until: untilMs,
-  plan,
-}: RunActionOptions): Promise<Result<readonly string[]>> {
-  if (sinceMs === undefined) {
-    const expected = 'run IDs, or --since 12h to retry all recent failures';
-    return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
-  }
-  const filter = {
-    ...inState('failed'),
-    sinceMs,
-    limit: BULK_RETRY_MAX,
-    ...(untilMs === undefined ? {} : { untilMs }),
-    ...(plan === undefined ? {} : { plan }),
-  } as const;
-  const found = await askJournals(data, { kind: 'runs', ...filter });
-  if (!found.ok) return found;
-  const isUnknown = ({ code }: RunSummary) => code === 'EFFECT_UNKNOWN';
-  const unknown = found.value.filter(isUnknown).map(({ runId }) => runId);
-  if (unknown.length > 0)
-    printNote(`Skipped runs whose side effects are unknown: ${unknown.join(' ')}`);
-  const rest = found.value.filter((run) => !isUnknown(run) && run.code !== 'RUN_CANCELLED');
-  if (rest.length === 0) printNote('No runs to retry.');
-  return success(rest.map(({ runId }) => runId));
 }
 
 async function applyAction(

@@ -59,7 +59,7 @@ export async function upgradeRunsCommand(
   return exitCode;
 }
 
-/** Fails with ARGUMENT_INVALID unless there are either IDs or `--plan`. */
+/** Lists the oldest run first. Fails with ARGUMENT_INVALID unless there are either IDs or `--plan`. */
 async function selectedRuns(
   ids: readonly string[],
   { data, plan }: UpgradeOptions,
@@ -71,5 +71,5 @@ async function selectedRuns(
   }
   if (plan === undefined) return success(ids);
   const found = await openRuns(data, { plan });
-  return found.ok ? success(found.value.map(({ runId }) => runId)) : found;
+  return found.ok ? success(found.value.map(({ runId }) => runId).reverse()) : found;
 }

@@ -151,14 +151,6 @@ export class RelatedRuns implements RunRelations {
     return found.value ? success(found.value) : failure('RUN_NOT_FOUND', { runId: id });
   }
 
-  /** If retention has deleted the run as which an outcome continues, names the workflow's latest run instead. */
-  async pastDeletedRuns(outcome: StructuredOutcome): Promise<StructuredOutcome> {
-    if (!outcome.ok || !outcome.continuedAs) return outcome;
-    const exists = await this.exists(outcome.continuedAs);
-    const latest = exists.ok && !exists.value ? await this.latest(outcome.runId) : undefined;
-    return latest?.ok ? { ...outcome, continuedAs: latest.value.runId } : outcome;
-  }
-
   /** Applies a request to the latest run of `id`, and repeats it if that run is just continuing as new. */
   async atLatest<T>(
     id: string,

@@ -91,7 +91,7 @@ export interface RunRelations {
 export interface FlowGates {
   claim(scope: FlowScope, claim: Claim): Promise<Result<ClaimAnswer>>;
   confirmStart(scope: FlowScope, gate: FlowGate, start: number): Promise<void>;
-  haveArrived(record: RunRecord, beforeMs: number): Promise<boolean>;
+  watermark(record: RunRecord, beforeMs: number): Promise<number>;
   leave(record: RunRecord, kept?: readonly FlowGate[]): Promise<void>;
   leaveGate(record: RunRecord, gate: FlowGate): Promise<void>;
 }

@@ -25,6 +25,7 @@ export interface RunControl {
    * Calls `onEvent` with the run's past events in order, then with new events as they happen, and
    * resolves to the outcome when the run finishes. A run that failed is a successful `Result` whose
    * outcome has `ok: false`. Aborting `left` detaches the caller without affecting the run.
+   * If the outcome has `continuedAs`, follow that run for the workflow's result.
    * Fails with RUN_NOT_FOUND, or with RUN_INTERRUPTED if the run stops executing on its node. It
    * can then be followed again.
    * @example

@@ -61,7 +61,7 @@ export interface RunControlParts extends DeployedCodeParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
-  readonly index: Pick<RunTable, 'find'>;
+  readonly index: Pick<RunTable, 'find' | 'retainedSuccessor'>;
   /** The durability of `journal`. */
   readonly durability: Durability;
 }
@@ -156,7 +156,11 @@ export class RunController implements RunControl {
     const isWaiting = over.ok && !over.value;
     if (!isWaiting || !isHere || left?.aborted) detach();
     if (!over.ok) return over;
-    if (over.value) return success(await runs.related.pastDeletedRuns(over.value));
+    if (over.value?.ok && over.value.continuedAs) {
+      const continuedAs = await this.#parts.index.retainedSuccessor(runId, over.value.continuedAs);
+      return success({ ...over.value, continuedAs });
+    }
+    if (over.value) return success(over.value);
     if (!isHere)
       return failure('RUN_INTERRUPTED', { runId, reason: 'this node is not executing the run' });
     const outcome = run.outcome.promise.then(success, (thrown) => failureOf(thrown));

@@ -33,15 +33,15 @@ export class Arrivals {
     this.#requests = new RequestCoalescer(parts.ports.timers);
   }
 
-  /** Returns whether the runs of this run's workflow that were accepted before a time are known to have arrived. */
-  async areComplete({ started, startedAtMs }: RunRecord, beforeMs: number): Promise<boolean> {
+  /** Returns the watermark of a run's workflow, or `beforeMs` if it is later. */
+  async watermark({ started, startedAtMs }: RunRecord, beforeMs: number): Promise<number> {
     const name = `${started.tenant} ${started.plan}`;
     const known = this.#watermarks.get(name);
     const isRecent = known && known.askedAtMs > Math.max(beforeMs, startedAtMs) + RECORDING_MS;
-    if (isRecent && known.earliestMs >= beforeMs) return true;
+    if (isRecent && known.earliestMs >= beforeMs) return beforeMs;
     const watermark = await this.#requests.ask(name, () => this.#read(started));
     keepNewest(this.#watermarks, name, watermark, WORKFLOWS_MAX);
-    return watermark.earliestMs >= beforeMs;
+    return Math.min(watermark.earliestMs, beforeMs);
   }
 
   async #read({ tenant, plan }: FlowScope): Promise<Watermark> {

@@ -12,8 +12,8 @@ export interface Claim {
   /** A debounce counts from this time. */
   readonly recordedAtMs: number;
   readonly codeAtMs: number;
-  /** False while a run that could go first, or supersede this one, has not reached its gate. */
-  readonly isInOrder: boolean;
+  /** The runs that were accepted before this time have reached their gates. */
+  readonly watermarkMs: number;
   readonly isWaived: boolean;
   /** The runs of the same workflow that await this one. */
   readonly ancestors: readonly RunId[];
@@ -22,8 +22,9 @@ export interface Claim {
 export type ClaimAnswer =
   /** Under a rate limit, the run confirms the start with this number once its code has begun. */
   | { readonly kind: 'admitted'; readonly start?: number }
-  /** `early`: the run is queued only because its claim was not in order. */
-  | { readonly kind: 'queued' | 'early' }
+  | { readonly kind: 'queued' }
+  /** A run that could go first, or supersede this one, may not have arrived. The claim needs this watermark. */
+  | { readonly kind: 'early'; readonly neededMs: number }
   | { readonly kind: 'superseded'; readonly by: RunId }
   | { readonly kind: 'deadlocked'; readonly holder: RunId; readonly limit: number };
 

@@ -69,9 +69,11 @@ export class FlowControl implements FlowGates {
     return answer.kind === 'answered' ? success(answer.value) : { ok: false, error: answer.error };
   }
 
-  /** Returns whether the runs that were accepted before a time are known to have reached their first gates. */
-  async haveArrived(record: RunRecord, beforeMs: number): Promise<boolean> {
-    return this.#parts.resumesRuns === false || this.#arrivals.areComplete(record, beforeMs);
+  /** Returns the time, at most `beforeMs`, before which all accepted runs of a run's workflow have reached their gates. */
+  async watermark(record: RunRecord, beforeMs: number): Promise<number> {
+    return this.#parts.resumesRuns === false
+      ? beforeMs
+      : this.#arrivals.watermark(record, beforeMs);
   }
 
   /** Takes a run out of the gates in its history, except for `kept`. */

@@ -145,11 +145,12 @@ export class Gate {
     if (claim.isWaived || (gate.kind !== 'rateLimit' && this.#queue.holdsPlace(run)))
       return { kind: 'admitted' };
     if (positionOf(claim) < latest) return { kind: 'superseded', by: runIn(latest) };
-    const isOverdue = gate.kind === 'debounce' && this.#debounce(claim);
+    if (gate.kind === 'debounce') this.#debounce(claim);
+    const neededMs = gate.kind === 'debounce' ? this.#state.quietAtMs : claim.acceptedAtMs;
     this.#queue.add(claim);
     const allFit = this.#waitMs(0) <= 0 && this.#waitMs(this.#state.waiting - 1) <= 0;
     if (allFit || this.#fitting().includes(run))
-      return { kind: claim.isInOrder || isOverdue ? 'admitted' : 'early' };
+      return claim.watermarkMs >= neededMs ? { kind: 'admitted' } : { kind: 'early', neededMs };
     const holder = ancestors.find((each) => this.#queue.holdsPlace(each));
     const { limit } = this.#state.gate ?? gate;
     return holder && this.#deadlockedRun()
@@ -157,8 +158,8 @@ export class Gate {
       : { kind: 'queued' };
   }
 
-  /** Makes a run the one that waits. Returns whether the longest wait has passed. */
-  #debounce(claim: Claim): boolean {
+  /** Makes a run the one that waits. */
+  #debounce(claim: Claim): void {
     const state = this.#state;
     const { periodMs, maxWaitMs = Infinity } = claim.gate;
     const [earlier] = this.#queue.first(1);
@@ -170,7 +171,6 @@ export class Gate {
     state.burstAtMs = (earlier && state.burstAtMs) ?? claim.recordedAtMs;
     const deadlineMs = state.burstAtMs + maxWaitMs;
     state.quietAtMs = Math.min(claim.recordedAtMs + periodMs, deadlineMs);
-    return deadlineMs <= this.#nowMs;
   }
 
   #admit(claim: Claim): void {

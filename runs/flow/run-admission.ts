@@ -30,8 +30,8 @@ export class RunAdmission {
   #isAdmitted = false;
   /** The start that a rate limit has yet to be told of. */
   #unconfirmed: { readonly gate: FlowGate; readonly start: number } | undefined;
-  /** Set once the gate would have admitted the run if its claim had been in order. */
-  #earlySinceMs: number | undefined;
+  /** Set once the gate would have admitted the run with a later watermark. */
+  #early: { readonly sinceMs: number; readonly neededMs: number } | undefined;
   /** The waivers that the latest claim knew of. */
   #waived: readonly string[] = [];
 
@@ -110,7 +110,7 @@ export class RunAdmission {
     // A run that is not recorded must not supersede another.
     const error = await this.#run.durable();
     if (error) return { ok: false, error };
-    const isInOrder = await this.#awaitOrder(gate, acceptedAtMs);
+    const watermarkMs = await this.#awaitWatermark(gate, acceptedAtMs);
     const ancestors = (args.awaitedBy ?? []).filter(({ workflow }) => workflow === plan);
     return this.#flow.claim(record.started, {
       run: runId,
@@ -119,37 +119,35 @@ export class RunAdmission {
       acceptedAtMs,
       recordedAtMs: record.startedAtMs,
       codeAtMs: this.#record.codeAtMs,
-      isInOrder,
+      watermarkMs,
       isWaived: this.#waived.includes(gateSignal(gate.kind)),
       ancestors: ancestors.map((each) => each.runId),
     });
   }
 
-  /** Returns whether a claim is in order. After an early one, it waits for that unless the run has other news. */
-  async #awaitOrder(gate: FlowGate, acceptedAtMs: number): Promise<boolean> {
+  /** After an early claim, this waits for the watermark that the gate needs, unless the run has other news. */
+  async #awaitWatermark(gate: FlowGate, acceptedAtMs: number): Promise<number> {
     const run = this.#run;
     const { atMs } = run.record;
-    while (!(await this.#isInOrder(gate, acceptedAtMs))) {
-      const waitedMs = run.nowMs - (this.#earlySinceMs ?? -Infinity);
-      if (waitedMs >= EARLY_WAIT_MS) return false;
-      await sleep(
-        run.system.timers,
-        Math.min(EARLY_CHECK_MS_MAX, Math.max(EARLY_CHECK_MS_MIN, waitedMs)),
-      );
-      // Only the gate knows when the longest wait of a debounce ends.
-      if (run.isResting || run.record.atMs !== atMs || gate.maxWaitMs !== undefined)
-        return this.#isInOrder(gate, acceptedAtMs);
+    const { sinceMs = 0, neededMs = 0 } = this.#early ?? {};
+    for (;;) {
+      const watermarkMs = await this.#watermark(gate, acceptedAtMs);
+      const waitedMs = run.nowMs - sinceMs;
+      const hasNews = run.isResting || run.record.atMs !== atMs;
+      if (watermarkMs >= neededMs || waitedMs >= EARLY_WAIT_MS || hasNews) return watermarkMs;
+      const delayMs = Math.min(EARLY_CHECK_MS_MAX, Math.max(EARLY_CHECK_MS_MIN, waitedMs));
+      await sleep(run.system.timers, delayMs);
     }
-    return true;
   }
 
   /** Runs reach their first gate in any order, because each needs a sandbox to compute its keys. */
-  async #isInOrder(gate: FlowGate, acceptedAtMs: number): Promise<boolean> {
+  async #watermark(gate: FlowGate, acceptedAtMs: number): Promise<number> {
     const { record, nowMs } = this.#run;
-    if (gate !== this.#gates?.[0]) return true;
-    if (gate.kind !== 'debounce') return this.#flow.haveArrived(record, acceptedAtMs);
+    if (gate.kind !== 'debounce')
+      return gate === this.#gates?.[0] ? this.#flow.watermark(record, acceptedAtMs) : acceptedAtMs;
     const quietAtMs = record.startedAtMs + gate.periodMs;
-    return quietAtMs <= nowMs && this.#flow.haveArrived(record, quietAtMs);
+    const mayBeDue = quietAtMs <= nowMs || gate.maxWaitMs !== undefined;
+    return mayBeDue ? this.#flow.watermark(record, Math.min(quietAtMs, nowMs)) : 0;
   }
 
   #onAnswer(gate: FlowGate, result: Result<ClaimAnswer>): void {
@@ -172,14 +170,14 @@ export class RunAdmission {
     }
     if (answer.kind === 'admitted') {
       if (answer.start !== undefined) this.#unconfirmed = { gate, start: answer.start };
-      this.#earlySinceMs = undefined;
+      this.#early = undefined;
       return void this.#ahead.shift();
     }
     if (this.#record.waitsAt !== gate.kind || this.#record.isOutdated)
       run.emit({ type: 'run.queued', gate: gate.kind, gates: this.#gates ?? [] });
     if (answer.kind === 'early') {
-      this.#earlySinceMs ??= run.nowMs;
-      if (run.nowMs - this.#earlySinceMs < EARLY_WAIT_MS) return;
+      this.#early = { sinceMs: this.#early?.sinceMs ?? run.nowMs, neededMs: answer.neededMs };
+      if (run.nowMs - this.#early.sinceMs < EARLY_WAIT_MS) return;
     }
     const ageMs = run.nowMs - run.record.startedAtMs;
     this.claimsAtMs = Math.ceil(run.nowMs + Math.max(RECLAIM_MS_MIN, ageMs));

@@ -351,6 +351,8 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       return;
     case 'run.upgraded':
       record.skills = { ...record.skills, ...event.skills };
+      for (const step of event.dropped ?? []) record.steps.delete(step);
+      if (event.dropped) record.paused = undefined;
       return dropCutOffProgress(record);
     case 'run.completed':
       record.outcome = event.outcome;

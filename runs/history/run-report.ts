@@ -95,6 +95,13 @@ export async function reportRun(
   const made = await reportOf(found.value, journal, runs);
   if (!made.ok) return made;
   const { value: where, ...report } = made.value;
+  if (report.workflow?.continuedAs) {
+    const continuedAs = await runs.retainedSuccessor(
+      found.value.runId,
+      report.workflow.continuedAs,
+    );
+    report.workflow = { ...report.workflow, continuedAs };
+  }
   if (!withOutput || !where) return success({ ...report, run: found.value });
   const output = await loadValue(where, journal);
   return output.ok ? success({ ...report, run: found.value, output: output.value }) : output;

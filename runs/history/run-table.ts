@@ -119,6 +119,14 @@ export abstract class RunTable {
     return this.query(() => this.sql(select).get(run) as unknown as RunSummary | undefined);
   }
 
+  /** Returns `next`, as which a run has continued, or the latest continuation if retention has deleted that. */
+  async retainedSuccessor(run: RunId, next: RunId): Promise<RunId> {
+    const found = await this.find(next);
+    const newest = found.ok && !found.value ? await this.newestInChain(run) : undefined;
+    const latest = newest?.ok ? newest.value?.runId : undefined;
+    return latest === undefined || latest === run ? next : latest;
+  }
+
   /** Returns the runs of one trace. There can be several if a peer cluster requested them. */
   async correlated(correlationId: string): Promise<Result<readonly { readonly run: RunId }[]>> {
     const select = `SELECT run FROM runs INDEXED BY correlations WHERE correlation = ? AND ${this.scope} ORDER BY started DESC LIMIT 100`;

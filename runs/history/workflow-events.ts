@@ -87,5 +87,7 @@ export type WorkflowEvent =
   | {
       readonly type: 'run.upgraded';
       readonly by: string;
+      /** The last steps, which waited for a tool without ever beginning, and which this code does not issue. */
+      readonly dropped?: readonly string[];
       readonly skills: Readonly<Record<string, StoredValue>>;
     };

@@ -115,6 +115,9 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       record.continued = event;
       return;
     case 'run.upgraded':
+      for (const step of event.dropped ?? []) commands.delete(step);
+      for (const input of inputs.slice(0, record.activated))
+        input.commands = Math.min(input.commands, commands.size);
       record.awaited = undefined;
       return;
     default:

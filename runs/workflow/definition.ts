@@ -17,6 +17,8 @@ import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
 /** The run that started a child workflow, and the number of its ancestors. */
 export const PARENT_LABEL = 'skein/parent';
 const DEPTH_LABEL = 'skein/depth';
+/** Marks a child that its parent does not await. */
+const DETACHED_LABEL = 'skein/detached';
 /** The first run of a workflow that has continued as new. */
 export const FIRST_LABEL = 'skein/first';
 /** Marks the runs of a package that uses flow control. */
@@ -25,6 +27,7 @@ export const FLOW_LABEL = 'skein/flow';
 export const ENGINE_LABELS: readonly string[] = [
   PARENT_LABEL,
   DEPTH_LABEL,
+  DETACHED_LABEL,
   FIRST_LABEL,
   FLOW_LABEL,
   CODE_LABEL,
@@ -95,7 +98,11 @@ export function childDefinition(
     const limit = { limit: LIMITS.workflowDepth, unit: 'levels of child workflows' };
     return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: plan.plan, ...limit });
   }
-  const labels = { [PARENT_LABEL]: parent, [DEPTH_LABEL]: String(depth) };
+  const labels = {
+    [PARENT_LABEL]: parent,
+    [DEPTH_LABEL]: String(depth),
+    ...(isDetached && { [DETACHED_LABEL]: 'true' }),
+  };
   const budget = tighter(skill.manifest.workflow?.budget, plan.budget);
   const paths = [...skills].filter(([key]) => key.includes('/'));
   const { origin: _, ...inherited } = terms;

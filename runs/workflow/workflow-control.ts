@@ -46,6 +46,24 @@ function changeOf(before: RunDefinition, after: RunDefinition): Upgraded {
   return { code: `${name}@${version}`, isChanged };
 }
 
+/** If a run waits for a tool, returns it without its last steps that have not begun. They bind no code. */
+function withoutBlockedSteps(
+  run: LoadedRun,
+): { readonly run: LoadedRun; readonly dropped: readonly string[] } | undefined {
+  const { record } = run.past;
+  if (!record.workflow || record.paused?.spent?.code !== 'TOOL_MISSING') return undefined;
+  const kept =
+    [...record.steps.values()].findLastIndex(
+      ({ state, called }) => state !== 'running' || called.size > 0,
+    ) + 1;
+  const workflow = {
+    ...record.workflow,
+    commands: new Map([...record.workflow.commands].slice(0, kept)),
+  };
+  const dropped = [...record.steps.keys()].slice(kept);
+  return { run: { ...run, past: { ...run.past, record: { ...record, workflow } } }, dropped };
+}
+
 const SANDBOX_LIMIT = /^SKILL_\w+_(EXCEEDED|TOO_LARGE)$/;
 /** These errors can end submitted code while it computes. */
 const INTERRUPTION = /^(RUN_CANCELLED|BUDGET_EXCEEDED)$/;
@@ -136,9 +154,20 @@ export class WorkflowControl {
         const moved = await this.#withCurrentCode(run.value, requester);
         if (!moved.ok) return moved;
         upgraded = changeOf(run.value.definition, moved.value.definition);
-        const skills =
-          (await this.#upgradeProblem(moved.value, run.value)) ?? (await this.#store(moved.value));
-        return skills.ok ? success({ type: 'run.upgraded', by, skills: skills.value }) : skills;
+        const problem = await this.#upgradeProblem(moved.value, run.value);
+        const shorter =
+          problem?.error.code === 'WORKFLOW_DIVERGED'
+            ? withoutBlockedSteps(moved.value)
+            : undefined;
+        const refused = shorter ? await this.#upgradeProblem(shorter.run, run.value) : problem;
+        const skills = refused ?? (await this.#store(moved.value));
+        if (!skills.ok) return skills;
+        return success({
+          type: 'run.upgraded',
+          by,
+          skills: skills.value,
+          dropped: shorter?.dropped,
+        });
       });
       runs.resume([runId]);
       return appended.ok ? success(upgraded) : appended;

@@ -13,7 +13,8 @@ const ACTIONS = {
     verb: 'Retry',
     ongoing: 'Retrying',
     done: 'Retried',
-    consequence: 'Each run continues from the step that failed, which may repeat its side effects.',
+    consequence:
+      'Each run continues from the step that failed, which may repeat its side effects. A selected child is retried even if its parent has handled the failure.',
     appliesTo: ({ state }: ListedRunView): boolean => state === 'failed',
     others: 'not failed',
   },

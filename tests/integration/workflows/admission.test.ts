@@ -168,6 +168,16 @@ describe('a debounce', () => {
     expect(service.ids).toEqual(['d', 'h']);
   });
 
+  it('executes only the last of a burst that an outage has delayed beyond the longest wait', async () => {
+    const { engine, start, pass, service } = setUp('quiet');
+    engine.runs.rest();
+    start('a', 'b', 'slow');
+    await pass(20);
+    await engine.restart();
+    await pass(20);
+    expect(service.ids).toEqual(['slow']);
+  });
+
   it('does not let the retry of a superseded run write stale input', async () => {
     const { engine, start, pass, steer, service } = setUp('quiet');
     const [stale] = start('a', 'b');

@@ -60,6 +60,24 @@ it('new runs, children and continuations wait for a removed tool, and only an op
   ]);
 });
 
+it('after a rollback, an upgrade frees a run from a call that never began', async () => {
+  const calls = [];
+  const charge = (what) => calls.push(what);
+  const release = (last: string) =>
+    files.make(`await ctx.call('charge', 'first'); return ctx.call('${last}', 'last');`, {
+      name: 'rolled',
+    });
+  await deploy('rollback', { charge, invoice: charge });
+  await deploy('rollback', { charge });
+  const { runId: run, outcome } = await startWorkflow(node, release('invoice'));
+  await untilState(node, run, 'paused');
+  release('charge');
+  valueIn(await node.runs.upgrade(run, { by }));
+  expect([(await outcome).value, calls]).toEqual([2, ['first', 'last']]);
+  const { workflow } = valueIn(await node.query({ kind: 'recording', run }));
+  expect(workflow.steps.map(({ step }) => step)).toEqual(['charge-1', 'charge-2']);
+});
+
 it('an unknown name fails at once, and one retry continues from it when it has become a tool', async () => {
   let charges = 0;
   const charge = () => ++charges;
