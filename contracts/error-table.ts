@@ -49,7 +49,8 @@ const RUN_STATE_PHRASES: Readonly<Record<string, string>> = {
   begun: 'has already started',
   continued: 'is continuing as a new run',
   'a plan': 'executes a plan, not workflow code',
-  'past its failure': 'made further calls after the one that failed',
+  'past its failure':
+    'made further calls after the one that failed, or a child that it needs did; fork it instead',
   'taken back': 'was rolled back',
 };
 

@@ -173,6 +173,7 @@ export class NodeParts {
       peers: () => this.features.configured('remoteSteps'),
     };
     this.flow = new FlowControl({
+      acceptance: () => this.runs.acceptance,
       ports,
       virtual: () => this.virtual?.actors,
       control: () => this.clusterRuns ?? this.#localControl,

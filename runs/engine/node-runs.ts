@@ -84,6 +84,7 @@ export class NodeRuns {
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
+  readonly acceptance: AcceptanceClock;
   readonly inheritedKeys: InheritedKeys;
 
   constructor(parts: NodeRunsParts) {
@@ -100,6 +101,7 @@ export class NodeRuns {
       waitingCalls: parts.waitingCalls,
       heapBytes: parts.heapBytes,
     });
+    this.acceptance = acceptance;
     this.handles = handles;
     this.#scheduler = scheduler;
     this.#starts = new RunStarts(parts, {

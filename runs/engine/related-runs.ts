@@ -93,20 +93,27 @@ export class RelatedRuns implements RunRelations {
     const keys = await this.#parts.inheritedKeys.passOn(before);
     if (!keys.ok) return keys;
     const events = [...keys.value, ...signals];
-    return this.#record(acceptedAt(run, this.#parts.acceptance.nextMs()), events, 'wake');
+    return this.#parts.acceptance.accept(run.tenant, (atMs) =>
+      this.#record(acceptedAt(run, atMs), events, 'wake'),
+    );
   }
 
   /** Starts a child unless it exists. Fails with QUOTA_EXCEEDED, with OVERLOADED or as the journal does. */
-  async createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>> {
-    const { scheduler, quotas, acceptance } = this.#parts;
+  createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>> {
+    return this.#parts.acceptance.accept(run.tenant, (atMs) =>
+      this.#createChild(acceptedAt(run, atMs), parent),
+    );
+  }
+
+  async #createChild(run: RelatedDefinition, parent: Parent): Promise<Result<void>> {
+    const { scheduler, quotas } = this.#parts;
     const { runId, tenant } = run;
-    const accepted = acceptedAt(run, acceptance.nextMs());
     const exists = await this.exists(runId);
     if (!exists.ok) return exists;
     if (exists.value) return success(undefined);
     const error = scheduler.refusal(tenant);
     if (error) return { ok: false, error };
-    const record = (): Promise<Result<void>> => this.#record(accepted, [], 'start');
+    const record = (): Promise<Result<void>> => this.#record(run, [], 'start');
     return quotas.admit({ tenant, parent }, () => scheduler.intake.during(tenant, 'wake', record));
   }
 

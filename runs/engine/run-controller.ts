@@ -97,7 +97,7 @@ export class RunController implements RunControl {
         run.past.record.workflow
           ? this.#workflows.currentSkills(run, requester)
           : this.#skillsOf(run.definition, requester),
-      replayProblem: (run) => this.#workflows.replayProblem(run),
+      replay: this.#workflows.replayAll,
     });
     this.query = this.#workflows.query;
     this.upgrade = this.#workflows.upgrade;

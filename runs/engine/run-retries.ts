@@ -19,7 +19,7 @@ import { type LoadedRun, loadRun } from '../history/load-run.ts';
 import { CallInputs } from '../history/recording.ts';
 import { applyEvent, type RunRecord, waitsIn } from '../history/run-record.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
-import { inputsToWithdraw, rewound } from '../workflow/withdrawn-inputs.ts';
+import { type Replay, rewound, WithdrawnInputs } from '../workflow/withdrawn-inputs.ts';
 import type { Forwarded } from './deployed-code.ts';
 import { idempotencyOfRetry } from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
@@ -38,7 +38,7 @@ export interface RunRetriesParts {
     run: LoadedRun,
     requester: Forwarded['requester'],
   ) => Promise<Result<Retried['skills']>>;
-  readonly replayProblem: (run: LoadedRun) => Promise<Failure | undefined>;
+  readonly replay: Replay;
 }
 
 const CHILDREN_AT_ONCE = 16;
@@ -119,7 +119,7 @@ export class RunRetries {
     run: LoadedRun,
     { by, budget, output, skills: wantsNew, requester }: Request,
   ): Promise<Result<Retried>> {
-    const { store, currentSkills, replayProblem } = this.#parts;
+    const { store, currentSkills } = this.#parts;
     const { steps, failed, workflow } = run.past.record;
     const called = steps.get(failed?.step ?? '')?.called.values() ?? [];
     if (wantsNew && [...called].some(({ forwarded }) => forwarded?.heard))
@@ -128,7 +128,7 @@ export class RunRetries {
         found: 'a step that failed on a peer cluster',
         expected: 'a local step; use `skein fork` instead',
       });
-    const withdrawn = await inputsToWithdraw(run, replayProblem);
+    const withdrawn = await this.#inputsToWithdraw(run, wantsNew === true);
     if (!withdrawn.ok) return withdrawn;
     const wrong = output === undefined ? undefined : await checkOutput(run, output);
     if (wrong) return wrong;
@@ -146,6 +146,28 @@ export class RunRetries {
       skills: skills.value,
       withdrawn: workflow && withdrawn.value,
     });
+  }
+
+  /** The failure of a child that has cleaned up stays, so that a futile retry is refused before it has effects. */
+  async #inputsToWithdraw(run: LoadedRun, hasNewCode: boolean): Promise<Result<readonly number[]>> {
+    const { workflow, steps } = run.past.record;
+    if (!workflow) return success([]);
+    const finalSteps = new Set<string>();
+    for (const [step, { called }] of hasNewCode ? [] : steps) {
+      const { waitsFor, error } = called.get(0) ?? {};
+      const isCancelled = waitsFor?.kind === 'child' && error?.code === 'RUN_CANCELLED';
+      if (isCancelled && (await this.#isFutile(waitsFor.run))) finalSteps.add(step);
+    }
+    return new WithdrawnInputs(run, workflow, this.#parts.replay).find(finalSteps, hasNewCode);
+  }
+
+  async #isFutile(child: RunId): Promise<boolean> {
+    const { runs, journal } = this.#parts;
+    const latest = await runs.related.latest(child);
+    if (!latest.ok || latest.value.state !== 'failed') return false;
+    const run = await loadRun(latest.value.runId, journal, true, { withoutResults: true });
+    const found = run.ok && run.value ? await this.#inputsToWithdraw(run.value, false) : run;
+    return !found.ok && found.error.code === 'RUN_CONFLICT';
   }
 
   /**

@@ -85,10 +85,13 @@ export class RunStarts {
     const startMs = system.clock.monotonicMs();
     const runId = runIdIn(request) ?? this.#target.newRunId();
     const { span, correlationId, context } = beginTrace(system, runId, request);
-    const acceptedAtMs = this.#target.acceptance.nextMs();
-    const identity = { runId, correlationId, context, acceptedAtMs };
     try {
-      const { outcome } = await this.#begin(request, identity, caller);
+      const read = valueIn(readRequest(request));
+      const { outcome } = await this.#target.acceptance.accept(
+        read.tenant ?? DEFAULT_TENANT,
+        (acceptedAtMs) =>
+          this.#begin(read, { runId, correlationId, context, acceptedAtMs }, caller),
+      );
       return await outcome;
     } catch (thrown) {
       const elapsedMs = system.clock.monotonicMs() - startMs;
@@ -121,14 +124,13 @@ export class RunStarts {
 
   /** Settles when the run has been recorded. Throws if it is refused. */
   async #begin(
-    given: ExecuteRequest,
+    request: ExecuteRequest,
     identity: Identity,
     caller: Caller,
   ): Promise<{ readonly outcome: Promise<StructuredOutcome> }> {
     const { gate, index, placement } = this.#parts;
     const { scheduler, quotas, handles } = this.#target;
     const { runId } = identity;
-    const request = valueIn(readRequest(given));
     const { tenant = DEFAULT_TENANT } = request;
     const refused = this.#admit(runId, request, tenant);
     // A draining node still passes requests on to the nodes that take over its work.

@@ -5,10 +5,12 @@
 import { keepNewest, type Ports, RequestCoalescer, type Result } from '../../contracts/index.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
+import type { AcceptanceClock } from './acceptance-clock.ts';
 import type { FlowScope } from './claims.ts';
 
 export interface ArrivalsParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly acceptance: () => AcceptanceClock;
   /** Searches the runs of the whole cluster. */
   readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
 }
@@ -19,8 +21,6 @@ interface Watermark {
   readonly earliestMs: number;
 }
 
-/** Runs that are started together may be listed this much later than one of them was recorded. */
-const RECORDING_MS = 1_000;
 const WORKFLOWS_MAX = 1_000;
 
 export class Arrivals {
@@ -37,7 +37,7 @@ export class Arrivals {
   async watermark({ started, startedAtMs }: RunRecord, beforeMs: number): Promise<number> {
     const name = `${started.tenant} ${started.plan}`;
     const known = this.#watermarks.get(name);
-    const isRecent = known && known.askedAtMs > Math.max(beforeMs, startedAtMs) + RECORDING_MS;
+    const isRecent = known && known.askedAtMs > Math.max(beforeMs, startedAtMs);
     if (isRecent && known.earliestMs >= beforeMs) return beforeMs;
     const watermark = await this.#requests.ask(name, () => this.#read(started));
     keepNewest(this.#watermarks, name, watermark, WORKFLOWS_MAX);
@@ -45,9 +45,11 @@ export class Arrivals {
   }
 
   async #read({ tenant, plan }: FlowScope): Promise<Watermark> {
-    const { search, ports } = this.#parts;
+    const { search, ports, acceptance } = this.#parts;
     const askedAtMs = ports.clock.wallMs();
+    const unrecordedMs = acceptance().earliestUnrecordedMs(tenant);
     const found = await search({ tenant, plan, isArriving: true, order: 'oldest', limit: 1 });
-    return { askedAtMs, earliestMs: found.ok ? (found.value[0]?.startedAtMs ?? Infinity) : 0 };
+    const recordedMs = found.ok ? (found.value[0]?.startedAtMs ?? Infinity) : 0;
+    return { askedAtMs, earliestMs: Math.min(unrecordedMs, recordedMs) };
   }
 }

@@ -132,8 +132,8 @@ export type RunEvent =
       readonly by: string;
       readonly idempotency?: Idempotency;
       /**
-       * The retry of a workflow takes back every failure since the code's last command, and the earlier
-       * inputs at these positions. Data format 4 has no such list, and took back only the fatal failure.
+       * The positions of the workflow's inputs that the retry takes back. Data format 4 has no such
+       * list, and took back only the fatal failure and cancellations.
        */
       readonly withdrawn?: readonly number[];
       /** The output supplied for the failed call, which then counts as successful. */

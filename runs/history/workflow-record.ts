@@ -153,20 +153,22 @@ export function rewind(
 ): Set<string> {
   const reopened = new Set<string>();
   const settled = settledLength(record);
-  const earlier = new Set(withdrawn);
-  const isTakenBack = (cause: InputRecord['cause']): boolean =>
-    cause.type === 'step.failed' && !withdrawn
+  const listed = withdrawn && new Set(withdrawn);
+  const hasEndedRun = (cause: InputRecord['cause']): boolean =>
+    cause.type === 'step.failed'
       ? cause.step === failedStep || cause.error.code === 'RUN_CANCELLED'
       : isSetback(cause);
+  let kept = settled;
   record.inputs = record.inputs.flatMap((input, at) => {
     const { cause } = input;
-    if (at < settled && !earlier.has(at)) return input;
-    if (!isTakenBack(cause)) return inputOf(cause);
+    const isTakenBack = listed?.has(at) ?? (at >= settled && hasEndedRun(cause));
+    if (!isTakenBack) return at < settled ? input : inputOf(cause);
+    if (at < settled) kept--;
     if ('step' in cause) reopened.add(cause.step);
     else record.cancellation = undefined;
     return [];
   });
-  record.activated = Math.min(record.activated, settled - earlier.size);
+  record.activated = Math.min(record.activated, kept);
   record.awaited = undefined;
   return reopened;
 }

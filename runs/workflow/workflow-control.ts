@@ -26,6 +26,7 @@ import { answerTo, stateOf, ticketWithToken } from './callbacks.ts';
 import { codeKeyOf, codeOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { notLoadable, whyNotUpgradable } from './upgrade-check.ts';
+import type { Replay } from './withdrawn-inputs.ts';
 import { WorkflowInstance } from './workflow-instance.ts';
 
 export interface WorkflowControlParts extends DeployedCodeParts {
@@ -122,8 +123,7 @@ export class WorkflowControl {
     const { definition, past } = run.value;
     const history = past.record.workflow as NonNullable<typeof past.record.workflow>;
     // The answer reflects every acknowledged signal, even if the run itself has not handled it yet.
-    const nowMs = Math.floor(this.#parts.system.clock.wallMs());
-    for (const each of history.inputs.slice(history.activated)) each.nowMs = nowMs;
+    this.#deliverNow(history);
     const length = queriedLength(past.record);
     const replayed = length.ok ? await this.#replay(run.value, length.value, query.value) : length;
     if (!replayed.ok) return replayed;
@@ -217,6 +217,19 @@ export class WorkflowControl {
   async replayProblem(run: LoadedRun): Promise<Failure | undefined> {
     const replayed = await this.#replayHandled(run);
     return replayed.ok ? notLoadable(run.definition.plan.plan, replayed.value) : replayed;
+  }
+
+  /** Returns the state of a run's code after all its inputs, including those that it has not handled. */
+  readonly replayAll: Replay = async (run) => {
+    const history = run.past.record.workflow as WorkflowRecord;
+    this.#deliverNow(history);
+    const replayed = await this.#replay(run, history.inputs.length);
+    return replayed.ok ? success(replayed.value.status) : replayed;
+  };
+
+  #deliverNow({ inputs, activated }: WorkflowRecord): void {
+    const nowMs = Math.floor(this.#parts.system.clock.wallMs());
+    for (const each of inputs.slice(activated)) each.nowMs = nowMs;
   }
 
   readonly #upgradeProblem = (moved: LoadedRun, before: LoadedRun) =>

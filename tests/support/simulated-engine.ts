@@ -112,6 +112,7 @@ export function simulatedEngine({
       terms: { isStateForgetful: false },
     });
     const flow = new FlowControl({
+      acceptance: () => runs.acceptance,
       ports,
       virtual: () => valueIn(virtual),
       control: () => engine.control,

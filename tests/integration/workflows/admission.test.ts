@@ -65,6 +65,18 @@ describe('a queue', () => {
     },
   );
 
+  it('waits for an earlier start that is still being recorded', async () => {
+    const { engine, start, pass, service } = setUp('one');
+    const { index, time } = engine;
+    index.find = (id) => {
+      delete index.find;
+      return sleep(time.timers, 5_000).then(() => index.find(id));
+    };
+    start('a', 'b');
+    await pass(15);
+    expect(service.ids).toEqual(['a', 'b']);
+  });
+
   it('counts a rate from the time at which the code starts', async () => {
     const { start, pass, gaps } = setUp('rate');
     start('late', 'b');

@@ -10,6 +10,7 @@ import { workflowFiles } from '../../support/workflows.ts';
 
 const SOURCE = `import { workflow } from 'skein/workflow';
 const sender = workflow('sender', (ctx, n) => ctx.call('send', n));
+const tidy = workflow('tidy', (ctx) => ctx.sleep('1h').finally(() => ctx.shield(() => ctx.sleep(1))));
 const sendAll = (ctx) => [1, 2, 3].map((n) => ctx.call('send', n));
 const rethrow = (results) => { for (const { reason } of results) if (reason) throw reason; };
 const cases = {
@@ -24,6 +25,11 @@ const cases = {
   },
   continued: (ctx) => ctx.continueAsNew('calls'),
   compensates: (ctx) => cases.calls(ctx).finally(() => ctx.sleep('1s')),
+  saga: (ctx) => cases.compensates(ctx).catch((cause) => { throw new Error('no', { cause }); }),
+  sibling: (ctx) => Promise.all([ctx.child(sender, 1), ctx.child(tidy)]),
+  refunds: (ctx) => cases.calls(ctx).catch(() => ctx.call('send', 'refund')),
+  timesOut: (ctx) => Promise.race([cases.calls(ctx), ctx.sleep(50)]).then(() => ctx.call('send', 'refund')),
+  staggered: (ctx) => Promise.all([1, 2, 3].map((n) => ctx.sleep(20 * n).then(() => ctx.call('send', n)))),
   inbox: async (ctx) => {
     const item = await ctx.signal('item');
     if (item === 'end') return item;
@@ -66,7 +72,7 @@ async function started(input: string, { isDown = false } = {}) {
 }
 
 describe('a retry after an outage', () => {
-  it.each(['calls', 'children', 'wrapped', 'branches', 'fallback', 'continued'])(
+  it.each(['calls', 'children', 'wrapped', 'branches', 'staggered', 'fallback', 'continued'])(
     'completes a run of %s',
     async (name) => {
       const { engine, time, control, service, run } = await started(name, { isDown: true });
@@ -80,11 +86,25 @@ describe('a retry after an outage', () => {
     },
   );
 
-  it('is refused once the code has acted on the failure', async () => {
-    const { time, control, run } = await started('compensates', { isDown: true });
-    const { error } = await runOn(time, control.retry(run.runId, { by }));
-    expect(error).toMatchObject({ code: 'RUN_CONFLICT', details: { state: 'past its failure' } });
-  });
+  it.each(['refunds', 'timesOut'])(
+    'repeats no call that the code has given up (%s)',
+    async (name) => {
+      const { engine, time, control, service, run } = await started(name, { isDown: true });
+      service.isDown = false;
+      await engine.must(control.retry(run.runId, { by }));
+      await time.advance(1_000);
+      expect(service.sent).toEqual(['refund']);
+    },
+  );
+
+  it.each(['compensates', 'saga', 'sibling'])(
+    'is refused once code has acted on the failure (%s)',
+    async (name) => {
+      const { time, control, run } = await started(name, { isDown: true });
+      const { error } = await runOn(time, control.retry(run.runId, { by }));
+      expect(error).toMatchObject({ code: 'RUN_CONFLICT', details: { state: 'past its failure' } });
+    },
+  );
 });
 
 describe('retention', () => {
