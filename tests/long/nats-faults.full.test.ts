@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
 import { managerOf } from '../../store/jetstream/replication.ts';
@@ -131,10 +131,14 @@ withNats.describe('three nats-servers', { timeout: 180_000 }, () => {
 
   it.skipIf(isNatsUnsafe())('discard what a partitioned leader could not commit', async () => {
     const stream = 'SKEIN_split_LOG';
+    // An election needs both followers, and a server that was restarted may not get its Raft messages through.
+    const servers = await startNatsCluster(3, { isPartitionable: true });
+    onTestFinished(servers.close);
     await servers.ready();
     const logs = [];
     for (const url of servers.urls) logs.push(await openTestLog(await dial(url), 'LOG', 'split'));
     const first = await appendOnce(logs[0], 'log', 1, 0);
+    await expect.poll(() => servers.messagesIn(stream), WAIT).toEqual([1, 1, 1]);
     const leader = await servers.leaderOf(stream);
     const other = logs[(leader + 1) % 3];
     const heal = servers.isolate(leader);

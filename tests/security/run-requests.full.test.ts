@@ -104,6 +104,11 @@ withNats.describe('a request of another member', () => {
       start({}, {}, { hello: { value: null } }),
       start({}, {}, { hello: { hash: '../x', bytes: 1 } }),
     ],
+    code: () => [
+      { plan: { plan: 'p', steps: [] }, folder: '', names: {} },
+      { plan: { plan: 'p', steps: [{ id: 'a', skill: './a' }] }, folder: 7, names: {} },
+      { plan: { plan: 'p', steps: [{ id: 'a', skill: './a' }] }, folder: '', names: { './a': 7 } },
+    ],
     follow: () => [
       { run: suspended, delivered: -1 },
       { run: 'x', delivered: 0 },

@@ -2,12 +2,14 @@
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { eventOf } from '../../../api/http/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
 import { startExampleNode } from '../../../scripts/api-examples/example-node.ts';
 import { Recorder } from '../../../scripts/api-examples/recorder.ts';
 import { writeFileDurably } from '../../../store/index.ts';
 import { dataIn, document, routes, violations } from '../../support/openapi.ts';
 import { startPeerCluster } from '../../support/peer-clusters.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { workflowFiles } from '../../support/workflows.ts';
 
 const greet = (id: string, more = {}) => ({ id, skill: 'hello', input: { name: 'Ada' }, ...more });
 
@@ -47,6 +49,15 @@ withNats.it('every public event matches `RunEvent`', { timeout: 300_000 }, async
   await act('upgradeRun', workflow);
   await act('cancelRun', workflow);
   await untilState(workflow, 'failed');
+
+  const files = workflowFiles();
+  onTestFinished(files.remove);
+  const file = files.make('', { name: 'debounced', options: "{ debounce: { for: '1d' } }" });
+  valueIn(await example.node.register(valueIn(await example.node.describe(file))));
+  const queued = await start({ skill: 'debounced' });
+  await untilState(queued, 'waiting');
+  await act('signalRun', queued, { name: 'skein/debounce' });
+  await untilState(queued, 'succeeded');
 
   const held = await start({ skill: 'notify', input: { channel: 'ops', subject: 'a', text: 'b' } });
   await untilState(held, 'waiting');
