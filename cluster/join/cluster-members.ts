@@ -229,7 +229,7 @@ export class ClusterMembers {
     const state = await this.#openState(nats);
     if (this.#isClosed) return;
     if (!state.ok) {
-      // JetStream is briefly unavailable while the server reloads its users.
+      // A server that is starting or busy may fail the first attempt.
       const tell = attempt === 1 ? log.debug : log.warn;
       tell('member lists cannot be exchanged yet; retrying', { error: state.error });
       await sleep(ports.timers, RETRY_MS);

@@ -13,6 +13,7 @@ import type { JetStreamManager, StreamInfo } from '@nats-io/jetstream';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { BUCKETS, type Clock, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
+import { retryingDuringReloads } from '../jetstream/reloads.ts';
 import { type CopiedStream, StreamCopy } from './stream-copy.ts';
 import { discoverStreams, type StreamMessage, shortNameOf } from './stream-messages.ts';
 
@@ -39,7 +40,8 @@ const ROUNDS_MAX = 1_000;
 /** @throws the error of the NATS client or of `write`, or an Error if no round is complete. */
 export async function copyStreams(options: CopyStreamsOptions): Promise<CopiedStreams> {
   const { nats, cluster, clock, write } = options;
-  const jsm = await jetstreamManager(nats.connection, { timeout: BULK_TIMEOUT_MS });
+  const connection = retryingDuringReloads(nats.connection);
+  const jsm = await jetstreamManager(connection, { timeout: BULK_TIMEOUT_MS });
   const copies = new Map<string, StreamCopy>();
   try {
     for (let round = 1; round <= ROUNDS_MAX; round++) {

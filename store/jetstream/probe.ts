@@ -13,6 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { writeIfLast } from './conditional-write.ts';
+import { retryingDuringReloads } from './reloads.ts';
 import { ensureStream, findStream } from './streams.ts';
 
 export interface JetStreamProbe {
@@ -44,8 +45,9 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
   const subject = `$KV.${bucket}.${tag}`;
   let step = 'JetStream';
   try {
-    const js = jetstream(nats.connection, { timeout: timeoutMs });
-    const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
+    const connection = retryingDuringReloads(nats.connection);
+    const js = jetstream(connection, { timeout: timeoutMs });
+    const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     await jsm.getAccountInfo();
     step = 'creating a bucket';
     // This fails at once if the bucket has no leader, for which `ensureStream` would wait.

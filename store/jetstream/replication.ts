@@ -10,6 +10,7 @@ import {
 } from '../../contracts/index.ts';
 import { isNatsOlder, type Nats } from '../../transport/index.ts';
 import { watchingElections } from './elections.ts';
+import { retryingDuringReloads } from './reloads.ts';
 import { findStream } from './streams.ts';
 import { describeUnsafeServers } from './unsafe-servers.ts';
 
@@ -58,7 +59,7 @@ export const streamNamesOf = (cluster: string): readonly string[] => [
 
 /** Returns a JetStream manager with the timeout of shared state. It sends no request. */
 export const managerOf = ({ connection }: Nats): Promise<JetStreamManager> =>
-  jetstreamManager(watchingElections(connection), {
+  jetstreamManager(watchingElections(retryingDuringReloads(connection)), {
     timeout: LIMITS.stateTimeoutMs,
     checkAPI: false,
   });

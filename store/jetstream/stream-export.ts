@@ -14,6 +14,7 @@ import { makeFolder } from '../../host/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { syncFolder } from '../sqlite/database-file.ts';
 import { isDelete } from './bucket.ts';
+import { retryingDuringReloads } from './reloads.ts';
 
 /** The content of an exported stream. */
 export interface StreamExport {
@@ -49,7 +50,8 @@ export function streamExports(nats: Nats): StreamExports {
   const on = async <T>(stream: string, work: (jsm: JetStreamManager) => Promise<T>) => {
     try {
       const options = { timeout: TIMEOUT_MS, checkAPI: false };
-      return success(await work(await jetstreamManager(nats.connection, options)));
+      const connection = retryingDuringReloads(nats.connection);
+      return success(await work(await jetstreamManager(connection, options)));
     } catch (thrown) {
       return failure('NATS_FAILED', { reason: `stream ${stream}: ${reasonOf(thrown)}` });
     }

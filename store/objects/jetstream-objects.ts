@@ -6,6 +6,7 @@ import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { failure, LIMITS, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { type Nats, payloadBytesOf } from '../../transport/index.ts';
 import { type BucketOptions, openBucket } from '../jetstream/bucket.ts';
+import { retryingDuringReloads } from '../jetstream/reloads.ts';
 import { type Objects, objectsUnavailable } from './objects.ts';
 
 export interface JetStreamObjectsOptions extends BucketOptions {
@@ -31,8 +32,9 @@ export async function openJetStreamObjects(
 ): Promise<Result<Objects>> {
   const { nats, timeoutMs = TIMEOUT_MS } = options;
   try {
-    const js = jetstream(nats.connection, { timeout: timeoutMs });
-    const jsm = await jetstreamManager(nats.connection, { timeout: timeoutMs, checkAPI: false });
+    const connection = retryingDuringReloads(nats.connection);
+    const js = jetstream(connection, { timeout: timeoutMs });
+    const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     const size = { valueBytes: CHUNK_BYTES, bytes: LIMITS.objectBytes };
     const bucket = await openBucket(jsm, options, size);
     if (!bucket.ok) return bucket;

@@ -28,6 +28,7 @@ import type { Nats } from '../../transport/index.ts';
 import { type BucketOptions, isDelete, openBucket } from '../jetstream/bucket.ts';
 import { BucketFeed } from '../jetstream/bucket-feed.ts';
 import { watchingElections } from '../jetstream/elections.ts';
+import { retryingDuringReloads } from '../jetstream/reloads.ts';
 import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
@@ -56,7 +57,7 @@ export async function openJetStreamState(
 ): Promise<Result<SharedState>> {
   const { nats, timers, log, values, timeoutMs = LIMITS.stateTimeoutMs } = options;
   try {
-    const connection = watchingElections(nats.connection);
+    const connection = watchingElections(retryingDuringReloads(nats.connection));
     const js = jetstream(connection, { timeout: timeoutMs });
     const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     const bucket = await openBucket(jsm, options);

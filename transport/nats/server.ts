@@ -32,7 +32,7 @@ import { keyText, nodeKeyOf } from '../identity/node-key.ts';
 import { refuseDowngrade } from './downgrade.ts';
 import { lastPort, writeServerConfig, writeUsers } from './server-config.ts';
 import { type SlowConsumerCount, SlowConsumers } from './slow-consumers.ts';
-import type { ServerAccess } from './users.ts';
+import { type ServerAccess, usersConfig } from './users.ts';
 
 export interface NatsServerOptions {
   /** The path of the nats-server executable (see `findProgram`). */
@@ -225,9 +225,11 @@ function supervise(
     });
   };
   let access = options.access;
+  let writtenUsers = access && usersConfig(access);
   const write = (): Result<void> => {
     try {
       if (access) writeUsers(options.dataDir, access);
+      writtenUsers = access && usersConfig(access);
       return success(undefined);
     } catch (thrown) {
       return failure('FILE_UNWRITABLE', { file: options.dataDir, reason: reasonOf(thrown) });
@@ -277,8 +279,10 @@ function supervise(
     restart: () => running?.kill(),
     admit: (members) => {
       access = access && { ...access, members };
+      const before = writtenUsers;
       const written = write();
-      if (written.ok) running?.reload?.();
+      // A reload interrupts JetStream, so it happens only if the users have changed.
+      if (writtenUsers !== before) running?.reload?.();
       return written;
     },
     close: async () => {
