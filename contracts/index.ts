@@ -261,6 +261,7 @@ export type {
   ActivationBatch,
   ActivationReport,
   BatchReport,
+  Behaviour,
   CallbackTicket,
   CallSite,
   CommandKind,
@@ -271,3 +272,4 @@ export type {
   WorkflowInput,
   WorkflowStatus,
 } from './workflow-protocol.ts';
+export { CURRENT_BEHAVIOUR, FIRST_BEHAVIOUR } from './workflow-protocol.ts';

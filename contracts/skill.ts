@@ -250,6 +250,12 @@ const WorkflowSchema = Type.Object(
       }),
     ),
     flow: Type.Optional(Type.Literal(true, { description: 'The code uses flow control.' })),
+    runtime: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        description: 'The behaviour version of the bundled runtime. Default 1.',
+      }),
+    ),
     sealed: Type.Optional(
       Type.Literal(true, {
         description:

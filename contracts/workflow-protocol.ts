@@ -4,6 +4,20 @@
  */
 import type { Json, SkeinError } from './outcome.ts';
 
+/**
+ * The versions of what a workflow's code can observe. A run keeps those of its start, also after an
+ * upgrade, because its history replays only under them. A run that records none has version 1 of each.
+ */
+export interface Behaviour {
+  /** The node's. Version 1 sorts the keys of objects. */
+  readonly engine: number;
+  /** That of the runtime in the run's first package. `docs/internals/workflows.md` lists the differences. */
+  readonly runtime: number;
+}
+
+export const FIRST_BEHAVIOUR: Behaviour = { engine: 1, runtime: 1 };
+export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 2 };
+
 /** Something that happens to a workflow. Values are in the form of `encodeValue`. */
 export type WorkflowInput =
   | {
@@ -13,6 +27,8 @@ export type WorkflowInput =
       readonly runId: string;
       readonly input: Json;
       readonly isContinuation?: true;
+      /** See `Behaviour`. Default 1. */
+      readonly runtime?: number;
       /** The instance only issues the run's gates, and does not execute the workflow. */
       readonly isProbe?: true;
       /** The kinds of the `gate` commands with which the history begins. */

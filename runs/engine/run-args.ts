@@ -23,6 +23,7 @@ import type {
   TraceContext,
   TraceHeaders,
 } from '../../contracts/index.ts';
+import { CURRENT_BEHAVIOUR } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { Claim, ClaimAnswer, FlowScope } from '../flow/claims.ts';
@@ -197,6 +198,8 @@ export function runStarted(
     [...skills.values()].some(
       ({ manifest }) => manifest.capabilities?.fs || manifest.sandbox === false,
     );
+  const { runtime = 1 } = skills.get(plan.steps[0]?.skill ?? '')?.manifest.workflow ?? {};
+  const behaviour = { ...CURRENT_BEHAVIOUR, runtime };
   return {
     type: 'run.started',
     runId,
@@ -210,7 +213,7 @@ export function runStarted(
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
-    ...(args.workflow === undefined ? {} : { isWorkflow: true }),
+    ...(args.workflow === undefined ? {} : { isWorkflow: true, behaviour }),
     ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),

@@ -39,7 +39,7 @@ const checkGate = checker(
 /** Fails with ARGUMENT_INVALID, INPUT_INVALID, WORKFLOW_THREW or an error of the sandbox. */
 export async function readGates(run: RunContext): Promise<Result<readonly FlowGate[]>> {
   const { args, record, budget } = run;
-  const history = newWorkflowRecord(record.started.inherited);
+  const history = newWorkflowRecord(record.started);
   const instance = new WorkflowInstance({
     sandbox: args.workflows.sandbox,
     definition: args,

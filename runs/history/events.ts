@@ -4,6 +4,7 @@
  */
 import type { Cost, OfAttempt, OfCall, PeerAnswered, TransientEvent } from '../../actors/index.ts';
 import type {
+  Behaviour,
   Budget,
   CorrelationId,
   NodeId,
@@ -33,6 +34,8 @@ export interface RunStarted {
   readonly steps: number;
   /** The run executes workflow code. Each of its calls and timers becomes a step. */
   readonly isWorkflow?: true;
+  /** The versions of what the workflow's code can observe. */
+  readonly behaviour?: Behaviour;
   /** Set if the run uses flow control, which follows the order of these times. */
   readonly acceptedAtMs?: number;
   readonly budget: Budget;

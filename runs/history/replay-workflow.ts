@@ -166,9 +166,9 @@ function verdictOn(
   return now.ok ? 'mended' : 'different';
 }
 
-function historyOf({ inherited, inputs, steps: all }: RecordedWorkflow): WorkflowRecord {
+function historyOf({ inputs, steps: all, ...start }: RecordedWorkflow): WorkflowRecord {
   const steps = new Map(all.map((step) => [step.step, step]));
-  const history = newWorkflowRecord(inherited);
+  const history = newWorkflowRecord(start);
   for (const { step, via, target, digest, input } of all)
     history.commands.set(step, {
       via,

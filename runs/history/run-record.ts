@@ -149,7 +149,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   started,
   startedAtMs: atMs,
   steps: new Map(),
-  ...(started.isWorkflow && { workflow: newWorkflowRecord(started.inherited) }),
+  ...(started.isWorkflow && { workflow: newWorkflowRecord(started) }),
   admission: newAdmissionRecord(started, atMs),
   attempts: 0,
   usage: NO_USAGE,

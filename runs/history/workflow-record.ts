@@ -2,9 +2,9 @@
  * The part of a run's state that only workflow code has: the commands that it has issued, and its
  * inputs in the one order in which it receives them.
  */
-import type { SkeinError } from '../../contracts/index.ts';
+import { type Behaviour, FIRST_BEHAVIOUR, type SkeinError } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import type { RunEvent } from './events.ts';
+import type { RunEvent, RunStarted } from './events.ts';
 import type {
   CommandRoute,
   InheritedIdentity,
@@ -29,6 +29,7 @@ export interface InputRecord {
 }
 
 export interface WorkflowRecord {
+  readonly behaviour: Behaviour;
   readonly inherited: InheritedIdentity | undefined;
   /** The commands by step ID, in the order of their `seq`, which counts from 1. */
   readonly commands: Map<string, RecordedCommand & { readonly seq: number }>;
@@ -53,7 +54,11 @@ const inputOf = (cause: InputRecord['cause']): InputRecord => ({
   commands: Number.POSITIVE_INFINITY,
 });
 
-export const newWorkflowRecord = (inherited?: InheritedIdentity): WorkflowRecord => ({
+export const newWorkflowRecord = ({
+  behaviour = FIRST_BEHAVIOUR,
+  inherited,
+}: Pick<RunStarted, 'behaviour' | 'inherited'> = {}): WorkflowRecord => ({
+  behaviour,
   inherited,
   commands: new Map(),
   lines: new Map(),

@@ -1,6 +1,12 @@
 /** The part of a recording that only workflow code has: its steps, and its inputs in their order. */
 import Type from 'typebox';
-import { type Json, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import {
+  type Behaviour,
+  type Json,
+  type Result,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
 import { type JournalReader, loadValue } from '../../store/index.ts';
 import { plainInput } from '../workflow/call-targets.ts';
 import { codeKeyOf, skillKeyOf } from '../workflow/definition.ts';
@@ -38,6 +44,7 @@ export interface RecordedWorkflow {
   readonly name: string;
   /** The index in `skills` of the code that the run used last. */
   readonly code: number;
+  readonly behaviour?: Behaviour;
   readonly inherited?: InheritedIdentity;
   readonly steps: readonly RecordedStep[];
   readonly inputs: readonly RecordedInput[];
@@ -63,6 +70,7 @@ const ResultSchema = Type.Union([
 export const RecordedWorkflowSchema = Type.Object({
   name: text,
   code: Type.Integer({ minimum: 0 }),
+  behaviour: Type.Optional(Type.Object({ engine: Type.Integer(), runtime: Type.Integer() })),
   inherited: Type.Optional(Type.Object({ seed: text, runId: text })),
   steps: Type.Array(
     Type.Object({
@@ -108,9 +116,10 @@ export async function readWorkflow(
     const { input } = command.value as unknown as Command;
     steps.push({ step, via, target, digest, input, result: results.get(step) ?? null });
   }
-  const { inherited } = history;
+  const { behaviour, inherited } = history;
   return success({
     name: definition.workflow ?? '',
+    behaviour,
     ...(inherited && { inherited }),
     steps,
     inputs,

@@ -242,7 +242,15 @@ export class WorkflowInstance {
       const isContinuation =
         definition.plan.labels?.[FIRST_LABEL] ?? this.#history.inherited?.isContinuation;
       const continued = isContinuation ? { isContinuation: true as const } : {};
-      const start = { kind: 'start', workflow: this.#name, runId, input, ...continued } as const;
+      const { runtime } = this.#history.behaviour;
+      const start = {
+        kind: 'start',
+        workflow: this.#name,
+        runId,
+        input,
+        runtime,
+        ...continued,
+      } as const;
       if (this.#parts.isProbe) return success({ ...start, isProbe: true });
       const gates = [...this.#history.commands.values()].filter(({ via }) => via === 'gate');
       const kinds = gates.slice(0, GATES_MAX).map(({ target }) => target);

@@ -1,6 +1,7 @@
 /** Derives the manifest and the entry module of a workflow's package. */
 import Type from 'typebox';
 import {
+  CURRENT_BEHAVIOUR,
   checker,
   failure,
   LIMITS,
@@ -111,6 +112,7 @@ export function manifestOfWorkflow(
     input: true,
     output: true,
     workflow: {
+      runtime: CURRENT_BEHAVIOUR.runtime,
       ...(budget && { budget }),
       ...(hasGates && { flow: true }),
       ...(uses.length > 0 && { uses }),
