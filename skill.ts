@@ -576,6 +576,21 @@ export interface ActorStorage {
   readonly range: <T = unknown>(range?: StorageRange) => Promise<[key: string, value: T][]>;
 }
 
+/** A run ID, or the latest run that a workflow has for a business key. */
+export type RunAddress =
+  | string
+  | { readonly workflow: string | { readonly name: string }; readonly key: string };
+
+/** The options of `ctx.runs.start`. */
+export interface StartOptions {
+  /** A business key. No run starts while the workflow has an unfinished one with this key. */
+  readonly key?: string;
+  /** A signal for the run that has `key`. A new run is recorded together with it. */
+  readonly signal?: { readonly name: string; readonly value?: unknown };
+  /** The labels of a new run. */
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
 /**
  * The additional context of an actor's turn. Its operations take effect only if the turn succeeds.
  */

@@ -3,9 +3,10 @@
  * sandbox, so it imports nothing that needs Node.js.
  */
 import type { AnyDurableActor, InputOf, ReplyOf, StandardSchema } from './actor.ts';
-import type { SkillContext } from './skill.ts';
+import type { RunAddress, SkillContext, StartOptions } from './skill.ts';
 
 export { decodeValue, encodeValue, UnsupportedValueError } from './contracts/rich-values.ts';
+export type { RunAddress, StartOptions };
 
 /** A number of milliseconds, or a number with a unit, such as `'500ms'`, `'30s'` or `'3d'`. */
 export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
@@ -120,6 +121,31 @@ export interface Callback<Body = Untyped> {
 }
 
 /**
+ * Starts, signals and cancels runs of the same tenant. Each request takes effect once, and those for one
+ * address do so in order. The promise that `ctx.child` returns is the address of that child.
+ */
+export interface WorkflowRuns {
+  /**
+   * Starts an independent run, with this run's grants. `isNew` is false if an unfinished run has the `key`.
+   * @example
+   * await ctx.runs.start(cart, {}, { key: 'ada', signal: { name: 'add', value: 'tea' } });
+   */
+  readonly start: <Input>(
+    workflow: Workflow<Input, unknown> | string,
+    input?: Input,
+    options?: StartOptions,
+  ) => Promise<{ readonly runId: string; readonly isNew: boolean }>;
+  /** Resolves when the signal is recorded. Rejects with RUN_NOT_FOUND, or with RUN_CONFLICT if the run has finished. */
+  readonly signal: (
+    run: RunAddress | Promise<unknown>,
+    name: string,
+    value?: unknown,
+  ) => Promise<void>;
+  /** Asks a run to cancel, unless it has finished. It never cuts the run's clean-up short. */
+  readonly cancel: (run: RunAddress | Promise<unknown>) => Promise<void>;
+}
+
+/**
  * The first argument of a workflow. `Calls` maps names to tools or skill functions, and types `call`.
  * The capabilities that it shares with a skill's `ctx` need the same grants, and are durable here.
  */
@@ -129,6 +155,16 @@ export interface WorkflowContext<Calls = UntypedCalls>
   readonly memory: Pick<SkillContext['memory'], 'remember' | 'recall' | 'forget'>;
   /** The ID of this run. */
   readonly runId: string;
+  /** The ID of the run that started this one as its child, if one did. */
+  readonly parentRunId: string | undefined;
+  /** Starts, signals and cancels other runs. */
+  readonly runs: WorkflowRuns;
+  /**
+   * Changes the labels by which this run and its continuations are found. `null` removes a label.
+   * @example
+   * await ctx.setLabels({ stage: 'shipped', blocked: null });
+   */
+  readonly setLabels: (labels: Readonly<Record<string, string | null>>) => Promise<void>;
   /**
    * Calls a tool, a registered skill, or the skill in a folder beside the workflow's file, which must
    * be written as a literal such as `'./total'`. Rejects with what a tool threw, or with a `CallError`.

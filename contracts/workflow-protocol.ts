@@ -25,6 +25,7 @@ export type WorkflowInput =
       /** The name of the workflow within its package. */
       readonly workflow: string;
       readonly runId: string;
+      readonly parentRunId?: string;
       readonly input: Json;
       readonly isContinuation?: true;
       /** See `Behaviour`. Default 1. */
@@ -41,7 +42,16 @@ export type WorkflowInput =
   | { readonly kind: 'cancel'; readonly message: string };
 
 /** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` names a flow control gate. */
-export type CommandKind = 'call' | 'sibling' | 'actor' | 'host' | 'sleep' | 'gate' | 'callback';
+export type CommandKind =
+  | 'call'
+  | 'sibling'
+  | 'actor'
+  | 'host'
+  | 'sleep'
+  | 'gate'
+  | 'callback'
+  | 'runs'
+  | 'labels';
 
 /** The result of a `callback` command, whose input is `expiresAtMs`, `title` and `raw`. */
 export interface CallbackTicket {

@@ -11,7 +11,9 @@ export type CommandRoute =
   | 'workflow'
   | 'timer'
   | 'gate'
-  | 'callback';
+  | 'callback'
+  | 'runs'
+  | 'labels';
 
 /** A command as the history has it. */
 export interface RecordedCommand {
@@ -33,6 +35,8 @@ export interface InheritedIdentity {
   readonly seed: RunId;
   /** The value of `ctx.runId`. */
   readonly runId: RunId;
+  /** The value of `ctx.parentRunId`. */
+  readonly parentRunId?: string;
   /** The original run was a continuation, which is not debounced. */
   readonly isContinuation?: true;
 }

@@ -25,6 +25,7 @@ import {
   type IssuedCommand,
   optionsOf,
 } from './guest-output.ts';
+import { RequestOrder } from './request-order.ts';
 import { TimerQueue } from './timer-queue.ts';
 
 interface OpenStep {
@@ -56,6 +57,7 @@ export class CommandSteps {
   readonly #run: RunContext;
   readonly #history: WorkflowRecord;
   readonly #targets: CallTargets;
+  readonly #order: RequestOrder;
   readonly #open = new Map<number, OpenStep>();
   /** The steps that have not been started in this incarnation. */
   readonly #queued = new Set<OpenStep>();
@@ -68,6 +70,7 @@ export class CommandSteps {
     this.#run = run;
     this.#history = run.record.workflow as WorkflowRecord;
     this.#targets = targets;
+    this.#order = new RequestOrder(run.record);
     const code = codeOf(run.args);
     this.#siteOf = code.manifest.workflow?.sealed
       ? callSitesIn(run.args.input)
@@ -166,6 +169,7 @@ export class CommandSteps {
     }
     for (const step of this.#queued) {
       if (run.isResting || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
+      if (!this.#order.admit(step.live.step.id, step.command)) continue;
       this.#queued.delete(step);
       if (step.via !== 'workflow') this.#inFlight.add(step);
       this.#start(step);

@@ -77,7 +77,7 @@ const checkStatus = checker(
 const checkCommand = checker(
   Type.Tuple([
     Type.Tuple([
-      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate', 'callback'),
+      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate', 'callback', 'runs', 'labels'),
       Type.String({ minLength: 1, maxLength: 200 }),
       value,
     ]),

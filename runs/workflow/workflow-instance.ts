@@ -29,7 +29,7 @@ import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { InputRecord, RecordedCommand, WorkflowRecord } from '../history/workflow-record.ts';
-import { codeOf, FIRST_LABEL } from './definition.ts';
+import { codeOf, FIRST_LABEL, PARENT_LABEL } from './definition.ts';
 import { contrast } from './divergence.ts';
 import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
 
@@ -243,6 +243,8 @@ export class WorkflowInstance {
         definition.plan.labels?.[FIRST_LABEL] ?? this.#history.inherited?.isContinuation;
       const continued = isContinuation ? { isContinuation: true as const } : {};
       const { runtime } = this.#history.behaviour;
+      const parentRunId =
+        definition.plan.labels?.[PARENT_LABEL] ?? this.#history.inherited?.parentRunId;
       const start = {
         kind: 'start',
         workflow: this.#name,
@@ -250,6 +252,7 @@ export class WorkflowInstance {
         input,
         runtime,
         ...continued,
+        ...(parentRunId !== undefined && { parentRunId }),
       } as const;
       if (this.#parts.isProbe) return success({ ...start, isProbe: true });
       const gates = [...this.#history.commands.values()].filter(({ via }) => via === 'gate');

@@ -3,6 +3,7 @@ import type { CallbackTicket, CommandKind, WorkflowHost } from '../../contracts/
 import type { Callback, CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
 import { PLATFORM } from '../platform/context.ts';
 import type { Mailbox } from './mailbox.ts';
+import { runsOf } from './runs.ts';
 import { peek } from './tasks.ts';
 
 /** The parts of an instance that its context uses. */
@@ -22,6 +23,8 @@ export interface Operations {
       readonly [option: string]: unknown;
     },
   ) => Promise<unknown>;
+  /** Returns the sequence number of the command for which `issue` returned this promise. */
+  seqOf(promise: Promise<unknown>): number | undefined;
   /** Returns the answer for a wait that may not start because the run has stopped. */
   refusal(): Promise<never> | undefined;
   throwIfStopped(): void;
@@ -74,7 +77,7 @@ function optionsOf(options: CallOptions | undefined) {
   return timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
 }
 
-export function contextOf(run: Operations, runId: string): WorkflowContext {
+export function contextOf(run: Operations, runId: string, parentRunId?: string): WorkflowContext {
   const sleep = (until: Duration | Date): Promise<unknown> => {
     const atMs = until instanceof Date ? until.getTime() : Date.now() + millisecondsOf(until);
     if (Number.isNaN(new Date(atMs).getTime()))
@@ -89,7 +92,9 @@ export function contextOf(run: Operations, runId: string): WorkflowContext {
   };
   const ctx = {
     ...capabilitiesOf(run),
+    ...runsOf(run),
     runId,
+    parentRunId,
     sleep,
     call: (name: string, input: unknown, options?: CallOptions) =>
       run.issue('call', nameOf(name), input, optionsOf(options)),

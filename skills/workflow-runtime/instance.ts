@@ -67,6 +67,7 @@ export class Instance implements WorkflowGuest, Operations {
   readonly #workflows: ReadonlyMap<string, Workflow>;
   readonly #refusals: Refusals;
   readonly #open = new Map<number, OpenCommand>();
+  readonly #seqs = new WeakMap<Promise<unknown>, number>();
   /** The command whose failure each error reports. */
   readonly #origins = new WeakMap<object, { readonly seq: number; readonly site: Error }>();
   /** The failures of promises that had no subscriber when they were rejected. */
@@ -143,8 +144,13 @@ export class Instance implements WorkflowGuest, Operations {
     const command = { ...pending(), kind, isShielded, isChild, site: new Error() };
     this.#open.set(++this.#issued, { ...command, isCancelling: false });
     if (kind !== 'sleep') this.#openCalls++;
+    this.#seqs.set(command.promise, this.#issued);
     return command.promise;
   };
+
+  seqOf(promise: Promise<unknown>): number | undefined {
+    return this.#seqs.get(promise);
+  }
 
   refusal(): Promise<never> | undefined {
     if (this.#stopped === undefined || this.shields > 0) return undefined;
@@ -183,7 +189,7 @@ export class Instance implements WorkflowGuest, Operations {
     try {
       const given = decodeValue(input);
       if (isProbe) return await this.#probe(definition, given, start.isContinuation === true);
-      const ctx = contextOf(this, runId);
+      const ctx = contextOf(this, runId, start.parentRunId);
       const { value, issues } = (
         definition.input ? await definition.input['~standard'].validate(given) : { value: given }
       ) as Validated;

@@ -1,0 +1,37 @@
+/** Builds `ctx.runs` and `ctx.setLabels`. The node validates their arguments. */
+import type { Operations } from './context.ts';
+
+/** The node marks only its own outages as retryable, and a repeated request takes effect once. */
+const PERSISTENT = { retry: { attempts: 10, minMs: 500, maxMs: 60_000 } };
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null;
+
+const nameOf = (workflow: unknown): unknown => (isObject(workflow) ? workflow.name : workflow);
+
+export function runsOf(run: Pick<Operations, 'issue' | 'seqOf'>) {
+  const addressOf = (to: unknown): unknown => {
+    if (!(to instanceof Promise))
+      return isObject(to) ? { ...to, workflow: nameOf(to.workflow) } : to;
+    const child = run.seqOf(to);
+    if (child !== undefined) return { child };
+    throw new TypeError('expected the promise that ctx.child has returned, found another promise');
+  };
+  const send = (action: string, request: object) =>
+    run.issue('runs', `runs.${action}`, request, PERSISTENT);
+  return {
+    runs: {
+      start: (workflow: unknown, input: unknown, options: unknown) =>
+        send('start', {
+          workflow: nameOf(workflow),
+          isSibling: isObject(workflow),
+          input,
+          options,
+        }),
+      signal: (to: unknown, name: unknown, value: unknown) =>
+        send('signal', { run: addressOf(to), name, value }),
+      cancel: (to: unknown) => send('cancel', { run: addressOf(to) }),
+    },
+    setLabels: (labels: unknown) => run.issue('labels', 'setLabels', labels),
+  };
+}
