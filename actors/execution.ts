@@ -63,6 +63,8 @@ export interface ExecutionRequest {
   readonly tape?: EffectTape;
   /** See `RunRequest.resumes`. */
   readonly resumes?: HeldExecution;
+  /** See `RunRequest.sortsKeys`. */
+  readonly sortsKeys?: true;
   /** See `RunRequest.isAudit`. */
   readonly isAudit?: true;
   /** See `RunRequest.mayReuseContext`. */

@@ -16,7 +16,7 @@ const DEPTH_MAX = 512;
  * which allows the fast path.
  */
 export const canonicalJson = (value: unknown): string =>
-  isInOrder(value) ? JSON.stringify(value) : sortedText(value);
+  hasSortedKeys(value) ? JSON.stringify(value) : sortedText(value);
 
 /**
  * Uses a plain loop over keys: callbacks would cost more stack per level, and untrusted data may
@@ -50,12 +50,17 @@ function sortedKeys(record: object): readonly string[] {
   return keys;
 }
 
-function isInOrder(value: unknown): boolean {
+/** Returns a JSON value with the keys of its objects sorted. */
+export const withSortedKeys = <T>(value: T): T =>
+  hasSortedKeys(value) ? value : JSON.parse(sortedText(value));
+
+/** Returns whether the keys of all objects in a JSON value are sorted. */
+export function hasSortedKeys(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return true;
-  if (Array.isArray(value)) return value.every(isInOrder);
+  if (Array.isArray(value)) return value.every(hasSortedKeys);
   let before = '';
   for (const key of Object.keys(value)) {
-    if (key < before || !isInOrder((value as Record<string, unknown>)[key])) return false;
+    if (key < before || !hasSortedKeys((value as Record<string, unknown>)[key])) return false;
     before = key;
   }
   return true;
@@ -67,9 +72,18 @@ function isInOrder(value: unknown): boolean {
  * bigint, NaN, class instances, lone surrogates, cycles, array holes) is rejected.
  * @returns the text, or ARGUMENT_INVALID naming `argument`, the path and what was found
  */
-export function checkedCanonicalJson(value: unknown, argument: string): Result<string> {
+export const checkedCanonicalJson = (value: unknown, argument: string): Result<string> =>
+  checkedText(value, argument, sortedKeys);
+
+/** Like `checkedCanonicalJson`, but objects keep their key order. Values are stored in this form. */
+export const checkedJson = (value: unknown, argument: string): Result<string> =>
+  checkedText(value, argument, Object.keys);
+
+type KeysOf = (record: object) => readonly string[];
+
+function checkedText(value: unknown, argument: string, keysOf: KeysOf): Result<string> {
   try {
-    return success(write(value, 0));
+    return success(write(value, 0, keysOf));
   } catch (thrown) {
     const problem = RefusedPart.is(thrown)
       ? { pointer: thrown.pointer, found: thrown.message }
@@ -78,7 +92,7 @@ export function checkedCanonicalJson(value: unknown, argument: string): Result<s
   }
 }
 
-function write(value: unknown, depth: number): string {
+function write(value: unknown, depth: number, keysOf: KeysOf): string {
   switch (typeof value) {
     case 'string':
       return writeString(value);
@@ -90,7 +104,9 @@ function write(value: unknown, depth: number): string {
     case 'object':
       if (value === null) return 'null';
       if (depth === DEPTH_MAX) throw new RefusedPart(`nesting or a cycle deeper than ${DEPTH_MAX}`);
-      return Array.isArray(value) ? writeArray(value, depth + 1) : writeObject(value, depth + 1);
+      return Array.isArray(value)
+        ? writeArray(value, depth + 1, keysOf)
+        : writeObject(value, depth + 1, keysOf);
     default:
       throw new RefusedPart(typeof value);
   }
@@ -111,12 +127,12 @@ function writeString(text: string): string {
   return JSON.stringify(text);
 }
 
-function writeArray(values: readonly unknown[], depth: number): string {
+function writeArray(values: readonly unknown[], depth: number, keysOf: KeysOf): string {
   let text = '[';
   for (let at = 0; at < values.length; at++) {
     if (at > 0) text += ',';
     try {
-      text += write(values[at], depth);
+      text += write(values[at], depth, keysOf);
     } catch (thrown) {
       throw RefusedPart.under(at, thrown);
     }
@@ -124,17 +140,17 @@ function writeArray(values: readonly unknown[], depth: number): string {
   return `${text}]`;
 }
 
-function writeObject(value: object, depth: number): string {
+function writeObject(value: object, depth: number, keysOf: KeysOf): string {
   if (!isPlain(value))
     throw new RefusedPart(`an instance of ${value.constructor?.name ?? 'a class'}`);
   const record = value as Record<string, unknown>;
   let text = '{';
-  for (const key of sortedKeys(record)) {
+  for (const key of keysOf(record)) {
     const member = record[key];
     if (member === undefined) continue;
     if (text.length > 1) text += ',';
     try {
-      text += `${writeString(key)}:${write(member, depth)}`;
+      text += `${writeString(key)}:${write(member, depth, keysOf)}`;
     } catch (thrown) {
       throw RefusedPart.under(key, thrown);
     }

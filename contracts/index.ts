@@ -24,7 +24,13 @@ export { type Address, formatAddress, parseAddress } from './address.ts';
 export { adviceFor, requesterOf } from './advice.ts';
 export type { AgentProfile } from './agent-profile.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
-export { canonicalJson, checkedCanonicalJson } from './canonical-json.ts';
+export {
+  canonicalJson,
+  checkedCanonicalJson,
+  checkedJson,
+  hasSortedKeys,
+  withSortedKeys,
+} from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
 export type { CodeProblem } from './code-errors.ts';
@@ -272,4 +278,4 @@ export type {
   WorkflowInput,
   WorkflowStatus,
 } from './workflow-protocol.ts';
-export { CURRENT_BEHAVIOUR, FIRST_BEHAVIOUR } from './workflow-protocol.ts';
+export { CURRENT_BEHAVIOUR, FIRST_BEHAVIOUR, sortsKeys } from './workflow-protocol.ts';

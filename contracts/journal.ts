@@ -28,7 +28,7 @@ export interface RecordedEvent extends JournalEvent {
   readonly atMs: number;
   /** The data format in which the body was written. Events from before formats were recorded have none. */
   readonly format?: number;
-  /** The SHA-256, in hex, of the previous hash and this event's canonical bytes. */
+  /** The SHA-256, in hex, of the previous hash and this event's stored bytes. */
   readonly hash: string;
 }
 
@@ -77,7 +77,7 @@ export interface Journal {
    * or with one of `morePrefixes`. Views use it to follow the journal. It scans at most `limit`
    * events (default 10,000). A page
    * ends before a damaged event. The next call fails with JOURNAL_CORRUPT and that event's
-   * sequence, from which a follower may continue. With `containing`, an event whose canonical JSON
+   * sequence, from which a follower may continue. With `containing`, an event whose JSON
    * has none of these texts may be left out, which saves verifying and parsing it.
    */
   readonly follow: (

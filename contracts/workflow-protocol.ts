@@ -18,6 +18,9 @@ export interface Behaviour {
 export const FIRST_BEHAVIOUR: Behaviour = { engine: 1, runtime: 1 };
 export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 2 };
 
+/** Returns whether a run's code and calls get objects with sorted keys. */
+export const sortsKeys = ({ engine }: Behaviour = FIRST_BEHAVIOUR): boolean => engine === 1;
+
 /** Something that happens to a workflow. Values are in the form of `encodeValue`. */
 export type WorkflowInput =
   | {

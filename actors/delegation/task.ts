@@ -97,6 +97,7 @@ const TapeSchema = Type.Object(
   {
     seed: text(400),
     startWallMs: amount,
+    keepsOrder: Type.Optional(Type.Literal(true)),
     effects: Type.Array(
       Type.Object(
         {
@@ -132,6 +133,7 @@ const RequestSchema = Type.Object(
     timeLeftMs: Type.Optional(amount),
     task: Type.Optional(text(300)),
     callerTrace: Type.Optional(TraceHeadersSchema),
+    sortsKeys: Type.Optional(Type.Literal(true)),
     tape: Type.Optional(TapeSchema),
     resumes: Type.Optional(
       Type.Object({ effects: TapeSchema.properties.effects, logBytes: amount }, closed),

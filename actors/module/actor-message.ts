@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import { KEY_BYTES_MAX } from '../../cluster/index.ts';
 import {
-  checkedCanonicalJson,
+  checkedJson,
   checker,
   checkIdempotencyKey,
   DEFAULT_TENANT,
@@ -85,7 +85,7 @@ export function readActorMessage(given: unknown): Result<ReadActorMessage> {
   const invalidKey = checkIdempotencyKey(idempotencyKey);
   if (invalidKey) return invalidKey;
   // A lone surrogate would be replaced silently on its way to the sandbox.
-  const encodable = checkedCanonicalJson(payload ?? null, 'payload');
+  const encodable = checkedJson(payload ?? null, 'payload');
   if (!encodable.ok) return encodable;
   const tenantId = (tenant ?? DEFAULT_TENANT) as TenantId;
   const [bytes, bytesMax] = [Buffer.byteLength(key), KEY_BYTES_MAX - tenantId.length - 1];

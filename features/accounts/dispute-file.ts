@@ -26,6 +26,7 @@ import { nodeIdOf } from '../../transport/index.ts';
 import type { Evidence } from './jobs.ts';
 import { type Claim, ClaimSchema, hasValidSignature } from './ledger/claims.ts';
 import type { Dispute } from './ledger/tables.ts';
+import { questionHash } from './question-hash.ts';
 import { findWrongResults } from './spot-checks.ts';
 
 /** The evidence file that `skein dispute ID` writes. */
@@ -126,7 +127,7 @@ export function readDispute(given: unknown): DisputeFile | string {
     hasValidSignature(claim) && nodeIdOf(Buffer.from(claim.key, 'base64url')) === claim.node;
   if (!isSigned) return `${claim.node} did not sign the claim`;
   if (claim.limitTouched) return `${claim.node} reported that the call hit a resource limit`;
-  if (hashOf(question) !== claim.question) return `${claim.node} signed for a different call`;
+  if (questionHash(question) !== claim.question) return `${claim.node} signed for a different call`;
   if (hashOf(answer) !== claim.result) return `${claim.node} signed for a different result`;
   if (packageOf(manifest, source).contentHash !== question.package)
     return 'the skill is not the one that was called';

@@ -49,6 +49,7 @@ import type { Ledger } from './ledger/ledger.ts';
 import type { Order } from './ledger/orders.ts';
 import { disputeIdOf, type Entry } from './ledger/postings.ts';
 import type { Dispute } from './ledger/tables.ts';
+import { questionHash } from './question-hash.ts';
 import { RateLimits } from './rate-limits.ts';
 
 /** The dependencies of `Jobs`. */
@@ -432,7 +433,7 @@ function claimOf(
   const fields = {
     role,
     job: id,
-    question: hashOf(question),
+    question: questionHash(question),
     result: execution.outputHash ?? '',
     cost,
   };

@@ -109,9 +109,18 @@ export class Slot {
 
 /** Lists the fields one by one, so that a worker never receives one that is added to `Invocation`. */
 export function taskOf(
-  { skill, input, grants, resources, seed, startWallMs, attempt }: Invocation,
+  { skill, input, grants, resources, seed, startWallMs, attempt, sortsKeys }: Invocation,
   { job, tape }: Pick<SignedTask, 'job'> & Pick<Invocation, 'tape'>,
 ): SignedTask {
-  const request = { input, grants, resources, seed, startWallMs, attempt, ...(tape && { tape }) };
+  const request = {
+    input,
+    grants,
+    resources,
+    seed,
+    startWallMs,
+    attempt,
+    ...(tape && { tape }),
+    ...(sortsKeys && { sortsKeys }),
+  };
   return { skill: skillNameOf(skill), request, ...(job && { job }) };
 }

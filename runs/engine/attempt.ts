@@ -55,6 +55,8 @@ export interface Attempt {
   readonly short?: { readonly cpuMs: number; readonly error: SkeinError };
   /** What the attempt had done before it was held for approval or cut off. */
   readonly resumes?: HeldExecution | undefined;
+  /** See `RunRequest.sortsKeys`. */
+  readonly sortsKeys?: true;
   /** The package to execute, if `skill` only describes the call: its name and its side effects. */
   readonly executes?: SkillPackage;
   /** The call has only one effect, which an approval precedes, so it can always wait for one. */
@@ -86,6 +88,7 @@ export const invocationOf = (made: Attempt): Invocation => {
     seed: seedOf(runId, { step: step.id, call, attempt }),
     task: `${runId}/${step.id}/${call}`,
     ...(skill.manifest.reuseContext && !step.verify ? { mayReuseContext: true } : {}),
+    ...(made.sortsKeys && { sortsKeys: true }),
     ...(step.place ? { place: step.place } : {}),
     ...(confidence ? { confidence } : {}),
   };

@@ -5,7 +5,7 @@ import Type from 'typebox';
 import {
   type CapabilityGrants,
   type CorrelationId,
-  checkedCanonicalJson,
+  checkedJson,
   checker,
   checkIdempotencyKey,
   closed,
@@ -95,7 +95,7 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
   const invalidKey = checkIdempotencyKey(request.idempotencyKey);
   if (invalidKey) return invalidKey;
   // The journal would refuse a lone surrogate too, but could not name the argument.
-  const input = checkedCanonicalJson(request.input ?? null, 'input');
+  const input = checkedJson(request.input ?? null, 'input');
   if (!input.ok) return input;
   if (request.idempotencyKey !== undefined && request.runId !== undefined) {
     const problem = {

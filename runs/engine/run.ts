@@ -16,6 +16,7 @@ import {
   type SkeinError,
   type StructuredOutcome,
   skeinError,
+  sortsKeys,
   success,
 } from '../../contracts/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
@@ -261,6 +262,7 @@ export class Run implements RunContext {
       trace: this.args.context,
       attempt: before?.attempt ?? 0,
       startWallMs: before?.startWallMs ?? 0,
+      ...(sortsKeys(this.record.started.behaviour) && { sortsKeys: true }),
     };
     if (skill.manifest.workflow) this.children.start(call);
     else if (wait) this.waitFor(call, wait.value, !before?.waitsFor);

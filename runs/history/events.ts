@@ -34,7 +34,7 @@ export interface RunStarted {
   readonly steps: number;
   /** The run executes workflow code. Each of its calls and timers becomes a step. */
   readonly isWorkflow?: true;
-  /** The versions of what the workflow's code can observe. */
+  /** The versions of what the run's code and skills can observe. */
   readonly behaviour?: Behaviour;
   /** Set if the run uses flow control, which follows the order of these times. */
   readonly acceptedAtMs?: number;

@@ -19,6 +19,7 @@ import {
   type SkillPackage,
   type Step,
   type StructuredOutcome,
+  sortsKeys,
   success,
   type TenantId,
 } from '../../contracts/index.ts';
@@ -80,6 +81,8 @@ export interface RunRecording {
   readonly terms: ContractTerms;
   readonly skills: readonly SkillPackage[];
   readonly calls: readonly RecordedCall[];
+  /** The skills got objects in their own key order. By default they got sorted keys. */
+  readonly keepsOrder?: true;
   /** Calls that only waited, with the values that they received. They are not replayed. */
   readonly waited?: readonly Omit<RecordedCall, 'skill'>[];
   /** Set if the run executed workflow code. The only step of `plan` then just names its package. */
@@ -147,6 +150,7 @@ const isRecording = checker(
         ]),
       }),
     ),
+    keepsOrder: Type.Optional(Type.Literal(true)),
     workflow: Type.Optional(RecordedWorkflowSchema),
     outcome: Type.Unknown(),
   }),
@@ -212,6 +216,7 @@ export async function recordingOf(
     startedAtMs: past.record.startedAtMs,
     skills: reader.skills,
     calls: calls.value,
+    ...(!sortsKeys(past.record.started.behaviour) && { keepsOrder: true }),
     waited: reader.waited,
     ...(code.value && { workflow: { ...code.value, code: reader.indexOf(codeKeyOf(definition)) } }),
     outcome: outcome.value,

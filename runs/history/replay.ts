@@ -84,7 +84,7 @@ export class Replay {
 
   /** Replays one call. Never rejects. `replacement` is run instead of the recorded skill. */
   async repeat(made: RecordedCall, replacement?: SkillPackage): Promise<Replayed> {
-    const { runId, correlationId, tenant, terms, skills } = this.#recording;
+    const { runId, correlationId, tenant, terms, skills, keepsOrder } = this.#recording;
     const skill = replacement ?? (skills[made.skill] as SkillPackage);
     const { attempt, startWallMs, input, effects, result } = made;
     const contract = contractOf(skill.manifest, terms);
@@ -112,7 +112,7 @@ export class Replay {
       policy: grantsPolicy(grants),
       effects: {},
       resources: { ...resources, cpuMs: resources.cpuMs * CPU_ALLOWANCE_FACTOR },
-      tape: { seed, startWallMs, effects },
+      tape: { seed, startWallMs, effects, ...(keepsOrder && { keepsOrder }) },
     });
     if (!isSameResult(now, result)) return { now, verdict: isCut ? 'cut off' : 'different' };
     const decisions = isCut ? undefined : this.#decisions.get(keyOf(made));
@@ -165,14 +165,19 @@ export function whyNotReplayable({ skills }: RunRecording, made: RecordedCall) {
  * expected result.
  */
 export function tapeFileOf(
-  { runId, skills, terms }: RunRecording,
+  { runId, skills, terms, keepsOrder }: RunRecording,
   made: RecordedCall,
   result: Result<Json>,
 ) {
   const { skill, input, startWallMs, effects } = made;
   const { manifest } = skills[skill] as SkillPackage;
   const contract = contractOf(manifest, terms);
-  const tape = { seed: seedOf(runId, made), startWallMs, effects: effects ?? [] };
+  const tape = {
+    seed: seedOf(runId, made),
+    startWallMs,
+    effects: effects ?? [],
+    ...(keepsOrder && { keepsOrder }),
+  };
   const given = input.ok ? input.value : null;
   return { manifest, input: given, grants: contract.ok ? contract.value.grants : {}, tape, result };
 }

@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import {
   type Behaviour,
+  FIRST_BEHAVIOUR,
   type Json,
   type Result,
   type SkeinError,
@@ -119,7 +120,8 @@ export async function readWorkflow(
   const { behaviour, inherited } = history;
   return success({
     name: definition.workflow ?? '',
-    behaviour,
+    // A run receipt hashes the recording, so that of an older run gains no field.
+    ...(behaviour !== FIRST_BEHAVIOUR && { behaviour }),
     ...(inherited && { inherited }),
     steps,
     inputs,

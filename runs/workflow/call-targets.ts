@@ -20,8 +20,10 @@ import {
   type Result,
   type SkillManifest,
   type SkillPackage,
+  sortsKeys,
   success,
   VALUE_TAG,
+  withSortedKeys,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { Attempt } from '../engine/attempt.ts';
@@ -120,9 +122,10 @@ export class CallTargets {
    */
   of(
     via: CommandRoute,
-    command: Command,
+    issued: Command,
     options: CommandOptions,
   ): Result<CallTarget> | Promise<Result<SkillPackage>> {
+    const command = sortsKeys(this.#run.record.started.behaviour) ? withSortedKeys(issued) : issued;
     const { target, input } = command;
     const needsSkill = options.verify ?? options.place;
     if ((options.detached && via !== 'workflow') || (needsSkill && via !== 'skill')) {

@@ -28,7 +28,7 @@ export function contrast(issued: Compared, recorded: Compared): readonly [string
   const isSameTarget = issued.target === recorded.target;
   const difference = isSameTarget ? firstDifference(issued.input, recorded.input) : undefined;
   const { pointer, one, other } = difference ?? whole;
-  // A digest covers the text of an input, which the history stores with sorted keys.
+  // A digest covers the text of an input, and so the order of its keys.
   const note =
     isSameTarget && !difference
       ? ', with its keys in another order or as another kind of call'

@@ -3,8 +3,7 @@ import Type from 'typebox';
 import {
   type Checked,
   type CommandKind,
-  canonicalJson,
-  checkedCanonicalJson,
+  checkedJson,
   checker,
   closed,
   failure,
@@ -107,7 +106,7 @@ function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: str
   } catch {
     return refuse('a malformed message');
   }
-  if (!checkedCanonicalJson(parsed, 'message').ok) return refuse('a value that cannot be stored');
+  if (!checkedJson(parsed, 'message').ok) return refuse('a value that cannot be stored');
   const checked = check(parsed);
   return checked.ok
     ? success(checked.value)
@@ -131,9 +130,7 @@ export function readCommand(line: string, workflow: string): Result<IssuedComman
   const parsed = read(`[${head},${optionsJson}]`, checkCommand, workflow);
   if (!parsed.ok) return parsed;
   const [[kind, target, input], options] = parsed.value;
-  // The journal sorts keys, and a call that is repeated after a crash must get the very same input.
-  const sorted: Json = JSON.parse(canonicalJson(input as Json));
-  const command = { kind, target, input: sorted, options } as Command;
+  const command = { kind, target, input, options } as Command;
   return success({ command, digest: commandDigest(line), callers });
 }
 

@@ -1,7 +1,7 @@
 /** The operations on runs of workflow code that read their histories: queries, upgrades and the checks of callbacks. */
 import {
   CODE_LABEL,
-  checkedCanonicalJson,
+  checkedJson,
   type Failure,
   failure,
   type Journal,
@@ -114,8 +114,8 @@ export class WorkflowControl {
 
   /** The query runs in an instance of its own, so it neither wakes nor changes the run. */
   readonly query: RunControl['query'] = async (id, name, input = null) => {
-    const storable = checkedCanonicalJson(input, 'input');
-    const query = storable.ok ? checkedCanonicalJson([name, input], 'name') : storable;
+    const storable = checkedJson(input, 'input');
+    const query = storable.ok ? checkedJson([name, input], 'name') : storable;
     if (!query.ok) return query;
     const latest = await this.#parts.runs.related.latest(id);
     const run = latest.ok ? await this.#load(latest.value.runId, 'query') : latest;

@@ -18,6 +18,7 @@ import {
   type Json,
   LIMITS,
   type Result,
+  sortsKeys,
   success,
   VALUE_TAG,
   type WorkflowInput,
@@ -98,7 +99,7 @@ export class WorkflowInstance {
     const loaded = await this.#loadInputs(length);
     if (!loaded.ok) return loaded;
     for (let losses = 0; losses <= LOSSES_MAX; losses++) {
-      const progress = await this.#deliver(query);
+      const progress = await this.#deliver(query && this.#jsonOf(JSON.parse(query)));
       if (progress?.ok) this.#handled = length;
       else this.#delivered = this.#issued = 0;
       if (progress) return progress;
@@ -224,14 +225,17 @@ export class WorkflowInstance {
     for (const { cause, nowMs } of this.#history.inputs.slice(this.#inputs.length, length)) {
       const input = await this.#inputFor(cause);
       if (!input.ok) return input;
-      // The journal does not keep the order of keys, so the code always gets them sorted.
-      const json = canonicalJson(input.value);
+      const json = this.#jsonOf(input.value);
       this.#bytes += json.length;
       this.#inputs.push([nowMs, json]);
     }
     if (this.#bytes <= LIMITS.workflowHistoryBytes) return success(undefined);
     const limit = { limit: LIMITS.workflowHistoryBytes, unit: 'bytes of results and signals' };
     return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: this.#name, ...limit });
+  }
+
+  #jsonOf(value: unknown): string {
+    return sortsKeys(this.#history.behaviour) ? canonicalJson(value) : JSON.stringify(value);
   }
 
   async #inputFor(cause: InputRecord['cause']): Promise<Result<WorkflowInput>> {

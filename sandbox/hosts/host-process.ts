@@ -6,10 +6,8 @@
 
 import {
   type Clock,
-  canonicalJson,
   describeSandboxExit,
   failure,
-  type Json,
   LIMITS,
   type ProcessExit,
   type Processes,
@@ -297,7 +295,7 @@ export class HostProcess {
   }
 
   #send(frame: NodeFrame, sent?: () => void): void {
-    if (!this.#exit) this.#handle.write(encodeFrame(serializeFrame(frame)), sent);
+    if (!this.#exit) this.#handle.write(encodeFrame(JSON.stringify(frame)), sent);
   }
 
   #read(bytes: Uint8Array): void {
@@ -365,16 +363,4 @@ export class HostProcess {
     );
     this.#settleGone(this.#exit ?? { kind: 'killed', signal: 'SIGKILL' });
   }
-}
-
-/**
- * Serializes data with canonical key order, so a skill sees the same order live and in a replay and
- * produces the same output. Actor state keeps its original key order.
- */
-function serializeFrame(frame: NodeFrame): string {
-  if (frame.kind === 'run' && frame.entry === 'actor') return JSON.stringify(frame);
-  const name = frame.kind === 'run' ? 'input' : 'value';
-  const { [name]: data, ...head } = frame as NodeFrame & Readonly<Record<string, Json>>;
-  if (data === undefined) return JSON.stringify(frame);
-  return `${JSON.stringify(head).slice(0, -1)},"${name}":${canonicalJson(data)}}`;
 }

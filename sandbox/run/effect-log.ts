@@ -30,6 +30,8 @@ export interface EffectTape {
   readonly seed: string;
   readonly startWallMs: number;
   readonly effects: readonly TapedEffect[];
+  /** A replay delivers the input and the answers in their stored key order. By default it sorts their keys. */
+  readonly keepsOrder?: true;
 }
 
 export interface HostCall {

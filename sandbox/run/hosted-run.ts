@@ -47,6 +47,7 @@ import {
 } from './effect-log.ts';
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
 import { type CallUnderWay, type HostJob, type HostSlot, KILLED } from './host-job.ts';
+import { deliveredValue, withKeyOrder } from './key-order.ts';
 import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
 import { initialStateOf, isResidentTurn, runFrameOf } from './run-frame.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
@@ -553,7 +554,12 @@ export class HostedRun implements HostJob {
     if (answer.ok && this.#secretCalls.has(seq) && !this.#secrets.includes(String(answer.value)))
       this.#secrets.push(String(answer.value));
     const head = { kind: 'answer', run: this.#slot.run, seq, atMs } as const;
-    if (answer.ok) return this.#slot.send({ ...head, ok: true, value: answer.value });
+    if (answer.ok)
+      return this.#slot.send({
+        ...head,
+        ok: true,
+        value: deliveredValue(this.request, answer.value),
+      });
     const { code, message, retryable } = answer.error;
     this.#slot.send({ ...head, ok: false, code, message, retryable });
   }
@@ -606,6 +612,7 @@ export class HostedRun implements HostJob {
     // no calls.
     if (this.#calls > 0) this.#hostCalls.abort();
     const { seed, startWallMs } = initialStateOf(this.request);
+    const held = this.#hold?.ending && this.#hold.held;
     // A batch of turns is neither verified nor replayed.
     const isHashed = !this.#batch;
     const json = result.ok ? (isHashed ? canonicalJson : JSON.stringify)(result.value) : '';
@@ -614,11 +621,7 @@ export class HostedRun implements HostJob {
       ...(result.ok && isHashed && { outputHash: hash('sha256', json) }),
       limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
       ...(host.exit ? { exit: host.exit } : {}),
-      tape: this.#recorder.tape(
-        seed,
-        Math.floor(startWallMs),
-        this.#hold?.ending && this.#hold.held,
-      ),
+      tape: withKeyOrder(this.request, this.#recorder.tape(seed, Math.floor(startWallMs), held)),
       usage: {
         wallMs: this.#ports.clock.monotonicMs() - this.#startMs,
         cpuMs:

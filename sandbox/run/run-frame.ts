@@ -1,12 +1,15 @@
 /** Builds the frame that starts a run in a host process. */
+
 import { hash } from 'node:crypto';
 import type { ResourceContract, SkillPackage } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { argumentBoundsOf, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
+import { deliveredInput } from './key-order.ts';
 import type { RunRequest, WarmUp } from './run-request.ts';
 import { type BatchedTurn, rulesOf } from './schema-rules.ts';
 
-type FramedRequest = WarmUp & Pick<RunRequest, 'task' | 'tape' | 'resumes' | 'mayReuseContext'>;
+type FramedRequest = WarmUp &
+  Pick<RunRequest, 'task' | 'tape' | 'resumes' | 'sortsKeys' | 'mayReuseContext'>;
 
 /** What a frame holds besides the request. It can differ from one host to the next. */
 export interface ExecutionTerms {
@@ -24,14 +27,14 @@ export const initialStateOf = (request: FramedRequest): Pick<RunRequest, 'seed' 
   request.tape ?? request;
 
 export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFrame {
-  const { skill, input, entry = { kind: 'skill' }, task = '' } = request;
+  const { skill, entry = { kind: 'skill' }, task = '' } = request;
   const { manifest } = skill;
   const { run, resources, loadMs, log, isRepeated, holdsHost } = terms;
   const { seed, startWallMs } = initialStateOf(request);
   return {
     kind: 'run',
     run,
-    input,
+    input: deliveredInput(request),
     entry: entry.kind,
     rules: rulesOf(manifest, entry),
     resources,

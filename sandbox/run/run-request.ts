@@ -80,6 +80,8 @@ export interface RunRequest {
    * writes no log lines.
    */
   readonly tape?: EffectTape;
+  /** The skill gets its input and answers with sorted keys; see `Behaviour`. `tape` takes precedence. */
+  readonly sortsKeys?: true;
   /** Resumes a run that was held for approval or cut off: these host calls are answered, and not performed again. */
   readonly resumes?: HeldExecution;
   /**

@@ -1,11 +1,12 @@
 /**
- * Encodes and decodes journal events. The text is the canonical JSON (RFC 8785) of `{ atMs, body,
- * format, sequence, stream, streamSequence, type }`, and exactly the stored bytes are hashed.
+ * Encodes and decodes journal events. The text is the JSON of `{ atMs, body,
+ * format, sequence, stream, streamSequence, type }`, and exactly the stored bytes are hashed. The
+ * objects in a body keep their key order.
  */
 import { DATA_FORMAT, type RecordedEvent } from '../../contracts/index.ts';
 
 /**
- * A validated event whose type and body are canonical JSON. It has no position or timestamp yet.
+ * A validated event whose type and body are JSON. It has no position or timestamp yet.
  */
 export interface EncodedEvent {
   readonly typeText: string;

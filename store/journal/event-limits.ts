@@ -3,7 +3,7 @@
  * implementations use it, so they reject the same input with the same message.
  */
 import {
-  checkedCanonicalJson,
+  checkedJson,
   failure,
   type JournalEvent,
   LIMITS,
@@ -95,9 +95,9 @@ function acceptEvent(event: JournalEvent): Result<EncodedEvent> {
   const type = event?.type;
   if (typeof type !== 'string' || type.length === 0 || type.length > TYPE_LENGTH_MAX)
     return invalid('event.type', type, `a string of 1 to ${TYPE_LENGTH_MAX} characters`);
-  const typeText = checkedCanonicalJson(type, 'event.type');
+  const typeText = checkedJson(type, 'event.type');
   if (!typeText.ok) return typeText;
-  const bodyText = checkedCanonicalJson(event.body, 'event.body');
+  const bodyText = checkedJson(event.body, 'event.body');
   if (!bodyText.ok) return bodyText;
   const bytes = bytesIfLarge(typeText.value, bodyText.value);
   if (bytes > LIMITS.journalEventBytes) {

@@ -1,6 +1,6 @@
 /**
  * The hash chain reveals changed, missing and reordered events. Each hash covers the previous hash
- * and the event's canonical text, `hash(n) = sha256(hash(n - 1) + text(n))`, starting from 64
+ * and the event's stored text, `hash(n) = sha256(hash(n - 1) + text(n))`, starting from 64
  * zeros.
  *
  * The chain has no key, so it detects only accidental changes. Anyone who can write the file can

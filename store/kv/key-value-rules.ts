@@ -7,7 +7,7 @@
  * keys then start above the highest purged revision, the floor.
  */
 import {
-  checkedCanonicalJson,
+  checkedJson,
   failure,
   type Json,
   LIMITS,
@@ -17,7 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { invalid, isStreamName } from '../journal/event-limits.ts';
 
-/** `text` is the value's canonical JSON, or undefined for a tombstone. */
+/** `text` is the value's JSON, or undefined for a tombstone. */
 export interface StoredEntry {
   readonly text: string | undefined;
   readonly revision: number;
@@ -92,7 +92,7 @@ export function acceptList(
   return success({ prefix, limit });
 }
 
-/** Validates a put and returns the value's canonical JSON. */
+/** Validates a put and returns the value's JSON. */
 export function acceptPut(place: SpaceKey, value: Json, options: PutOptions = {}): Result<string> {
   const accepted = acceptKey(place);
   if (!accepted.ok) return accepted;
@@ -100,7 +100,7 @@ export function acceptPut(place: SpaceKey, value: Json, options: PutOptions = {}
   if (!(Number.isSafeInteger(expectedRevision) && expectedRevision >= 0))
     return invalid('expectedRevision', expectedRevision, 'a non-negative integer');
   if (!isValidExpiry(expiresInMs)) return invalid('expiresInMs', expiresInMs, 'a positive integer');
-  const text = checkedCanonicalJson(value, 'value');
+  const text = checkedJson(value, 'value');
   if (!text.ok) return text;
   const bytes = Buffer.byteLength(text.value);
   if (bytes <= LIMITS.kvValueBytes) return text;

@@ -1,6 +1,6 @@
 /**
- * Keeps the order of a schema's properties, which a model follows in its answer. An event history
- * stores objects with sorted keys, so only arrays keep their order on the way to the provider.
+ * Keeps the order of a schema's properties, which a model follows in its answer. A signed manifest and
+ * the runs of earlier releases have sorted keys, so only arrays always keep their order.
  */
 
 /** Lists the properties of a schema in their order. It never reaches a provider. */

@@ -75,12 +75,17 @@ export class Executor {
     if (!found.ok) return failedExecution(found, request, '');
     const skill = found.value;
     keepNewest(this.#packages, skill.contentHash, skill, PACKAGES_MAX);
-    const { input, grants, resources, seed, startWallMs, attempt, tape } = request;
+    const { input, grants, resources, seed, startWallMs, attempt, tape, sortsKeys } = request;
     const ceilings = [...(limits ? [limits] : []), { name: 'the cluster', resources }];
     const contract = contractOf(skill.manifest, { grants, ceilings });
     if (!contract.ok) return failedExecution(contract, request, '');
     const call = { skill, tenant: DEFAULT_TENANT, input, seed, startWallMs, attempt };
-    return invoke({ ...call, ...contract.value, ...(tape && { tape }) });
+    return invoke({
+      ...call,
+      ...contract.value,
+      ...(tape && { tape }),
+      ...(sortsKeys && { sortsKeys }),
+    });
   }
 }
 

@@ -112,3 +112,27 @@ it('the runs and packages of 60d2dff7 pass flow control after a retry, and take 
     expect(await resultOf(run)).toEqual([name, 'now']);
   }
 });
+
+it(
+  'the runs of 60d2dff7 see sorted keys also after an upgrade, and a new run of their code does not',
+  FULL,
+  async () => {
+    const { node, dataDir, runs, notes, resultOf } = await open('60d2dff7-standalone');
+    const finish = async (run: string) => {
+      valueIn(await node.runs.signal(run, 'go', { by: 'test', value: { z: 1, a: 2 } }));
+      return JSON.stringify((await resultOf(run)).slice(1));
+    };
+    expect(await finish(runs.admitted)).toBe('[{"a":2,"z":1}]');
+    expect(await finish((await startWorkflow(node, 'signalled')).runId)).toBe('[{"z":1,"a":2}]');
+
+    const file = join(dataDir, '../signalled.ts');
+    const source = SOURCES.signalled
+      .replace("('go')]", "('go'), await ctx.call('note', { y: 1, b: 2 })]")
+      .replace('}, {})', "}, { version: '2.0.0' })");
+    fs.writeFileSync(file, source);
+    valueIn(await node.register(valueIn(await loadSkillPackage(file))));
+    valueIn(await node.runs.upgrade(runs.signalled, { by: 'test' }));
+    expect(await finish(runs.signalled)).toBe('[{"a":2,"z":1},{"b":2,"y":1}]');
+    expect(JSON.stringify(notes)).toContain('{"b":2,"y":1}');
+  },
+);
