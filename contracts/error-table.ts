@@ -362,7 +362,7 @@ export const ERROR_TABLE = {
   ),
   SKILL_INPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s input'),
-    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json (`limits.inputBytes` in a workflow or actor file), up to 64 MiB. The input of a workflow includes each result and signal that it receives. For submitted code, raise `limits` in `runCode`.',
+    'Send less, split the input with forEach.chunkBytes in the plan, or raise resources.inputBytes in skill.json (`limits.inputBytes` in a workflow or actor file), up to 64 MiB. The input of a workflow includes each result and signal that it receives. After you raise its limit, `skein runs retry ID --new-skills` delivers a recorded result without repeating the call. For submitted code, raise `limits` in `runCode`.',
   ),
   SKILL_OUTPUT_TOO_LARGE: overLimit<Limit>(
     over('the skill’s output'),

@@ -45,6 +45,7 @@ export {
 } from './code-protocol.ts';
 export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts';
 export { counted } from './counted.ts';
+export { jsonWithoutCredentials, withoutCredentials } from './credentials.ts';
 export { type DecodedText, decodeText, encodingOf, firstInvalidByte } from './decode-text.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
@@ -198,7 +199,6 @@ export { RateWindows, rateWindowOf } from './rate-windows.ts';
 export { RefusedPart } from './refused-part.ts';
 export {
   decodeValue,
-  encodeThrown,
   encodeValue,
   UnsupportedValueError,
   VALUE_TAG,
@@ -252,6 +252,7 @@ export { isSystemActor, PEER_ACTORS, SERVICE_ACTORS, SYSTEM_ACTOR_NAMES } from '
 export type { Price, Terms } from './terms-file.ts';
 export { characterAt, pointerTo, positionAt } from './text-position.ts';
 export { thrownText } from './thrown-text.ts';
+export { encodeThrown, THROWN_LENGTH_MAX } from './thrown-values.ts';
 export { sleep, within } from './timeout.ts';
 export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';
 export { TokenBucket } from './token-bucket.ts';
@@ -262,6 +263,7 @@ export {
   traceHeadersOf,
   traceparentFields,
 } from './trace-headers.ts';
+export { trimmedValue } from './trimmed-value.ts';
 export type {
   Activation,
   ActivationBatch,

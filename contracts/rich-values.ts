@@ -33,8 +33,6 @@ const tagged = (type: string, value: Json): Json => ({ [VALUE_TAG]: type, value 
 interface Position {
   readonly pointer: string;
   readonly parents: readonly object[];
-  /** Leaves out the properties of errors that cannot be stored. */
-  readonly isLenient: boolean;
 }
 
 const below = (at: Position, key: string | number): Position => ({
@@ -49,20 +47,7 @@ const below = (at: Position, key: string | number): Position => ({
  * @example
  * await node.runs.signal(runId, 'paid', { by: 'billing', value: encodeValue({ at: new Date() }) });
  */
-export const encodeValue = (value: unknown): Json =>
-  encode(value, { pointer: '', parents: [], isLenient: false });
-
-/**
- * Returns the JSON form of a thrown value. An error loses the properties that cannot be stored, and
- * any other such value gives undefined. Never throws.
- */
-export function encodeThrown(thrown: unknown): Json | undefined {
-  try {
-    return encode(thrown, { pointer: '', parents: [], isLenient: true });
-  } catch {
-    return undefined;
-  }
-}
+export const encodeValue = (value: unknown): Json => encode(value, { pointer: '', parents: [] });
 
 function encode(value: unknown, at: Position): Json {
   switch (typeof value) {
@@ -127,13 +112,9 @@ function encodeError(error: Error, at: Position): Json {
   };
   for (const key of new Set(['cause', 'errors', ...Object.keys(error)])) {
     if (key in fields || key === 'stack' || key === VALUE_TAG) continue;
-    try {
-      const member: unknown = Reflect.get(error, key);
-      encode(key, at);
-      if (member !== undefined) fields[key] = encode(member, below(at, key));
-    } catch (thrown) {
-      if (!at.isLenient) throw thrown;
-    }
+    const member: unknown = Reflect.get(error, key);
+    encode(key, at);
+    if (member !== undefined) fields[key] = encode(member, below(at, key));
   }
   return fields;
 }

@@ -1,4 +1,5 @@
 import { canonicalJson } from './canonical-json.ts';
+import { jsonWithoutCredentials } from './credentials.ts';
 import { skeinError } from './errors.ts';
 import type { Json, Result, SkeinError } from './outcome.ts';
 import type { ThrownDetails } from './thrown-text.ts';
@@ -40,8 +41,26 @@ function isSameThrow(now: Thrown, recorded: Thrown): boolean {
   const [start = '', ...redacted] = now.message.split('[secret]');
   if (redacted.length > 0 && !recorded.message.includes('[secret]'))
     return now.at === recorded.at && recorded.message.startsWith(start);
-  const properties = recorded.properties === undefined ? undefined : now.properties;
-  return comparable({ ...now, properties }) === comparable(recorded);
+  const known = jsonWithoutCredentials(recorded.properties);
+  const properties = known === undefined ? undefined : asRecorded(now.properties, known);
+  return comparable({ ...now, properties }) === comparable({ ...recorded, properties: known });
+}
+
+/** Earlier releases left these properties out. */
+const ADDED_PROPERTIES: readonly string[] = ['issues', 'status'];
+
+const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Returns the properties of an error without what the release of a recording could not describe. */
+function asRecorded(now: unknown, recorded: unknown): unknown {
+  if (!isRecord(now) || !isRecord(recorded)) return now;
+  // An instance of `Headers` was recorded as its methods.
+  if (String(recorded.keys).startsWith('[Function')) return recorded;
+  const known = Object.keys(now).filter(
+    (key) => key in recorded || !ADDED_PROPERTIES.includes(key),
+  );
+  return Object.fromEntries(known.map((key) => [key, asRecorded(now[key], recorded[key])]));
 }
 
 /** Leaves out what the sandbox adds to a message, which may be reworded too. */

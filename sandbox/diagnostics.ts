@@ -1,6 +1,8 @@
 /** Describes what code outside the sandbox logs or throws, exactly as the sandbox would. */
+
 import { types } from 'node:util';
 import { compileFunction } from 'node:vm';
+import { withoutCredentials } from '../contracts/credentials.ts';
 import { GUEST_DIAGNOSTICS } from './guest/diagnostics.ts';
 
 /** A thrown value as bounded text. */
@@ -23,10 +25,15 @@ export interface Diagnostics {
   readonly read: (thrown: unknown, key: string) => unknown;
 }
 
+/** No description shows this much of a text, so the rest is not searched. */
+const SEARCHED_LENGTH = 64_000;
+const redacted = (text: string): string =>
+  withoutCredentials(text.slice(0, SEARCHED_LENGTH)) + text.slice(SEARCHED_LENGTH);
+
 /** The sandbox's own functions, evaluated in this process. `new Function` would fail under --disallow-code-generation-from-strings. */
 export const diagnostics: Diagnostics = compileFunction(
   `'use strict';${GUEST_DIAGNOSTICS} return diagnosticsOf;`,
-)()(types.isProxy);
+)()(types.isProxy, redacted);
 
 /** `instanceof` runs the traps of a proxy, which may throw. */
 export function isInstance<T>(

@@ -173,7 +173,13 @@ const strayLog =
 
 function failureOf(skill: string, thrown: unknown): Result<never> {
   if (isInstance(thrown, SkeinException)) return { ok: false, error: thrown.error };
-  const { error } = failure('SKILL_THREW', { skill, ...thrownDetails(thrown) });
+  const status = diagnostics.read(thrown, 'status');
+  const isHttp = typeof status === 'number' && status >= 100 && status < 600;
+  const { error } = failure('SKILL_THREW', {
+    skill,
+    ...thrownDetails(thrown),
+    ...(isHttp && { status }),
+  });
   const retryable = isInstance(thrown, Error) && diagnostics.read(thrown, 'retryable') === true;
   return { ok: false, error: { ...error, retryable } };
 }

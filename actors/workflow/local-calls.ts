@@ -72,9 +72,6 @@ export interface ActorCallInput {
   readonly input?: Json;
 }
 
-/** A thrown value is stored in several events, so a larger one keeps only its name and message. */
-const THROWN_LENGTH_MAX = 32 * 1024;
-
 /** Calls tools and actors on behalf of workflows. */
 export class LocalCalls {
   readonly callers = new CallerContexts();
@@ -222,8 +219,8 @@ const strayLog =
   (thrown: unknown): void =>
     log.error(strayErrorText(thrown), origin);
 
-/** Submitted code gets an error as logs show it, without the credentials that HTTP clients attach. */
-function withoutCredentials(thrown: unknown): Error {
+/** Submitted code is not trusted, so it gets no more of an error than logs show. */
+function asLogged(thrown: unknown): Error {
   const { name, message, properties } = thrownDetails(thrown);
   const status = diagnostics.read(thrown, 'status');
   const own = { ...Object(properties), name, ...(typeof status === 'number' && { status }) };
@@ -231,12 +228,11 @@ function withoutCredentials(thrown: unknown): Error {
 }
 
 function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
-  const stored = encodeThrown(manifest.workflow?.sealed ? withoutCredentials(thrown) : thrown);
-  const isSmall = stored !== undefined && JSON.stringify(stored).length <= THROWN_LENGTH_MAX;
+  const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
   const { error } = failure('TOOL_THREW', {
     tool,
     ...thrownDetails(thrown),
-    ...(isSmall && { thrown: stored }),
+    ...(stored !== undefined && { thrown: stored }),
   });
   return {
     ok: false,

@@ -1,7 +1,7 @@
 /** Decides what executes each command of a workflow, and with which side effects. */
+
 import {
   ATTEMPT_MS,
-  bytesInBatch,
   contractOf,
   type Execution,
   hashOf,
@@ -32,6 +32,7 @@ import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
+import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
 import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
@@ -55,8 +56,6 @@ const HOST_EFFECTS: Readonly<Record<string, Effects | 'declared'>> = {
 /** These built-in skills stand for waits, which a workflow has its own functions for. */
 const WAITS: readonly string[] = ['sleep', 'signal'];
 const ACTOR_TIMEOUT_MS = 60_000;
-/** The size of an activation without its input. */
-const ENVELOPE_BYTES = 1_024;
 
 /** Returns a package that only describes a call to the engine. */
 const described = (name: string, effects: Effects, isSandboxed = false): SkillPackage => ({
@@ -154,16 +153,16 @@ export class CallTargets {
     return found.ok ? this.#skill(found.value, target, given, options) : found;
   }
 
-  /** Fails a call of submitted code whose result is too large for its sandbox, so that the error names the call. */
-  deliverable({ target }: Command, result: Result<Json>): Result<Json> {
-    const { manifest } = this.#code;
-    if (!result.ok || !manifest.workflow?.sealed) return result;
-    const limit = resourcesOf(manifest, termsNow(this.#run.args).ceilings).inputBytes;
-    const used = bytesInBatch([0, JSON.stringify(result.value)]) + ENVELOPE_BYTES;
-    if (used <= limit) return result;
-    const { error } = failure('SKILL_INPUT_TOO_LARGE', { limit, used, unit: 'bytes' });
-    const message = `${target} succeeded, but its result of ${used} bytes exceeds the limit of ${limit} (limits.inputBytes)`;
-    return { ok: false, error: { ...error, message } };
+  /**
+   * Fails a call whose result is too large for the code's sandbox. The output stays in the history, so a
+   * retry with a higher limit delivers it without repeating the call.
+   */
+  deliverable(
+    { via, command }: { readonly via: CommandRoute; readonly command: Command },
+    result: Result<Json>,
+  ): Result<Json> {
+    const { inputBytes } = resourcesOf(this.#code.manifest, termsNow(this.#run.args).ceilings);
+    return withinLimit(result, { via, target: command.target }, inputBytes);
   }
 
   /** Makes the run use this package for a name from now on. */
@@ -259,7 +258,9 @@ export class CallTargets {
       isSingleEffect: true,
       ...(tool.effects === undefined && { retriesThrown: true }),
       perform: (attempt) =>
-        this.#perform(attempt, ATTEMPT_MS, (call) => workflows.calls.tool(name, tool, input, call)),
+        this.#perform(attempt, ATTEMPT_MS, async (call) =>
+          storable(name, await workflows.calls.tool(name, tool, input, call)),
+        ),
     });
   }
 

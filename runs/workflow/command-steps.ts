@@ -184,7 +184,7 @@ export class CommandSteps {
     this.#open.delete(step.seq);
     this.#inFlight.delete(step);
     this.#timers.remove(step);
-    const result = this.#targets.deliverable(step.command, given);
+    const result = this.#targets.deliverable(step, given);
     if (!result.ok) return this.#run.emit({ type: 'step.failed', step: id, error: result.error });
     this.outputs.set(id, result.value);
     this.#run.emit({ type: 'step.succeeded', step: id, elapsedMs: live.elapsedMs });

@@ -6,14 +6,13 @@ import {
   type SkeinError,
   type SkillPackage,
   success,
+  THROWN_LENGTH_MAX,
   type WorkflowEnding,
 } from '../../contracts/index.ts';
 import { thrownError } from '../../sandbox/index.ts';
 import { atCall, thrownByCode } from '../code/code-error.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 
-/** A thrown value is stored in several events, so a larger one keeps only its name and message. */
-const THROWN_LENGTH_MAX = 32 * 1024;
 /** A frame of the bundled runtime or, in a test, of the process that executes the code. */
 const RUNTIME_FRAME = /\n\s+at [^\n]*(?:skein:[\w-]+\.js|file:\/\/|\bnode:)[^\n]*/g;
 const POSITION = /\n\s+at (?:[^\n]* \()?([^\s()]+:\d+:\d+)/;

@@ -3,6 +3,7 @@
  * history, starts over whenever the sandbox has lost the instance, and checks that a replay issues the
  * recorded commands.
  */
+
 import {
   batchBytesOf,
   bytesInBatch,
@@ -20,7 +21,6 @@ import {
   type Result,
   sortsKeys,
   success,
-  VALUE_TAG,
   type WorkflowInput,
   type WorkflowStatus,
 } from '../../contracts/index.ts';
@@ -30,6 +30,7 @@ import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { InputRecord, RecordedCommand, WorkflowRecord } from '../history/workflow-record.ts';
+import { encodedOutput } from './call-results.ts';
 import { codeOf, FIRST_LABEL, PARENT_LABEL } from './definition.ts';
 import { contrast } from './divergence.ts';
 import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
@@ -274,11 +275,10 @@ export class WorkflowInstance {
     const { output = { value: null } } = record.steps.get(cause.step)?.called.get(0) ?? {};
     const loaded = await load(output, cause.step);
     if (!loaded.ok) return loaded;
-    const isEncoded = via === 'tool' || via === 'workflow';
     return success({
       kind: 'result',
       seq,
-      value: isEncoded ? loaded.value : escaped(loaded.value),
+      value: encodedOutput(via, loaded.value),
     });
   }
 }
@@ -286,14 +286,3 @@ export class WorkflowInstance {
 /** The input of a gate is settings, which may differ. */
 const isRecordedAs = (digest: string, recorded: RecordedCommand | undefined): boolean =>
   digest === recorded?.digest || recorded?.via === 'gate';
-
-/** Keeps plain JSON that resembles an encoded value from being decoded. */
-function escaped(json: Json): Json {
-  if (!JSON.stringify(json).includes(`"${VALUE_TAG}"`)) return json;
-  if (Array.isArray(json)) return json.map(escaped);
-  if (typeof json !== 'object' || json === null) return json;
-  const entries = Object.entries(json).map(([key, value]) => [key, escaped(value)]);
-  return VALUE_TAG in json
-    ? { [VALUE_TAG]: 'Object', value: entries }
-    : Object.fromEntries(entries);
-}

@@ -7,16 +7,17 @@
  * such as `[Circular]`. JSON is written as text with captured builtins, so it stays valid whatever
  * the code has replaced. Getters are called only for the standard properties of an error.
  */
+import { CREDENTIAL_NAME } from '../../contracts/credentials.ts';
 
 /** The most characters of JSON that the properties of a thrown value can take. */
 export const PROPERTIES_LENGTH_MAX = 16_000;
 
-/** Defines `diagnosticsOf`, which takes a function that recognizes a proxy. */
+/** Defines `diagnosticsOf`, which takes a function that recognizes a proxy, and one that redacts the texts of errors. */
 export const GUEST_DIAGNOSTICS = `
-const diagnosticsOf = (isProxy) => {
+const diagnosticsOf = (isProxy, redact = (text) => text) => {
   const { apply, getOwnPropertyDescriptor, getPrototypeOf, ownKeys } = Reflect;
   const { stringify } = JSON;
-  const { hasOwn } = Object;
+  const { fromEntries, hasOwn } = Object;
   const { isArray } = Array;
   const { isView } = ArrayBuffer;
   const { slice, toWellFormed } = String.prototype;
@@ -24,9 +25,10 @@ const diagnosticsOf = (isProxy) => {
   const DEPTH = 10, VALUES = 1000;
   const LOGGED = { __proto__: null, room: 32000, text: 1900, items: VALUES, isThrown: false };
   const THROWN = { __proto__: null, room: 8000, text: 1000, items: 20, isThrown: true };
-  const CREDENTIAL = /authorization|cookie|passw(or)?d|secret|token$|api.?key|private.?key/i;
-  const STANDARD = ['name', 'message', 'code', 'cause', 'errors'];
-  const SEPARATE = ['name', 'message', 'stack', 'status', 'retryable'];
+  const CREDENTIAL = ${CREDENTIAL_NAME};
+  const STANDARD = ['name', 'message', 'code', 'cause', 'errors', 'issues'];
+  const SEPARATE = ['name', 'message', 'stack', 'retryable'];
+  const SEPARATE_WITH_STATUS = [...SEPARATE, 'status'];
 
   const cut = (text, length) => apply(toWellFormed, apply(slice, text, [0, length]), []);
   const shorten = (text, length) => cut(text, length) + (text.length > length ? '… (' + text.length + ' characters)' : '');
@@ -44,9 +46,10 @@ const diagnosticsOf = (isProxy) => {
     } catch {}
     return undefined;
   };
+  const hasMethod = (object, key) => typeof read(object, key) === 'function';
   const readText = (object, key, length, otherwise) => {
     const value = read(object, key);
-    return typeof value === 'string' ? cut(value, length) : otherwise;
+    return typeof value === 'string' ? cut(redact(value), length) : otherwise;
   };
 
   const jsonOf = (root, limits, omitted) => {
@@ -96,6 +99,9 @@ const diagnosticsOf = (isProxy) => {
       if (isView(value) || value instanceof ArrayBuffer) return quote('[' + value.byteLength + ' bytes]');
       if (value instanceof Map || value instanceof Set) return listOf(value, value.size, here);
       if (value instanceof RegExp) return quote(textOf(value));
+      /* A socket or a request holds credentials under many names. */
+      if (isInError && hasMethod(value, 'emit')) return recordOf({ statusCode: read(value, 'statusCode'), body: read(value, 'body') }, here);
+      if (isInError && hasMethod(value, 'getSetCookie') && hasMethod(value, 'entries')) return recordOf(fromEntries(value.entries()), here);
       const toJSON = isError(value) ? undefined : read(value, 'toJSON');
       const replaced = typeof toJSON === 'function' ? apply(toJSON, value, []) : value;
       return replaced === value ? recordOf(value, here, parent === null ? omitted : undefined) : visit(replaced, here);
@@ -107,7 +113,7 @@ const diagnosticsOf = (isProxy) => {
         if (typeof value === 'object') return objectOf(value, parent);
         if (typeof value === 'function') return quote('[Function ' + readText(value, 'name', 100, '') + ']');
         const isPlain = typeof value === 'boolean' || (typeof value === 'number' && value - value === 0);
-        return isPlain ? spend('' + value) : quote(textOf(value));
+        return isPlain ? spend('' + value) : quote(parent !== null && parent.isInError ? redact(textOf(value)) : textOf(value));
       } catch { return quote('[Unreadable]'); }
     };
     return visit(root, null);
@@ -132,13 +138,14 @@ const diagnosticsOf = (isProxy) => {
         told.name = readText(thrown, 'name', 100, 'Error');
         told.message = readText(thrown, 'message', 2000, '');
         told.stack = readText(thrown, 'stack', 4000);
-        told.properties = propertiesOf(thrown, SEPARATE);
+        const status = read(thrown, 'status');
+        told.properties = propertiesOf(thrown, typeof status === 'number' && status >= 100 && status < 600 ? SEPARATE_WITH_STATUS : SEPARATE);
       } else if (isOpen && typeof read(thrown, 'message') === 'string') {
         told.message = readText(thrown, 'message', 2000, '');
         told.properties = propertiesOf(thrown, ['message']);
       } else {
         told.properties = isOpen ? propertiesOf(thrown) : undefined;
-        told.message = told.properties === undefined ? cut(plainText(thrown, THROWN), 2000) : '';
+        told.message = told.properties === undefined ? cut(redact(plainText(thrown, THROWN)), 2000) : '';
       }
     } catch {}
     return told;

@@ -5,8 +5,10 @@
 import {
   checkedCanonicalJson,
   type Json,
+  jsonWithoutCredentials,
   type SkillPackage,
   thrownText,
+  withoutCredentials,
 } from '../../contracts/index.ts';
 import { type DescribedThrow, diagnostics } from '../diagnostics.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
@@ -40,12 +42,12 @@ export function thrownError(
 ): ThrownError {
   const summary = {
     name: printable(name, 100),
-    message: withHint(name, printable(message, 2_000)),
+    message: withHint(name, printable(withoutCredentials(message), 2_000)),
     ...propertiesIn(properties),
   };
   if (stack === undefined) return summary;
   let first: string | undefined;
-  const own = stack.slice(0, STACK_CHARACTERS).replaceAll(OWN, '');
+  const own = withoutCredentials(stack.slice(0, STACK_CHARACTERS)).replaceAll(OWN, '');
   const shown = withSourcePositions(own, skill, (place) => {
     first ??= place;
   });
@@ -75,7 +77,7 @@ function propertiesIn(json: string | undefined): Pick<ThrownError, 'properties'>
     const parsed: Json = JSON.parse(json, (key, value) =>
       key === '__proto__' ? undefined : value,
     );
-    const properties = printableJson(parsed, 2_000);
+    const properties = printableJson(jsonWithoutCredentials(parsed) as Json, 2_000);
     return checkedCanonicalJson(properties, 'properties').ok ? { properties } : {};
   } catch {
     return {};

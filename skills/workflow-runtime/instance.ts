@@ -12,7 +12,7 @@ import type {
   WorkflowInput,
   WorkflowStatus,
 } from '../../contracts/index.ts';
-import { encodeThrown } from '../../contracts/rich-values.ts';
+import { encodeThrown } from '../../contracts/thrown-values.ts';
 import {
   CallError,
   CancelledError,

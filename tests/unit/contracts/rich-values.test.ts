@@ -49,11 +49,11 @@ it.each([
   expect(() => encodeValue(value)).toThrow(expect.objectContaining({ pointer, found }));
 });
 
-it('a cycle is refused, except that a thrown error only loses that property', () => {
+it('a cycle is refused, except that a thrown error only loses that reference', () => {
   const error = Object.assign(new Error('failed'), { status: 503, request: {} });
   error.request.error = error;
   expect(() => encodeValue(error)).toThrow('a cycle at /request/error');
-  expect({ ...decodeValue(encodeThrown(error)) }).toEqual({ status: 503 });
+  expect({ ...decodeValue(encodeThrown(error)) }).toEqual({ status: 503, request: {} });
 });
 
 it('JSON that only resembles an encoded value stays as it is', () => {

@@ -31,7 +31,10 @@ const DIRECT_IMPORTS = new Set([
   'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
   'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
-  'skills/workflow-runtime/instance.ts > contracts/rich-values.ts',
+  'skills/workflow-runtime/instance.ts > contracts/thrown-values.ts',
+  // A sandbox host loads only the modules that it needs.
+  'sandbox/diagnostics.ts > contracts/credentials.ts',
+  'sandbox/guest/diagnostics.ts > contracts/credentials.ts',
   // No node loads guest source text, so the layer's index leaves it out.
   'chaos/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',
   // These parts of the test kit are not public.
