@@ -628,6 +628,21 @@ export interface TurnContext {
    * capability.
    */
   readonly send: (kind: string, key: string, type: string, payload?: unknown) => void;
+  /**
+   * Starts registered workflows, and signals and cancels runs, of the same tenant. Each request takes effect
+   * once, after the turn is committed. One that is refused is reported in the node's log.
+   * @example
+   * ctx.runs.signal(state.waiting.shift(), 'granted');
+   */
+  readonly runs: {
+    readonly start: (
+      workflow: string | { readonly name: string },
+      input?: unknown,
+      options?: StartOptions,
+    ) => void;
+    readonly signal: (run: RunAddress, name: string, value?: unknown) => void;
+    readonly cancel: (run: RunAddress) => void;
+  };
 }
 
 /** The argument of a reminder handler. */

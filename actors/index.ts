@@ -67,6 +67,7 @@ export {
   splitModuleKey,
 } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
+export { type RunMessage, runRequestsIn } from './module/run-messages.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
 export { trustedTurns } from './module/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './module/turn-calls.ts';
@@ -118,7 +119,12 @@ export { verifierActor } from './verification/verifier-actor.ts';
 export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.ts';
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
 export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
-export { type LocalCall, LocalCalls, type LocalCallsParts } from './workflow/local-calls.ts';
+export {
+  type LocalCall,
+  LocalCalls,
+  type LocalCallsParts,
+  type RunsSender,
+} from './workflow/local-calls.ts';
 export { isToolName, readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
 export {
   WorkflowLanes,

@@ -180,6 +180,8 @@ export const TurnOutputSchema = Type.Object(
         ),
       ),
     ),
+    /** The calls of `ctx.runs`, which `readRunsRequest` validates. */
+    runs: Type.Optional(Type.Array(Type.Object({ action: safeName }))),
     /**
      * Why the turn did not finish: it needs these reads, its input is invalid, or it produced an
      * invalid value. All other fields are then ignored.

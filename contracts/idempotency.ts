@@ -2,6 +2,7 @@
 
 import { failure } from './errors.ts';
 import type { Failure } from './outcome.ts';
+import type { Random } from './ports.ts';
 
 const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/;
 
@@ -28,3 +29,7 @@ function describe(key: unknown): string {
 /** The failure for a key that an earlier, different request has used. */
 export const keyReused = (key: string): Failure =>
   failure('IDEMPOTENCY_KEY_REUSED', { key: key.slice(0, 100) });
+
+/** Returns an idempotency key that is needed only while a request is sent again. */
+export const generatedKey = (random: Random): string =>
+  `auto-${Buffer.from(random.bytes(12)).toString('hex')}`;

@@ -63,7 +63,7 @@ export { isExactNumber, parseKeepingDigits } from './exact-number.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './goal.ts';
 export type { Quota } from './http-errors.ts';
-export { checkIdempotencyKey, keyReused } from './idempotency.ts';
+export { checkIdempotencyKey, generatedKey, keyReused } from './idempotency.ts';
 export {
   type CorrelationId,
   DEFAULT_TENANT,

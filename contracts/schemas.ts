@@ -16,6 +16,15 @@ export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { withoutPrivateKeywords } from './private-keywords.ts';
+export {
+  BusinessKeySchema,
+  isReservedLabel,
+  type RunsRequest,
+  readRunsRequest,
+  refuseReservedLabels,
+  refuseStartSignal,
+  StartSignalSchema,
+} from './run-requests.ts';
 export { type SchedulesFile, SchedulesFileSchema } from './schedules-file.ts';
 export { settingFields } from './setting-fields.ts';
 export {

@@ -115,6 +115,7 @@ export { referencesIn, resolveReferences, stepOf } from './plan/references.ts';
 export type { PeerRules } from './plan/remote-steps.ts';
 export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';
 export { analysePlan } from './plan/static-analysis.ts';
+export { deliverFromActor } from './requests/actor-requests.ts';
 export type { Schedule, Schedules, ScheduleView } from './schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';

@@ -71,7 +71,10 @@ export class NodeLifecycle {
     }
     await this.#startExport();
     parts.faultRelay.open((server) => place?.openFaultChannel(server));
-    return this.#resumeRuns().finally(() => parts.features.ready());
+    return this.#resumeRuns().finally(() => {
+      parts.hasResumedRuns = true;
+      return parts.features.ready();
+    });
   }
 
   async stop(graceMs = GRACE_MS): Promise<void> {
@@ -131,6 +134,7 @@ export class NodeLifecycle {
         (parts.partitioned?.isIsolated ? ISOLATED_ERROR : undefined),
       onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
+      sendToRuns: parts.sendToRuns,
       snapshotBytes: ports.snapshotBytes,
     });
     if (!virtual.ok) return virtual;

@@ -1,13 +1,21 @@
 /** Wires the parts of a node together. They do nothing until `NodeLifecycle.start`. */
 
 import { join } from 'node:path';
-import { VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
+import { type RunMessage, VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport, NameRegistry } from '../cluster/index.ts';
-import { type Journal, LIMITS, type Result, type RunId, success } from '../contracts/index.ts';
+import {
+  failure,
+  type Journal,
+  LIMITS,
+  type Result,
+  type RunId,
+  success,
+} from '../contracts/index.ts';
 import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import {
   type ClusterRuns,
+  deliverFromActor,
   FlowControl,
   failureRules,
   type NodeApprovals,
@@ -54,7 +62,7 @@ import type { Query, QueryAnswers } from './queries/query.ts';
 import { NodeFaults } from './services/fault-injection.ts';
 import { FaultRelay } from './services/fault-relay.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
-import type { NodeActors } from './services/package-actors.ts';
+import { type NodeActors, termsOfActors } from './services/package-actors.ts';
 import { abandonCalls } from './services/sandbox-managers.ts';
 import { openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
@@ -99,6 +107,7 @@ export class NodeParts {
   actors: NodeActors | undefined;
   actorBrowser: ActorBrowser | undefined;
   schedules: ScheduledRuns | undefined;
+  hasResumedRuns = false;
   /** Aborted as soon as the node begins to stop. */
   readonly stopping = new AbortController();
   readonly #node: SkeinNode;
@@ -184,6 +193,7 @@ export class NodeParts {
     this.workflows = {
       ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),
       flow: this.flow,
+      deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };
     this.runs = this.#openRuns();
@@ -217,6 +227,20 @@ export class NodeParts {
     this.membership?.describe(this.#takesWork() ? 'ready' : 'draining');
     this.partitioned?.reconsider();
   }
+
+  /** Delivers a message for a run from the outbox of an actor. */
+  readonly sendToRuns = async (message: unknown): Promise<Result<void>> => {
+    if (!this.hasResumedRuns) return failure('OVERLOADED', { reason: 'the node is starting' });
+    const { options, opened, main } = this.base;
+    const { effects, rules } = this.services;
+    return deliverFromActor(message as RunMessage, {
+      system: main.system,
+      workflows: this.workflows,
+      registry: opened.skills.registry,
+      terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
+      stopping: this.stopping.signal,
+    });
+  };
 
   #takesWork(): boolean {
     return this.admission.work === 'ready' && !this.services.halts.whole();

@@ -115,6 +115,7 @@ export {
   type ActionFacts,
   type AuditFact,
   actionHash,
+  guardedAction,
   guardedCall,
   guardedToolCall,
   type RunPolicy,
@@ -125,6 +126,7 @@ export { type CheckedPolicies, checkPolicies } from './policy/policy-file.ts';
 export {
   type Decision,
   type PolicyRequest,
+  type Principal,
   principalOf,
   refusal,
 } from './policy/policy-request.ts';

@@ -20,6 +20,7 @@ import {
   type Json,
   type Result,
   SkeinException,
+  type SkillPackage,
   success,
   type TenantId,
   type TraceHeaders,
@@ -27,6 +28,7 @@ import {
   type TurnOutput,
 } from '../../contracts/index.ts';
 import type { ModuleState } from './module-turn.ts';
+import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { failureOfStopped } from './turn-output.ts';
 import type { ModuleTurn, QueuedTurn } from './turn-request.ts';
 
@@ -73,7 +75,7 @@ export type TurnRunner = (
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
   ctx: VirtualContext,
-) => Promise<Result<TurnOutput & { readonly version: string }>>;
+) => Promise<Result<TurnOutput & { readonly version: string; readonly code: SkillPackage }>>;
 
 /** How the actors of a kind are scheduled and placed. */
 export type KindOptions = Pick<
@@ -127,12 +129,16 @@ export function moduleKind(
     if (!ended.ok) return fail(ended);
     const stopped = failureOfStopped(skill, ended.value, cause);
     if (stopped) return fail(stopped);
+    const requests = runRequestsIn(ended.value);
+    if (!requests.ok) return fail(requests);
     const { reply, version, stateVersion } = ended.value;
     moveReceipts(state, ctx);
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    apply(ended.value, splitModuleKey(ctx.key).tenant, ctx, isPlainKind);
+    const { tenant } = splitModuleKey(ctx.key);
+    apply(ended.value, tenant, ctx, isPlainKind);
+    sendRunRequests(requests.value, ended.value.code, { tenant, callerTrace }, ctx);
     state.data = ended.value.state as Json;
     state.version = version;
     if (stateVersion === undefined) delete state.stateVersion;

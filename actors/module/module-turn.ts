@@ -19,6 +19,7 @@ import {
   type TurnDependencies,
 } from './pool-call.ts';
 import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
+import { refuseUnknownWorkflows } from './run-messages.ts';
 import type { TurnLane } from './turn-lane.ts';
 import { checkMethod, readTurnOutput } from './turn-output.ts';
 import type { ModuleTurn } from './turn-request.ts';
@@ -52,7 +53,7 @@ export async function runTurn(
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
   deps: TurnDependencies,
-): Promise<Result<TurnOutput & { readonly version: string }>> {
+): Promise<Result<TurnOutput & { readonly version: string; readonly code: SkillPackage }>> {
   const { address: actor, cause } = turn;
   const found = deps.find(turn.skill);
   if (!found.ok) return found;
@@ -88,7 +89,10 @@ export async function runTurn(
   const output = readTurnOutput(turn.skill, ended.value);
   if (!output.ok) return output;
   if (output.value.stopped?.reads) lane?.noteRead(cause);
-  return success({ ...output.value, version });
+  return (
+    refuseUnknownWorkflows(output.value, deps.find) ??
+    success({ ...output.value, version, code: found.value })
+  );
 }
 
 async function runResident(

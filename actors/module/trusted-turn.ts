@@ -27,6 +27,7 @@ import {
 } from '../../sandbox/index.ts';
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
+import { refuseUnknownWorkflows } from './run-messages.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
 import { checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
 
@@ -86,8 +87,11 @@ export function trustedTurns(
     if (!copied.ok) return failure('SKILL_OUTPUT_INVALID', { skill: name, ...copied.mismatch });
     const output = readTurnOutput(name, copied.value);
     if (!output.ok) return output;
-    const refused = refuseUnportable(name, output.value) ?? checkMessages(manifest, output.value);
-    return refused ?? success({ ...output.value, version });
+    const refused =
+      refuseUnportable(name, output.value) ??
+      checkMessages(manifest, output.value) ??
+      refuseUnknownWorkflows(output.value, deps.find);
+    return refused ?? success({ ...output.value, version, code: skill });
   };
 }
 

@@ -28,9 +28,11 @@ import { bindContext, contained } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
   diagnostics,
+  guardedAction,
   guardedCall,
   guardedToolCall,
   type HaltCheck,
+  type Principal,
   principalOf,
   runPolicyOf,
   strayErrorText,
@@ -63,6 +65,27 @@ export interface LocalCall {
   readonly attempt: number;
   readonly timeoutMs: number;
   readonly abort: AbortController;
+}
+
+/** A workflow or an actor that uses `ctx.runs`. */
+export interface RunsSender {
+  readonly principal: Principal;
+  readonly tenant: TenantId;
+  /** The name of its package. */
+  readonly skill: string;
+  /** Its run ID or address. */
+  readonly by: string;
+  /** Identifies the request across its attempts. */
+  readonly task: string;
+  readonly correlationId: CorrelationId;
+}
+
+/** A use of `ctx.runs`, as the policy and approvers see it. */
+export interface RunsAction {
+  readonly name: string;
+  readonly workflow: string;
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly request: Json;
 }
 
 /** The input of a call to an actor. */
@@ -128,12 +151,49 @@ export class LocalCalls {
     return guardedCall(request, grants, effects, await this.#policyContext(call));
   }
 
-  async #policyContext({ caller, tenant, correlationId, grants }: LocalCall) {
+  /** Checks a request for another run. Fails with HALTED, POLICY_DENIED or APPROVAL_*. */
+  async authorize(
+    { name, workflow, attributes, request }: RunsAction,
+    { principal, tenant, skill, task, correlationId }: RunsSender,
+    signal: AbortSignal,
+  ): Promise<Result<unknown>> {
+    const error = this.#parts.halted?.({ skill, tenant });
+    if (error) return { ok: false, error };
+    const idempotencyKey = `${task}/${name === 'runs.start' ? 1 : 2}`;
+    const context = await this.#policyContextOf(principal, correlationId, {});
+    let isUndecided = !context.policy;
+    const policy: typeof context.policy = context.policy && {
+      ...context.policy,
+      audit: (fact) => {
+        isUndecided = fact.decision.policyHash === '';
+        context.policy?.audit?.(fact);
+      },
+    };
+    const allowed = await guardedAction(
+      { name, args: [request], tenant, skill, idempotencyKey, signal, onEgress: () => undefined },
+      { resource: { type: 'Workflow', id: workflow }, attributes },
+      { ...context, policy },
+    );
+    // A node that cannot consult its policy denies everything, which must only delay the request.
+    return !allowed.ok && isUndecided
+      ? { ok: false, error: { ...allowed.error, retryable: true } }
+      : allowed;
+  }
+
+  #policyContext({ caller, tenant, correlationId, grants }: LocalCall) {
+    return this.#policyContextOf(principalOf(caller, tenant), correlationId, grants);
+  }
+
+  async #policyContextOf(
+    principal: Principal,
+    correlationId: CorrelationId,
+    grants: CapabilityGrants,
+  ) {
     const { system, policy: source, policyGeneration } = this.#parts;
     const terms = { grants, policyGeneration: policyGeneration?.() ?? 0 };
     const policy = await runPolicyOf(system, source, terms);
     const { clock, timers } = system;
-    return { policy, principal: principalOf(caller, tenant), correlationId, clock, timers };
+    return { policy, principal, correlationId, clock, timers };
   }
 }
 

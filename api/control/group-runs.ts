@@ -8,6 +8,7 @@
 import { partitionOf, runIdInPartition } from '../../cluster/index.ts';
 import {
   failure,
+  generatedKey,
   LIMITS,
   newRunId,
   type Ports,
@@ -103,6 +104,10 @@ export class GroupRuns {
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
   ): Promise<Result<RunAnswer>> {
+    if (given.key !== undefined && given.idempotencyKey === undefined) {
+      const idempotencyKey = generatedKey(this.#ports.random);
+      return this.#assign({ ...given, idempotencyKey }, onEvent, signal);
+    }
     // An idempotency key determines the run ID, and makes it safe to ask another node.
     const needsId = given.idempotencyKey === undefined && given.runId === undefined;
     let runId: RunId | undefined;

@@ -19,9 +19,11 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import {
+  BusinessKeySchema,
   CeilingSchema,
   GrantSchema,
   PlanSchema,
+  StartSignalSchema,
   TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
 import {
@@ -141,6 +143,9 @@ const Target = Type.Union([
 const Run = closed({
   runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
   idempotencyKey,
+  key: Type.Optional(BusinessKeySchema),
+  signal: Type.Optional(StartSignalSchema),
+  by: Type.Optional(Type.String()),
   target: Target,
   input: Type.Optional(Type.Unknown()),
   labels: Type.Optional(PlanSchema.properties.labels),

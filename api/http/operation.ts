@@ -37,7 +37,7 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
    * the audit log. Call it after finding the target and before changing anything. Fails with
    * POLICY_DENIED.
    */
-  readonly permit: (on?: string) => Promise<Result<unknown>>;
+  readonly permit: (on?: string, operation?: string) => Promise<Result<unknown>>;
   /** Like `permit` on an actor, and then sends it the message and returns its reply. */
   readonly askPermitted: (message: ActorMessage) => Promise<Result<unknown>>;
 }

@@ -12,7 +12,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { PlanSchema } from '../../contracts/schemas.ts';
+import { BusinessKeySchema, PlanSchema, StartSignalSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Forked, forkIdForKey, type RunReport, readPlan } from '../../runs/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
@@ -65,6 +65,8 @@ const CreateRun = Type.Object(
       }),
     ),
     input: Type.Optional(Type.Unknown({ description: 'Any JSON.', examples: [{ name: 'Ada' }] })),
+    key: Type.Optional(BusinessKeySchema),
+    signal: Type.Optional(StartSignalSchema),
     // The limit leaves room for the labels that the server adds.
     labels: Type.Optional(
       Type.Unsafe<Readonly<Record<string, string>>>({
@@ -205,7 +207,9 @@ const OPERATIONS: readonly Operation[] = [
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
     handle: async (request) => {
-      const permitted = await request.permit();
+      const mayStart = await request.permit();
+      const permitted =
+        mayStart.ok && request.body.signal ? await request.permit('', 'signalRun') : mayStart;
       const started = permitted.ok ? await startRun(request) : permitted;
       return started.ok ? runView(request, started.value) : started;
     },

@@ -25,6 +25,8 @@ interface QuotaRequest {
   readonly node: ControlClient;
   /** The node counts a new run against the rate limit itself, but not a retry or a fork. */
   readonly isNewRun?: boolean;
+  /** The request may find a run by its business key, so only the node can tell whether it needs capacity. */
+  readonly mayJoin?: boolean;
 }
 
 /** Admission control for the runs of tenants. */
@@ -57,7 +59,7 @@ export class Quotas {
    * QUOTA_EXCEEDED, or with NODE_AWAY if there is no valid `tenants.yaml`.
    */
   async admit<T>(
-    { tenant, node, isNewRun }: QuotaRequest,
+    { tenant, node, isNewRun, mayJoin }: QuotaRequest,
     start: (profile: ResourceLimits) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const terms = this.termsOf(tenant);
@@ -68,7 +70,7 @@ export class Quotas {
     const profile = this.#terms.ceilingOf(tenant);
     const limited = isNewRun ? undefined : await this.checkRate(tenant, node, terms);
     if (limited) return limited;
-    if (runsAtOnce === undefined) return start(profile);
+    if (runsAtOnce === undefined || mayJoin) return start(profile);
     return this.#mutex.take(tenant, async () => {
       const query = { kind: 'runs', tenant, isOpen: true, isWhole: true, limit: runsAtOnce + 1 };
       const open = await node.post<readonly RunSummary[]>('/v1/queries', query);

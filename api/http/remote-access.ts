@@ -88,6 +88,8 @@ export interface ControlRequest {
 /** A request that may be forwarded once the policy permits `operation` on `resource`. */
 export interface AdmittedRequest {
   readonly operation: string | undefined;
+  /** A second operation that the request performs. */
+  readonly implied?: string;
   readonly resource: string;
   readonly body: object | undefined;
 }
@@ -109,7 +111,13 @@ export function admit(
   const admitted = { operation, resource: resourceOf(request) };
   if (route === 'POST /v1/runs') {
     const run = withoutFiles(session, body as unknown as ControlRun);
-    return run.ok ? success({ ...admitted, body: run.value }) : run;
+    if (!run.ok) return run;
+    if (!run.value.signal) return success({ ...admitted, body: run.value });
+    return success({
+      ...admitted,
+      implied: 'signalRun',
+      body: { ...run.value, by: nameOf(session.caller) },
+    });
   }
   const skill = { 'GET /v1/skills/:name': name, 'POST /v1/actors': String(body?.skill) }[route];
   if (skill !== undefined && refuseFile(skill)) return localOnly(skill);

@@ -155,9 +155,9 @@ export function createRouter(options: RouterOptions): Router {
       idempotencyKey,
       name,
       tokens,
-      permit: (on = '') => {
+      permit: (on = '', operation = id) => {
         onPolicyCheck();
-        return permit(session, id, on);
+        return permit(session, operation, on);
       },
       askPermitted: (message) => {
         onPolicyCheck();

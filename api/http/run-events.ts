@@ -48,6 +48,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'run.cancelling': event('A workflow was asked to cancel, and may clean up first.', {
     error: failed('The cancellation.'),
   }),
+  'run.labelled': event('A workflow changed its labels.'),
   'run.upgraded': event('A workflow moved to its current code.', { by }),
   'workflow.waiting': event('A workflow waits for its open steps or for a signal.', {
     signals: Type.Array(Type.String(), { description: 'The names of the awaited signals.' }),

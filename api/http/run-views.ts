@@ -113,7 +113,7 @@ export const RunSchema = object({
       via: Type.Optional(
         Type.String({
           description:
-            'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow`, `timer`, `callback` or `gate`.',
+            'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow`, `timer`, `callback`, `runs`, `labels` or `gate`.',
         }),
       ),
       code: Type.Optional(

@@ -90,6 +90,10 @@ export interface RunRequest {
   readonly plan?: Plan;
   readonly skill?: string;
   readonly input?: unknown;
+  /** A business key. While the workflow has an unfinished run with this key, that run is used and no other starts. */
+  readonly key?: string;
+  /** A signal for the run that has `key`. A new run is recorded together with it. */
+  readonly signal?: { readonly name: string; readonly value?: unknown };
   readonly labels?: Readonly<Record<string, string>>;
 }
 
@@ -117,7 +121,7 @@ export async function startRun(args: StartRequest): Promise<Result<RunId>> {
   const target = args.target ? success(args.target) : targetFor(args);
   if (!target.ok) return target;
   const stream = new StartStream();
-  const started = await (args.idempotencyKey === undefined
+  const started = await (args.idempotencyKey === undefined || args.body.key !== undefined
     ? start(args, stream, { target: target.value })
     : startOnce(args, stream, args.idempotencyKey, target.value));
   const leftMs = await stream.watch(started.ok ? (args.query.waitMs ?? 0) : 0);
@@ -185,37 +189,52 @@ export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(
 
 /** Resolves as soon as the run has started. The run continues without the client. */
 const start = (
-  { caller, node, body, quotas, signal, onEvent, origin, callerTrace }: StartRequest,
+  {
+    caller,
+    node,
+    body,
+    quotas,
+    signal,
+    onEvent,
+    origin,
+    callerTrace,
+    idempotencyKey,
+  }: StartRequest,
   stream: StartStream,
   {
     labels,
     ...options
   }: Pick<ControlRun, 'target'> & Pick<RunRequest, 'labels'> & { runId?: RunId },
 ): Promise<Result<RunId>> =>
-  quotas.admit({ tenant: caller.tenant, node, isNewRun: true }, async (profile) => {
-    const started = Promise.withResolvers<RunId>();
-    const run = {
-      ...options,
-      profile,
-      tenant: caller.tenant,
-      labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
-      ...(origin ? { origin } : {}),
-      ...(callerTrace ? { callerTrace } : {}),
-      ...(body.input === undefined ? {} : { input: body.input as Json }),
-    };
-    const onRunEvent = (event: RunEvent): void => {
-      if (event.type === 'run.started') started.resolve(event.runId);
-      stream.onEvent(event);
-      onEvent?.(event);
-    };
-    const answer = node.run(run, onRunEvent, onEvent ? signal : stream.signal);
-    stream.endsWith(answer);
-    const first = await Promise.race([started.promise, answer]);
-    if (typeof first === 'string') return success(first);
-    if (!first.ok) return failedStart(first.error);
-    const { outcome } = first.value;
-    return outcome.ok ? success(outcome.runId) : failedStart(outcome.error);
-  });
+  quotas.admit(
+    { tenant: caller.tenant, node, isNewRun: true, mayJoin: body.key !== undefined },
+    async (profile) => {
+      const started = Promise.withResolvers<RunId>();
+      const run = {
+        ...options,
+        profile,
+        tenant: caller.tenant,
+        labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
+        ...(body.key !== undefined && { key: body.key, idempotencyKey, by: nameOf(caller) }),
+        ...(body.signal && { signal: body.signal as ControlRun['signal'] }),
+        ...(origin ? { origin } : {}),
+        ...(callerTrace ? { callerTrace } : {}),
+        ...(body.input === undefined ? {} : { input: body.input as Json }),
+      };
+      const onRunEvent = (event: RunEvent): void => {
+        if (event.type === 'run.started') started.resolve(event.runId);
+        stream.onEvent(event);
+        onEvent?.(event);
+      };
+      const answer = node.run(run, onRunEvent, onEvent ? signal : stream.signal);
+      stream.endsWith(answer);
+      const first = await Promise.race([started.promise, answer]);
+      if (typeof first === 'string') return success(first);
+      if (!first.ok) return failedStart(first.error);
+      const { outcome } = first.value;
+      return outcome.ok ? success(outcome.runId) : failedStart(outcome.error);
+    },
+  );
 
 /** The client has no run ID to follow an interrupted start with. It can repeat the request with its idempotency key. */
 const failedStart = (error: SkeinError): Failure =>

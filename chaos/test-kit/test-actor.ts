@@ -12,6 +12,7 @@ import {
   failureOfStopped,
   readActorMessage,
   readTurnOutput,
+  runRequestsIn,
 } from '../../actors/index.ts';
 import {
   earliest,
@@ -176,6 +177,7 @@ export class ActorTest {
   #reminders: readonly Reminder[] = [];
   #storage: MemoryStorage;
   readonly #events: ActorEvent[] = [];
+  readonly #runRequests: Json[] = [];
   readonly #sent: SentMessage[] = [];
   #nowMs: number;
   #turns = 0;
@@ -216,6 +218,11 @@ export class ActorTest {
   /** The durable messages that successful turns have sent, in order. They are not delivered. */
   get sent(): readonly SentMessage[] {
     return [...this.#sent];
+  }
+
+  /** The calls of `ctx.runs` in successful turns, such as `{ action: 'cancel', run }`. They are not delivered. */
+  get runRequests(): readonly Json[] {
+    return [...this.#runRequests];
   }
 
   get reminders(): readonly Reminder[] {
@@ -348,6 +355,8 @@ export class ActorTest {
       checkMessages(this.#manifest, output) ??
       this.#checkGrants(output);
     if (refused) return refused;
+    const requests = runRequestsIn(output);
+    if (!requests.ok) return requests;
     const storage = this.#storage.after(output);
     if (!storage.ok) return storage;
     let reminders = before;
@@ -372,6 +381,7 @@ export class ActorTest {
       this.#events.push({ sequence: this.#events.length + 1, ...event, atMs: this.#nowMs });
     for (const { payload = null, ...to } of output.messages ?? [])
       this.#sent.push({ ...to, payload });
+    this.#runRequests.push(...(output.runs ?? []));
     this.#wantsPassivation = output.passivate;
     this.#reminders = output.erase ? [] : reminders;
     this.#state = output.erase ? null : (output.state as Json);

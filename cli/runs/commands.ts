@@ -42,12 +42,20 @@ function addRun(program: CliCommand): void {
       new Option(
         '--goal <text>',
         'plan this goal and run the result, instead of a target',
-      ).conflicts(['each', 'idempotencyKey']),
+      ).conflicts(['each', 'idempotencyKey', 'signal', 'signalValue']),
     )
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')
     .option('--label <key=value...>', 'labels to attach to the run', labels)
     .option('--tenant <name>', 'tenant that owns the run (default: default)')
+    .addOption(
+      new Option(
+        '--key <key>',
+        'use the workflow’s unfinished run with this business key, if any',
+      ).conflicts(['each', 'goal']),
+    )
+    .option('--signal <name>', 'send this signal to the run of --key, atomically with its start')
+    .option('--signal-value <json>', 'the value of --signal')
     .option('--idempotency-key <key>', 'start one run for this key; a repeat attaches to it')
     .option('--detach', 'start the run, print its ID and exit')
     .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')

@@ -43,6 +43,7 @@ import {
 } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
+import { userName } from '../shared/user-name.ts';
 import { progressPrinter } from './progress.ts';
 
 export interface RunOptions extends GlobalOptions, Settings {
@@ -60,6 +61,10 @@ export interface RunOptions extends GlobalOptions, Settings {
   readonly detach?: boolean;
   readonly tenant?: string;
   readonly idempotencyKey?: string;
+  /** A business key, and a signal for the run that has it. */
+  readonly key?: string;
+  readonly signal?: string;
+  readonly signalValue?: string;
   /** A file with one input per line, each of which starts a run. */
   readonly each?: string;
   /** Uses a temporary node even if the data directory belongs to a group. */
@@ -82,6 +87,8 @@ export async function runCommand(
       options.json,
     );
   }
+  const keyed = await keyedPartOf(options);
+  if (!keyed.ok) return reportError(keyed.error, options.json);
   const request = await requestOf(target, files, options.input, options.data);
   if (!request.ok) return reportError(request.error, options.json);
   const { target: asked } = request.value;
@@ -106,6 +113,7 @@ export async function runCommand(
   if (!profile.ok) return reportError(withGoalHint(profile.error), options.json);
   const wanted = {
     ...allowed.value,
+    ...keyed.value,
     ...(profile.value ? { profile: profile.value } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     ...(options.label ? { labels: options.label } : {}),
@@ -121,6 +129,23 @@ export async function runCommand(
   // Like `cat`, the command fails if a named file could not be processed. A plan file allows such
   // failures explicitly.
   return missing > 0 && asked.kind === 'plan' && asked.folder === undefined ? 1 : code;
+}
+
+/** Reads `--key`, `--signal` and `--signal-value`. */
+async function keyedPartOf({
+  key,
+  signal: name,
+  signalValue,
+}: RunOptions): Promise<Result<Pick<ControlRun, 'key' | 'signal' | 'by'>>> {
+  const keyed = key === undefined ? {} : { key };
+  if (name === undefined && signalValue === undefined) return success(keyed);
+  if (name === undefined) {
+    const problem = { found: 'no --signal', expected: 'the name of the signal as well' };
+    return failure('ARGUMENT_INVALID', { argument: '--signal-value', ...problem });
+  }
+  const value = await readInput(signalValue, '--signal-value');
+  if (!value.ok) return value;
+  return success({ ...keyed, signal: { name, value: value.value ?? null }, by: userName() });
 }
 
 /**

@@ -42,6 +42,7 @@ const numberOf = ({ step }: Step): number => Number(step.slice(step.lastIndexOf(
 
 function calleeOf({ via, skill, child }: Step): string {
   if (child) return `child ${child}`;
+  if (via === 'runs' || via === 'labels') return printable(skill);
   return via === 'timer' || via === 'callback' ? via : `${via} ${printable(skill)}`;
 }
 

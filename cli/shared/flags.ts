@@ -53,6 +53,8 @@ export function percentage(text: string): number {
 
 /** Collects label filters such as `team=a`, from repeated flags and from lists with commas. */
 export function labelFilters(text: string, before: readonly string[] = []): readonly string[] {
+  // A business key, or the address of an actor, may contain any character.
+  if (/^skein\/(business-key|started-by)=/.test(text)) return [...before, text];
   labels(text);
   return [...before, ...text.split(',')];
 }

@@ -43,6 +43,9 @@ export interface OutboxParts {
   readonly log: Log;
 }
 
+/** The receiver of messages for runs. The kinds that a durable actor can send to are lowercase, so it cannot forge one. */
+export const RUNS_KIND = 'SkeinRuns';
+
 const NUMBER_LENGTH = sortable(0).length;
 /** The messages in flight to one actor type. A type that is down therefore holds up no other. */
 const AT_ONCE = 64;

@@ -35,7 +35,7 @@ import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
 import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';
-import type { SendDurable } from './outbox.ts';
+import { RUNS_KIND, type SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
@@ -77,6 +77,11 @@ export interface VirtualActorsOptions extends ActorStorageOptions {
   readonly halted?: () => SkeinError | undefined;
   /** Receives the duration of every turn, until its changes were durable. */
   readonly onTurn?: TurnObserver | undefined;
+  /**
+   * Delivers a durable message for a run. After a failure it is called again.
+   * @internal
+   */
+  readonly sendToRuns?: ((payload: unknown) => Promise<Result<void>>) | undefined;
 }
 
 /** The options of `VirtualActors.register`. */
@@ -123,6 +128,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   terms: LEASE_TERM_OPTIONS,
   halted: true,
   onTurn: true,
+  sendToRuns: true,
   patienceMs: true,
   handOverAfterMs: true,
   activeMiB: true,
@@ -392,8 +398,13 @@ export class VirtualActors {
   }
 
   #hostFor(definition: AnyVirtualDefinition, access: TypeAccess, router: Router): ActorTypeHost {
-    const sendDurable: SendDurable = (message, once) =>
-      this.#route(router, { ...message, once, timeoutMs: DURABLE_MS });
+    const sendDurable: SendDurable = async (message, once) => {
+      const { sendToRuns } = this.#options;
+      if (message.kind !== RUNS_KIND || !sendToRuns)
+        return this.#route(router, { ...message, once, timeoutMs: DURABLE_MS });
+      const sent = await sendToRuns(message.payload);
+      return sent.ok ? { kind: 'answered', value: null } : notDelivered(sent.error);
+    };
     const { placement } = router;
     return new ActorTypeHost(definition, {
       ...this.#options,

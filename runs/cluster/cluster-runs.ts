@@ -2,6 +2,7 @@
 
 import {
   failure,
+  generatedKey,
   isCorrelationId,
   type NodeId,
   onAbortDuring,
@@ -22,6 +23,7 @@ import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
+import type { Delivered, Delivery, RunDeliveries } from '../requests/delivery.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
@@ -40,6 +42,7 @@ import {
   ASK_MS,
   checkedReply,
   isBatch,
+  isDelivered,
   isEnds,
   isLocated,
   isLogs,
@@ -97,7 +100,7 @@ export class ClusterRuns implements RunControl {
     onEvent: OnEvent,
     left: AbortSignal | undefined,
   ): Promise<Result<StructuredOutcome>> {
-    const { owned, forwarded, rules, system } = this.#parts;
+    const { owned, system } = this.#parts;
     const { promise: starting, resolve } = Promise.withResolvers<void>();
     const acknowledge = (): void => {
       if (this.#starting.delete(starting)) resolve();
@@ -114,10 +117,7 @@ export class ClusterRuns implements RunControl {
         const wasSent = isRepeat;
         isRepeat = true;
         if (owner === system.node) return owned.start(run, wasSent, deliver, detach);
-        const definition = rules.withOwnLimits(run.definition);
-        const refused = await rules.refusal(owner, rules.scopeOf(definition));
-        if (refused) return refused;
-        const packed = await forwarded.pack({ ...run, definition });
+        const packed = await this.#packFor(owner, run);
         if (!packed.ok) return packed;
         return this.#subscribe(
           owner,
@@ -164,12 +164,47 @@ export class ClusterRuns implements RunControl {
   readonly signal: RunControl['signal'] = async (id, name, sent) => {
     const missing = checkSent(sent);
     if (missing) return missing;
-    const generated = `auto-${Buffer.from(this.#parts.system.random.bytes(12)).toString('hex')}`;
+    const generated = generatedKey(this.#parts.system.random);
     return this.#steer('signal', id, [
       name,
       { ...sent, idempotencyKey: sent.idempotencyKey ?? generated },
     ]);
   };
+
+  readonly deliver: RunDeliveries['deliver'] = (delivery) =>
+    this.#parts.router.atOwner({
+      key: delivery.run,
+      send: (owner) => this.#deliverTo(owner, delivery),
+      isRepeatable: true,
+      isWriting: () => true,
+    });
+
+  async #deliverTo(owner: NodeId, delivery: Delivery): Promise<Result<Delivered>> {
+    const { owned, calls, system } = this.#parts;
+    if (owner === system.node) return owned.deliver(delivery);
+    const start =
+      delivery.action === 'start' ? await this.#packFor(owner, delivery.start) : undefined;
+    if (start?.ok === false) return start;
+    const reply = await calls.call<Delivered>(
+      owner,
+      'deliver',
+      { ...delivery, start: start?.value },
+      OWNER_MS,
+    );
+    return isUnknownMethod(reply)
+      ? clusterUnavailable(
+          `${owner}, the owner of the run, has an earlier release. Finish the upgrade`,
+        )
+      : checkedReply(owner, reply, isDelivered);
+  }
+
+  /** Prepares a new run for another node. Fails with POLICY_MISMATCH, or as `ForwardedRuns.pack` does. */
+  async #packFor(owner: NodeId, run: NewRun): ReturnType<ForwardedRuns['pack']> {
+    const { rules, forwarded } = this.#parts;
+    const definition = rules.withOwnLimits(run.definition);
+    const refused = await rules.refusal(owner, rules.scopeOf(definition));
+    return refused ?? forwarded.pack({ ...run, definition });
+  }
 
   /** Fails and compensates a run that used a wrong result, wherever it is by now. Idempotent. */
   async revoke({ id, task, claim: { node, result } }: RevokedAnswer): Promise<Result<void>> {

@@ -20,6 +20,7 @@ import type { RetryRun, RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
+import type { Delivered, Delivery } from '../requests/delivery.ts';
 import { isHistoryOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
@@ -69,7 +70,7 @@ export interface OwnedRunsParts {
   readonly catalog: RunCatalog;
   readonly history: PartitionedJournal;
   readonly runs: NodeRuns;
-  readonly control: RunControl & Pick<RunController, 'revoke' | 'invite'>;
+  readonly control: RunControl & Pick<RunController, 'revoke' | 'invite' | 'deliver'>;
   readonly approvals: NodeApprovals;
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
@@ -141,6 +142,10 @@ export class OwnedRuns {
       ...args: readonly unknown[]
     ) => Promise<Result<unknown>>;
     return this.#guard(run, isReadOnly(operation) ? 'read' : 'change', () => steer(run, ...args));
+  }
+
+  deliver(delivery: Delivery): Promise<Result<Delivered>> {
+    return this.#guard(delivery.run, 'change', () => this.#parts.control.deliver(delivery));
   }
 
   /** Fails a run that used a wrong result. */

@@ -13,6 +13,7 @@ import type { NodeApprovals } from '../engine/approvals.ts';
 import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
+import type { Delivery } from '../requests/delivery.ts';
 import type { RuleSources } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
@@ -71,6 +72,11 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     detach: async (subscription: string) => success(subscriptions.close(subscription)),
     steer,
     steerOnce: steer,
+    deliver: async (delivery: Delivery<ForwardedRun>, from) => {
+      if (delivery.action !== 'start') return owned.deliver(delivery);
+      const start = await forwarded.unpack(delivery.start, !isForeign(from));
+      return start.ok ? owned.deliver({ ...delivery, start: start.value }) : start;
+    },
     code: (origin: CodeOrigin, from) => parts.offers.serve(origin, from),
     revoke: ({ run, answer }: { readonly run: RunId; readonly answer: RevokedAnswer }) =>
       owned.revoke(run, answer),

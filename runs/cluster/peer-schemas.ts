@@ -165,6 +165,26 @@ const SteeringSchema = Type.Union([
   ),
 ]);
 
+const envelope = {
+  tenant,
+  run,
+  key: some,
+  by: Type.String({ maxLength: 4_096 }),
+  idempotencyKey: text,
+};
+const signal = Type.Object({ name: text });
+const DeliverySchema = Type.Union([
+  Type.Object({
+    action: Type.Literal('start'),
+    ...envelope,
+    start: ForwardedRunSchema,
+    signal: Type.Optional(signal),
+  }),
+  Type.Object({ action: Type.Literal('signal'), ...envelope, signal }),
+  Type.Object({ action: Type.Literal('cancel'), ...envelope }),
+  Type.Object({ action: Type.Literal('find'), ...envelope }),
+]);
+
 /** Validates the request of each method. */
 export const REQUESTS = {
   start: checker(Type.Object({ run: ForwardedRunSchema, isRepeat: Type.Boolean() })),
@@ -174,6 +194,7 @@ export const REQUESTS = {
   steer: checker(SteeringSchema),
   /** A keyed fork or retry has its own method, so that an earlier release refuses it instead of ignoring the key. */
   steerOnce: checker(SteeringSchema),
+  deliver: checker(DeliverySchema),
   code: checker(
     Type.Object({
       plan: ForwardedRunSchema.properties.definition.properties.plan,
@@ -249,6 +270,9 @@ const totals = { states: Counts, codes: Counts, latency: Counts };
 const PlanTotals = Type.Object({ plan: Type.String(), totals: Type.Object(totals, closed) });
 export const isStatistics = checker(
   Type.Array(Type.Object({ ...totals, plans: Type.Optional(Type.Array(PlanTotals)) })),
+);
+export const isDelivered = checker(
+  Type.Object({ runId: run, isNew: flag, workflow: some, key: some }),
 );
 export const isReport = checker(Type.Object({ run: RunShape }));
 export const isApproval = checker(

@@ -38,10 +38,11 @@ const SCHEMA = `
   CREATE INDEX wakes ON runs (part, wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (part, tenant, plan, arriving) WHERE arriving IS NOT NULL;
   CREATE INDEX chains ON runs (part, first_run, started) WHERE first_run IS NOT NULL;
+  CREATE INDEX generations ON runs (part, generation) WHERE generation IS NOT NULL AND first_run IS NULL;
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 3 };
+const VIEW = { schema: SCHEMA, version: 4 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';

@@ -140,8 +140,10 @@ export class ExternalEvents {
     const record = type in REQUESTS ? recordOf(events.value) : undefined;
     const refused = refusalBy(record, event, system.clock.wallMs());
     if (refused) return resultOf(refused);
-    if (event.type === 'run.cancelling' && this.#parts.isQueued(runId) && isUnstarted(record))
-      return this.#fail(runId, event.error, {});
+    const endsAtOnce =
+      event.type === 'run.cancelling' && this.#parts.isQueued(runId) && isUnstarted(record);
+    // A key is recorded first, so that a repeat of the request is recognised.
+    if (endsAtOnce && !event.idempotency) return this.#fail(runId, event.error, {});
     const reopens = type === 'run.retried' || type === 'run.undoing';
     const restored = reopens ? await contents.restore(events.value) : undefined;
     if (restored?.ok === false) return restored;
@@ -152,7 +154,7 @@ export class ExternalEvents {
     );
     if (!appended.ok) return appended;
     if (handles.get(runId)) handles.publish(runId, event, appended.value.lastStreamSequence);
-    return success(undefined);
+    return endsAtOnce ? this.#fail(runId, event.error, {}) : success(undefined);
   }
 
   async #fail(runId: RunId, error: SkeinError, at: { step?: string }): Promise<Result<void>> {

@@ -134,7 +134,9 @@ export function withIdempotencyKeys(parts: IdempotentExecuteParts): Execute {
 /** A request that cannot even be read is left to `execute`, which reports it. */
 function hasKey(request: unknown): boolean {
   try {
-    return Object(request).idempotencyKey !== undefined;
+    const { idempotencyKey, key } = request as ExecuteRequest;
+    // The owner of a business key recognises repeats itself.
+    return idempotencyKey !== undefined && key === undefined;
   } catch {
     return false;
   }

@@ -24,9 +24,14 @@ const PLACES = 256;
  * partition, because that partition's owner writes the fork. Stored runs depend on this formula.
  */
 export function forkIdForKey(original: RunId, key: string): RunId {
-  const place = partitionOf(original, PLACES);
+  return runIdBeside(original, `fork ${original} ${key}`);
+}
+
+/** Derives a run ID in the partition of another from a text. */
+export function runIdBeside(other: RunId, seed: string): RunId {
+  const place = partitionOf(other, PLACES);
   for (let tries = 0; ; tries++) {
-    const id = `run-${hash('sha256', `fork ${original} ${key} ${tries}`).slice(0, 16)}`;
+    const id = `run-${hash('sha256', `${seed} ${tries}`).slice(0, 16)}`;
     if (partitionOf(id, PLACES) === place) return id as RunId;
   }
 }

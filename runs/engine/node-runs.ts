@@ -27,6 +27,8 @@ import { storeDefinition } from '../history/load-run.ts';
 import { RunLog } from '../history/run-log.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
+import { BusinessKeys } from '../requests/business-keys.ts';
+import { executeKeyed } from '../requests/keyed-start.ts';
 import { isOwnHalt } from './attempt.ts';
 import { findDeployed } from './deployed-code.ts';
 import { ExternalEvents } from './external-events.ts';
@@ -84,6 +86,7 @@ export class NodeRuns {
   readonly #rested: RunId[] = [];
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
+  readonly keys: BusinessKeys;
   readonly acceptance: AcceptanceClock;
   readonly inheritedKeys: InheritedKeys;
 
@@ -113,6 +116,12 @@ export class NodeRuns {
       execute: (handle, { definition, context }, lease) =>
         void this.#execute(handle, definition, { context, lease }),
       record: (run) => this.record(run),
+      executeKeyed: (run, request, caller) =>
+        executeKeyed(run, request, caller, {
+          deliveries: parts.workflows.deliveries(),
+          random: parts.system.random,
+          adopt: (runId) => parts.resumes === false && this.related.outcomeOf(runId),
+        }),
       enqueue: (handle) => this.#enqueueNew(handle),
     });
     this.events = new ExternalEvents({
@@ -145,6 +154,11 @@ export class NodeRuns {
       },
       enqueue: (run, priority) => this.#queue.enqueue(run, priority),
       resume: (runId, isReleased) => this.resume([runId], isReleased),
+    });
+    this.keys = new BusinessKeys({
+      journal: parts.journal,
+      index: parts.index,
+      related: this.related,
     });
     this.#queue = new ResumeQueue(parts, {
       handles,
@@ -352,6 +366,7 @@ export class NodeRuns {
       ceilingOf,
       peers,
       workflows,
+      keys: this.keys,
       related: this.related,
       lookup: {
         registry,

@@ -85,6 +85,15 @@ export interface ExecuteRequest {
    * cannot be combined with `runId`.
    */
   readonly idempotencyKey?: string;
+  /**
+   * A business key of up to 200 characters. While the workflow has an unfinished run with this key, the
+   * caller follows that run and no other starts. An `idempotencyKey` then belongs to this key.
+   */
+  readonly key?: string;
+  /** A signal for the run that has `key`. It is recorded before the caller receives the first event. */
+  readonly signal?: { readonly name: string; readonly value?: Json };
+  /** The person or program that sends `signal`, for the run's event history. */
+  readonly by?: string;
   /** The tenant that owns the run. Default: the default tenant. */
   readonly tenant?: TenantId;
   /** The capabilities granted to a single skill, or to a workflow and its skills. A plan declares its own grants. */

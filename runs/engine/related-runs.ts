@@ -15,12 +15,13 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type AcceptanceClock, acceptedAt } from '../flow/acceptance-clock.ts';
-import type { RunEvent } from '../history/events.ts';
+import type { Idempotency, RunEvent } from '../history/events.ts';
 import { outcomeOf } from '../history/load-run.ts';
 import { type RunRecord, waitsIn } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
+import { withOwnLabels } from '../workflow/labels.ts';
 import type { InheritedKeys } from './inherited-keys.ts';
 import type { Parent, RelatedDefinition, RunRelations } from './run-args.ts';
 import type { RunHandles } from './run-handles.ts';
@@ -55,7 +56,8 @@ const HANDOVER_TRIES = 200;
 const HANDOVER_MS = 25;
 const STAY_ATTACHED = (): void => undefined;
 
-const isOpen = ({ state }: RunSummary): boolean => state !== 'succeeded' && state !== 'failed';
+export const isOpen = ({ state }: RunSummary): boolean =>
+  state !== 'succeeded' && state !== 'failed';
 
 export class RelatedRuns implements RunRelations {
   readonly #parts: RelatedRunsParts;
@@ -78,11 +80,21 @@ export class RelatedRuns implements RunRelations {
     return found.ok ? success(found.value !== undefined) : found;
   }
 
+  /** Starts a continuation as `createAfter` does, with the labels that the code has set. */
+  create(
+    run: RelatedDefinition,
+    before: RunRecord,
+    signals: readonly RunEvent[],
+  ): Promise<Result<void>> {
+    const labels = withOwnLabels(run.plan.labels ?? {}, before.labels);
+    return this.createAfter({ ...run, plan: { ...run.plan, labels } }, before, signals);
+  }
+
   /**
-   * Starts a continuation unless it exists. It replaces a run, so no quota applies. It gets `signals`,
+   * Starts a run unless it exists. It replaces another, so no quota applies. It gets `signals`,
    * and the idempotency keys of the run `before` it. Fails as the journal does.
    */
-  async create(
+  async createAfter(
     run: RelatedDefinition,
     before: RunRecord,
     signals: readonly RunEvent[],
@@ -117,13 +129,27 @@ export class RelatedRuns implements RunRelations {
     return quotas.admit({ tenant, parent }, () => scheduler.intake.during(tenant, 'wake', record));
   }
 
+  /** Starts a run that has no parent, with `events` in the same write. Fails as `createChild` does. */
+  async start({ definition, context }: NewRun, events: readonly RunEvent[]): Promise<Result<void>> {
+    const { scheduler, quotas, acceptance } = this.#parts;
+    const { tenant, correlationId } = definition;
+    const error = scheduler.refusal(tenant);
+    if (error) return { ok: false, error };
+    return acceptance.accept(tenant, (atMs) => {
+      const record = () =>
+        this.#record(acceptedAt(definition, atMs), events, 'start', { correlationId, context });
+      return quotas.admit({ tenant }, () => scheduler.intake.during(tenant, 'wake', record));
+    });
+  }
+
   async #record(
     run: RelatedDefinition,
     events: readonly RunEvent[],
     priority: Priority,
+    trace?: Pick<NewRun, 'context'> & Pick<NewRun['definition'], 'correlationId'>,
   ): Promise<Result<void>> {
     const { system, record, enqueue } = this.#parts;
-    const { correlationId, context } = beginTrace(system, run.runId);
+    const { correlationId, context } = trace ?? beginTrace(system, run.runId);
     const definition = { ...run, correlationId };
     const recorded = await record({ definition, context, hasChosenId: false }, events);
     if (!recorded.ok) return recorded;
@@ -190,10 +216,14 @@ export class RelatedRuns implements RunRelations {
   }
 
   /** Asks a workflow to cancel, unless it has finished. Idempotent. */
-  cancel(child: RunId, error: SkeinError): Promise<Result<void>> {
+  cancel(child: RunId, error: SkeinError, idempotency?: Idempotency): Promise<Result<void>> {
     return this.atLatest(child, async (run) => {
       if (!isOpen(run)) return success(undefined);
-      const appended = await this.#parts.append(run.runId, { type: 'run.cancelling', error });
+      const appended = await this.#parts.append(run.runId, {
+        type: 'run.cancelling',
+        error,
+        ...(idempotency && { idempotency }),
+      });
       if (appended.ok) this.#parts.resume(run.runId, true);
       return appended;
     });

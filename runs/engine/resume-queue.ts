@@ -36,7 +36,7 @@ export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals' | 
   /** Counts the runs that a drain waits for. */
   readonly gate: Pick<RunGate, 'admit' | 'enter' | 'releaseRequest' | 'leave'>;
   readonly counter?: RunCounter | undefined;
-  readonly index: Pick<RunTable, 'find' | 'due' | 'search' | 'newestInChain'>;
+  readonly index: Pick<RunTable, 'find' | 'due' | 'search' | 'newestInChain' | 'generations'>;
   /** Places runs on the nodes of a cluster. Undefined on a standalone node. */
   readonly placement?: RunPlacement | undefined;
   /** Whether this node resumes runs that an earlier incarnation left unfinished. Default: true. */

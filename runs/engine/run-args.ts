@@ -30,6 +30,8 @@ import type { Claim, ClaimAnswer, FlowScope } from '../flow/claims.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import type { BusinessKeys } from '../requests/business-keys.ts';
+import type { RunDeliveries } from '../requests/delivery.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
@@ -103,7 +105,8 @@ export interface WorkflowParts {
   readonly tools: ToolRegistry;
   /** Without it, a run waits only for the tools that its node had when it started. */
   readonly deployedTools?: DeployedTools | undefined;
-  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'actor'>;
+  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'actor' | 'authorize'>;
+  readonly deliveries: () => RunDeliveries;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;
   /** Returns the base of callback URLs. Without one, a run that needs a callback is paused. */
@@ -145,6 +148,7 @@ export interface RunArgs extends RunDefinition, RunParts {
   /** How long a run that resumes has been queued, if it had to wait. */
   readonly queuedMs?: number | undefined;
   readonly related: RunRelations;
+  readonly keys: Pick<BusinessKeys, 'handOver'>;
   /** Where a workflow finds the skills that it calls by name. */
   readonly lookup: {
     readonly registry: Pick<SkillRegistry, 'find'>;

@@ -32,6 +32,8 @@ import type { RunState, RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { acceptedInput, mergeInput } from '../plan/plan-file.ts';
 import { nameIn } from '../plan/remote-steps.ts';
+import type { RunDeliveries } from '../requests/delivery.ts';
+import { RunInbox } from '../requests/run-inbox.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
@@ -61,7 +63,7 @@ export interface RunControlParts extends DeployedCodeParts {
   readonly system: ActorSystem;
   readonly journal: Journal;
   readonly contents: Contents;
-  readonly index: Pick<RunTable, 'find' | 'retainedSuccessor'>;
+  readonly index: Pick<RunTable, 'find' | 'retainedSuccessor' | 'generations' | 'labelsOf'>;
   /** The durability of `journal`. */
   readonly durability: Durability;
 }
@@ -78,6 +80,7 @@ export class RunController implements RunControl {
   readonly #repeats = new KeyedMutex();
   readonly #workflows: WorkflowControl;
   readonly retries: RunRetries;
+  readonly deliver: RunDeliveries['deliver'];
   readonly query: RunControl['query'];
   readonly upgrade: RunControl['upgrade'];
   readonly findCallback: RunControl['findCallback'];
@@ -99,6 +102,16 @@ export class RunController implements RunControl {
           : this.#skillsOf(run.definition, requester),
       replay: this.#workflows.replayAll,
     });
+    const inbox = new RunInbox({
+      runs: parts.runs,
+      journal: parts.journal,
+      index: parts.index,
+      halted: parts.halted,
+      store: (value) => this.#store(value),
+      signal: (run, signal) => this.#signal(run, signal),
+      cancel: this.cancel,
+    });
+    this.deliver = (delivery) => inbox.deliver(delivery);
     this.query = this.#workflows.query;
     this.upgrade = this.#workflows.upgrade;
     this.findCallback = this.#workflows.findCallback;
@@ -359,22 +372,25 @@ export class RunController implements RunControl {
 
   readonly signal: RunControl['signal'] = async (id, name, sent) => {
     const signal = signalOf(name, sent);
-    if (!signal.ok) return signal;
+    return signal.ok ? this.#signal(id, signal.value) : signal;
+  };
+
+  #signal(id: string, signal: Signal): Promise<Result<void>> {
     return this.#parts.runs.related.atLatest(id, ({ runId }) =>
       this.#signalling.take(runId, async () => {
-        const { idempotency } = signal.value;
+        const { idempotency } = signal;
         const { inheritedKeys } = this.#parts.runs;
         const repeat =
           idempotency && (await inheritedKeys.answerToRepeat(runId, 'signal', idempotency));
         if (repeat) return repeat;
         for (let tries = 0; tries < SIGNAL_TRIES; tries++) {
-          const delivered = await this.#deliver(runId, signal.value);
+          const delivered = await this.#deliver(runId, signal);
           if (delivered) return delivered;
         }
         return failure('OVERLOADED', { reason: `${runId} is changing too fast to take a signal` });
       }),
     );
-  };
+  }
 
   /**
    * Records a signal, through the run's actor if it has one. Returns undefined if nothing was

@@ -24,12 +24,15 @@ import {
   whyFailed,
 } from '../../contracts/index.ts';
 import {
+  BusinessKeySchema,
   CeilingSchema,
   CodeBudgetSchema,
   CodeLimitsSchema,
   GrantSchema,
   grantsFrom,
   PlanSchema,
+  refuseStartSignal,
+  StartSignalSchema,
   TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
 import { type ActorSystem, traceOf } from '../../kernel/index.ts';
@@ -72,6 +75,9 @@ const RequestSchema = Type.Object(
     input: Type.Optional(Type.Unknown()),
     runId: Type.Optional(Type.String({ pattern: '^run-[0-9a-f]{16}$' })),
     idempotencyKey: Type.Optional(Type.String()),
+    key: Type.Optional(BusinessKeySchema),
+    signal: Type.Optional(StartSignalSchema),
+    by: Type.Optional(Type.String({ minLength: 1, maxLength: 1_000 })),
     tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
     grants: Type.Optional(GrantSchema),
     labels: Type.Optional(PlanSchema.properties.labels),
@@ -92,17 +98,18 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
     return failure('ARGUMENT_INVALID', { argument: argument || 'request', ...checked.mismatch });
   }
   const { grants, ...request } = checked.value;
-  const invalidKey = checkIdempotencyKey(request.idempotencyKey);
+  const invalidKey = checkIdempotencyKey(request.idempotencyKey) ?? refuseStartSignal(request);
   if (invalidKey) return invalidKey;
   // The journal would refuse a lone surrogate too, but could not name the argument.
   const input = checkedJson(request.input ?? null, 'input');
   if (!input.ok) return input;
-  if (request.idempotencyKey !== undefined && request.runId !== undefined) {
+  if ((request.key ?? request.idempotencyKey) !== undefined && request.runId !== undefined) {
     const problem = {
       found: 'a runId as well',
       expected: 'no runId, because the key determines it',
     };
-    return failure('ARGUMENT_INVALID', { argument: 'idempotencyKey', ...problem });
+    const argument = request.key === undefined ? 'idempotencyKey' : 'key';
+    return failure('ARGUMENT_INVALID', { argument, ...problem });
   }
   return success({
     ...request,
@@ -122,7 +129,7 @@ function grantsGiven(grants: Parameters<typeof grantsFrom>[0] & object): Capabil
  */
 export function beginTrace(
   { clock, random }: Pick<ActorSystem, 'clock' | 'random'>,
-  runId: RunId,
+  runId?: RunId,
   request?: unknown,
 ) {
   const span = trace.getTracer('skein').startSpan('run', {

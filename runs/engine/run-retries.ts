@@ -98,11 +98,13 @@ export class RunRetries {
       return conflict(runId, 'taken back');
     const event = await this.#eventFor(loaded.value, how);
     if (!event.ok) return event;
-    const refused = await this.#retryChildren(record, event.value, how);
-    if (refused) return refused;
-    const noted = await runs.events.append(runId, { ...event.value, idempotency });
-    if (noted.ok) runs.resume([runId]);
-    return noted;
+    return runs.keys.reopen(record, async () => {
+      const refused = await this.#retryChildren(record, event.value, how);
+      if (refused) return refused;
+      const noted = await runs.events.append(runId, { ...event.value, idempotency });
+      if (noted.ok) runs.resume([runId]);
+      return noted;
+    });
   }
 
   async #answerToRepeat(

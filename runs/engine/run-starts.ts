@@ -38,6 +38,12 @@ export interface StartTarget {
   /** Gives a run an actor, which records its start. */
   readonly execute: (handle: RunHandle, run: NewRun, lease: RunLease) => void;
   readonly record: (run: NewRun) => Promise<Result<void>>;
+  /** Starts or finds the run of a business key. Throws if the request is refused. */
+  readonly executeKeyed: (
+    run: NewRun,
+    request: ExecuteRequest,
+    caller: Caller,
+  ) => Promise<{ readonly outcome: Promise<StructuredOutcome> }>;
   /** Queues a run that has been recorded. */
   readonly enqueue: (handle: RunHandle) => void;
 }
@@ -141,6 +147,11 @@ export class RunStarts {
         prepare(request, this.#parts),
       );
       const run = this.#runOf(request, valueIn(prepared), identity);
+      if (request.key !== undefined) {
+        const onEvent = (event: RunEvent) =>
+          notify(this.#parts.system.log, runId, caller.onEvent, event, 0);
+        return await this.#target.executeKeyed(run, request, { onEvent, left: caller.left });
+      }
       if (!placement && run.hasChosenId && valueIn(await index.find(runId)))
         refuseFor(duplicateRunId(runId));
       const started = await quotas.admit({ tenant }, async () => {

@@ -87,6 +87,14 @@ export function refusalOfSignal(
     const limit = { limit: LIMITS.workflowEvents, unit: 'signals' };
     return failure('WORKFLOW_LIMIT_EXCEEDED', { workflow: started.plan, ...limit });
   }
+  return oversizedSignal({ name, value }, definition);
+}
+
+/** Fails with SKILL_INPUT_TOO_LARGE if a signal does not fit into the sandbox of a workflow. */
+export function oversizedSignal(
+  { name, value }: Pick<Signal, 'name' | 'value'>,
+  definition: Parameters<typeof codeOf>[0],
+): Failure | undefined {
   const limit = codeOf(definition).manifest.resources?.inputBytes ?? LIMITS.skillInputBytes;
   const used = bytesInBatch([0, JSON.stringify({ name, value })]) + ENVELOPE_BYTES;
   return used > limit

@@ -254,6 +254,8 @@ export type RunEvent =
       readonly name: string;
       readonly by: string;
       readonly value: StoredValue;
+      /** For a signal-with-start that found this run: what it starts if the run ends without reading it. */
+      readonly start?: StoredValue;
       /** The sender's idempotency key, and the hash of the signal's name and value. */
       readonly idempotency?: Idempotency;
     }

@@ -14,8 +14,11 @@ import {
   ENGINE_LABELS,
   FIRST_LABEL,
   FLOW_LABEL,
+  PARENT_LABEL,
   skillKeyOf,
 } from '../workflow/definition.ts';
+import { changeLabels } from '../workflow/labels.ts';
+import { fieldOf } from '../workflow/request-order.ts';
 import type { WorkflowControl } from '../workflow/workflow-control.ts';
 import type { RunEvent } from './events.ts';
 import {
@@ -80,9 +83,11 @@ export async function forkWorkflow(
     return failure('EFFECT_REPEATED', { steps: abridged(repeated), from: from.value, ...first });
   }
 
+  const reused = await labelsAfter(events, record, parts);
+  if (!reused.ok) return reused;
   // The fork is no child and no continuation, and does not answer the original's request.
   const labels = Object.fromEntries(
-    Object.entries(record.started.labels).filter(
+    Object.entries(reused.value).filter(
       ([name]) =>
         name === FLOW_LABEL ||
         name === CODE_LABEL ||
@@ -108,6 +113,25 @@ export async function forkWorkflow(
     parts,
   );
   return appended.ok ? success({ runId, kept: [...ended], steps }) : appended;
+}
+
+/** Returns the labels that the reused steps have left. Fails as the journal does. */
+async function labelsAfter(
+  events: readonly RunEvent[],
+  { started, workflow }: RunRecord,
+  { journal }: WorkflowForkParts,
+): Promise<Result<RunRecord['labels']>> {
+  let { labels } = started;
+  for (const event of events) {
+    const command =
+      event.type === 'step.succeeded' ? workflow?.commands.get(event.step) : undefined;
+    if (command?.via !== 'labels') continue;
+    const loaded = await loadValue(command.stored, journal);
+    if (!loaded.ok) return loaded;
+    const changed = changeLabels(labels, fieldOf(loaded.value, 'input') ?? null);
+    if (changed.ok) labels = changed.value;
+  }
+  return success(labels);
 }
 
 function recordWith(started: RunRecord['started'], events: readonly RunEvent[]): RunRecord {
@@ -212,6 +236,7 @@ async function mayHaveHadEffects(
     case 'timer':
     case 'gate':
     case 'callback':
+    case 'labels':
       return false;
     case 'tool':
       return !isHarmless(tools.find(target, definition.runId)?.effects);
@@ -247,6 +272,7 @@ async function checkReplay(
   const original = started.inherited ?? {
     seed: started.runId,
     runId: started.runId,
+    ...(PARENT_LABEL in started.labels && { parentRunId: started.labels[PARENT_LABEL] }),
     ...(FIRST_LABEL in started.labels && { isContinuation: true as const }),
   };
   const tryAs = async (inherited: InheritedIdentity) => {

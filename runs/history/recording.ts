@@ -112,7 +112,14 @@ const isRecording = checker(
     correlationId: Type.String(),
     tenant: Type.String(),
     startedAtMs: Type.Number({ minimum: 0, maximum: 8.64e15 }),
-    plan: PlanSchema,
+    // The labels that Skein sets, such as a business key, are not bound by the limits of a plan file.
+    plan: Type.Object(
+      {
+        ...PlanSchema.properties,
+        labels: Type.Optional(Type.Record(Type.String(), Type.String())),
+      },
+      { additionalProperties: false },
+    ),
     input: Type.Unknown(),
     terms: Type.Object({
       grants: Type.Union([Type.Literal('to-policy'), GrantSchema]),

@@ -1,7 +1,12 @@
 /** Translates a filter of runs into SQL. */
 
 import type { SQLInputValue } from 'node:sqlite';
-import { FIRST_LABEL, PARENT_LABEL } from '../workflow/definition.ts';
+import {
+  FIRST_LABEL,
+  GENERATION_DIGITS,
+  GENERATION_LABEL,
+  PARENT_LABEL,
+} from '../workflow/definition.ts';
 import { MOVED } from './run-row.ts';
 import type { RunSelection } from './run-summary.ts';
 
@@ -11,14 +16,15 @@ export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
 export const UNSUCCEEDED = `state <> 'succeeded'`;
 
 /** Returns the SQL for the run ID in a label. As in `hasLabelStart`, only the start of a label can match. */
-function runInLabel(name: string): string {
+function runInLabel(name: string, suffixLength = 0): string {
   const start = `,"${name}=`;
   const at = `nullif(instr(',' || substr(labels, 2), '${start}'), 0)`;
-  return `substr(labels, ${at} + ${start.length}, ${'run-0123456789abcdef'.length})`;
+  return `substr(labels, ${at} + ${start.length}, ${'run-0123456789abcdef'.length + suffixLength})`;
 }
 
 /** The columns that relate a run to others. Stored rows of every format have the labels that they come from. */
-export const RELATION_COLUMNS = `first_run TEXT AS (${runInLabel(FIRST_LABEL)}), parent_run TEXT AS (${runInLabel(PARENT_LABEL)})`;
+export const RELATION_COLUMNS = `first_run TEXT AS (${runInLabel(FIRST_LABEL)}), parent_run TEXT AS (${runInLabel(PARENT_LABEL)}),
+    generation TEXT AS (${runInLabel(GENERATION_LABEL, 1 + GENERATION_DIGITS)})`;
 
 /** The error code of a cancelled run, whose state is `failed`. */
 export const CANCELLED = 'RUN_CANCELLED';

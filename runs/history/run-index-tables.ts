@@ -20,6 +20,7 @@ const SCHEMA = `
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (tenant, plan, arriving) WHERE arriving IS NOT NULL;
   CREATE INDEX chains ON runs (first_run, started) WHERE first_run IS NOT NULL;
+  CREATE INDEX generations ON runs (generation) WHERE generation IS NOT NULL AND first_run IS NULL;
   CREATE INDEX correlations ON runs (correlation);
   CREATE INDEX ends ON runs (state, changed, run) WHERE state IN ('succeeded', 'failed', '${MOVED}');
   CREATE TABLE spoken (hash TEXT, run TEXT, large INTEGER NOT NULL, PRIMARY KEY (hash, run)) STRICT, WITHOUT ROWID;
@@ -27,7 +28,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 13 };
+export const VIEW = { schema: SCHEMA, version: 14 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**

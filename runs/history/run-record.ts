@@ -113,6 +113,8 @@ export interface RunRecord {
   /** Set if the run executes workflow code. */
   readonly workflow?: WorkflowRecord;
   readonly admission: AdmissionRecord;
+  /** The current labels, which a workflow's code can change. */
+  labels: RunStarted['labels'];
   attempts: number;
   usage: Usage;
   /** The first failure. */
@@ -150,6 +152,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   startedAtMs: atMs,
   steps: new Map(),
   ...(started.isWorkflow && { workflow: newWorkflowRecord(started) }),
+  labels: started.labels ?? {},
   admission: newAdmissionRecord(started, atMs),
   attempts: 0,
   usage: NO_USAGE,
@@ -346,6 +349,12 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       record.budget = event.budget ?? record.budget;
       if (event.idempotency) record.retryKeys.set(event.idempotency.key, event.idempotency.hash);
       return retry(record, event);
+    case 'run.labelled':
+      record.labels = event.labels;
+      return;
+    case 'run.cancelling':
+      if (event.idempotency) record.signalKeys.set(event.idempotency.key, event.idempotency.hash);
+      return;
     case 'workflow.pinned':
       record.skills = { ...record.skills, ...event.skills };
       return;

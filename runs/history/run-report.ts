@@ -150,7 +150,7 @@ async function reportOf(
     ...progress,
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
-    labels: Object.entries(record.started.labels ?? {}).map((pair) => pair.join('=')),
+    labels: Object.entries(record.labels).map((pair) => pair.join('=')),
     isUndoing: record.undoing !== undefined && !outcome,
   };
   const isSmall = JSON.stringify(definition.input).length <= CACHED_INPUT_MAX;

@@ -30,6 +30,9 @@ export interface RunRow {
   readonly continued: 1 | null;
 }
 
+const labelsColumn = (labels: RunStarted['labels'] | undefined): string =>
+  JSON.stringify(Object.entries(labels ?? {}).map((pair) => pair.join('=')));
+
 /** Returns the row of a run that has just started. */
 export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   correlation: event.correlationId,
@@ -37,7 +40,7 @@ export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   node: event.node,
   plan: event.plan,
   skills: JSON.stringify(event.skills),
-  labels: JSON.stringify(Object.entries(event.labels ?? {}).map((pair) => pair.join('='))),
+  labels: labelsColumn(event.labels),
   started: atMs,
   state: 'running',
   code: null,
@@ -68,6 +71,8 @@ export function rowChanges(
     case 'run.queued':
     case 'run.admitted':
       return { arriving: null };
+    case 'run.labelled':
+      return { labels: labelsColumn(event.labels) };
     case 'run.moved':
       return { state: MOVED, wake: null, changed };
     case 'run.paused': {

@@ -119,6 +119,24 @@ export abstract class RunTable {
     return this.query(() => this.sql(select).get(run) as unknown as RunSummary | undefined);
   }
 
+  /** Returns the newest runs that a business key has started, without their continuations. */
+  async generations(
+    keyId: RunId,
+    tenant: TenantId,
+    limit: number,
+  ): Promise<Result<readonly { readonly runId: RunId; readonly generation: string }[]>> {
+    const select = `SELECT run AS runId, generation FROM runs INDEXED BY generations
+      WHERE generation > ?1 AND generation < ?1 || '~' AND first_run IS NULL AND tenant = ?2 AND ${this.scope}
+      ORDER BY generation DESC ${limitClause('?3')}`;
+    return this.query(() => this.sql(select).all(keyId, tenant, limit) as never);
+  }
+
+  /** Returns the labels of a run, in the form `team=a`. */
+  async labelsOf(run: RunId): Promise<Result<readonly string[]>> {
+    const select = `SELECT labels FROM runs WHERE run = ? AND ${this.scope}`;
+    return this.query(() => JSON.parse(String(this.sql(select).get(run)?.labels ?? '[]')));
+  }
+
   /** Returns `next`, as which a run has continued, or the latest continuation if retention has deleted that. */
   async retainedSuccessor(run: RunId, next: RunId): Promise<RunId> {
     const found = await this.find(next);

@@ -86,7 +86,14 @@ export type WorkflowEvent =
       readonly generated: readonly string[];
     }
   /** The run has been asked to cancel. Its code may clean up before it ends. */
-  | { readonly type: 'run.cancelling'; readonly error: SkeinError }
+  | {
+      readonly type: 'run.cancelling';
+      readonly error: SkeinError;
+      /** Set if a workflow or an actor has asked. The key is kept with those of signals. */
+      readonly idempotency?: { readonly key: string; readonly hash: string };
+    }
+  /** The code has changed the run's labels. These are all that it has now. */
+  | { readonly type: 'run.labelled'; readonly labels: Readonly<Record<string, string>> }
   /** The run has moved to other code, which replays its history without a difference. */
   | {
       readonly type: 'run.upgraded';

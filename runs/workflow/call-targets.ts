@@ -32,10 +32,12 @@ import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
+import { requestOfWorkflow } from '../requests/workflow-requests.ts';
 import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
 import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
+import { changeLabels } from './labels.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
 
@@ -142,6 +144,7 @@ export class CallTargets {
     // The run has been admitted before its code started.
     if (via === 'gate') return this.#ofEngine(target, input, async () => success(true));
     if (via === 'workflow') return this.#child(command, options);
+    if (via === 'runs' || via === 'labels') return this.#aboutRuns(command);
     const plain = plainInput(command);
     if (!plain.ok) return plain;
     if (via === 'callback') return this.#callback(plain.value);
@@ -279,6 +282,26 @@ export class CallTargets {
     });
   }
 
+  #aboutRuns(command: Command): Result<CallTarget> {
+    const { kind, target, input } = command;
+    if (this.#code.manifest.workflow?.sealed)
+      return failure('CAPABILITY_DENIED', {
+        capability: kind,
+        reason: 'this code cannot start or change runs',
+      });
+    if (kind === 'labels') return this.#setLabels(command);
+    const send = requestOfWorkflow(command, this.#run, (name) => this.#findLocally(name));
+    return send.ok ? this.#ofEngine(target, input, (_, call) => send.value(call)) : send;
+  }
+
+  #setLabels(command: Command): Result<CallTarget> {
+    const changes = plainInput(command);
+    const labels = changes.ok ? changeLabels(this.#run.record.labels, changes.value) : changes;
+    if (!labels.ok) return labels;
+    this.#run.emit({ type: 'run.labelled', labels: labels.value });
+    return this.#ofEngine(command.target, command.input, async () => success(null));
+  }
+
   #callback(request: Json): Result<CallTarget> {
     const { args, system } = this.#run;
     if (this.#code.manifest.workflow?.sealed)
@@ -300,7 +323,7 @@ export class CallTargets {
   #ofEngine(
     name: string,
     input: Json,
-    answer: (step: string) => Promise<Result<Json>>,
+    answer: (step: string, call: LocalCall) => Promise<Result<Json>>,
   ): Result<CallTarget> {
     const contract = contractOf(this.#code.manifest, termsNow(this.#run.args));
     if (!contract.ok) return contract;
@@ -309,7 +332,8 @@ export class CallTargets {
       contract: contract.value,
       input,
       wanted: name,
-      perform: (attempt) => this.#perform(attempt, ACTOR_TIMEOUT_MS, () => answer(attempt.step.id)),
+      perform: (attempt) =>
+        this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) => answer(attempt.step.id, call)),
     });
   }
 

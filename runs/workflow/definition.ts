@@ -23,6 +23,13 @@ const DETACHED_LABEL = 'skein/detached';
 export const FIRST_LABEL = 'skein/first';
 /** Marks the runs of a package that uses flow control. */
 export const FLOW_LABEL = 'skein/flow';
+/** The business key of a run. */
+export const BUSINESS_KEY_LABEL = 'skein/business-key';
+/** The ID of that key, a dot, and the number of the run among those of the key. */
+export const GENERATION_LABEL = 'skein/generation';
+export const GENERATION_DIGITS = 10;
+/** The run or actor that started a run with `ctx.runs.start`. */
+export const STARTED_BY_LABEL = 'skein/started-by';
 /** Only the engine sets these labels, because signals and results follow them. */
 export const ENGINE_LABELS: readonly string[] = [
   PARENT_LABEL,
@@ -30,6 +37,9 @@ export const ENGINE_LABELS: readonly string[] = [
   DETACHED_LABEL,
   FIRST_LABEL,
   FLOW_LABEL,
+  BUSINESS_KEY_LABEL,
+  GENERATION_LABEL,
+  STARTED_BY_LABEL,
   CODE_LABEL,
 ];
 
@@ -122,7 +132,11 @@ export function childDefinition(
   });
 }
 
-function tighter(own: Budget | undefined, inherited: Budget | undefined): Budget | undefined {
+/** Returns the lower of each limit. */
+export function tighter(
+  own: Budget | undefined,
+  inherited: Budget | undefined,
+): Budget | undefined {
   if (!own || !inherited) return own ?? inherited;
   const limits = Object.entries({ ...inherited, ...own }).map(([name, value]) => {
     const most = inherited[name as keyof Budget];

@@ -28,6 +28,7 @@ import { RunAdmission } from '../flow/run-admission.ts';
 import { FLOW_SENDER, isGateSignal } from '../history/admission-record.ts';
 import type { RunFailure } from '../history/events.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
+import { handOverUnread } from '../requests/unread-signals.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
@@ -291,7 +292,13 @@ export class WorkflowDriver implements RunDriver {
     this.#unread = Object.keys(status.unread ?? {}).map((name) =>
       name.slice(0, 200).toWellFormed(),
     );
-    if (status.ending) return this.#end(status.ending);
+    const { ending } = status;
+    const handover = ending && handOverUnread(run, status);
+    if (ending && handover)
+      return this.#work(handover, (next) =>
+        next.ok ? this.#end(ending) : run.interrupt(next.error),
+      );
+    if (ending) return this.#end(ending);
     if (this.#history.commands.size + commands.length > LIMITS.workflowEvents) {
       const limit = { limit: LIMITS.workflowEvents, unit: 'calls and timers' };
       return run.end({

@@ -47,6 +47,7 @@ export interface NodeVirtualParts {
   readonly halted: () => SkeinError | undefined;
   readonly snapshotBytes?: number | undefined;
   readonly onTurn?: TurnObserver | undefined;
+  readonly sendToRuns?: (payload: unknown) => Promise<Result<void>>;
 }
 
 /** The storage is opened when the first actor type is registered. Fails with ARGUMENT_INVALID. */
@@ -83,6 +84,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     log,
     halted: () => halted() ?? lossError(),
     onTurn,
+    sendToRuns: parts.sendToRuns,
     recovers,
     patienceMs: settings.patienceMs,
     handOverAfterMs: settings.handOverAfterMs,

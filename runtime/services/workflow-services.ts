@@ -17,7 +17,7 @@ export function openWorkflows(
   { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
-): WorkflowParts {
+): Omit<WorkflowParts, 'deliveries'> {
   const calls = new LocalCalls({
     system,
     policy: rules.poolArgs.policy,

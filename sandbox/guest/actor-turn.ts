@@ -95,6 +95,9 @@ const reminderTime = (time) => {
   throw new InvalidValue('/reminders', found, '{ afterMs } or { everyMs }, and the payload as the third argument');
 };
 
+const workflowName = (workflow) => (isObject(workflow) ? workflow.name : workflow);
+const runAddress = (run) => (isObject(run) ? { ...run, workflow: workflowName(run.workflow) } : run);
+
 const stoppedBy = (stopped) => ({ reply: null, state: {}, reminders: [], passivate: false, erase: false, stopped });
 
 /* Without access to the storage, the turn stops at its first unanswered read, and the node executes it again. */
@@ -151,6 +154,10 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     answer.then(settle(resolve), settle(reject));
   });
   const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
+  const ask = (request) => {
+    checkOpen();
+    (wanted.runs ??= []).push(copyOf(request, '/runs/' + request.action));
+  };
   const context = Object.freeze({
     ...capabilities,
     ...(input.reads && { log: withoutRepeats(ctx.log, reader) }),
@@ -174,6 +181,11 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     lastEvent: () => {
       const published = wanted.events?.length ?? 0;
       return track(read({ lastEvent: true }).then((last) => last + published));
+    },
+    runs: {
+      start: (workflow, input, options) => ask({ action: 'start', workflow: workflowName(workflow), input, options }),
+      signal: (run, name, value) => ask({ action: 'signal', run: runAddress(run), name, value }),
+      cancel: (run) => ask({ action: 'cancel', run: runAddress(run) }),
     },
     send: (to, key, type, payload) => {
       checkOpen();

@@ -70,6 +70,9 @@ export const ACTIONS: Readonly<Record<string, ActionRow>> = {
   'actor.tell': row('ActorKind', ACTOR, EFFECT),
   'actor.ask': row('ActorKind', ACTOR, EFFECT),
   'tool.call': row('Tool', {}, EFFECT),
+  'runs.start': row('Workflow', { key: 'String' }, EFFECT),
+  'runs.signal': row('Workflow', { key: 'String', signal: 'String' }, EFFECT),
+  'runs.cancel': row('Workflow', { key: 'String' }, EFFECT),
   'notify.send': {
     ...row('Channel', { recipients: 'Strings', domains: 'Strings', attachments: 'Long' }, EFFECT),
     defaults: { recipients: [], domains: [], attachments: 0 },

@@ -18,7 +18,10 @@ export function grantsSource(grants: CapabilityGrants): PolicySource {
   const key = JSON.stringify(grants);
   const found = known.get(key);
   if (found) return found;
-  const made = policySource([...grantPolicies(grants), TOOLS, ...ownPolicies(grants)], 'grants');
+  const made = policySource(
+    [...grantPolicies(grants), TOOLS, RUNS, ...ownPolicies(grants)],
+    'grants',
+  );
   keepNewest(known, key, made, HASHES_KEPT);
   return made;
 }
@@ -73,3 +76,5 @@ export const cedarString = (text: string): string =>
 
 /** Without a policy file, a workflow may call the tools that the node's own program provides. */
 const TOOLS = permit('skein.tools', 'action == Action::"tool.call"');
+/** Without a policy file, workflows and actors may also start, signal and cancel the runs of their tenant. */
+const RUNS = permit('skein.runs', 'action in Action::"runs"');

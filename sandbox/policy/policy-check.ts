@@ -118,7 +118,16 @@ export function guardedToolCall(
   context: PolicyCheckContext,
 ): Promise<Result<Json>> {
   const resource = { type: 'Tool', id: String(call.args[0]) };
-  const request = { principal: context.principal, action: call.name, resource, attributes: {} };
+  return guardedAction(call, { resource, attributes: {} }, context);
+}
+
+/** Checks an action that the caller performs itself. Fails with POLICY_DENIED or APPROVAL_*. */
+export function guardedAction(
+  call: CapabilityCall,
+  action: CapabilityAction,
+  context: PolicyCheckContext,
+): Promise<Result<Json>> {
+  const request = { principal: context.principal, action: call.name, ...action };
   return guarded(call, request, context, {
     refuse: () => undefined,
     serve: async () => ({ ok: true, value: null }),

@@ -14,7 +14,7 @@ import { checkManifest } from '../../contracts/schemas.ts';
 import type { Workflow } from '../../workflow.ts';
 
 /** A call of a relative path, as esbuild prints it. */
-const PATH_CALL = /\.(?:call|child)\(\s*["`](\.\.?\/[^"`$\n]+)["`]\s*[,)]/g;
+const PATH_CALL = /\.(?:call|child|runs\s*\.start)\(\s*["`](\.\.?\/[^"`$\n]+)["`]\s*[,)]/g;
 /** Packages often reach `crypto` through a variable for the global object, which the bundler cannot follow. */
 const CRYPTO_PROPERTY = /\w\??\.crypto\b/;
 /** The places in a manifest whose options have other names. */

@@ -131,6 +131,19 @@ withNats.describe('a request of another member', () => {
       ...MALFORMED.steer(),
       { operation: 'retry', run: failed, args: [{ by: 'eve', idempotencyKey: 7 }] },
     ],
+    deliver: () =>
+      [
+        { action: 'erase' },
+        { action: 'signal' },
+        { action: 'start', start: {} },
+        { action: 'cancel', tenant: '../tenant' },
+      ].map((wrong) => ({
+        tenant: 'default',
+        run: suspended,
+        by: 'eve',
+        idempotencyKey: 'k',
+        ...wrong,
+      })),
     rules: () => [{}, '', '../tenant'],
     revoke: () => [
       { run: suspended, answer: { id: 'd', task: `${suspended}/call/0`, claim: null } },

@@ -10,7 +10,15 @@ import { VM_SANDBOX } from '../../chaos/test-kit/workflows/vm-sandbox.ts';
 import { VirtualActors } from '../../cluster/index.ts';
 import { MAIN_THREAD, NO_USAGE, RateWindows, success, valueIn } from '../../contracts/index.ts';
 import { ActorSystem, defineActor } from '../../kernel/index.ts';
-import { FlowControl, NodeRuns, RunController, RunGate, RunIndex } from '../../runs/index.ts';
+import {
+  deliverFromActor,
+  FlowControl,
+  NodeRuns,
+  RunController,
+  RunGate,
+  RunIndex,
+} from '../../runs/index.ts';
+import { NodeActors } from '../../runtime/services/package-actors.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
 import { NODE, recordingLog } from './systems.ts';
 import { runOn } from './virtual-run.ts';
@@ -49,13 +57,16 @@ function patientTime() {
 
 /**
  * `skills` return a `Result`. `packages` are workflows by name. `tenants` has the form of tenants.yaml.
- * `beforeActivation` can delay workflow code.
+ * `beforeActivation` can delay workflow code. `actors` are durable actors. `onWrite` is called after each
+ * write to the journal and each turn of an actor, and may restart the engine.
  */
 export function simulatedEngine({
   skills = {},
   tools = {},
   packages = {},
   tenants = {},
+  actors = [],
+  onWrite = undefined,
   beforeActivation = () => undefined,
   heapBytes = 2 ** 32,
   waitingCalls = undefined,
@@ -109,8 +120,27 @@ export function simulatedEngine({
       openState: async () => success(server.join(NODE, life)),
       openLogs: async () => success(server.joinLogs(NODE, life)),
       partitions: 1,
+      onTurn: () => life.isAlive && onWrite?.(),
+      sendToRuns: (message) =>
+        deliverFromActor(message, {
+          system,
+          workflows,
+          registry: { find },
+          terms,
+          stopping: new AbortController().signal,
+        }),
       terms: { isStateForgetful: false },
     });
+    const terms = () => ({ grants: {}, ceilings: [] });
+    const durable = new NodeActors({
+      system,
+      pool,
+      terms,
+      registry: { find },
+      virtual: valueIn(virtual),
+      log: system.log,
+    });
+    for (const actor of actors) void durable.register(actor).then(valueIn);
     const flow = new FlowControl({
       acceptance: () => runs.acceptance,
       ports,
@@ -122,11 +152,28 @@ export function simulatedEngine({
     const workflows = {
       flow,
       sandbox: { open },
+      deliveries: () => control,
       tools: new ToolRegistry(new Map(toolSet)),
-      calls: new LocalCalls({ system, policy: 'grants' }),
+      calls: new LocalCalls({
+        system,
+        policy: 'grants',
+        askActor: (message) => durable.ask(message),
+      }),
     };
     const contents = new Contents(journal, clock);
-    const shared = { system, journal, index, workflows, contents, registry: { find } };
+    const append = async (...args) => {
+      const appended = life.isAlive && (await journal.append(...args));
+      if (life.isAlive) onWrite();
+      return life.isAlive ? appended : new Promise(() => undefined);
+    };
+    const shared = {
+      system,
+      journal: onWrite ? { ...journal, append } : journal,
+      index,
+      workflows,
+      contents,
+      registry: { find },
+    };
     const runs = new NodeRuns({
       ...shared,
       gate,
@@ -145,19 +192,13 @@ export function simulatedEngine({
         search: (filter) => index.search(filter),
       },
     });
-    return {
-      life,
-      flow,
-      contents,
-      gate,
+    const control = new RunController({
+      ...shared,
       runs,
-      control: new RunController({
-        ...shared,
-        runs,
-        durability: 'memory',
-        accounts: { wrongStepsOf: async () => success([]) },
-      }),
-    };
+      durability: 'memory',
+      accounts: { wrongStepsOf: async () => success([]) },
+    });
+    return { life, flow, contents, gate, runs, control, actors: durable };
   }
 
   const engine = {

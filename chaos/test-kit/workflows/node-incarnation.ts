@@ -74,6 +74,7 @@ export function startEngine(parts: IncarnationParts): Engine {
     sandbox,
     tools: new ToolRegistry(surroundings.tools),
     calls: new LocalCalls({ system, policy: 'grants', askActor: surroundings.askActor }),
+    deliveries: (): RunController => control,
     publicUrl: () => 'https://skein.test',
     // Hourly checks would make a child that waits for months slow to test.
     childCheckMsMax: Number.POSITIVE_INFINITY,
@@ -89,5 +90,6 @@ export function startEngine(parts: IncarnationParts): Engine {
   };
   const runs = new NodeRuns({ ...shared, gate: UNLIMITED, pool, verifier: pool });
   const accounts = { wrongStepsOf: async () => success([]) };
-  return { runs, control: new RunController({ ...shared, runs, accounts, durability: 'memory' }) };
+  const control = new RunController({ ...shared, runs, accounts, durability: 'memory' });
+  return { runs, control };
 }

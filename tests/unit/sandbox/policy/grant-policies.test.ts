@@ -28,6 +28,7 @@ describe('grants', () => {
       'grants.http.api.example.com',
       'grants.kv',
       'skein.tools',
+      'skein.runs',
       'skein.run',
       'skein.faults',
       'skein.api',

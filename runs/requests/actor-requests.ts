@@ -1,0 +1,70 @@
+/** Delivers the calls of `ctx.runs` that an actor's outbox holds. */
+import type { ContractTerms, RunMessage } from '../../actors/index.ts';
+import { failure, type Result, success, type TenantId } from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { SkillRegistry } from '../../skills/index.ts';
+import type { WorkflowParts } from '../engine/run-args.ts';
+import { isDelay, type Sending, sendStart, sendToRun } from './send-request.ts';
+
+export interface ActorRequestParts {
+  readonly system: ActorSystem;
+  readonly workflows: Pick<WorkflowParts, 'calls' | 'deliveries'>;
+  readonly registry: Pick<SkillRegistry, 'find'>;
+  /** Returns the grants and limits of a tenant's actors, which the runs that they start get too. */
+  readonly terms: (tenant: TenantId) => ContractTerms;
+  readonly stopping: AbortSignal;
+}
+
+/** An actor cannot catch these errors, and each of them passes, so its request waits. */
+const WAITS: ReadonlySet<string> = new Set(['QUOTA_EXCEEDED', 'HALTED', 'APPROVAL_REQUIRED']);
+const STOPPING = failure('NODE_AWAY', { reason: 'the node is stopping' });
+
+/** Fails if the message must be sent again. One that can never be delivered is logged, and counts as done. */
+export async function deliverFromActor(
+  message: RunMessage,
+  parts: ActorRequestParts,
+): Promise<Result<void>> {
+  const sent = await send(message, parts);
+  if (sent.ok) return success(undefined);
+  const { error } = sent;
+  // The policy of a stopping node denies everything.
+  if (isDelay(error) || WAITS.has(error.code) || parts.stopping.aborted) return sent;
+  const { request, sender } = message;
+  parts.system.log.error(`ctx.runs.${request.action} of an actor was refused`, {
+    actor: sender.by,
+    skill: sender.skill,
+    tenant: sender.tenant,
+    correlationId: sender.correlationId,
+    to: request.action === 'start' ? request.workflow : request.run,
+    ...(request.action === 'signal' && { signal: request.name }),
+    code: error.code,
+    error: error.message,
+  });
+  return success(undefined);
+}
+
+async function send(
+  { request, sender, callerTrace }: RunMessage,
+  { system, workflows, registry, terms, stopping }: ActorRequestParts,
+): Promise<Result<unknown>> {
+  const sending: Sending = {
+    system,
+    sender,
+    calls: workflows.calls,
+    abort: stopping,
+    deliver: async (delivery) =>
+      stopping.aborted ? STOPPING : workflows.deliveries().deliver(delivery),
+  };
+  if (request.action !== 'start') return sendToRun(request, sending);
+  const code = registry.find(request.workflow);
+  if (!code.ok) return code;
+  const basis = {
+    name: code.value.manifest.name,
+    wanted: request.workflow,
+    code: code.value,
+    terms: terms(sender.tenant),
+    folder: process.cwd(),
+    callerTrace,
+  };
+  return sendStart(request, basis, sending);
+}

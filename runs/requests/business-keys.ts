@@ -1,0 +1,135 @@
+/**
+ * Keeps at most one unfinished run for each business key. The runs of a key are numbered and lie in one
+ * partition, whose owner decides on one request for the key at a time.
+ */
+import {
+  failure,
+  type Journal,
+  type Json,
+  KeyedMutex,
+  type Result,
+  type RunId,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
+import { loadValue } from '../../store/index.ts';
+import { runIdBeside } from '../engine/keyed-actions.ts';
+import type { RelatedRuns } from '../engine/related-runs.ts';
+import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
+import type { RunEvent } from '../history/events.ts';
+import type { RunRecord } from '../history/run-record.ts';
+import type { RunTable } from '../history/run-table.ts';
+import {
+  BUSINESS_KEY_LABEL,
+  continuationOf,
+  GENERATION_DIGITS,
+  GENERATION_LABEL,
+  withCode,
+} from '../workflow/definition.ts';
+
+export type Signalled = Extract<RunEvent, { readonly type: 'run.signalled' }>;
+/** What a signal-with-start would have started. */
+type DeferredStart = Pick<RunDefinition, 'input' | 'terms' | 'callerTrace'> &
+  Pick<RunDefinition['plan'], 'labels' | 'budget'>;
+
+export interface BusinessKeysParts {
+  readonly journal: Journal;
+  readonly index: Pick<RunTable, 'generations'>;
+  readonly related: Pick<RelatedRuns, 'createAfter'>;
+}
+
+const keyIdIn = (generation: string): RunId => generation.split('.')[0] as RunId;
+
+/** Labels a run as the next one of its key. `previous` is the last generation, or the ID of a key that has none. */
+export function asNextOfKey<Run extends RelatedDefinition>(
+  run: Run,
+  key: string,
+  previous: string,
+): Run {
+  const number = String(Number(previous.split('.')[1] ?? 0) + 1).padStart(GENERATION_DIGITS, '0');
+  const labels = {
+    ...run.plan.labels,
+    [BUSINESS_KEY_LABEL]: key,
+    [GENERATION_LABEL]: `${keyIdIn(previous)}.${number}`,
+  };
+  return { ...run, plan: { ...run.plan, labels } };
+}
+
+export function deferredStart({
+  input,
+  terms,
+  callerTrace,
+  plan: { labels, budget },
+}: RunDefinition): Json {
+  const start: DeferredStart = { input, terms, callerTrace, labels, budget };
+  return JSON.parse(JSON.stringify(start));
+}
+
+export class BusinessKeys {
+  readonly #parts: BusinessKeysParts;
+  readonly #mutex = new KeyedMutex();
+
+  constructor(parts: BusinessKeysParts) {
+    this.#parts = parts;
+  }
+
+  /** Calls `act` with the newest run that a key has started, if any. No other starts until it has settled. */
+  withNewest<T>(
+    keyId: RunId,
+    tenant: TenantId,
+    act: (newest?: { readonly runId: RunId; readonly generation: string }) => Promise<Result<T>>,
+  ): Promise<Result<T>> {
+    return this.#mutex.take(keyId, async () => {
+      const found = await this.#parts.index.generations(keyId, tenant, 1);
+      return found.ok ? act(found.value[0]) : found;
+    });
+  }
+
+  /** Reopens a failed run. Fails with RUN_CONFLICT if its key has passed to a later run. */
+  reopen({ started }: RunRecord, retry: () => Promise<Result<void>>): Promise<Result<void>> {
+    const { runId, tenant, labels = {} } = started;
+    const own = labels[GENERATION_LABEL];
+    if (own === undefined) return retry();
+    return this.withNewest(keyIdIn(own), tenant, async (newest) => {
+      if (!newest || newest.generation === own) return retry();
+      const state = `superseded by ${newest.runId}, which has its business key`;
+      return failure('RUN_CONFLICT', { runId, state, wish: 'retry' });
+    });
+  }
+
+  /**
+   * Starts the next run of a key with the signals that an ending run has not read, as if they had arrived
+   * after its end. Idempotent. Fails as the journal does.
+   */
+  handOver(
+    ending: RunDefinition,
+    record: RunRecord,
+    unread: () => readonly Signalled[],
+  ): Promise<Result<RunId>> {
+    const { journal, related } = this.#parts;
+    const { [GENERATION_LABEL]: own = '', [BUSINESS_KEY_LABEL]: key = '' } = record.labels;
+    const runId = runIdBeside(ending.runId, `after ${ending.runId}`);
+    return this.#mutex.take(keyIdIn(own), async () => {
+      const [first, ...others] = unread();
+      // The signal that starts a run is not passed on again, so code that never reads it causes no loop.
+      const { start, ...signal } = first as Required<Signalled>;
+      const loaded = await loadValue(start, journal);
+      if (!loaded.ok) return loaded;
+      const { input, terms, callerTrace, labels, budget } =
+        loaded.value as unknown as DeferredStart;
+      const same = continuationOf(ending, runId, input);
+      const plan = {
+        plan: same.plan.plan,
+        steps: same.plan.steps,
+        labels,
+        ...(budget && { budget }),
+      };
+      const next = withCode({ ...same, terms, callerTrace, plan }, same.skills);
+      const created = await related.createAfter(asNextOfKey(next, key, own), record, [
+        signal,
+        ...others,
+      ]);
+      return created.ok ? success(runId) : created;
+    });
+  }
+}

@@ -1,0 +1,70 @@
+/** The requests that the owner of a run, or of a business key, carries out once however often they arrive. */
+import { hash } from 'node:crypto';
+import type { Json, Result, RunId, TenantId } from '../../contracts/index.ts';
+import { runIdBeside } from '../engine/keyed-actions.ts';
+import type { RunControl } from '../engine/run-control.ts';
+import type { NewRun } from '../engine/run-placement.ts';
+
+export interface NamedSignal {
+  readonly name: string;
+  readonly value?: Json;
+}
+
+export interface Envelope {
+  readonly tenant: TenantId;
+  /** The ID of the run or, with `key`, that of the business key. It selects the partition. */
+  readonly run: RunId;
+  readonly key?: string | undefined;
+  readonly by: string;
+  readonly idempotencyKey: string;
+}
+
+export interface StartDelivery<Run = NewRun> extends Envelope {
+  readonly action: 'start';
+  readonly start: Run;
+  readonly signal?: NamedSignal | undefined;
+}
+
+export type Delivery<Run = NewRun> =
+  | StartDelivery<Run>
+  | (Envelope & { readonly action: 'signal'; readonly signal: NamedSignal })
+  | (Envelope & { readonly action: 'cancel' | 'find' });
+
+/** The run that a request has reached. */
+export interface Delivered {
+  readonly runId: RunId;
+  /** Whether the request has started it. */
+  readonly isNew?: boolean;
+  /** The answer to `find` has the run's workflow or plan, and its business key. */
+  readonly workflow?: string;
+  readonly key?: string | undefined;
+}
+
+/** Reaches the runs of the whole cluster. */
+export interface RunDeliveries extends Pick<RunControl, 'follow'> {
+  readonly deliver: (delivery: Delivery) => Promise<Result<Delivered>>;
+}
+
+const idOf = (...parts: readonly string[]): RunId =>
+  `run-${hash('sha256', JSON.stringify(parts)).slice(0, 16)}` as RunId;
+
+/** Returns the ID in whose partition all runs of a business key lie. Stored runs depend on this formula. */
+export const idOfKey = (tenant: TenantId, workflow: string, key: string): RunId =>
+  idOf('key', tenant, workflow, key);
+
+/** Returns the request to start a run. The run gets an ID that follows from the request, so a repeat finds it. */
+export function startDelivery(
+  {
+    definition,
+    context,
+  }: Pick<NewRun, 'context'> & { readonly definition: Omit<NewRun['definition'], 'runId'> },
+  request: Pick<StartDelivery, 'key' | 'signal' | 'by' | 'idempotencyKey'>,
+): StartDelivery {
+  const { tenant, plan } = definition;
+  const { key, idempotencyKey } = request;
+  const run =
+    key === undefined ? idOf('start', tenant, idempotencyKey) : idOfKey(tenant, plan.plan, key);
+  const runId = key === undefined ? run : runIdBeside(run, `start ${run} ${idempotencyKey}`);
+  const start = { definition: { ...definition, runId }, context, hasChosenId: true };
+  return { ...request, action: 'start', tenant, run, start };
+}

@@ -1,0 +1,41 @@
+/** Executes a caller's request that has a business key. */
+import {
+  failure,
+  generatedKey,
+  type Random,
+  type RunId,
+  type StructuredOutcome,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { ExecuteRequest } from '../engine/prepare-run.ts';
+import type { NewRun } from '../engine/run-placement.ts';
+import type { RunEvent } from '../history/events.ts';
+import { type RunDeliveries, startDelivery } from './delivery.ts';
+
+export interface KeyedStartParts {
+  readonly deliveries: RunDeliveries;
+  readonly random: Random;
+  /** Makes a node that was started for one command execute a run that it did not start. */
+  readonly adopt: (runId: RunId) => unknown;
+}
+
+/**
+ * Settles when the run and the signal are recorded. The caller then follows the run that has the key.
+ * @throws SkeinException if the request is refused
+ */
+export async function executeKeyed(
+  run: NewRun,
+  request: ExecuteRequest,
+  { onEvent, left }: { readonly onEvent: (event: RunEvent) => void; readonly left?: AbortSignal },
+  { deliveries, random, adopt }: KeyedStartParts,
+): Promise<{ readonly outcome: Promise<StructuredOutcome> }> {
+  if (request.target.kind !== 'skill' || run.definition.workflow === undefined) {
+    const problem = { found: 'another kind of run', expected: 'the run of a workflow' };
+    valueIn(failure('ARGUMENT_INVALID', { argument: 'key', ...problem }));
+  }
+  const { key, signal, by = 'a caller', idempotencyKey = generatedKey(random) } = request;
+  const delivery = startDelivery(run, { key, signal, by, idempotencyKey });
+  const { runId } = valueIn(await deliveries.deliver(delivery));
+  await adopt(runId);
+  return { outcome: deliveries.follow(runId, onEvent, left).then(valueIn) };
+}

@@ -1,0 +1,55 @@
+/** Keeps a signal-with-start from being lost to a run that ends without reading it. */
+import type { Result, RunId, WorkflowStatus } from '../../contracts/index.ts';
+import type { RunContext } from '../engine/run-context.ts';
+import type { WorkflowRecord } from '../history/workflow-record.ts';
+import { GENERATION_LABEL } from '../workflow/definition.ts';
+import type { Signalled } from './business-keys.ts';
+
+/**
+ * Passes such signals to the next run of the business key. The run must not end before this has
+ * succeeded. Returns undefined if there are none.
+ */
+export function handOverUnread(
+  run: RunContext,
+  status: WorkflowStatus,
+): Promise<Result<RunId>> | undefined {
+  const { args, record } = run;
+  const history = record.workflow;
+  if (!history || !(GENERATION_LABEL in record.labels)) return undefined;
+  if (status.ending?.kind === 'continued' && !history.cancellation) return undefined;
+  // A cancellation covers the signals that came before it.
+  const from = history.inputs.findIndex(({ cause }) => cause.type === 'run.cancelling') + 1;
+  const unread = () => unreadStarts(history, status, from);
+  if (unread().length === 0) return undefined;
+  return run.durable().then(async (error) => {
+    if (error) return { ok: false, error };
+    const next = await args.keys.handOver(args, record, unread);
+    const facts = { run: args.runId, correlationId: args.correlationId, tenant: args.tenant };
+    if (next.ok)
+      run.system.log.info('unread signals have started the next run of the key', {
+        ...facts,
+        next: next.value,
+      });
+    return next;
+  });
+}
+
+/** The code reads the signals of a name in order, so the last ones are unread. */
+function unreadStarts(
+  { inputs, activated }: WorkflowRecord,
+  { unread = {} }: WorkflowStatus,
+  from: number,
+): readonly Signalled[] {
+  const left = new Map(Object.entries(unread));
+  const found: Signalled[] = [];
+  for (const [position, { cause }] of [...inputs.entries()].slice(from).reverse()) {
+    if (cause.type !== 'run.signalled') continue;
+    if (position < activated) {
+      const count = left.get(cause.name) ?? 0;
+      if (count === 0) continue;
+      left.set(cause.name, count - 1);
+    }
+    if (cause.start) found.push(cause);
+  }
+  return found.reverse();
+}
