@@ -47,9 +47,11 @@ export const REMOTE_CONTROL: Operation = operation('sendCommand', {
     const { name } = pathParameters(route, path);
     const admitted = admit(request, { route: `${method} ${route.path}`, name, body: given });
     if (!admitted.ok) return admitted;
-    const { operation: action, resource, body } = admitted.value;
-    const permitted = action === undefined ? undefined : await permit(request, action, resource);
-    if (permitted?.ok === false) return permitted;
+    const { operation: action, implied, resource, body } = admitted.value;
+    for (const each of [action, implied]) {
+      const permitted = each === undefined ? undefined : await permit(request, each, resource);
+      if (permitted?.ok === false) return permitted;
+    }
     const lines = new PassThrough({ objectMode: true });
     const write = (line: object): void => void lines.write(JSON.stringify(line));
     const answered = route.isLines

@@ -52,7 +52,10 @@ withNats.it('every public event matches `RunEvent`', { timeout: 300_000 }, async
 
   const files = workflowFiles();
   onTestFinished(files.remove);
-  const file = files.make('', { name: 'debounced', options: "{ debounce: { for: '1d' } }" });
+  const file = files.make("await ctx.setLabels({ stage: 'done' });", {
+    name: 'debounced',
+    options: "{ debounce: { for: '1d' } }",
+  });
   valueIn(await example.node.register(valueIn(await example.node.describe(file))));
   const queued = await start({ skill: 'debounced' });
   await untilState(queued, 'waiting');

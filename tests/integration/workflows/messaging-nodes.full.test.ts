@@ -121,7 +121,7 @@ describe('on a node with a policy', () => {
       expect((await cli('runs', '--label', `skein/business-key=${key}`)).stdout).toContain(id);
       expect((await cli('runs', 'show', id)).stdout).toContain('size=2');
       const file = join(files.folder, 'recording.json');
-      expect(await cli('replay', id, '--export', file)).toMatchObject({ code: 0 });
+      expect(await cli('export', id, '--out', file)).toMatchObject({ code: 0 });
       expect(await cli('replay', file)).toMatchObject({ code: 0 });
       const { runId } = valueIn(await node.runs.fork(id, { by: 'ops', from: 'setLabels-2' }));
       await until('the fork has its labels', async () =>
@@ -188,7 +188,7 @@ describe('on a node with a policy', () => {
   it('starts no workflow that the kill switch has halted', async () => {
     valueIn(
       await node.halts.order(
-        { scope: { kind: 'skill', skill: 'cart' }, reach: 'local', by: 'ops', reason: 'test' },
+        { scope: { kind: 'skill', name: 'cart' }, reach: 'local', by: 'ops', reason: 'test' },
         20_000,
       ),
     );
@@ -196,7 +196,7 @@ describe('on a node with a policy', () => {
   });
 });
 
-withNats('in a cluster', () => {
+withNats.describe('in a cluster', () => {
   it('keeps one run for each key, with its labels, while a node leaves', async () => {
     await using nodes = await NatsNodes.open();
     const [a, b] = [await nodes.start('a'), await nodes.start('b')];

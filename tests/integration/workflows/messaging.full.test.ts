@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { decodeValue, valueIn } from '../../../contracts/index.ts';
+import { decodeValue, failure, valueIn } from '../../../contracts/index.ts';
 import { RunIndex } from '../../../runs/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { simulatedEngine } from '../../support/simulated-engine.ts';
@@ -94,6 +94,42 @@ describe('ctx.runs', () => {
     expect(later).toEqual(['QUOTA_EXCEEDED', { runId: first.runId, isNew: false }]);
     const [started, starter] = await engine.list();
     expect(started.startedAtMs - starter.startedAtMs).toBeGreaterThanOrEqual(1_000);
+  });
+
+  it('starts runs under their flow control', async () => {
+    const { run, endOf } = setUp();
+    const [one, other] = await run({ scenario: 'limited' });
+    expect(Math.abs((await endOf(one.runId)) - (await endOf(other.runId)))).toBeGreaterThanOrEqual(
+      60_000,
+    );
+  });
+
+  it('gives nothing to submitted code', async () => {
+    const manifest = { ...messaging.manifest, workflow: { sealed: true } };
+    const { run } = setUp({ packages: { messaging: { ...messaging, manifest } } });
+    const calls = [
+      ['start', 'messaging'],
+      ['signal', ADA, 'add'],
+      ['cancel', ADA],
+      ['setLabels', {}],
+    ];
+    expect(await run({ scenario: 'calls', calls, source: '', tools: [] })).toEqual(
+      Array(4).fill('CAPABILITY_DENIED'),
+    );
+  });
+
+  it('outlasts an outage in which replies are lost, and keeps the order', async () => {
+    const { engine, endOf } = setUp();
+    const { deliver } = engine.control;
+    engine.control.deliver = async (delivery) => {
+      const delivered = await deliver(delivery);
+      return engine.time.clock.monotonicMs() < 70_000
+        ? failure('CLUSTER_UNAVAILABLE', { reason: 'a test' })
+        : delivered;
+    };
+    const shop = engine.start('messaging', { input: { scenario: 'shop', items: [1, 2, 'done'] } });
+    const [{ runId }] = await endOf(shop.runId);
+    expect(await endOf(runId)).toEqual([1, 2]);
   });
 
   it('does not cancel the next run of a key when a cancellation is repeated', async () => {
@@ -190,7 +226,7 @@ it('keeps the labels that a run sets through a restart, a continuation and a reb
   const rebuilt = new RunIndex(engine.journal, engine.time.timers);
   const listed = await engine.must(rebuilt.search({ limit: 9, withLabels: true }));
   expect(listed.map(({ labels }) => labels.sort())).toEqual([
-    ['kept=yes', `skein/first=${runId}`, 'stage=last'],
-    ['kept=yes', 'stage=first'],
+    ['kept=yes', `skein/first=${runId}`, 'skein/flow=true', 'stage=last'],
+    ['kept=yes', 'skein/flow=true', 'stage=first'],
   ]);
 });
