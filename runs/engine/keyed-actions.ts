@@ -1,6 +1,5 @@
 /** Recognises a fork or a retry that repeats an idempotency key. The key belongs to the run that is forked or retried. */
 import { hash } from 'node:crypto';
-import { partitionOf } from '../../cluster/index.ts';
 import {
   checkedCanonicalJson,
   checkIdempotencyKey,
@@ -15,9 +14,7 @@ import type { Idempotency, RunEvent } from '../history/events.ts';
 import type { Forked, ForkRun } from '../history/fork-run.ts';
 import { loadRun, readRun } from '../history/load-run.ts';
 import type { RetryRun } from './run-control.ts';
-
-/** A multiple of the number of partitions. */
-const PLACES = 256;
+import { runIdBeside } from './run-id-beside.ts';
 
 /**
  * Derives the ID of a fork from its original and an idempotency key. It lies in the original's
@@ -25,15 +22,6 @@ const PLACES = 256;
  */
 export function forkIdForKey(original: RunId, key: string): RunId {
   return runIdBeside(original, `fork ${original} ${key}`);
-}
-
-/** Derives a run ID in the partition of another from a text. */
-export function runIdBeside(other: RunId, seed: string): RunId {
-  const place = partitionOf(other, PLACES);
-  for (let tries = 0; ; tries++) {
-    const id = `run-${hash('sha256', `${seed} ${tries}`).slice(0, 16)}`;
-    if (partitionOf(id, PLACES) === place) return id as RunId;
-  }
 }
 
 /** Fails with ARGUMENT_INVALID. */

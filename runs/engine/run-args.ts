@@ -8,11 +8,9 @@ import type {
   WorkflowSandbox,
 } from '../../actors/index.ts';
 import type {
-  CorrelationId,
   FlowGate,
   Json,
   NodeId,
-  Plan,
   ResourceLimits,
   Result,
   RunId,
@@ -21,7 +19,6 @@ import type {
   StructuredOutcome,
   TenantId,
   TraceContext,
-  TraceHeaders,
 } from '../../contracts/index.ts';
 import { CURRENT_BEHAVIOUR } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
@@ -30,45 +27,21 @@ import type { Claim, ClaimAnswer, FlowScope } from '../flow/claims.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
-import type { BusinessKeys } from '../requests/business-keys.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
+import type { RunDefinition } from './run-definition.ts';
 import type { RunLease } from './run-lease.ts';
 import { readsFiles } from './step-items.ts';
+
+export type { RunDefinition };
 
 /** The run that starts a child. */
 export interface Parent {
   readonly runId: RunId;
   /** It will await this child, and awaits no other. */
   readonly isOnlyAwaited: boolean;
-}
-
-/**
- * What a run executes. It is fixed at the start, whatever later happens to the files or the
- * registry.
- */
-export interface RunDefinition {
-  readonly runId: RunId;
-  readonly correlationId: CorrelationId;
-  readonly tenant: TenantId;
-  readonly plan: Plan;
-  readonly input: Json;
-  readonly skills: ReadonlyMap<string, SkillPackage>;
-  readonly terms: ContractTerms;
-  /** The directory against which the plan's relative skill paths are resolved. */
-  readonly folder: string;
-  /** The working directory of the node that prepared the run, if the plan has paths. Default: `folder`. */
-  readonly workDir?: string | undefined;
-  /** Set if the run executes workflow code: its name in the package of the plan's only step. */
-  readonly workflow?: string | undefined;
-  /** The W3C Trace Context of the client that started the run or its first ancestor. */
-  readonly callerTrace?: TraceHeaders | undefined;
-  /** See `RunStarted`. Only the definition of a new run has it. */
-  readonly acceptedAtMs?: number | undefined;
-  /** The ancestors with flow control that cannot finish before this run. */
-  readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;
 }
 
 /** A definition that still lacks the trace of its run. */
@@ -88,6 +61,17 @@ export interface RunRelations {
   outcomeOf(child: RunId): Promise<Result<StructuredOutcome | null>>;
   cancel(child: RunId, error: SkeinError): Promise<Result<void>>;
   ended(record: RunRecord): void;
+}
+
+export type Signalled = Extract<RunEvent, { readonly type: 'run.signalled' }>;
+
+/** How a run passes its business key and its unread signals on. `BusinessKeys` implements it. */
+export interface KeyHandover {
+  handOver(
+    ending: RunDefinition,
+    record: RunRecord,
+    unread: () => readonly Signalled[],
+  ): Promise<Result<RunId>>;
 }
 
 /** How a run passes its flow control gates. `FlowControl` implements it. */
@@ -148,7 +132,7 @@ export interface RunArgs extends RunDefinition, RunParts {
   /** How long a run that resumes has been queued, if it had to wait. */
   readonly queuedMs?: number | undefined;
   readonly related: RunRelations;
-  readonly keys: Pick<BusinessKeys, 'handOver'>;
+  readonly keys: KeyHandover;
   /** Where a workflow finds the skills that it calls by name. */
   readonly lookup: {
     readonly registry: Pick<SkillRegistry, 'find'>;

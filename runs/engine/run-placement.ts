@@ -1,7 +1,7 @@
 /** The interface through which a cluster decides where runs execute. A standalone node has none. */
 import type { Result, RunId, StructuredOutcome, TraceContext } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
-import type { RunDefinition } from './run-args.ts';
+import type { RunDefinition } from './run-definition.ts';
 
 /** A run that is validated and prepared, but has not started. */
 export interface NewRun {

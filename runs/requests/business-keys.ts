@@ -13,10 +13,14 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
-import { runIdBeside } from '../engine/keyed-actions.ts';
 import type { RelatedRuns } from '../engine/related-runs.ts';
-import type { RelatedDefinition, RunDefinition } from '../engine/run-args.ts';
-import type { RunEvent } from '../history/events.ts';
+import type {
+  KeyHandover,
+  RelatedDefinition,
+  RunDefinition,
+  Signalled,
+} from '../engine/run-args.ts';
+import { runIdBeside } from '../engine/run-id-beside.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import {
@@ -27,7 +31,6 @@ import {
   withCode,
 } from '../workflow/definition.ts';
 
-export type Signalled = Extract<RunEvent, { readonly type: 'run.signalled' }>;
 /** What a signal-with-start would have started. */
 type DeferredStart = Pick<RunDefinition, 'input' | 'terms' | 'callerTrace'> &
   Pick<RunDefinition['plan'], 'labels' | 'budget'>;
@@ -65,7 +68,7 @@ export function deferredStart({
   return JSON.parse(JSON.stringify(start));
 }
 
-export class BusinessKeys {
+export class BusinessKeys implements KeyHandover {
   readonly #parts: BusinessKeysParts;
   readonly #mutex = new KeyedMutex();
 

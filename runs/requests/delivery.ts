@@ -1,9 +1,9 @@
 /** The requests that the owner of a run, or of a business key, carries out once however often they arrive. */
 import { hash } from 'node:crypto';
-import type { Json, Result, RunId, TenantId } from '../../contracts/index.ts';
-import { runIdBeside } from '../engine/keyed-actions.ts';
-import type { RunControl } from '../engine/run-control.ts';
+import type { Json, Result, RunId, StructuredOutcome, TenantId } from '../../contracts/index.ts';
+import { runIdBeside } from '../engine/run-id-beside.ts';
 import type { NewRun } from '../engine/run-placement.ts';
+import type { RunEvent } from '../history/events.ts';
 
 export interface NamedSignal {
   readonly name: string;
@@ -41,7 +41,12 @@ export interface Delivered {
 }
 
 /** Reaches the runs of the whole cluster. */
-export interface RunDeliveries extends Pick<RunControl, 'follow'> {
+export interface RunDeliveries {
+  readonly follow: (
+    run: RunId,
+    onEvent: (event: RunEvent) => void,
+    left?: AbortSignal,
+  ) => Promise<Result<StructuredOutcome>>;
   readonly deliver: (delivery: Delivery) => Promise<Result<Delivered>>;
 }
 

@@ -1,9 +1,9 @@
 /** Keeps a signal-with-start from being lost to a run that ends without reading it. */
 import type { Result, RunId, WorkflowStatus } from '../../contracts/index.ts';
+import type { Signalled } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { GENERATION_LABEL } from '../workflow/definition.ts';
-import type { Signalled } from './business-keys.ts';
 
 /**
  * Passes such signals to the next run of the business key. The run must not end before this has

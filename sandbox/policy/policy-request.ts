@@ -6,6 +6,7 @@ import type { CapabilityAction } from '../capabilities/capability.ts';
 import { ACTIONS } from './actions.ts';
 import type { Risk } from './risk.ts';
 
+/** The skill or person for which a decision is made. */
 export interface Principal {
   readonly name: string;
   readonly version: string;

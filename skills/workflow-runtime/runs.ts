@@ -1,5 +1,15 @@
 /** Builds `ctx.runs` and `ctx.setLabels`. The node validates their arguments. */
-import type { Operations } from './context.ts';
+
+/** The parts of an instance that issue commands. */
+interface Issuer {
+  issue(
+    kind: 'runs' | 'labels',
+    target: string,
+    input: unknown,
+    options?: typeof PERSISTENT,
+  ): Promise<unknown>;
+  seqOf(promise: Promise<unknown>): number | undefined;
+}
 
 /** The node marks only its own outages as retryable, and a repeated request takes effect once. */
 const PERSISTENT = { retry: { attempts: 10, minMs: 500, maxMs: 60_000 } };
@@ -9,7 +19,7 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
 
 const nameOf = (workflow: unknown): unknown => (isObject(workflow) ? workflow.name : workflow);
 
-export function runsOf(run: Pick<Operations, 'issue' | 'seqOf'>) {
+export function runsOf(run: Issuer) {
   const addressOf = (to: unknown): unknown => {
     if (!(to instanceof Promise))
       return isObject(to) ? { ...to, workflow: nameOf(to.workflow) } : to;

@@ -121,7 +121,7 @@ describe('on a node with a policy', () => {
       expect((await cli('runs', '--label', `skein/business-key=${key}`)).stdout).toContain(id);
       expect((await cli('runs', 'show', id)).stdout).toContain('size=2');
       const file = join(files.folder, 'recording.json');
-      expect(await cli('export', id, '--out', file)).toMatchObject({ code: 0 });
+      expect(await cli('export', id, file)).toMatchObject({ code: 0 });
       expect(await cli('replay', file)).toMatchObject({ code: 0 });
       const { runId } = valueIn(await node.runs.fork(id, { by: 'ops', from: 'setLabels-2' }));
       await until('the fork has its labels', async () =>
