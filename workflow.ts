@@ -25,6 +25,11 @@ export interface CallOptions {
   };
   /** The timeout of one attempt. Default and maximum: 10 minutes. */
   readonly timeout?: Duration;
+  /**
+   * Cancels the call, which then rejects with the signal's reason. An attempt that is executing finishes
+   * first, so the call still resolves if that has taken effect.
+   */
+  readonly signal?: AbortSignal;
   /** Verifies the result of a sandboxed skill by re-execution, as in a plan. */
   readonly verify?: {
     readonly replicas?: number;
@@ -38,6 +43,22 @@ export interface CallOptions {
     /** Sends the call to a worker, an untrusted machine outside the cluster. */
     readonly worker?: boolean;
   };
+}
+
+/** The options of a wait. */
+export interface WaitOptions {
+  /** Ends the wait after a duration or at a date. */
+  readonly timeout?: Duration | Date;
+  /** Rejects the wait with the signal's reason. */
+  readonly signal?: AbortSignal;
+}
+
+/** The checks that a message must pass before its handler is called. A refused update fails with INPUT_INVALID. */
+export interface HandlerOptions<Value = Untyped> {
+  /** A schema, whose output the handler gets. */
+  readonly input?: StandardSchema<unknown, Value>;
+  /** Refuses the message by throwing, or by returning false. It can read the workflow's variables. */
+  readonly validate?: (value: Value) => unknown;
 }
 
 /** The second argument of a tool's function. */
@@ -86,6 +107,7 @@ type CallInput<Callee> =
     : never;
 type CallOutput<Callee> =
   FunctionOf<Callee> extends (...all: never[]) => infer Output ? Awaited<Output> : never;
+type ChildOptions = Pick<CallOptions, 'timeout' | 'signal'>;
 type Arguments<Input, Options> = [Input] extends [never]
   ? [input?: undefined, options?: Options]
   : undefined extends Input
@@ -96,7 +118,7 @@ type Arguments<Input, Options> = [Input] extends [never]
 export type ActorCalls<Actor> = Actor extends { readonly methods: infer Methods }
   ? {
       readonly [Name in keyof Methods]: (
-        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout'>>
+        ...call: Arguments<InputOf<Actor, Name>, Pick<CallOptions, 'retry' | 'timeout' | 'signal'>>
       ) => Promise<ReplyOf<Actor, Name>>;
     }
   : never;
@@ -187,7 +209,8 @@ export interface WorkflowContext<Calls = UntypedCalls>
   ) => 0 extends 1 & Actor ? Untyped : ActorCalls<Actor>;
   /**
    * Starts a child workflow, given its definition or its name, and resolves to its result. A detached
-   * child outlives its parent, and the promise resolves as soon as it has started.
+   * child outlives its parent, and the promise resolves as soon as it has started. Any other is cancelled
+   * by `signal`, or after `timeout`, when it fails with TOOL_TIMEOUT.
    */
   readonly child: {
     <Input>(
@@ -197,21 +220,46 @@ export interface WorkflowContext<Calls = UntypedCalls>
     ): Promise<{ readonly runId: string }>;
     <Input, Output = Untyped>(
       child: Workflow<Input, Output> | string,
-      ...input: undefined extends Input ? [input?: Input] : [input: Input]
+      ...call: undefined extends Input
+        ? [input?: Input, options?: ChildOptions]
+        : [input: Input, options?: ChildOptions]
     ): Promise<Output>;
   };
   /** Waits for a duration or until a date. A waiting run holds no process. */
-  readonly sleep: (until: Duration | Date) => Promise<void>;
+  readonly sleep: {
+    (until: Duration | Date, options: Pick<WaitOptions, 'signal'>): Promise<void>;
+    (until: Duration | Date): Promise<void>;
+  };
+  /**
+   * Handles every signal and update of this name, including those that arrived earlier. The handler's
+   * result or error is the reply of an update, whereas its error on a signal fails the run. Handlers finish
+   * before the run returns or continues as new. Returns a function that removes the handler.
+   * @example
+   * ctx.on('add', (item: string) => items.push(item), { validate: () => !isClosed });
+   */
+  readonly on: <Value = Untyped>(
+    name: string,
+    handler: (value: Value) => unknown,
+    options?: HandlerOptions<Value>,
+  ) => () => void;
+  /**
+   * Resolves to true once a condition on the workflow's variables holds, or to false after `timeout`.
+   * @example
+   * if (!(await ctx.until(() => isPaid, { timeout: '1d' }))) await ctx.call('remind');
+   */
+  readonly until: (condition: () => unknown, options?: WaitOptions) => Promise<boolean>;
+  /** Whether an async handler of `on` has not finished. */
+  readonly isHandling: boolean;
   /**
    * Resolves to the next signal of this name, even if that arrived earlier. With `timeout`, it resolves
    * to `undefined` if none arrives in time.
    */
   readonly signal: {
-    <Value = unknown>(name: string): Promise<Value>;
     <Value = unknown>(
       name: string,
-      options: { readonly timeout: Duration },
-    ): Promise<Value | undefined>;
+      options?: WaitOptions & { readonly timeout?: undefined },
+    ): Promise<Value>;
+    <Value = unknown>(name: string, options: WaitOptions): Promise<Value | undefined>;
   };
   /**
    * Creates a callback URL for a webhook or for a link in a mail. It expires after `timeout`, by default
@@ -229,11 +277,18 @@ export interface WorkflowContext<Calls = UntypedCalls>
   }) => Promise<Callback<Body>>;
   /** Registers a function that reads the workflow's variables. It cannot change the run. */
   readonly query: (name: string, handler: (input: Untyped) => unknown) => void;
+  /**
+   * A patch marker. It is false in a run that passed this point under code without the marker, and true
+   * in all others. Its answer never changes within a run.
+   * @example
+   * if (ctx.patched('fraud-check')) await ctx.call('screen', order);
+   */
+  readonly patched: (name: string) => boolean;
   /** Whether the run has been asked to cancel. */
   readonly isCancelled: boolean;
   /**
-   * Runs clean-up that cancellation does not interrupt. Whatever the run starts until `work` has
-   * settled is shielded.
+   * Runs clean-up that cancellation does not interrupt. It covers the calls and waits that `work`
+   * starts, and no other branch.
    * @example
    * try { await ctx.sleep('3d'); } finally { await ctx.shield(() => ctx.call('release', seat)); }
    */
@@ -241,7 +296,8 @@ export interface WorkflowContext<Calls = UntypedCalls>
   /**
    * Ends this run and starts the workflow again with an empty history. Signals that have not been
    * consumed are passed on. With `upgrade`, the new run takes the current version of the workflow's file
-   * or package. The promise never settles.
+   * or package. If `input` is a function, it is called for the input once all handlers have finished.
+   * The promise never settles.
    */
   readonly continueAsNew: (
     input?: unknown,
@@ -253,7 +309,7 @@ export interface WorkflowContext<Calls = UntypedCalls>
 type Keyed<Input> = { readonly key?: (input: Input) => string | number };
 
 /**
- * The options of a workflow. Each workflow has its own `input` and flow control. The other options of
+ * The options of a workflow. Each workflow has its own `input`, `budget` and flow control. The other options of
  * a file's default export apply to all workflows in the file.
  */
 export interface WorkflowOptions<Input = Untyped> {

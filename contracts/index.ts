@@ -280,4 +280,11 @@ export type {
   WorkflowInput,
   WorkflowStatus,
 } from './workflow-protocol.ts';
-export { CURRENT_BEHAVIOUR, FIRST_BEHAVIOUR, sortsKeys } from './workflow-protocol.ts';
+export {
+  CURRENT_BEHAVIOUR,
+  FIRST_BEHAVIOUR,
+  PATCHES_MAX,
+  sortsKeys,
+  WARNING_LENGTH_MAX,
+  WARNINGS_MAX,
+} from './workflow-protocol.ts';

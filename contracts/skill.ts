@@ -250,6 +250,23 @@ const WorkflowSchema = Type.Object(
       }),
     ),
     flow: Type.Optional(Type.Literal(true, { description: 'The code uses flow control.' })),
+    members: Type.Optional(
+      Type.Array(
+        Type.Object(
+          {
+            name: Type.String({ maxLength: 200 }),
+            budget: Type.Optional(BudgetSchema),
+            ignored: Type.Array(Type.String({ maxLength: 20 }), { maxItems: 10 }),
+          },
+          closed,
+        ),
+        {
+          maxItems: 1_000,
+          description:
+            'The workflows in the file that have a budget of their own, or options without effect.',
+        },
+      ),
+    ),
     runtime: Type.Optional(
       Type.Integer({
         minimum: 1,

@@ -86,7 +86,7 @@ export const WORKFLOW_ERRORS = {
     'retryable',
   )<{ tool: string; timeoutMs: number }>(
     (d) => `${d.tool} did not return within ${d.timeoutMs} ms`,
-    'Raise the call’s `timeout` option, up to 10 minutes. For longer work, start it in one call and wait for a signal.',
+    'Raise the call’s `timeout` option, up to 10 minutes. For longer work, start it in one call and wait for a signal. The `timeout` of a child workflow has no maximum.',
   ),
   TOOL_MISSING: runError<{ tool: string }>(
     (d) => `the run needs the tool ${d.tool}, which this node does not have`,

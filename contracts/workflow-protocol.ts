@@ -21,6 +21,11 @@ export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 2 };
 /** Returns whether a run's code and calls get objects with sorted keys. */
 export const sortsKeys = ({ engine }: Behaviour = FIRST_BEHAVIOUR): boolean => engine === 1;
 
+/** The most patch markers of a run, and the most warnings in one status. */
+export const PATCHES_MAX = 1_000;
+export const WARNINGS_MAX = 20;
+export const WARNING_LENGTH_MAX = 500;
+
 /** Something that happens to a workflow. Values are in the form of `encodeValue`. */
 export type WorkflowInput =
   | {
@@ -33,6 +38,10 @@ export type WorkflowInput =
       readonly isContinuation?: true;
       /** See `Behaviour`. Default 1. */
       readonly runtime?: number;
+      /** The patch markers that the history has. */
+      readonly patches?: readonly string[];
+      /** The number of inputs up to which the history is known to have all patch markers. */
+      readonly handled?: number;
       /** The instance only issues the run's gates, and does not execute the workflow. */
       readonly isProbe?: true;
       /** The kinds of the `gate` commands with which the history begins. */
@@ -41,7 +50,13 @@ export type WorkflowInput =
   /** The result of the command with this sequence number, which counts from 1. */
   | { readonly kind: 'result'; readonly seq: number; readonly value: Json }
   | { readonly kind: 'failure'; readonly seq: number; readonly error: SkeinError }
-  | { readonly kind: 'signal'; readonly name: string; readonly value: Json }
+  /** With `update`, which is its idempotency key, the code answers with a `reply` command. */
+  | {
+      readonly kind: 'signal';
+      readonly name: string;
+      readonly value: Json;
+      readonly update?: string;
+    }
   | { readonly kind: 'cancel'; readonly message: string };
 
 /** `sibling` starts another workflow of the same package, `host` makes a host call, and `gate` names a flow control gate. */
@@ -53,6 +68,8 @@ export type CommandKind =
   | 'sleep'
   | 'gate'
   | 'callback'
+  /** Answers an update, and has no result. Its input is `update` and `ok`, and its options are a `WorkflowEnding`. */
+  | 'reply'
   | 'runs'
   | 'labels';
 
@@ -124,7 +141,7 @@ export type WorkflowEnding =
   | { readonly kind: 'stuck' }
   /** The history has a result for a command that the code has not issued. */
   | { readonly kind: 'diverged'; readonly seq: number }
-  /** The workflow or query does not exist. */
+  /** The workflow, query or handler does not exist. */
   | { readonly kind: 'unknown'; readonly known: readonly string[] };
 
 /** The state of a workflow's code while it is idle. */
@@ -133,8 +150,14 @@ export interface WorkflowStatus {
   readonly signals: readonly string[];
   /** The number of signals that it has not consumed, for at most 100 names. */
   readonly unread?: Readonly<Record<string, number>>;
-  /** The open commands whose results it no longer wants. */
+  /** The open commands that it gives up because the run is stopping. */
   readonly cancelling: readonly number[];
+  /** The open commands that the code itself has aborted. */
+  readonly aborted?: readonly number[];
+  /** The latest things that have happened which the author may not have meant. */
+  readonly warnings?: readonly string[];
+  /** The patch markers that it has passed beyond those of its start. */
+  readonly patches?: readonly string[];
   readonly ending?: WorkflowEnding;
   /** The instance is a probe, and has issued all gates. */
   readonly isProbe?: true;
@@ -196,6 +219,11 @@ export interface WorkflowHost {
 /** What the runtime provides to the sandbox. */
 export interface WorkflowGuest {
   readonly deliver: (json: string) => void;
+  /**
+   * Is called whenever the microtask queue is empty, until it returns false. Only then does the next
+   * input follow. The runtime of version 1 lacks it.
+   */
+  readonly runTask?: () => boolean;
   /** Returns the JSON of a `WorkflowStatus`. Without a query it changes nothing. */
   readonly status: (query?: string) => string;
 }

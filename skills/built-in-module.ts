@@ -22,7 +22,7 @@ import { SkeinException } from '../contracts/index.ts';
 import { makeFolder, withEsbuild } from '../host/index.ts';
 import { packageOf } from './packages/content-hash.ts';
 import { readManifest } from './packages/skill-package.ts';
-import { PLATFORM, platform, portableUtf16 } from './platform.ts';
+import { PLATFORM, platform, portableUtf16, workflowTimers } from './platform.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const CACHE_DIR = join(ROOT, 'node_modules/.cache/skein-skills');
@@ -87,7 +87,12 @@ async function bundleBuiltIn(name: string) {
       // `import.meta` exists only in modules and is not needed. These packages must not detect Node,
       // which the platform otherwise claims to be.
       define: { ...PLATFORM.define, 'import.meta': '{}', 'process.versions.node': 'undefined' },
-      plugins: [embedAssets, portableUtf16, platform],
+      plugins: [
+        embedAssets,
+        portableUtf16,
+        ...(name === 'run_code' ? [workflowTimers] : []),
+        platform,
+      ],
     }),
   );
   const folders = Object.keys(metafile.inputs).flatMap(

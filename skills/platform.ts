@@ -265,6 +265,35 @@ export const platform: Plugin = {
   },
 };
 
+/** Gives a workflow the timers of its runtime. It must precede `platform`. */
+export const workflowTimers: Plugin = {
+  name: 'workflow-timers',
+  setup: ({ onResolve, onLoad }) => {
+    const path = 'timers.js';
+    // The suffix makes it a module of its own.
+    onResolve({ filter: /^skein:skill-timers$/ }, () => ({
+      path,
+      suffix: '?skill',
+      namespace: NAMESPACE,
+      sideEffects: false,
+    }));
+    onLoad({ filter: /^timers\.js$/, namespace: NAMESPACE }, ({ suffix }) =>
+      suffix ? undefined : { contents: WORKFLOW_TIMERS },
+    );
+  },
+};
+
+/** A run that began with runtime version 1 has no `timers`, and keeps those of a skill. */
+const WORKFLOW_TIMERS = `
+import ofSkill from 'skein:skill-timers';
+const timers = () => globalThis[Symbol.for('skein.platform')]?.timers ?? ofSkill;
+${GLOBALS.timers?.map((name) => `export const ${name} = (...all) => timers().${name}(...all);`).join('\n')}
+const promisified = Symbol.for('nodejs.util.promisify.custom');
+const later = (start) => { const { promise, resolve } = Promise.withResolvers(); start(resolve); return promise; };
+setTimeout[promisified] = (ms, value) => later((resolve) => setTimeout(resolve, ms, value));
+setImmediate[promisified] = (value) => later((resolve) => setImmediate(resolve, value));
+export default { ${GLOBALS.timers} };`;
+
 /**
  * The module `skein:lazy-globals`, for code that the bundler never sees. esbuild evaluates a required
  * module on first use, so a context pays only for the globals that its code reads. It leaves out

@@ -130,6 +130,8 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'workflow.pinned': null,
   'workflow.inherited': null,
   'workflow.routed': null,
+  'workflow.patched': null,
+  'workflow.warned': null,
   'workflow.continued': null,
 };
 

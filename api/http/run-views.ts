@@ -76,6 +76,11 @@ const WorkflowSchema = object(
     ),
     failedStep: orNull(Type.String({ description: 'The step whose error ended the run.' })),
     isCancelling: Type.Boolean({ description: 'The code is cleaning up after a cancellation.' }),
+    warnings: Type.Optional(
+      Type.Array(Type.String(), {
+        description: 'What the author may not have meant, such as unread signals.',
+      }),
+    ),
   },
   'Present if the run executes workflow code.',
 );
@@ -113,7 +118,7 @@ export const RunSchema = object({
       via: Type.Optional(
         Type.String({
           description:
-            'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow`, `timer`, `callback`, `runs`, `labels` or `gate`.',
+            'In a workflow: `skill`, `tool`, `actor`, `host`, `workflow`, `timer`, `callback`, `reply`, `runs`, `labels` or `gate`.',
         }),
       ),
       code: Type.Optional(
@@ -237,8 +242,14 @@ export const waitOf = (wait: RunReport['waits'][number]) => ({
 
 function workflowOf({ workflow, failed }: RunReport): Pick<RunView, 'workflow'> {
   if (!workflow) return {};
-  const { skills: _, isPastFailure: __, ...facts } = workflow;
-  return { workflow: { ...facts, failedStep: failed?.step ?? null } };
+  const { skills: _, isPastFailure: __, warnings, ...facts } = workflow;
+  return {
+    workflow: {
+      ...facts,
+      ...(warnings && { warnings: [...warnings] }),
+      failedStep: failed?.step ?? null,
+    },
+  };
 }
 
 /** Converts a run report to its public form. */

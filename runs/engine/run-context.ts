@@ -57,6 +57,8 @@ export interface RunContext {
 
 /** Decides which calls a run makes. A plan's graph is one driver, and workflow code is the other. */
 export interface RunDriver {
+  /** The driver's next deadline, such as the timeout of a child. */
+  readonly nextTimerMs?: number | undefined;
   /** Whether the run has calls that have not ended. */
   readonly hasOpenCalls: boolean;
   /** Whether the run should stay in memory although it only waits. */

@@ -576,8 +576,10 @@ export class Run implements RunContext {
   #write(): void {
     const mayPark = this.isWaiting && (this.isResting || !this.#driver.keepsAwake);
     const nextCheck = { untilMs: this.children.nextCheckMs };
+    const nextTimer = { untilMs: this.#driver.nextTimerMs ?? null };
     const wakeAtMs =
-      this.#driver.queuedUntilMs ?? earliest(mayPark ? [...waitsIn(this.record), nextCheck] : []);
+      this.#driver.queuedUntilMs ??
+      earliest(mayPark ? [...waitsIn(this.record), nextCheck, nextTimer] : []);
     if (mayPark && !this.isResting) this.#driver.suspend?.();
     if (mayPark && !this.isResting) this.emit({ type: 'run.parked', wakeAtMs });
     const [events, begun] = [this.#events, this.#scheduled];

@@ -258,6 +258,8 @@ export type RunEvent =
       readonly start?: StoredValue;
       /** The sender's idempotency key, and the hash of the signal's name and value. */
       readonly idempotency?: Idempotency;
+      /** The sender waits for the reply of a handler. An update always has a key. */
+      readonly isUpdate?: true;
     }
   /**
    * An `ApprovalEvent` of an approval that the run requested. It is recorded so that any node can

@@ -164,11 +164,14 @@ function reusedEvents(
   count: number,
 ): readonly RunEvent[] {
   const commands = [...history.commands].slice(0, count);
-  const events: RunEvent[] = [];
+  const { patches } = history;
+  const events: RunEvent[] = patches.length > 0 ? [{ type: 'workflow.patched', patches }] : [];
   let issued = 0;
   const issueUpTo = (most: number): void => {
-    for (const [step, { seq: _, ...command }] of commands.slice(issued, most))
+    for (const [step, { seq: _, ...command }] of commands.slice(issued, most)) {
       events.push({ type: 'step.started', step, calls: 1, command });
+      if (command.via === 'reply') events.push({ type: 'step.succeeded', step, elapsedMs: 0 });
+    }
     issued = Math.max(issued, most);
   };
   const { inputs } = history;

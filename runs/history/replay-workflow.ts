@@ -180,11 +180,13 @@ function historyOf({ inputs, steps: all, ...start }: RecordedWorkflow): Workflow
   history.inputs = inputs.map((input) => ({
     cause: causeOf(input, steps),
     nowMs: input.nowMs,
-    commands: 0,
+    commands: all.length,
   }));
   // A run that has not been activated yet still has its start.
   if (inputs.length === 0) history.inputs = newWorkflowRecord().inputs;
   history.activated = inputs.length;
+  history.waited = start.handled ?? inputs.length;
+  history.patches = start.patches ?? [];
   const cancel = inputs.find((input) => input.kind === 'cancel');
   history.cancellation = cancel?.error;
   return history;
@@ -196,8 +198,11 @@ function causeOf(
 ): InputRecord['cause'] {
   if (input.kind === 'start') return { type: 'run.started' };
   if (input.kind === 'cancel') return { type: 'run.cancelling', error: input.error };
-  if (input.kind === 'signal')
-    return { type: 'run.signalled', name: input.name, by: '', value: { value: input.value } };
+  if (input.kind === 'signal') {
+    const { name, value, update: key } = input;
+    const update = key !== undefined && { isUpdate: true as const, idempotency: { key, hash: '' } };
+    return { type: 'run.signalled', name, by: '', value: { value }, ...update };
+  }
   const { step } = input;
   const { result } = steps.get(step) ?? {};
   return result?.ok === false

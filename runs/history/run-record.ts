@@ -107,6 +107,8 @@ export interface StepRecord {
 
 /** The state of a run, derived from its events. */
 export interface RunRecord {
+  /** The time of the latest manual retry. */
+  retriedAtMs?: number;
   readonly started: RunStarted;
   readonly startedAtMs: number;
   readonly steps: Map<string, StepRecord>;
@@ -346,6 +348,7 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       dropCutOffProgress(record);
       endBackoffs(record);
       record.paused = undefined;
+      record.retriedAtMs = atMs;
       record.budget = event.budget ?? record.budget;
       if (event.idempotency) record.retryKeys.set(event.idempotency.key, event.idempotency.hash);
       return retry(record, event);

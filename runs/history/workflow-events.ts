@@ -11,6 +11,7 @@ export type CommandRoute =
   | 'workflow'
   | 'timer'
   | 'gate'
+  | 'reply'
   | 'callback'
   | 'runs'
   | 'labels';
@@ -23,6 +24,8 @@ export interface RecordedCommand {
   readonly digest: string;
   /** A `Command`, with its input and options. */
   readonly stored: StoredValue;
+  /** The key of the update that a `reply` answers. The options of that command are the `Result`. */
+  readonly update?: string;
   /** The position of the call in the code that the run had then, such as `order.ts:5:28`. */
   readonly at?: string;
   /** The text of that line. An event omits it if the previous command from this position has the same. */
@@ -66,6 +69,10 @@ export type WorkflowEvent =
       /** The names of the signals that it has received but not consumed. */
       readonly unread?: readonly string[];
     }
+  /** The code has passed these patch markers, and takes their new branches. */
+  | { readonly type: 'workflow.patched'; readonly patches: readonly string[] }
+  /** Something has happened that the workflow's author may not have meant. */
+  | { readonly type: 'workflow.warned'; readonly message: string }
   /** The run keeps using these packages, which it has called for the first time. */
   | { readonly type: 'workflow.pinned'; readonly skills: Readonly<Record<string, StoredValue>> }
   /** The target of a step was unknown when the step was recorded, and has now been found. */
@@ -84,6 +91,8 @@ export type WorkflowEvent =
       readonly type: 'workflow.inherited';
       readonly pages: readonly StoredValue[];
       readonly generated: readonly string[];
+      /** The run before this one, which may have the reply to an update. */
+      readonly previous?: RunId;
     }
   /** The run has been asked to cancel. Its code may clean up before it ends. */
   | {

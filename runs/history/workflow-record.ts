@@ -38,6 +38,10 @@ export interface WorkflowRecord {
   inputs: InputRecord[];
   /** The number of inputs that the code has been given. */
   activated: number;
+  /** The number of inputs after which the code last waited. */
+  waited: number;
+  patches: readonly string[];
+  readonly warnings: Set<string>;
   signals: number;
   /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
   awaited: readonly string[] | undefined;
@@ -64,6 +68,9 @@ export const newWorkflowRecord = ({
   lines: new Map(),
   inputs: [inputOf({ type: 'run.started' })],
   activated: 0,
+  waited: 0,
+  patches: [],
+  warnings: new Set(),
   signals: 0,
   awaited: undefined,
   unread: [],
@@ -71,6 +78,13 @@ export const newWorkflowRecord = ({
   cancellation: undefined,
   continued: undefined,
 });
+
+/** Returns the key of a message if it is an update. */
+export const updateOf = ({
+  isUpdate,
+  idempotency,
+}: Extract<RunEvent, { type: 'run.signalled' }>): { readonly update?: string } =>
+  isUpdate && idempotency ? { update: idempotency.key } : {};
 
 function addCommand(
   { commands, lines }: WorkflowRecord,
@@ -98,7 +112,8 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       return void inputs.push(inputOf(event));
     case 'step.succeeded':
     case 'step.failed':
-      return void inputs.push(inputOf(event));
+      if (commands.get(event.step)?.via !== 'reply') inputs.push(inputOf(event));
+      return;
     case 'workflow.activated':
       for (const input of inputs.slice(record.activated, event.inputs))
         Object.assign(input, { nowMs: event.nowMs, commands: commands.size });
@@ -110,7 +125,13 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
     case 'workflow.waiting':
       record.awaited = event.signals;
       record.unread = event.unread ?? [];
+      record.waited = record.activated;
       return;
+    case 'workflow.patched':
+      record.patches = [...record.patches, ...event.patches];
+      return;
+    case 'workflow.warned':
+      return void record.warnings.add(event.message);
     case 'workflow.routed': {
       const command = commands.get(event.step);
       if (command) commands.set(event.step, { ...command, via: event.via });
@@ -132,6 +153,10 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
 /** Returns the number of inputs after which the code issued no further command. */
 export const actedLength = ({ inputs, commands }: WorkflowRecord): number =>
   inputs.findLastIndex((input) => input.commands < commands.size) + 1;
+
+/** Returns the number of inputs whose commands and patch markers are known to be recorded. */
+export const handledLength = (record: WorkflowRecord): number =>
+  Math.max(record.waited, actedLength(record));
 
 export const settledLength = (record: WorkflowRecord): number => Math.max(1, actedLength(record));
 
@@ -174,6 +199,7 @@ export function rewind(
     return [];
   });
   record.activated = Math.min(record.activated, kept);
+  record.waited = Math.min(record.waited, kept);
   record.awaited = undefined;
   return reopened;
 }

@@ -19,6 +19,7 @@ import type {
   InputRecord,
   WorkflowRecord,
 } from './workflow-record.ts';
+import { handledLength, updateOf } from './workflow-record.ts';
 
 /** One call, child or timer of a workflow. */
 export interface RecordedStep {
@@ -36,7 +37,12 @@ export interface RecordedStep {
 export type RecordedInput = { readonly nowMs: number } & (
   | { readonly kind: 'start' }
   | { readonly kind: 'result'; readonly step: string }
-  | { readonly kind: 'signal'; readonly name: string; readonly value: Json }
+  | {
+      readonly kind: 'signal';
+      readonly name: string;
+      readonly value: Json;
+      readonly update?: string;
+    }
   | { readonly kind: 'cancel'; readonly error: SkeinError }
 );
 
@@ -47,6 +53,9 @@ export interface RecordedWorkflow {
   readonly code: number;
   readonly behaviour?: Behaviour;
   readonly inherited?: InheritedIdentity;
+  readonly patches?: readonly string[];
+  /** The number of inputs within which any other patch marker is new to the run. Default: all. */
+  readonly handled?: number;
   readonly steps: readonly RecordedStep[];
   readonly inputs: readonly RecordedInput[];
 }
@@ -73,6 +82,8 @@ export const RecordedWorkflowSchema = Type.Object({
   code: Type.Integer({ minimum: 0 }),
   behaviour: Type.Optional(Type.Object({ engine: Type.Integer(), runtime: Type.Integer() })),
   inherited: Type.Optional(Type.Object({ seed: text, runId: text })),
+  patches: Type.Optional(Type.Array(text)),
+  handled: Type.Optional(Type.Integer({ minimum: 0 })),
   steps: Type.Array(
     Type.Object({
       step: text,
@@ -87,7 +98,7 @@ export const RecordedWorkflowSchema = Type.Object({
     Type.Union([
       inputOfKind('start'),
       inputOfKind('result', { step: text }),
-      inputOfKind('signal', { name: text, value: Type.Unknown() }),
+      inputOfKind('signal', { name: text, value: Type.Unknown(), update: Type.Optional(text) }),
       inputOfKind('cancel', { error: ErrorSchema }),
     ]),
   ),
@@ -114,14 +125,17 @@ export async function readWorkflow(
   for (const [step, { via, target, digest, stored }] of history.commands) {
     const command = await loadValue(stored, journal);
     if (!command.ok) return command;
-    const { input } = command.value as unknown as Command;
+    const { input, options } = command.value as unknown as Command;
+    if (via === 'reply') results.set(step, options as unknown as Result<Json>);
     steps.push({ step, via, target, digest, input, result: results.get(step) ?? null });
   }
-  const { behaviour, inherited } = history;
+  const { behaviour, inherited, patches } = history;
   return success({
     name: definition.workflow ?? '',
     // A run receipt hashes the recording, so that of an older run gains no field.
     ...(behaviour !== FIRST_BEHAVIOUR && { behaviour }),
+    ...(patches.length > 0 && { patches }),
+    ...(!past.record.outcome && { handled: handledLength(history) }),
     ...(inherited && { inherited }),
     steps,
     inputs,
@@ -139,7 +153,7 @@ async function inputOf(
   if (cause.type !== 'run.signalled') return success({ kind: 'result', nowMs, step: cause.step });
   const value = await loadValue(cause.value, journal);
   return value.ok
-    ? success({ kind: 'signal', nowMs, name: cause.name, value: value.value })
+    ? success({ kind: 'signal', nowMs, name: cause.name, value: value.value, ...updateOf(cause) })
     : value;
 }
 

@@ -26,6 +26,8 @@ export interface WorkflowReport {
   readonly isCancelling: boolean;
   /** The code made further calls after the failure that ended the run, so a retry may be refused. */
   readonly isPastFailure: boolean;
+  /** What has happened that the author may not have meant. Absent if nothing has. */
+  readonly warnings?: readonly string[];
   /** The names of the packages that the run uses, including its own. */
   readonly skills: readonly string[];
 }
@@ -53,7 +55,7 @@ export async function reportWorkflow(
     const run = started.labels[label];
     return isRunId(run) ? run : null;
   };
-  const unhandled = outcome ? [] : history.inputs.slice(history.activated);
+  const unhandled = history.inputs.slice(history.activated);
   const signals = unhandled.flatMap(({ cause }) =>
     cause.type === 'run.signalled' ? cause.name : [],
   );
@@ -68,7 +70,7 @@ export async function reportWorkflow(
         }
       : null,
     waits: waits.slice(0, WAITS_MAX),
-    signals: [...new Set([...(outcome ? [] : history.unread), ...signals])],
+    signals: history.continued ? [] : [...new Set([...history.unread, ...signals])],
     workflow: {
       commands: history.commands.size,
       omittedWaits: Math.max(0, waits.length - WAITS_MAX),
@@ -77,6 +79,7 @@ export async function reportWorkflow(
       continuedAs: (outcome?.ok && outcome.continuedAs) || null,
       isCancelling: history.cancellation !== undefined && !outcome,
       isPastFailure: isPastFailure(history, outcome),
+      ...(history.warnings.size > 0 && { warnings: [...history.warnings] }),
       skills: [...new Set([...definition.skills.values()].map(({ manifest }) => manifest.name))],
     } satisfies WorkflowReport,
   };

@@ -19,14 +19,17 @@ import { isTemporary } from '../engine/run-request.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
 import { codeOf } from './definition.ts';
+import { resultOfReply } from './endings.ts';
 import {
   type Command,
   type CommandOptions,
   type IssuedCommand,
   optionsOf,
+  readReply,
 } from './guest-output.ts';
 import { RequestOrder } from './request-order.ts';
 import { TimerQueue } from './timer-queue.ts';
+import { warn } from './warnings.ts';
 
 interface OpenStep {
   readonly seq: number;
@@ -91,8 +94,36 @@ export class CommandSteps {
     return this.#timers.next?.untilMs;
   }
 
-  /** Records a new command as a step. */
-  add({ command, digest, callers }: IssuedCommand): void {
+  /** Records a new command as a step. Fails with SKILL_OUTPUT_INVALID. */
+  add(issued: IssuedCommand): Result<void> {
+    if (issued.command.kind === 'reply') return this.#addReply(issued);
+    this.#enqueue(this.#record(issued), issued.command);
+    return success(undefined);
+  }
+
+  /** A reply has nothing to execute. The sender of the update reads it from the history. */
+  #addReply({ command, digest }: IssuedCommand): Result<void> {
+    const { args } = this.#run;
+    const { workflow = '' } = args;
+    const reply = readReply(command, workflow);
+    if (!reply.ok) return reply;
+    const { update, ending } = reply.value;
+    const result = resultOfReply(
+      ending,
+      { workflow, update: command.target },
+      { code: codeOf(args), history: this.#history },
+    );
+    const answered = { ...command, options: result as unknown as Json };
+    const step = this.#record({ command: answered, digest, callers: '' }, { update });
+    this.#run.emit({ type: 'step.succeeded', step, elapsedMs: 0 });
+    return success(undefined);
+  }
+
+  /** Returns the ID of the new step. */
+  #record(
+    { command, digest, callers }: IssuedCommand,
+    reply?: { readonly update: string },
+  ): string {
     const seq = this.#history.commands.size + 1;
     const { target } = command;
     const step = stepIdOf(target, seq);
@@ -104,9 +135,9 @@ export class CommandSteps {
       type: 'step.started',
       step,
       calls: 1,
-      command: { via, target, digest, stored, ...(isKnown ? { at: site.at } : site) },
+      command: { via, target, digest, stored, ...reply, ...(isKnown ? { at: site.at } : site) },
     });
-    this.#enqueue(step, command);
+    return step;
   }
 
   /** Queues the steps that earlier incarnations left open, ahead of those that were added since. */
@@ -130,7 +161,7 @@ export class CommandSteps {
   /** Queues a recorded step that has not ended. */
   #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
-    const options = optionsOf(command);
+    const options = optionsOf(command, via === 'workflow');
     const { detached: _, withoutInput: __, ...settings } = options.ok ? options.value : {};
     const step = { id, skill: command.target, ...settings };
     const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
@@ -139,6 +170,42 @@ export class CommandSteps {
     this.#open.set(seq, open);
     if (via === 'timer') this.#addTimer(open);
     else this.#queued.add(open);
+    if (via === 'workflow' && options.ok) this.#applyChildOptions(open, options.value);
+  }
+
+  /** The timeout of a child includes the time for which it is queued, and starts again with a retry. */
+  #applyChildOptions(step: OpenStep, { timeoutMs, retry, detached }: CommandOptions): void {
+    const { record } = this.#run;
+    const { target } = step.command;
+    if (retry)
+      warn(
+        this.#run,
+        `the option retry has no effect on the child ${target}; retry its calls, or loop around it`,
+      );
+    if (timeoutMs === undefined) return;
+    if (detached)
+      return warn(this.#run, `the option timeout has no effect on the detached child ${target}`);
+    if (this.#history.behaviour.engine === 1 && step.command.kind === 'call') return;
+    const { startedAtMs = 0 } = record.steps.get(step.live.step.id) ?? {};
+    const untilMs = Math.ceil(Math.max(startedAtMs, record.retriedAtMs ?? 0) + timeoutMs);
+    this.#timers.add(step, Math.min(untilMs, DATE_MS_MAX));
+  }
+
+  #expire(step: OpenStep): void {
+    const { live, via, command } = step;
+    if (via === 'timer') {
+      this.#run.emit(
+        suppliedOutput({ step: live.step, call: 0, skill: 'sleep' }, 1, { value: null }),
+      );
+      return this.complete(live, success(null));
+    }
+    this.#timers.remove(step);
+    if (live.cancellation) return;
+    live.cancellation = skeinError('TOOL_TIMEOUT', {
+      tool: `the child ${command.target}`,
+      timeoutMs: live.step.timeoutMs ?? 0,
+    });
+    live.interruptWait?.();
   }
 
   /** Ends the waits of steps whose results the code no longer wants. An attempt in flight finishes. */
@@ -162,11 +229,8 @@ export class CommandSteps {
   /** Fires the timers that are due, and starts as many calls as may be in flight. */
   advance(): void {
     const run = this.#run;
-    for (let due = this.#timers.next; due && due.untilMs <= run.nowMs; due = this.#timers.next) {
-      const { live } = due.step;
-      run.emit(suppliedOutput({ step: live.step, call: 0, skill: 'sleep' }, 1, { value: null }));
-      this.complete(live, success(null));
-    }
+    for (let due = this.#timers.next; due && due.untilMs <= run.nowMs; due = this.#timers.next)
+      this.#expire(due.step);
     for (const step of this.#queued) {
       if (run.isResting || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
       if (!this.#order.admit(step.live.step.id, step.command)) continue;

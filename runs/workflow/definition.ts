@@ -66,6 +66,10 @@ export const codeKeyOf = ({ plan }: Pick<RunDefinition, 'plan'>): string =>
 export const codeOf = (definition: Pick<RunDefinition, 'plan' | 'skills'>): SkillPackage =>
   definition.skills.get(codeKeyOf(definition)) as SkillPackage;
 
+/** Returns what a package's manifest says about one of its workflows alone. */
+export const memberOf = ({ manifest }: SkillPackage, name: string) =>
+  manifest.workflow?.members?.find((member) => member.name === name);
+
 /** Returns the key in a run's `skills` of the skill or workflow that a command names. */
 export const skillKeyOf = (definition: Pick<RunDefinition, 'plan'>, target: string): string =>
   target.includes('/') ? usedPath(codeKeyOf(definition), target) : target;
@@ -113,7 +117,8 @@ export function childDefinition(
     [DEPTH_LABEL]: String(depth),
     ...(isDetached && { [DETACHED_LABEL]: 'true' }),
   };
-  const budget = tighter(skill.manifest.workflow?.budget, plan.budget);
+  const own = tighter(memberOf(skill, name)?.budget, skill.manifest.workflow?.budget);
+  const budget = tighter(own, plan.budget);
   const paths = [...skills].filter(([key]) => key.includes('/'));
   const { origin: _, ...inherited } = terms;
   const holders = plan.labels?.[FLOW_LABEL] ? [{ runId: parent, workflow: plan.plan }] : [];

@@ -70,6 +70,35 @@ export function resultOfEnding(
   }
 }
 
+/** Returns what the sender of an update gets. */
+export function resultOfReply(
+  ending: WorkflowEnding,
+  { workflow, update }: { readonly workflow: string; readonly update: string },
+  run: Parameters<typeof resultOfEnding>[2],
+): Result<Json> {
+  if (ending.kind === 'unknown') {
+    const known = ending.known.join(', ') || 'none';
+    const expected = `the name of a handler of ctx.on; workflow ${workflow} now has ${known}`;
+    return failure('ARGUMENT_INVALID', { argument: 'update', found: update, expected });
+  }
+  if (ending.kind === 'input-invalid') {
+    const { pointer, expected } = ending;
+    const { error } = failure('INPUT_INVALID', {
+      of: `update ${update}`,
+      pointer,
+      found: 'a value that is refused',
+      expected,
+    });
+    const message = `workflow ${workflow} refused the update ${update}${pointer && ` at ${pointer}`}: ${expected}`;
+    return { ok: false, error: { ...error, message } };
+  }
+  const result = resultOfEnding(ending, workflow, run);
+  // A repeat gets the same reply, so the sender must not take this for an outage.
+  return result.ok
+    ? success(result.value)
+    : { ok: false, error: { ...result.error, retryable: false } };
+}
+
 /** Describes a thrown value with the positions in the workflow's own files. */
 function described(
   thrown: Parameters<typeof thrownError>[0],

@@ -8,9 +8,13 @@ import {
   closed,
   failure,
   type Json,
+  PATCHES_MAX,
   type Result,
   type Step,
   success,
+  WARNING_LENGTH_MAX,
+  WARNINGS_MAX,
+  type WorkflowEnding,
   type WorkflowStatus,
 } from '../../contracts/index.ts';
 import { StepSchema } from '../../contracts/schemas.ts';
@@ -68,6 +72,11 @@ const checkStatus = checker(
     signals: Type.Array(Type.String({ maxLength: 200 })),
     unread: Type.Optional(Type.Record(Type.String(), count, { maxProperties: 100 })),
     cancelling: Type.Array(count),
+    aborted: Type.Optional(Type.Array(count)),
+    warnings: Type.Optional(
+      Type.Array(Type.String({ maxLength: WARNING_LENGTH_MAX }), { maxItems: WARNINGS_MAX }),
+    ),
+    patches: Type.Optional(Type.Array(Type.String({ maxLength: 200 }), { maxItems: PATCHES_MAX })),
     ending: Type.Optional(EndingSchema),
     isProbe: Type.Optional(Type.Literal(true)),
     answer: Type.Optional(EndingSchema),
@@ -76,7 +85,18 @@ const checkStatus = checker(
 const checkCommand = checker(
   Type.Tuple([
     Type.Tuple([
-      oneOf('call', 'sibling', 'actor', 'host', 'sleep', 'gate', 'callback', 'runs', 'labels'),
+      oneOf(
+        'call',
+        'sibling',
+        'actor',
+        'host',
+        'sleep',
+        'gate',
+        'callback',
+        'reply',
+        'runs',
+        'labels',
+      ),
       Type.String({ minLength: 1, maxLength: 200 }),
       value,
     ]),
@@ -93,8 +113,16 @@ const checkLine = checker(
 const checkAny = checker(value);
 const { retry, timeoutMs, verify, place } = StepSchema.properties;
 const flag = Type.Optional(Type.Boolean());
-const checkOptions = checker(
-  Type.Object({ retry, timeoutMs, verify, place, detached: flag, withoutInput: flag }, closed),
+const OPTIONS = { retry, timeoutMs, verify, place, detached: flag, withoutInput: flag };
+const checkOptions = checker(Type.Object(OPTIONS, closed));
+const checkChildOptions = checker(
+  Type.Object({ ...OPTIONS, timeoutMs: Type.Optional(count) }, closed),
+);
+const checkReply = checker(
+  Type.Object({
+    input: Type.Object({ update: Type.String({ maxLength: 1_000 }) }),
+    options: EndingSchema,
+  }),
 );
 
 function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
@@ -134,15 +162,28 @@ export function readCommand(line: string, workflow: string): Result<IssuedComman
   return success({ command, digest: commandDigest(line), callers });
 }
 
+export const isReplyLine = (line: string): boolean => line.startsWith('["reply"');
+
+/** Returns the key of the update that a `reply` command answers, and the answer. Fails with SKILL_OUTPUT_INVALID. */
+export function readReply(
+  command: Command,
+  skill: string,
+): Result<{ readonly update: string; readonly ending: WorkflowEnding }> {
+  const checked = checkReply(command);
+  if (!checked.ok) return failure('SKILL_OUTPUT_INVALID', { skill, ...checked.mismatch });
+  const { input, options } = checked.value;
+  return success({ update: input.update, ending: options as WorkflowEnding });
+}
+
 /** Returns the options of a command, or ARGUMENT_INVALID, with which its call then fails. */
-export function optionsOf({ options, target }: Command): Result<CommandOptions> {
-  const checked = checkOptions(options);
+export function optionsOf({ options, target }: Command, isChild: boolean): Result<CommandOptions> {
+  const checked = (isChild ? checkChildOptions : checkOptions)(options);
   const argument = `options of the call to ${target}`;
   if (!checked.ok) {
     const option = `${checked.mismatch.pointer.slice(1)} in the ${argument}`;
     // The runtime sends `timeout` in milliseconds, and the last two options are its own.
     const asWritten = (text: string) =>
-      text.replace('timeoutMs', 'timeout').replace(', detached, withoutInput', '');
+      text.replace('timeoutMs', 'timeout').replace(', detached, withoutInput', ', signal');
     const { found, expected } = checked.mismatch;
     return failure('ARGUMENT_INVALID', {
       argument: asWritten(option),

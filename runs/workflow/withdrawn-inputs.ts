@@ -71,7 +71,8 @@ export class WithdrawnInputs {
     const independent = await this.#independent(
       this.#setbacks.filter((at) => !finalSteps.has(this.#stepAt(at))),
     );
-    const withdrawn = independent && (await this.#withoutAbandoned(independent));
+    const wanted = independent && (await this.#withoutAborted(independent));
+    const withdrawn = wanted && (await this.#withoutAbandoned(wanted));
     const isFutile = !withdrawn || (!hasNewCode && (await this.#failsAgain(withdrawn)));
     if (this.#unavailable) return this.#unavailable;
     if (!isFutile) return success(withdrawn);
@@ -97,6 +98,13 @@ export class WithdrawnInputs {
         groups.push(group.slice(0, group.length >> 1), group.slice(group.length >> 1));
     }
     return found;
+  }
+
+  /** A call that the code would abort again stays cancelled. */
+  async #withoutAborted(candidates: readonly number[]): Promise<readonly number[]> {
+    if (candidates.every((at) => at === this.#fatal)) return candidates;
+    const aborted = new Set((await this.#statusWithout(candidates))?.aborted);
+    return candidates.filter((at) => !aborted.has(this.#seqAt(at)));
   }
 
   /**

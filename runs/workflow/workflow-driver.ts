@@ -6,6 +6,7 @@
 import {
   type Json,
   LIMITS,
+  PATCHES_MAX,
   type Result,
   type RunId,
   type SkeinError,
@@ -26,7 +27,6 @@ import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/waits.ts';
 import { readGates } from '../flow/read-gates.ts';
 import { RunAdmission } from '../flow/run-admission.ts';
 import { FLOW_SENDER, isGateSignal } from '../history/admission-record.ts';
-import type { RunFailure } from '../history/events.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { handOverUnread } from '../requests/unread-signals.ts';
 import { CallTargets } from './call-targets.ts';
@@ -34,9 +34,10 @@ import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
 import { codeOf, continuationOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
-import { type Command, readCommand, readLogLine } from './guest-output.ts';
+import { type Command, isReplyLine, readCommand, readLogLine } from './guest-output.ts';
 import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
+import { warn, warnOfOptions, warnOfUnread } from './warnings.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
 
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
@@ -61,7 +62,7 @@ export class WorkflowDriver implements RunDriver {
   #inherited: readonly (readonly [id: string, command: Command])[] = [];
   /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
   #awaited: readonly string[] | undefined;
-  #unread: readonly string[] = [];
+  #unread: readonly string[];
   #isBusy = false;
   #hasSentAdmission = false;
   /** Whether the code has handled the inputs with which this incarnation began. */
@@ -77,6 +78,7 @@ export class WorkflowDriver implements RunDriver {
     this.#name = args.workflow ?? '';
     this.#history = record.workflow as WorkflowRecord;
     this.#awaited = this.#history.awaited;
+    this.#unread = this.#history.unread;
     this.#admission = RunAdmission.of(run);
     this.#targets = new CallTargets(run);
     this.#steps = new CommandSteps(run, this.#targets);
@@ -102,6 +104,10 @@ export class WorkflowDriver implements RunDriver {
 
   get queuedUntilMs(): number | undefined {
     return this.#admission?.claimsAtMs;
+  }
+
+  get nextTimerMs(): number | undefined {
+    return this.#steps.nextTimerMs;
   }
 
   get keepsAwake(): boolean {
@@ -151,6 +157,21 @@ export class WorkflowDriver implements RunDriver {
     if (!this.#awaited || this.#history.awaited) return;
     const unread = this.#unread.length > 0 ? { unread: this.#unread } : {};
     this.#run.emit({ type: 'workflow.waiting', signals: this.#awaited, ...unread });
+  }
+
+  /** A retried run lists its unread signals while it is queued, before its code can report them again. */
+  stop(): void {
+    const { inputs, activated, continued } = this.#history;
+    const late = inputs
+      .slice(activated)
+      .flatMap(({ cause }) =>
+        cause.type === 'run.signalled' && !cause.isUpdate ? cause.name : [],
+      );
+    const unread = [...this.#unread, ...late];
+    if (continued) return warnOfUnread(this.#run, unread.filter(isCallbackSignal));
+    if (this.#unread.length > 0)
+      this.#run.emit({ type: 'workflow.waiting', signals: [], unread: this.#unread });
+    warnOfUnread(this.#run, unread);
   }
 
   output(): ReturnType<RunDriver['output']> {
@@ -260,6 +281,7 @@ export class WorkflowDriver implements RunDriver {
       const tools = names.length > 0 ? { tools: run.log.store(names) } : {};
       if (activated === 0) this.#targets.knownTools = new Set(names);
       run.emit({ type: 'workflow.activated', inputs: length, nowMs, ...tools });
+      if (activated === 0) warnOfOptions(run);
     }
     this.#work(
       this.#withRetries(() => this.#instance.advance(length)),
@@ -292,31 +314,38 @@ export class WorkflowDriver implements RunDriver {
     this.#unread = Object.keys(status.unread ?? {}).map((name) =>
       name.slice(0, 200).toWellFormed(),
     );
-    const { ending } = status;
-    const handover = ending && handOverUnread(run, status);
-    if (ending && handover)
-      return this.#work(handover, (next) =>
-        next.ok ? this.#end(ending) : run.interrupt(next.error),
-      );
-    if (ending) return this.#end(ending);
-    if (this.#history.commands.size + commands.length > LIMITS.workflowEvents) {
+    if (!this.#sealed) this.#recordMarkers(status);
+    // The timers of a run that ends are left out, unless they count towards the number of a reply.
+    const kept = status.ending
+      ? commands.slice(0, commands.findLastIndex(isReplyLine) + 1)
+      : commands;
+    if (this.#history.commands.size + kept.length > LIMITS.workflowEvents) {
       const limit = { limit: LIMITS.workflowEvents, unit: 'calls and timers' };
       return run.end({
         error: skeinError('WORKFLOW_LIMIT_EXCEEDED', { workflow: this.#name, ...limit }),
       });
     }
-    for (const line of commands) {
+    for (const line of kept) {
       const read = readCommand(line, this.#name);
-      if (!read.ok) return run.end({ error: read.error });
-      this.#steps.add(read.value);
+      const added = read.ok ? this.#steps.add(read.value) : read;
+      if (!added.ok) return run.end({ error: added.error });
     }
-    this.#steps.cancel(status.cancelling);
+    if (status.ending) return this.#handOver(status, status.ending);
+    const unwanted = [...status.cancelling, ...(status.aborted ?? [])];
+    this.#steps.cancel(unwanted);
     this.#awaited = status.signals;
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
-    if (status.signals.length > 0 && status.cancelling.length === 0) this.suspend();
+    if (status.signals.length > 0 && unwanted.length === 0) this.suspend();
     const { length } = this.#history.inputs;
     const lingerMs = Math.min(SUSPEND_MIN_MS, length * LINGER_MS_PER_INPUT);
     if (length >= LINGER_INPUTS) this.#lingersUntilMs = run.system.clock.monotonicMs() + lingerMs;
+  }
+
+  #recordMarkers({ patches: passed = [], warnings = [] }: Progress['status']): void {
+    const known = new Set(this.#history.patches);
+    const patches = passed.filter((name) => !known.has(name)).slice(0, PATCHES_MAX - known.size);
+    if (patches.length > 0) this.#run.emit({ type: 'workflow.patched', patches });
+    for (const message of warnings) warn(this.#run, message);
   }
 
   #log(json: string): void {
@@ -331,12 +360,18 @@ export class WorkflowDriver implements RunDriver {
     publish({ type: 'skill.logged', step: 'workflow', call: 0, level, message, ...own });
   }
 
+  #handOver(status: Progress['status'], ending: WorkflowEnding): void {
+    const handover = handOverUnread(this.#run, status);
+    if (!handover) return this.#end(ending);
+    this.#work(handover, (next) => (next.ok ? this.#end(ending) : this.#run.interrupt(next.error)));
+  }
+
   #end(ending: WorkflowEnding): void {
     const run = this.#run;
     const history = this.#history;
     const code = codeOf(run.args);
     if (ending.kind === 'continued' && !this.#sealed) {
-      if (history.cancellation) return this.#endFailed({ error: history.cancellation });
+      if (history.cancellation) return run.end({ error: history.cancellation });
       const as = run.args.related.newRunId(run.args.runId);
       const input = run.log.store(ending.input);
       const { inputs, activated } = history;
@@ -350,16 +385,9 @@ export class WorkflowDriver implements RunDriver {
       });
     }
     const { step, ...result } = resultOfEnding(ending, this.#name, { code, history });
-    if (!result.ok) return this.#endFailed({ error: result.error, ...(step && { step }) });
+    if (!result.ok) return run.end({ error: result.error, ...(step && { step }) });
     this.#output = result;
     run.end(undefined);
-  }
-
-  /** A retried run lists its unread signals while it is queued, before its code can report them again. */
-  #endFailed(failed: RunFailure): void {
-    if (this.#unread.length > 0)
-      this.#run.emit({ type: 'workflow.waiting', signals: [], unread: this.#unread });
-    this.#run.end(failed);
   }
 
   #continue(): void {

@@ -29,7 +29,13 @@ import type { StoredValue } from '../../store/index.ts';
 import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
-import type { InputRecord, RecordedCommand, WorkflowRecord } from '../history/workflow-record.ts';
+import {
+  handledLength,
+  type InputRecord,
+  type RecordedCommand,
+  updateOf,
+  type WorkflowRecord,
+} from '../history/workflow-record.ts';
 import { encodedOutput } from './call-results.ts';
 import { codeOf, FIRST_LABEL, PARENT_LABEL } from './definition.ts';
 import { contrast } from './divergence.ts';
@@ -256,6 +262,8 @@ export class WorkflowInstance {
         runId,
         input,
         runtime,
+        patches: this.#history.patches,
+        handled: handledLength(this.#history),
         ...continued,
         ...(parentRunId !== undefined && { parentRunId }),
       } as const;
@@ -268,7 +276,9 @@ export class WorkflowInstance {
       return success({ kind: 'cancel', message: cause.error.message });
     if (cause.type === 'run.signalled') {
       const value = await load(cause.value);
-      return value.ok ? success({ kind: 'signal', name: cause.name, value: value.value }) : value;
+      return value.ok
+        ? success({ kind: 'signal', name: cause.name, value: value.value, ...updateOf(cause) })
+        : value;
     }
     const { seq = 0, via } = this.#history.commands.get(cause.step) ?? {};
     if (cause.type === 'step.failed') return success({ kind: 'failure', seq, error: cause.error });

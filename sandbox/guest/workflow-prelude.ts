@@ -73,27 +73,54 @@ const instantiate = (make) => {
   catch (thrown) { failLoad(thrown); }
 };
 
-/* An entry after untilMs is skipped and returns true, as are the others up to the status. No guest code sees that clock. */
-let isLate = false;
-return (operation, first, second, untilMs) => {
+/* Only the end of an entry empties the microtask queue, so an entry runs one task or delivers one input. */
+const backlog = { __proto__: null };
+let queued = 0;
+let taken = 0;
+let mayHaveTask = false;
+const step = (mayDeliver) => {
+  if (mayHaveTask && guest.runTask()) return true;
+  mayHaveTask = false;
+  if (taken === queued || !mayDeliver) return false;
+  const input = backlog[taken];
+  delete backlog[taken++];
   logUnits = 0;
+  nowMs = input.atMs;
+  if (guest === null) return true;
+  mayHaveTask = guest.runTask !== undefined;
+  guest.deliver(input.json);
+  return true;
+};
+
+/* No input begins after untilMs, and the node sends those again. No guest code sees that clock. */
+let isLate = false;
+const report = (query, queryByMs, untilMs) => {
   /* The code may have caught a refused allocation, which another run in the isolate may have caused. */
-  if (operation === 'status' && wasRefusedMemory) $0('limit', '');
-  if (isLate || RealDate.now() > untilMs) {
-    isLate = operation !== 'status';
-    return true;
+  if (wasRefusedMemory) $0('limit', '');
+  if (step(!(RealDate.now() > untilMs))) return $0('busy', '' + (queued - taken));
+  if (isLate || taken < queued || RealDate.now() > queryByMs) {
+    $0('late', '' + (queued - taken));
+    while (taken < queued) delete backlog[taken++];
+    isLate = false;
+    return;
   }
+  logUnits = traces = 0;
+  post('status', guest !== null ? guest.status(query) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
+};
+
+/* Returns true if it has skipped the module or an input. */
+return (operation, first, second, untilMs) => {
+  if (operation === 'status') return void report(first, second, untilMs);
+  if (operation === 'task') return void step(false);
+  if (isLate || RealDate.now() > untilMs) return (isLate = true);
   if (operation === 'load') {
     caps = parse(second);
     nowMs = caps.atMs;
     s0 = caps.seed[0]; s1 = caps.seed[1]; s2 = caps.seed[2]; s3 = caps.seed[3] | 1;
     apply(promiseThen, first(), [instantiate, failLoad]);
-  } else if (operation === 'deliver') {
-    nowMs = first;
-    if (guest !== null) guest.deliver(second);
   } else {
-    traces = 0;
-    post('status', guest !== null ? guest.status(first) : '{"signals":[],"cancelling":[],"ending":' + stringify(loadFailure) + '}');
+    backlog[queued++] = { __proto__: null, atMs: first, json: second };
+    step(true);
   }
 };
 `;

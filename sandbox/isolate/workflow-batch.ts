@@ -2,6 +2,7 @@
  * Delivers one batch of activations. All entries are queued on the isolate's thread at once, and each
  * ends when the microtask queue is empty. Those that would begin after the batch's quantum are skipped,
  * and the node sends them again. A backlog therefore holds the host for one quantum and one input.
+ * An instance that still has tasks after its entries, such as timer callbacks, then gets further entries.
  */
 import type ivm from 'isolated-vm';
 import type { Activation, ActivationReport, BatchReport } from '../../contracts/index.ts';
@@ -22,6 +23,20 @@ export interface Instance {
   commands: number;
 }
 
+/** What an instance has posted during its activation. */
+interface Output {
+  readonly commands: string[];
+  readonly logs: string[];
+  status: string;
+  /** `busy`: it needs further entries. `late`: the quantum has ended. */
+  state: 'idle' | 'busy' | 'late';
+  /** The number of inputs that it has accepted, but not given to its code. */
+  backlog: number;
+  isOutOfMemory: boolean;
+}
+
+const TASKS_AT_ONCE = 256;
+
 export class WorkflowBatch {
   /** The number of inputs and queries that have ended. */
   progress = 0;
@@ -29,6 +44,10 @@ export class WorkflowBatch {
   readonly #activations: readonly Activation[];
   readonly #onOutOfMemory: () => void;
   readonly #reports: (ActivationReport | undefined)[];
+  /** The activations that have entries queued, in the order of those. */
+  readonly #executing = new Set<number>();
+  /** Settles when the instances that have asked for further entries so far are done. */
+  #lastTurn: Promise<unknown> = Promise.resolve();
   #outputBytes = 0;
   #logBytes = 0;
 
@@ -43,10 +62,10 @@ export class WorkflowBatch {
   async execute(instances: readonly (Instance | undefined)[], wallMs: number): Promise<void> {
     const first = instances.find((each) => each !== undefined);
     await Promise.all(
-      this.#activations.map(async (activation, at) => {
+      this.#activations.map(async (_, at) => {
         const instance = instances[at];
         this.#reports[at] = instance
-          ? await this.#activate(instance, activation, wallMs + QUANTUM_MS, instance === first)
+          ? await this.#activate(instance, at, wallMs + QUANTUM_MS, instance === first)
           : null;
       }),
     );
@@ -62,12 +81,12 @@ export class WorkflowBatch {
    * executing, so that the others do not fail with it.
    */
   jsonAtLimit(limit: 'cpu' | 'heap'): string | undefined {
-    const culprit = this.#reports.indexOf(undefined);
-    if (culprit < 0 || this.#activations.length === 1) return undefined;
+    const [culprit] = this.#executing;
+    if (culprit === undefined || this.#activations.length === 1) return undefined;
     return this.#serialize(
       this.#activations.map(({ inputs }, at) => {
-        if (at < culprit) return this.#reports[at] ?? null;
         if (at === culprit) return limit;
+        if (at < culprit && this.#reports[at] !== undefined) return this.#reports[at];
         return { commands: [], logs: [], status: '', deferred: inputs.length };
       }),
     );
@@ -76,16 +95,15 @@ export class WorkflowBatch {
   /** Resolves to undefined if the isolate has run out of memory. */
   async #activate(
     instance: Instance,
-    activation: Activation,
+    at: number,
     untilMs: number,
     isFirst: boolean,
   ): Promise<ActivationReport | undefined> {
+    const activation = this.#activations[at] as Activation;
     const { from, inputs, seed, recorded, query } = activation;
     const output = this.#collect(instance, activation);
     const enter = async (...args: unknown[]): Promise<boolean> => {
-      const isSkipped = await instance.enter
-        .apply(undefined, args as never[])
-        .catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
+      const isSkipped = await enterInstance(instance, args);
       if (args[0] !== 'load') this.progress++;
       return isSkipped === true;
     };
@@ -96,31 +114,63 @@ export class WorkflowBatch {
     const beginByMs = isFirst ? undefined : untilMs;
     const firstInputByMs = from === 0 ? undefined : beginByMs;
     const queryByMs = inputs.length === 0 ? firstInputByMs : untilMs;
-    const [isUnloaded, skipped, isUnfinished] = await Promise.all([
+    const askStatus = ['status', query, query === undefined ? undefined : queryByMs, untilMs];
+    this.#executing.add(at);
+    const [isUnloaded, skipped] = await Promise.all([
       from === 0 && enter('load', instance.load.derefInto(), settings(), beginByMs),
       Promise.all(
-        inputs.map(([atMs, json], at) =>
-          enter('deliver', atMs, json, at === 0 ? firstInputByMs : untilMs),
+        inputs.map(([atMs, json], index) =>
+          enter('deliver', atMs, json, index === 0 ? firstInputByMs : untilMs),
         ),
       ),
-      enter('status', query, undefined, query === undefined ? undefined : queryByMs),
+      enter(...askStatus),
     ]);
-    const { isOutOfMemory, ...report } = output;
-    if (isOutOfMemory) return undefined;
-    const deferred = skipped.filter(Boolean).length;
+    const isBroken = (): boolean =>
+      output.isOutOfMemory ||
+      (output.state === 'idle' && output.status === '' && instance.isolate.isDisposed);
+    if (output.state === 'busy' && !isBroken()) {
+      this.#executing.delete(at);
+      this.#lastTurn = this.#lastTurn.then(() => {
+        this.#executing.add(at);
+        return this.#runTasks(instance, output, askStatus);
+      });
+      await this.#lastTurn;
+    }
+    if (isBroken()) return undefined;
+    this.#executing.delete(at);
+    const { commands, logs, status, state, backlog } = output;
+    const deferred = skipped.filter(Boolean).length + (state === 'late' ? backlog : 0);
     instance.isLoaded = !isUnloaded;
     instance.inputs += inputs.length - deferred;
-    if (isUnfinished) return { ...report, deferred };
-    return report.status === '' && instance.isolate.isDisposed ? undefined : report;
+    return { commands, logs, status, ...(state === 'late' && { deferred }) };
+  }
+
+  /** The tasks of one input share its CPU time, so they do not count as progress. */
+  async #runTasks(
+    instance: Instance,
+    output: Output,
+    askStatus: readonly unknown[],
+  ): Promise<void> {
+    for (let tasks = 0; output.state === 'busy'; ) {
+      const { backlog } = output;
+      output.state = 'idle';
+      const entries = [...Array.from({ length: tasks }, () => ['task']), askStatus];
+      await Promise.all(entries.map((args) => enterInstance(instance, args)));
+      if (output.backlog < backlog) this.progress++;
+      tasks = output.backlog < backlog ? 2 : Math.min(2 * tasks + 1, TASKS_AT_ONCE);
+    }
+    this.progress++;
   }
 
   /** Returns an object that fills with what the instance posts from now on. */
   #collect(instance: Instance, { recorded, isReplay }: Activation) {
     const { resources, log } = this.#frame;
-    const output = {
-      commands: [] as string[],
-      logs: [] as string[],
+    const output: Output = {
+      commands: [],
+      logs: [],
       status: '',
+      state: 'idle',
+      backlog: 0,
       isOutOfMemory: false,
     };
     instance.post = (kind, text) => {
@@ -128,6 +178,8 @@ export class WorkflowBatch {
         output.isOutOfMemory = true;
         return this.#onOutOfMemory();
       }
+      if (kind === 'busy' || kind === 'late')
+        return void Object.assign(output, { state: kind, backlog: Number(text) });
       if (kind === 'log') {
         if (isReplay || !log) return;
         this.#logBytes += text.length;
@@ -155,6 +207,11 @@ export class WorkflowBatch {
     return fitting(reports) ?? fitting(reports.map(withoutLogs));
   }
 }
+
+const enterInstance = (instance: Instance, args: readonly unknown[]): Promise<unknown> =>
+  instance.enter
+    .apply(undefined, args as never[])
+    .catch((thrown: unknown) => instance.post('log', unhandledLine(thrown)));
 
 const LINES_DROPPED = '["warn","log lines were dropped: they exceed the output limit",null]';
 

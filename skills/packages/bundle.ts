@@ -19,11 +19,12 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { withEsbuild } from '../../host/index.ts';
-import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME } from '../platform.ts';
+import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME, workflowTimers } from '../platform.ts';
 import { type CallLines, callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 import { trackAsyncFunctions } from './track-async.ts';
+import type { Origin } from './track-async-thread.ts';
 
 export interface Bundle {
   readonly source: string;
@@ -103,7 +104,13 @@ export async function bundleSkill(
             ...SANDBOXED,
             ...(generated.entry !== undefined && DEFINITION),
             ...(manifest.workflow && WORKFLOW),
-            plugins: [platform, skeinImports, confinedFiles(boundary, ownCode), nodeModules],
+            plugins: [
+              ...(manifest.workflow ? [workflowTimers] : []),
+              platform,
+              skeinImports,
+              confinedFiles(boundary, ownCode),
+              nodeModules,
+            ],
           }),
     });
     const nameOf = (path: string): string => withoutParents(relative(folder, path));
@@ -164,9 +171,8 @@ async function moduleIn(
   );
   const { version, sources, names, ...rest } = JSON.parse(textWith('.map')) as SourceMapPayload;
   const plain = { text: bundled, mappings: rest.mappings };
-  const skipped = sources.flatMap((source, index) => (isPlatform(source) ? [index] : []));
   const { text, mappings } = manifest.workflow
-    ? await trackAsyncFunctions({ ...plain, skipped }, BUILD_MS_MAX)
+    ? await trackAsyncFunctions({ ...plain, origins: sources.map(originOf) }, BUILD_MS_MAX)
     : plain;
   const map = JSON.stringify({
     version,
@@ -177,6 +183,11 @@ async function moduleIn(
   });
   const data = Buffer.from(map).toString('base64');
   return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;
+}
+
+function originOf(source: string): Origin {
+  if (isPlatform(source)) return 'platform';
+  return source.includes('node_modules/') ? 'package' : 'author';
 }
 
 const withoutParents = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');

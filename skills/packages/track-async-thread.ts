@@ -1,12 +1,13 @@
 /**
  * The worker thread of `trackAsyncFunctions`. It rewrites `async function f(a) { await x; }` to
- * `function f($0) { const task = newTask(); return task.returns((async (a) => { await task.awaits(x); })($0)); }`.
+ * `function f($0) { const task = hooks.task(); return task.returns((async (a) => { task.resumed(await task.awaits(x)); })($0)); }`.
  * The body stays a native async function with its name, so its semantics and stack traces remain.
  */
 import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
-import { NEW_TASK, REST } from '../workflow-runtime/promise-hooks.ts';
+import { HOOKS, REST } from '../workflow-runtime/async-functions.ts';
+import { AWAITED, around, type Edit, hooksAt, TASK, type Wrapper } from './hook-calls.ts';
 
 export interface MappedModule {
   readonly text: string;
@@ -14,69 +15,63 @@ export interface MappedModule {
   readonly mappings: string;
 }
 
+/** Who has written a source. The platform's code stays as it is. */
+export type Origin = 'author' | 'package' | 'platform';
+
 export interface TrackingTask extends MappedModule {
-  /** The indexes of the sources whose functions stay as they are. */
-  readonly skipped: readonly number[];
+  /** The origin of each source of the source map. */
+  readonly origins: readonly Origin[];
 }
 
-/** Inserts text at an offset, in the place of `removed` characters. */
-interface Edit {
-  readonly at: number;
-  readonly text: string;
-  readonly removed?: number;
-}
-
-const TASK = '__skein_own';
 const ARGUMENT = '__skein_';
+const PROLOGUE = `const ${TASK} = ${HOOKS}.task(); let ${AWAITED};`;
 const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
 
-export default function track({ text, mappings, skipped }: TrackingTask): MappedModule {
+export default function track({ text, mappings, origins }: TrackingTask): MappedModule {
   const segments = decode(mappings);
   const edits: Edit[] = [];
 
-  function visit(node: AnyNode, parent: AnyNode, isInTracked: boolean): void {
+  /** `owner` is the innermost function around the node. */
+  function visit(node: AnyNode, parent: AnyNode, owner?: FunctionNode): void {
+    const origin = owner && originOf(owner);
+    const wrappers =
+      owner && origin !== 'platform'
+        ? hooksAt({ node, parent, owner, text, isAuthors: origin === 'author' })
+        : [];
     const isFunction = 'params' in node;
-    const source = isFunction ? segments[(node.body.loc?.start.line ?? 1) - 1]?.at(-1)?.[1] : -1;
-    const isTracked =
-      isFunction && node.async && !node.generator && !skipped.includes(source ?? -1);
-    const isAwaited = isInTracked && isWaitedFor(node, parent);
-    const wrapper = isTracked ? wrapperOf(node, parent, text) : undefined;
-    if (isAwaited) edits.push({ at: node.start, text: ` ${TASK}.awaits((` });
-    if (wrapper) edits.push(...wrapper.before);
-    for (const child of childrenOf(node)) visit(child, node, isFunction ? isTracked : isInTracked);
-    if (wrapper) edits.push(wrapper.after);
-    if (isAwaited) edits.push({ at: node.end, text: '))' });
+    if (isFunction && node.async && originOf(node) !== 'platform')
+      wrappers.push(node.generator ? generatorWrapperOf(node) : wrapperOf(node, parent, text));
+    for (const { before } of wrappers) edits.push(...before);
+    for (const child of childrenOf(node)) visit(child, node, isFunction ? node : owner);
+    for (const { after } of wrappers.reverse()) edits.push(after);
   }
 
+  const originOf = ({ body }: FunctionNode): Origin | undefined =>
+    origins[segments[(body.loc?.start.line ?? 1) - 1]?.at(-1)?.[1] ?? -1];
+
   const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
-  visit(program, program, false);
+  visit(program, program);
   // The sort is stable, so edits at one offset stay nested as they were made.
   edits.sort((a, b) => a.at - b.at);
   return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)) };
 }
 
-/** Whether the function's result depends on this expression if it is a promise. */
-const isWaitedFor = (node: AnyNode, parent: AnyNode): boolean =>
-  parent.type === 'AwaitExpression' ||
-  parent.type === 'ReturnStatement' ||
-  (parent.type === 'ArrowFunctionExpression' && parent.expression && parent.body === node);
+/** The task of a generator only keeps its scope. */
+const generatorWrapperOf = ({ body: { start, end } }: FunctionNode): Wrapper =>
+  around({ start: start + 1, end }, PROLOGUE, '');
 
 /**
  * The parameters move to the inner function, so that an error in them still rejects its promise.
  * The outer function gets placeholders, which keep its `length`.
  */
-function wrapperOf(
-  node: FunctionNode,
-  parent: AnyNode,
-  text: string,
-): { readonly before: readonly Edit[]; readonly after: Edit } {
+function wrapperOf(node: FunctionNode, parent: AnyNode, text: string): Wrapper {
   const firstOptional = node.params.findIndex(({ type }) => /^(Assignment|Rest)/.test(type));
   const length = firstOptional < 0 ? node.params.length : firstOptional;
   const required = Array.from({ length }, (_, index) => `${ARGUMENT}${index}`);
   const all = [...required, `...${REST}`].join(', ');
   const name = JSON.stringify(nameOf(node, parent));
   // A property gives the inner function its name.
-  const open = `{ const ${TASK} = ${NEW_TASK}(); return ${TASK}.returns((0, { ${name}: `;
+  const open = `{ ${PROLOGUE} return ${TASK}.returns((0, { ${name}: `;
   const after = { at: node.end, text: ` }[${name}])(${all})); }` };
   if (node.type === 'ArrowFunctionExpression')
     return {

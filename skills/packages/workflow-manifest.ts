@@ -1,4 +1,5 @@
 /** Derives the manifest and the entry module of a workflow's package. */
+import { isDeepStrictEqual } from 'node:util';
 import Type from 'typebox';
 import {
   CURRENT_BEHAVIOUR,
@@ -20,7 +21,7 @@ const CRYPTO_PROPERTY = /\w\??\.crypto\b/;
 /** The places in a manifest whose options have other names. */
 const OPTION_POINTERS = [
   [/^\/resources/, '/limits'],
-  [/^\/workflow/, ''],
+  [/^\/workflow(\/members\/\d+)?/, ''],
 ] as const;
 
 /** The default limits of a workflow. The input is that of one host call or activation, and the output that of one activation. */
@@ -88,12 +89,32 @@ function unknownOption(names: unknown): Mismatch | undefined {
   return undefined;
 }
 
+type Definition = Omit<Workflow, 'run' | 'input'> & { readonly hasIdlePriority?: boolean };
+
+/** These options belong to the package, so only those of the default export apply. */
+const SHARED_OPTIONS = ['capabilities', 'effects', 'limits', 'version'] as const;
+
+function membersOf(main: Definition, all: unknown): readonly object[] {
+  return (Array.isArray(all) ? all : []).flatMap((each: Definition | null) => {
+    if (!each) return [];
+    const differing = SHARED_OPTIONS.filter(
+      (option) => each[option] !== undefined && !isDeepStrictEqual(each[option], main[option]),
+    );
+    const ignored = [...differing, ...(each.hasIdlePriority ? ['priority'] : [])];
+    const budget = each.name === main.name ? undefined : each.budget;
+    return budget || ignored.length > 0
+      ? { name: each.name, ignored, ...(budget && { budget }) }
+      : [];
+  });
+}
+
 /**
  * Returns the manifest for the data of a definition and its bundled source. Fails with
  * MANIFEST_INVALID and a pointer to the option.
  */
 export function manifestOfWorkflow(
-  definition: Omit<Workflow, 'run' | 'input'> & {
+  definition: Definition & {
+    readonly all?: unknown;
     readonly hasGates?: boolean;
     readonly options?: unknown;
   },
@@ -105,6 +126,7 @@ export function manifestOfWorkflow(
   const unknown = unknownOption(options);
   if (unknown) return failure('MANIFEST_INVALID', { file, ...unknown });
   const uses = [...new Set([...source.matchAll(PATH_CALL)].map(([, path]) => path))].sort();
+  const members = membersOf(definition, definition.all);
   const checked = checkManifest({
     name,
     version: version ?? '1.0.0',
@@ -114,6 +136,7 @@ export function manifestOfWorkflow(
     workflow: {
       runtime: CURRENT_BEHAVIOUR.runtime,
       ...(budget && { budget }),
+      ...(members.length > 0 && { members }),
       ...(hasGates && { flow: true }),
       ...(uses.length > 0 && { uses }),
     },

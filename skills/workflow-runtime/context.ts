@@ -1,37 +1,31 @@
 /** Builds the `ctx` of a workflow, and connects `fetch` and the timers to it. */
-import type { CallbackTicket, CommandKind, WorkflowHost } from '../../contracts/index.ts';
-import type { Callback, CallOptions, Duration, Workflow, WorkflowContext } from '../../workflow.ts';
+import type { CallbackTicket } from '../../contracts/index.ts';
+import type {
+  Callback,
+  CallOptions,
+  Duration,
+  HandlerOptions,
+  WaitOptions,
+  Workflow,
+  WorkflowContext,
+} from '../../workflow.ts';
 import { PLATFORM } from '../platform/context.ts';
-import type { Mailbox } from './mailbox.ts';
+import {
+  callOptionsOf,
+  deadlineOf,
+  functionOf,
+  millisecondsOf,
+  nameOf,
+  optionsObject,
+  refuseOthers,
+  signalOf,
+  waitOptionsOf,
+} from './arguments.ts';
+import type { Operations } from './operations.ts';
 import { runsOf } from './runs.ts';
+import { PERMANENT_SHIELD } from './shields.ts';
 import { peek } from './tasks.ts';
 
-/** The parts of an instance that its context uses. */
-export interface Operations {
-  readonly host: WorkflowHost;
-  readonly mailbox: Mailbox;
-  readonly queries: Map<string, (input: unknown) => unknown>;
-  readonly isCancelled: boolean;
-  shields: number;
-  /** Issues a command. `isChild` stays in the sandbox, and the other options go to the engine. */
-  readonly issue: (
-    kind: CommandKind,
-    target: string,
-    input: unknown,
-    options?: {
-      readonly isChild?: boolean;
-      readonly [option: string]: unknown;
-    },
-  ) => Promise<unknown>;
-  /** Returns the sequence number of the command for which `issue` returned this promise. */
-  seqOf(promise: Promise<unknown>): number | undefined;
-  /** Returns the answer for a wait that may not start because the run has stopped. */
-  refusal(): Promise<never> | undefined;
-  throwIfStopped(): void;
-  continueAsNew(input: unknown, upgrade: boolean): void;
-}
-
-const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const CALLBACK_TIMEOUT = '7d';
 const HOST_CALLS = {
   http: ['request'],
@@ -41,96 +35,62 @@ const HOST_CALLS = {
   notify: ['send'],
 };
 
-/** @throws RangeError if the value is not a duration */
-export function millisecondsOf(duration: Duration): number {
-  const [, count, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration)) ?? [];
-  const ms =
-    typeof duration === 'number'
-      ? duration
-      : Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS];
-  if (Number.isFinite(ms)) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(
-    `${String(duration)} is not a duration: use milliseconds, or a text such as 30s, 5m, 1h or 3d`,
-  );
-}
-
-function nameOf(name: unknown, lengthMax = 200): string {
-  if (typeof name === 'string' && name !== '' && name.length <= lengthMax) return name;
-  const found = typeof name === 'string' ? `${name.length} characters` : typeof name;
-  throw new TypeError(`expected a name of 1 to ${lengthMax} characters, found ${found}`);
-}
-
-/** A bare number has no fields, so a timeout that is passed like that would be ignored. */
-function optionsObject<T extends object>(options: T | undefined): Partial<T> {
-  if (options === undefined) return {};
-  if (typeof options === 'object' && options !== null) return options;
-  throw new TypeError(`expected options such as { timeout: '30s' }, found ${String(options)}`);
-}
-
-function refuseOthers(others: object, method: string, known: string): void {
-  const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
-  if (unknown) throw new TypeError(`${method} has no option ${unknown}; it has only ${known}`);
-}
-
-function optionsOf(options: CallOptions | undefined) {
-  const { timeout, ...rest } = optionsObject(options);
-  return timeout === undefined ? rest : { ...rest, timeoutMs: millisecondsOf(timeout) };
-}
-
-export function contextOf(run: Operations, runId: string, parentRunId?: string): WorkflowContext {
-  const sleep = (until: Duration | Date): Promise<unknown> => {
-    const atMs = until instanceof Date ? until.getTime() : Date.now() + millisecondsOf(until);
-    if (Number.isNaN(new Date(atMs).getTime()))
-      throw new RangeError(`${until} is not a valid time`);
-    return run.issue('sleep', 'sleep', atMs);
-  };
-  const nextSignal = (name: string, until?: Duration | Date): Promise<unknown> => {
-    const refused = run.refusal();
-    if (refused) return refused;
-    const timer = until === undefined ? undefined : sleep(until);
-    return run.mailbox.next(nameOf(name), run.shields > 0, timer);
-  };
+export function contextOf(
+  run: Operations,
+  { runId, parentRunId }: { readonly runId: string; readonly parentRunId?: string },
+): WorkflowContext {
   const ctx = {
     ...capabilitiesOf(run),
     ...runsOf(run),
     runId,
     parentRunId,
-    sleep,
+    sleep: (until: Duration | Date, options?: Pick<WaitOptions, 'signal'>) => {
+      // `durations.map(ctx.sleep)` passes an index.
+      const { signal, ...others } = (typeof options === 'object' && options) || {};
+      for (const name of Object.keys(others))
+        run.warn(`the option ${name} of ctx.sleep has no effect`);
+      return run.issue('sleep', 'sleep', deadlineOf(until), { signal: signalOf(signal) });
+    },
     call: (name: string, input: unknown, options?: CallOptions) =>
-      run.issue('call', nameOf(name), input, optionsOf(options)),
+      run.issue('call', nameOf(name), input, callOptionsOf(options)),
     actor: (kind: string, key: string) => actorOf(run, nameOf(kind), nameOf(key, 256)),
-    child: (child: Workflow | string, input: unknown, options: { detached?: boolean } = {}) => {
+    child: (
+      child: Workflow | string,
+      input: unknown,
+      options: CallOptions & { detached?: boolean } = {},
+    ) => {
       const isNamed = typeof child === 'string';
       const name = nameOf(isNamed ? child : child?.name);
-      const all = { ...options, isChild: options.detached !== true };
+      const all = { ...callOptionsOf(options), isChild: options.detached !== true };
       return run.issue(isNamed ? 'call' : 'sibling', name, input, all);
     },
-    signal: (name: string, options?: { readonly timeout?: Duration }) => {
-      const { timeout, ...others } = optionsObject(options);
-      refuseOthers(others, 'ctx.signal', 'timeout');
-      return nextSignal(name, timeout);
+    on: (name: string, handle: (value: unknown) => unknown, options?: HandlerOptions) =>
+      addHandler(run, nameOf(name), functionOf(handle, 'the handler of ctx.on'), options),
+    until: (condition: () => unknown, options?: WaitOptions) => {
+      const wait = { ...waitOptionsOf(options, 'ctx.until'), shield: run.shields.current };
+      functionOf(condition, 'the condition of ctx.until');
+      return run.refusal(wait.signal) ?? run.conditions.add({ ...wait, condition });
     },
+    get isHandling() {
+      return run.handlers.running !== undefined;
+    },
+    signal: (name: string, options?: WaitOptions) =>
+      nextSignal(run, name, waitOptionsOf(options, 'ctx.signal')),
+    patched: (name: string) => run.patched(nameOf(name)),
     callback: (options: Parameters<WorkflowContext['callback']>[0]) => {
       const { timeout = CALLBACK_TIMEOUT, title, raw, ...others } = optionsObject(options);
       refuseOthers(others, 'ctx.callback', 'timeout, title and raw');
       const request = { expiresAtMs: Date.now() + millisecondsOf(timeout), title, raw };
       return run
         .issue('callback', 'callback', request)
-        .then((ticket) => callbackOf(ticket as CallbackTicket, nextSignal));
+        .then((ticket) => callbackOf(run, ticket as CallbackTicket));
     },
     query: (name: string, handler: (input: unknown) => unknown) =>
       void run.queries.set(nameOf(name), handler),
     get isCancelled() {
       return run.isCancelled;
     },
-    shield: async (work: () => unknown) => {
-      run.shields++;
-      try {
-        return await work();
-      } finally {
-        run.shields--;
-      }
-    },
+    shield: run.shields.run,
     continueAsNew: async (input: unknown, options?: { readonly upgrade?: boolean }) => {
       const { upgrade, ...others } = optionsObject(options);
       refuseOthers(others, 'ctx.continueAsNew', 'upgrade');
@@ -138,27 +98,54 @@ export function contextOf(run: Operations, runId: string, parentRunId?: string):
       await new Promise(() => undefined);
     },
   };
-  // `setTimeout` has no way to report a cancellation, so its timers are not interrupted.
-  const wait = (ms: number): Promise<unknown> => {
-    run.shields++;
-    const timer = run.issue('sleep', 'sleep', Date.now() + ms);
-    run.shields--;
-    return timer;
-  };
-  const platform = { ctx, wait, startMs: Date.now(), isDurable: true };
+  // The timers of all branches share these, so a cancellation rejects the promises around them instead.
+  const wait = (ms: number): Promise<unknown> =>
+    run.commands.issue('sleep', 'sleep', Date.now() + ms, { shield: PERMANENT_SHIELD });
+  const timers = run.isFirstVersion ? undefined : run.timers;
+  const platform = { ctx, wait, timers, startMs: Date.now(), isDurable: true };
   Object.defineProperty(globalThis, PLATFORM, { value: platform, configurable: true });
   return ctx as unknown as WorkflowContext;
 }
 
+const twoReceivers = (name: string): TypeError =>
+  new TypeError(
+    `ctx.on and ctx.signal cannot both receive ${name}; set a variable in the handler, and wait with ctx.until`,
+  );
+
+function addHandler(
+  run: Operations,
+  name: string,
+  handle: (value: unknown) => unknown,
+  options: HandlerOptions | undefined,
+): () => void {
+  const { input, validate, ...others } = optionsObject(options);
+  refuseOthers(others, 'ctx.on', 'input and validate');
+  if (input !== undefined && !input?.['~standard'])
+    throw new TypeError('the option input of ctx.on must be a Standard Schema, such as one of zod');
+  if (validate !== undefined) functionOf(validate, 'the option validate of ctx.on');
+  if (run.mailbox.awaited.includes(name)) throw twoReceivers(name);
+  return run.handlers.set(name, { handle, input, validate });
+}
+
+function nextSignal(
+  run: Operations,
+  name: string,
+  { deadlineMs, signal }: Partial<ReturnType<typeof waitOptionsOf>>,
+): Promise<unknown> {
+  const refused = run.refusal(signal);
+  if (refused) return refused;
+  if (run.handlers.has(name)) throw twoReceivers(name);
+  const timer =
+    deadlineMs === undefined ? undefined : run.issue('sleep', 'sleep', deadlineMs, { signal });
+  return run.mailbox.next(nameOf(name), { shield: run.shields.current, signal }, timer);
+}
+
 /** Every `wait` gives the same answer. After a cancellation, shielded clean-up can wait again. */
-function callbackOf(
-  { url, signal, expiresAtMs }: CallbackTicket,
-  nextSignal: (name: string, until: Date) => Promise<unknown>,
-): Callback {
+function callbackOf(run: Operations, { url, signal, expiresAtMs }: CallbackTicket): Callback {
   let arrival: Promise<unknown> | undefined;
   const wait: Callback['wait'] = () => {
     if (!arrival) {
-      arrival = nextSignal(signal, new Date(expiresAtMs));
+      arrival = nextSignal(run, signal, { deadlineMs: expiresAtMs });
       void peek(arrival, undefined, () => {
         arrival = undefined;
       });
@@ -196,6 +183,6 @@ function actorOf({ issue }: Operations, kind: string, key: string): object {
     typeof method === 'symbol' || method === 'then'
       ? undefined
       : (input: unknown, options?: CallOptions) =>
-          issue('actor', kind, { key, method, input }, optionsOf(options));
+          issue('actor', kind, { key, method, input }, callOptionsOf(options));
   return new Proxy({}, { get });
 }

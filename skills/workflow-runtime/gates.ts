@@ -1,13 +1,15 @@
 /** Tells the node which flow control gates a run must pass. The node then admits the run. */
-import type { FlowGate } from '../../contracts/index.ts';
+import type { FlowGate, WorkflowEnding } from '../../contracts/index.ts';
 import type { Workflow } from '../../workflow.ts';
-import { millisecondsOf, type Operations } from './context.ts';
+import { millisecondsOf } from './arguments.ts';
+import { invalidInput, type Validated } from './errors.ts';
+import type { Operations } from './operations.ts';
 
 export const hasGates = ({ debounce, concurrency, rateLimit }: Workflow): boolean =>
   Boolean(debounce ?? concurrency ?? rateLimit);
 
 /** Returns the gates in their order. The rate limit comes last, so that it holds for the actual starts. */
-export function gatesOf(
+function gatesOf(
   { debounce, concurrency, rateLimit, priority }: Workflow,
   { input, isContinuation }: { readonly input: unknown; readonly isContinuation: boolean },
 ): readonly FlowGate[] {
@@ -38,11 +40,30 @@ export function gatesOf(
   return gates;
 }
 
+/** Does the work of a probe. */
+export async function issueGates(
+  run: Operations,
+  definition: Workflow,
+  given: unknown,
+  { isContinuation = false }: { readonly isContinuation?: boolean },
+): Promise<WorkflowEnding> {
+  if (hasGates(definition)) {
+    const validate = async () => definition.input?.['~standard'].validate(given);
+    // A schema that makes calls throws in a probe. It then checks the input once the run is admitted.
+    const validated = (await validate().catch(() => undefined)) ?? { value: given };
+    const { value: input, issues } = validated as Validated;
+    if (issues?.[0]) return invalidInput(issues[0]);
+    for (const gate of gatesOf(definition, { input, isContinuation }))
+      void run.issue('gate', gate.kind, gate);
+  }
+  return { kind: 'value', value: null };
+}
+
 /** Follows the gates in a history that began with the runtime of data format 4, whatever the options are now. */
 export async function replayGates(run: Operations, kinds: readonly string[]): Promise<void> {
   for (const kind of kinds) {
     if (await run.issue('gate', kind, null)) continue;
     run.throwIfStopped();
-    await run.mailbox.next(`skein/${kind}`, false);
+    await run.mailbox.next(`skein/${kind}`, {});
   }
 }

@@ -4,9 +4,9 @@
  */
 import type { WorkflowGuest, WorkflowHost } from '../../contracts/index.ts';
 import { workflow as define, type Workflow } from '../../workflow.ts';
+import { supportRewrittenCode } from './async-functions.ts';
 import { hasGates } from './gates.ts';
 import { Instance } from './instance.ts';
-import { defineNewTask } from './promise-hooks.ts';
 
 export {
   CallError,
@@ -15,9 +15,9 @@ export {
   encodeValue,
   UnsupportedValueError,
 } from '../../workflow.ts';
-export { millisecondsOf } from './context.ts';
+export { millisecondsOf } from './arguments.ts';
 
-defineNewTask();
+supportRewrittenCode();
 
 const defined = new Map<string, Workflow>();
 
@@ -31,9 +31,18 @@ export const workflow: typeof define = (name, run, options) => {
 
 /** Returns the data of a definition from which the manifest of its package is derived. */
 export function describeWorkflow(definition: Workflow): object {
-  const { run, input, concurrency, rateLimit, debounce, priority, ...data } = definition;
   const all = [...defined.values()];
-  return { ...data, hasGates: all.some(hasGates), options: all.map(optionNamesOf) };
+  return {
+    ...dataOf(definition),
+    hasGates: all.some(hasGates),
+    options: all.map(optionNamesOf),
+    all: all.map(dataOf),
+  };
+}
+
+function dataOf(definition: Workflow): object {
+  const { run, input, concurrency, rateLimit, debounce, priority, ...data } = definition;
+  return { ...data, hasIdlePriority: priority !== undefined && !concurrency && !rateLimit };
 }
 
 /** Returns a workflow's name, and the names of its options with those of their fields. */

@@ -3,96 +3,84 @@
  * they are grouped into activations, so a replay reaches the same state.
  */
 import type {
-  CommandKind,
   Json,
-  SkeinError,
   WorkflowEnding,
   WorkflowGuest,
   WorkflowHost,
   WorkflowInput,
   WorkflowStatus,
 } from '../../contracts/index.ts';
-import { encodeThrown } from '../../contracts/thrown-values.ts';
-import {
-  CallError,
-  CancelledError,
-  decodeValue,
-  encodeValue,
-  UnsupportedValueError,
-  type Workflow,
-} from '../../workflow.ts';
-import { contextOf, type Operations } from './context.ts';
-import { gatesOf, hasGates, replayGates } from './gates.ts';
+import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../contracts/workflow-protocol.ts';
+import { CancelledError, decodeValue, encodeValue, type Workflow } from '../../workflow.ts';
+import { Cancellation } from './cancellation.ts';
+import { Commands } from './commands.ts';
+import { Conditions } from './conditions.ts';
+import { contextOf } from './context.ts';
+import { endingOf, errorOf, invalidInput, type Validated } from './errors.ts';
+import { Failures } from './failures.ts';
+import { issueGates, replayGates } from './gates.ts';
+import { Handlers } from './handlers.ts';
 import { Mailbox } from './mailbox.ts';
+import type { Operations } from './operations.ts';
+import { pendingRejects } from './own-promises.ts';
+import { Patches } from './patches.ts';
 import { installPromiseHooks } from './promise-hooks.ts';
 import { Refusals } from './refusals.ts';
-import {
-  observeFailures,
-  type Pending,
-  pending,
-  rejected,
-  type Task,
-  watchFailures,
-} from './tasks.ts';
+import { currentScope, enterScope, ROOT_SCOPE } from './scope.ts';
+import { Shields } from './shields.ts';
+import { hasUnwatchedCode, rejected, watchFailures } from './tasks.ts';
+import { Timers } from './timers.ts';
 
-interface OpenCommand extends Pending {
-  readonly kind: CommandKind;
-  readonly isShielded: boolean;
-  /** A child that its parent takes with it. */
-  readonly isChild: boolean;
-  /** Its stack has the position of the call in the code. */
-  readonly site: Error;
-  isCancelling: boolean;
-  /** A call that the code left to finish when it returned. */
-  isOwed?: boolean;
-}
-
-interface Issue {
-  readonly message: string;
-  readonly path?: readonly unknown[];
-}
-
-interface Validated {
-  readonly value?: unknown;
-  readonly issues?: readonly Issue[];
+/** The code has returned or asked to continue as new, and its handlers are finishing. */
+interface Finishing {
+  readonly ending: () => WorkflowEnding;
+  /** The messages from this position on are not for this run. */
+  readonly position: number;
+  /** Reported if a handler is still running. */
+  readonly warning?: string;
 }
 
 export class Instance implements WorkflowGuest, Operations {
-  readonly mailbox = new Mailbox();
-  readonly queries = new Map<string, (input: unknown) => unknown>();
   readonly host: WorkflowHost;
-  /** The number of shielded blocks that have not settled. */
-  shields = 0;
-  isCancelled = false;
+  readonly commands: Commands;
+  readonly conditions: Conditions;
+  readonly mailbox = new Mailbox((message) => this.warn(message));
+  readonly handlers: Handlers = new Handlers(this);
+  readonly shields = new Shields(() => this.#cancelWaits());
+  readonly timers = new Timers();
+  readonly queries = new Map<string, (input: unknown) => unknown>();
+  isFirstVersion = false;
   readonly #workflows: ReadonlyMap<string, Workflow>;
   readonly #refusals: Refusals;
-  readonly #open = new Map<number, OpenCommand>();
-  readonly #seqs = new WeakMap<Promise<unknown>, number>();
-  /** The command whose failure each error reports. */
-  readonly #origins = new WeakMap<object, { readonly seq: number; readonly site: Error }>();
-  /** The failures of promises that had no subscriber when they were rejected. */
-  readonly #unobserved = new Map<Task, unknown>();
-  /** Whether the code has been given a `CancelledError`. */
-  #hasInterrupted = false;
+  readonly #failures: Failures = new Failures(this);
+  #warnings: readonly string[] = [];
+  #patches = new Patches({});
   #isProbe: true | undefined;
-  #issued = 0;
   #inputs = 0;
-  /** The number of open commands other than timers. The run does not end before they have. */
-  #openCalls = 0;
   /** Why the code may start nothing more outside a shielded block. */
   #stopped: string | undefined;
+  #cancellation: Cancellation | undefined;
+  #finishing: Finishing | undefined;
   #ending: WorkflowEnding | undefined;
+  /** A background function has failed the run, so only shielded blocks continue. */
+  #hasCrashed = false;
 
   constructor(workflows: ReadonlyMap<string, Workflow>, host: WorkflowHost) {
     this.#workflows = workflows;
     this.host = host;
+    this.commands = new Commands(host);
+    this.conditions = new Conditions(this.commands);
     this.#refusals = new Refusals(host);
     installPromiseHooks();
-    observeFailures((task, reason) => {
-      // Code may wrap a `CancelledError` in any error, so only a call's failure counts after one.
-      if (!this.#hasInterrupted || this.#origins.has(reason as object))
-        this.#unobserved.set(task, reason);
-    });
+    pendingRejects.clear();
+  }
+
+  get isCancelled(): boolean {
+    return this.#cancellation !== undefined;
+  }
+
+  get hasEnded(): boolean {
+    return this.#ending !== undefined;
   }
 
   readonly deliver = (json: string): void => {
@@ -101,173 +89,244 @@ export class Instance implements WorkflowGuest, Operations {
     if (this.#isDone) {
       // A continuation still gets the signal.
       this.mailbox.close();
-      if (input.kind === 'signal') this.mailbox.add(input.name, null, position);
+      if (input.kind === 'signal') this.mailbox.add({ ...input, value: null, position });
       return;
     }
+    enterScope(ROOT_SCOPE);
     watchFailures();
     if (input.kind === 'start') void this.#start(input);
-    else if (input.kind === 'signal')
-      this.mailbox.add(input.name, decodeValue(input.value), position);
     else if (input.kind === 'cancel') this.#cancel(input.message);
-    else this.#settle(input);
+    else if (input.kind !== 'signal') this.#settle(input);
+    else {
+      this.mailbox.add({ ...input, value: decodeValue(input.value), position });
+      if (!this.#ending && !this.#finishing) this.handlers.step();
+    }
+  };
+
+  readonly runTask = (): boolean => {
+    enterScope(ROOT_SCOPE);
+    if (!this.#ending && this.#checkFailures()) return true;
+    if (this.#ending && !this.shields.isAnyOpen) return false;
+    if (this.conditions.step() || this.timers.step()) return true;
+    if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step();
+    if (this.#finishing ? this.#drain(this.#finishing) : this.handlers.step()) return true;
+    if (this.commands.isAnswerDue) return false;
+    // Until then, the code may be on its way to registering the handler.
+    if (!this.#finishing) this.handlers.refuseUnknown();
+    return this.#interruptOwnWaits();
   };
 
   readonly status = (query?: string): string => {
-    const signals = this.mailbox.awaited;
-    const cancelling: number[] = [];
-    if (this.#stopped !== undefined)
-      for (const [seq, { isCancelling }] of this.#open) if (isCancelling) cancelling.push(seq);
-    const isStuck = !this.#ending && this.#open.size === 0 && signals.length === 0;
+    const signals = [...this.mailbox.awaited, ...this.handlers.names];
+    const isStuck = !this.#ending && this.commands.open.size === 0 && signals.length === 0;
     const status: WorkflowStatus = {
+      ...this.commands.unwanted,
       signals,
       unread: this.mailbox.unread,
-      cancelling,
+      warnings: [...this.#warnings, ...this.mailbox.warnings].slice(-WARNINGS_MAX),
+      patches: this.#patches.added,
       isProbe: this.#isProbe,
-      ending: isStuck ? { kind: 'stuck' } : this.#isDone ? this.#finalEnding() : undefined,
+      ending: isStuck ? this.#stuckEnding() : this.#isDone ? this.#finalEnding() : undefined,
       answer: query === undefined ? undefined : this.#answer(query),
     };
     return JSON.stringify(status);
   };
 
   readonly issue: Operations['issue'] = (kind, target, input, options = {}) => {
-    const refused = this.refusal();
-    if (refused && kind !== 'sleep') this.#refusals.warnOnce(target, this.isCancelled);
-    if (refused) return refused;
-    const { isChild = false, ...sent } = options;
-    try {
-      const value = input === undefined ? null : encodeValue(input);
-      this.host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(sent)}`);
-    } catch (thrown) {
-      return rejected(thrown);
-    }
-    const isShielded = this.shields > 0;
-    const command = { ...pending(), kind, isShielded, isChild, site: new Error() };
-    this.#open.set(++this.#issued, { ...command, isCancelling: false });
-    if (kind !== 'sleep') this.#openCalls++;
-    this.#seqs.set(command.promise, this.#issued);
-    return command.promise;
+    if (this.#isRefusing && kind !== 'sleep') this.#refusals.warnOnce(target, this.isCancelled);
+    const shielded = { ...options, shield: this.shields.current };
+    return this.refusal(options.signal) ?? this.commands.issue(kind, target, input, shielded);
   };
 
-  seqOf(promise: Promise<unknown>): number | undefined {
-    return this.#seqs.get(promise);
-  }
-
-  refusal(): Promise<never> | undefined {
-    if (this.#stopped === undefined || this.shields > 0) return undefined;
-    this.#hasInterrupted = true;
-    const refused = this.#refusals.refuse(this.#stopped);
+  refusal(signal?: AbortSignal): Promise<never> | undefined {
+    if (!this.#isRefusing) return signal?.aborted ? rejected(signal.reason) : undefined;
+    this.#failures.isInterrupted = true;
+    const refused = this.#refusals.refuse(this.#stopped as string);
     if (this.#refusals.isExhausted) this.#end({ kind: 'cancelled' });
     return refused;
   }
 
   throwIfStopped(): void {
-    if (this.#stopped !== undefined && this.shields === 0) throw new CancelledError(this.#stopped);
+    if (this.#isRefusing) throw new CancelledError(this.#stopped);
   }
 
-  continueAsNew(input: unknown, upgrade: boolean): void {
+  warn(message: string): void {
+    const text = message.slice(0, WARNING_LENGTH_MAX).toWellFormed();
+    if (!this.#warnings.includes(text))
+      this.#warnings = [...this.#warnings, text].slice(-WARNINGS_MAX);
+  }
+
+  patched(name: string): boolean {
+    return this.#patches.applies(name, this.#inputs);
+  }
+
+  continueAsNew(state: unknown, upgrade: boolean): void {
     this.throwIfStopped();
-    this.#end({
-      kind: 'continued',
-      input: encodeValue(input ?? null),
-      signals: [],
-      ...(upgrade && { upgrade }),
-    });
+    const { handling } = currentScope();
+    if (handling) handling.hasContinued = true;
+    const isLazy = typeof state === 'function';
+    const ending = (): WorkflowEnding => {
+      const input = encodeValue((isLazy ? state() : state) ?? null);
+      return { kind: 'continued', input, signals: [], ...(upgrade && { upgrade }) };
+    };
+    const warning =
+      'a handler was running when ctx.continueAsNew got its state, which may lack that handler’s changes; pass a function that returns the state';
+    this.#finish({ ending, position: 0, ...(!isLazy && state !== undefined && { warning }) });
+  }
+
+  get #isRefusing(): boolean {
+    return this.#stopped !== undefined && !this.shields.current;
   }
 
   get #isDone(): boolean {
+    const { commands, mailbox, conditions, handlers } = this;
     if (this.#ending?.kind === 'diverged') return true;
-    if (!this.#ending || this.#openCalls > 0) return false;
+    if (!this.#ending || commands.openCalls > 0) return false;
+    if (!this.shields.isAnyOpen) return true;
     // Clean-up in another branch may still be waiting.
-    return this.shields === 0 || (this.#open.size === 0 && this.mailbox.awaited.length === 0);
+    const awaitsHandler = conditions.isAnyOpen && handlers.names.length > 0;
+    return commands.open.size === 0 && mailbox.awaited.length === 0 && !awaitsHandler;
   }
 
   async #start(start: Extract<WorkflowInput, { kind: 'start' }>): Promise<void> {
-    const { workflow, runId, input, gates, isProbe } = start;
+    const { workflow, input, gates, isProbe, runtime = 1 } = start;
     this.#isProbe = isProbe;
+    this.#patches = new Patches(start);
+    this.isFirstVersion = runtime === 1;
+    this.shields.isGlobal = this.isFirstVersion;
+    this.mailbox.ranksWaits = !this.isFirstVersion;
     const definition = this.#workflows.get(workflow);
     if (!definition) return this.#end({ kind: 'unknown', known: [...this.#workflows.keys()] });
     try {
       const given = decodeValue(input);
-      if (isProbe) return await this.#probe(definition, given, start.isContinuation === true);
-      const ctx = contextOf(this, runId, start.parentRunId);
+      if (isProbe) return this.#end(await issueGates(this, definition, given, start));
+      const ctx = contextOf(this, start);
       const { value, issues } = (
         definition.input ? await definition.input['~standard'].validate(given) : { value: given }
       ) as Validated;
       if (issues?.[0]) return this.#end(invalidInput(issues[0]));
       if (gates) await replayGates(this, gates);
       const output: unknown = await definition.run(ctx, value);
-      this.#end({ kind: 'value', value: encodeValue(output ?? null) });
+      const ending = () => ({ kind: 'value', value: encodeValue(output ?? null) }) as const;
+      this.#finish({ ending, position: this.#inputs });
     } catch (thrown) {
-      this.#end(this.#endingOf(thrown));
+      this.#end(endingOf(thrown, this));
     }
-  }
-
-  async #probe(definition: Workflow, given: unknown, isContinuation: boolean): Promise<void> {
-    if (hasGates(definition)) {
-      const validate = async () => definition.input?.['~standard'].validate(given);
-      // A schema that makes calls throws in a probe. It then checks the input once the run is admitted.
-      const validated = (await validate().catch(() => undefined)) ?? { value: given };
-      const { value: input, issues } = validated as Validated;
-      if (issues?.[0]) return this.#end(invalidInput(issues[0]));
-      for (const gate of gatesOf(definition, { input, isContinuation }))
-        void this.issue('gate', gate.kind, gate);
-    }
-    this.#end({ kind: 'value', value: null });
   }
 
   #settle(input: Extract<WorkflowInput, { seq: number }>): void {
     const { seq } = input;
-    const command = this.#open.get(seq);
+    const command = this.commands.close(seq);
     if (!command) {
       this.#ending = { kind: 'diverged', seq };
       return;
     }
-    this.#open.delete(seq);
-    if (command.kind !== 'sleep') this.#openCalls--;
+    const { resolve, reject, deadlineMs, signal, site } = command;
+    if (this.#hasCrashed && !command.shield) return;
+    command.task.resumed();
     if (input.kind === 'result')
-      return command.resolve(command.kind === 'sleep' ? undefined : decodeValue(input.value));
-    if (command.isCancelling && input.error.code === 'RUN_CANCELLED') {
-      // The code has returned and cannot handle this, so the run must not report success.
-      if (command.isOwed) this.#ending = { kind: 'cancelled' };
-      this.#hasInterrupted = true;
-      return command.reject(new CancelledError(this.#stopped));
-    }
-    const error = errorOf(input.error);
-    this.#origins.set(error, { seq, site: command.site });
-    command.reject(error);
+      return deadlineMs === undefined
+        ? resolve(decodeValue(input.value))
+        : this.timers.reach(deadlineMs, () => resolve(undefined));
+    const isEndedEarly = input.error.code === 'RUN_CANCELLED';
+    if (isEndedEarly && command.isAborted) return signal && reject(signal.reason);
+    if (!isEndedEarly || !command.isCancelling) return reject(errorOf(input.error, { seq, site }));
+    // The code has returned and cannot handle this, so the run must not report success.
+    if (command.isOwed) this.#ending = { kind: 'cancelled' };
+    this.#failures.isInterrupted = true;
+    reject(new CancelledError(this.#stopped));
   }
 
   #cancel(message: string): void {
-    this.isCancelled = this.#hasInterrupted = true;
+    this.#cancellation = new Cancellation(message);
+    this.#failures.isInterrupted = true;
     this.#stopped ??= message;
-    for (const command of this.#open.values()) command.isCancelling ||= !command.isShielded;
-    this.mailbox.cancel(new CancelledError(message));
+    this.#finishing &&= { ending: () => ({ kind: 'cancelled' }), position: 0 };
+    this.#cancelWaits();
   }
 
-  /** After a return, calls that are under way finish. After a failure, they are cancelled. */
+  #cancelWaits(): void {
+    if (!this.#cancellation) return;
+    const error = new CancelledError(this.#cancellation.message);
+    this.commands.cancel();
+    this.mailbox.cancel(error);
+    this.conditions.cancel(error);
+  }
+
+  #interruptOwnWaits(): boolean {
+    if (this.isFirstVersion || this.shields.isAnyOpen) return false;
+    const state = this.#cancellation?.interrupt(this.timers.nextMs) ?? 'waiting';
+    if (state === 'exhausted') this.#end({ kind: 'cancelled' });
+    return state !== 'waiting';
+  }
+
+  /** Returns whether it has left microtasks to run. */
+  #checkFailures(): boolean {
+    if (this.isFirstVersion) return false;
+    if (hasUnwatchedCode()) {
+      watchFailures();
+      return true;
+    }
+    const fatal = this.#failures.findFatal();
+    if (fatal) this.crash(fatal.reason);
+    return fatal !== undefined;
+  }
+
+  /** Fails the run with an error that no code can handle. */
+  crash(thrown: unknown): void {
+    if (!this.#failures.counts(thrown)) return;
+    this.#hasCrashed = true;
+    this.#end(endingOf(thrown, this));
+  }
+
+  #finish(finishing: Finishing): void {
+    const hasHandlers = this.handlers.names.length > 0 || this.handlers.running !== undefined;
+    if (hasHandlers || this.#finishing) this.#finishing ??= finishing;
+    else this.#end(finishing.ending());
+  }
+
+  /** Takes one step towards the end of the run, and returns whether it could. */
+  #drain({ ending, position, warning }: Finishing): boolean {
+    const { handlers } = this;
+    handlers.releaseContinued();
+    if (handlers.step(position)) return true;
+    if (handlers.running === undefined) {
+      try {
+        this.#end(ending());
+      } catch (thrown) {
+        this.#end(endingOf(thrown, this));
+      }
+      return true;
+    }
+    if (warning) this.warn(warning);
+    // New messages could keep the run going for ever, so they wait unless a handler may depend on one.
+    if (this.commands.isAnswerDue) return false;
+    if (this.commands.open.size === 0)
+      this.warn(`the run would end, but waits for a handler of ${handlers.running} to finish`);
+    return (this.conditions.isAnyOpen || pendingRejects.size > 0) && handlers.step();
+  }
+
   #end(ending: WorkflowEnding): void {
     if (this.#ending) return;
     this.#ending = ending;
     this.#stopped ??= 'the workflow has ended';
     watchFailures({ isFinal: true });
-    const hasFailed = ending.kind !== 'value' && ending.kind !== 'continued';
-    for (const command of this.#open.values()) {
-      const { isShielded, isChild, task, kind } = command;
-      const isUnwanted = hasFailed || isChild || !task.isWanted;
-      command.isCancelling ||= isUnwanted && !isShielded && kind !== 'sleep';
-      command.isOwed = !hasFailed && !command.isCancelling && kind !== 'sleep';
-    }
-    if (this.shields === 0) this.mailbox.close();
+    this.commands.end(ending.kind !== 'value' && ending.kind !== 'continued');
+    if (!this.shields.isAnyOpen) this.mailbox.close();
   }
 
-  /** A failure that nothing awaited fails the run, as it would a Node.js process. */
+  /** The code may wait for a background function that has failed. */
+  #stuckEnding(): WorkflowEnding {
+    const failure = this.isFirstVersion ? undefined : this.#failures.unhandled;
+    return failure ? endingOf(failure.reason, this) : { kind: 'stuck' };
+  }
+
   #finalEnding(): WorkflowEnding | undefined {
     const ending = this.#ending;
     if (ending?.kind !== 'value' && ending?.kind !== 'continued') return ending;
-    for (const [task, reason] of this.#unobserved)
-      if (!task.hasSubscriber && !(reason instanceof CancelledError)) return this.#endingOf(reason);
-    if (ending.kind === 'value') return ending;
-    return { ...ending, signals: this.mailbox.unconsumed };
+    const failure = this.#failures.unhandled;
+    if (failure) return endingOf(failure.reason, this);
+    return ending.kind === 'value' ? ending : { ...ending, signals: this.mailbox.unconsumed };
   }
 
   #answer(query: string): WorkflowEnding {
@@ -277,50 +336,7 @@ export class Instance implements WorkflowGuest, Operations {
     try {
       return { kind: 'value', value: encodeValue(handler(decodeValue(input)) ?? null) };
     } catch (thrown) {
-      return this.#endingOf(thrown);
+      return endingOf(thrown, this);
     }
   }
-
-  #endingOf(thrown: unknown): WorkflowEnding {
-    const origin = this.#origins.get(thrown as object);
-    if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
-    const own = this.#ownEndingOf(thrown);
-    if (own) return own;
-    const stored = encodeThrown(thrown);
-    const isSmall = stored !== undefined && JSON.stringify(stored).length <= STORED_LENGTH_MAX;
-    return { kind: 'threw', ...this.host.describe(thrown), ...(isSmall && { thrown: stored }) };
-  }
-
-  /** Returns the ending for an error of the runtime itself. */
-  #ownEndingOf(thrown: unknown): WorkflowEnding | undefined {
-    try {
-      const causes = thrown instanceof AggregateError ? thrown.errors : [thrown];
-      if (this.isCancelled && causes.some((each) => each instanceof CancelledError))
-        return { kind: 'cancelled' };
-      if (thrown instanceof UnsupportedValueError) {
-        const { pointer, found, stack } = thrown;
-        return { kind: 'unsupported', pointer: text(pointer), found, stack: text(stack) };
-      }
-    } catch {
-      // The value is a proxy whose traps throw, so it is none of the runtime's errors.
-    }
-    return undefined;
-  }
-}
-
-/** A larger value could exceed the limit of the status that reports it. The engine keeps less. */
-const STORED_LENGTH_MAX = 64 * 1024;
-
-const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
-
-function invalidInput({ message, path = [] }: Issue): WorkflowEnding {
-  const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
-  return { kind: 'input-invalid', pointer: text(pointer), expected: text(message) };
-}
-
-/** What a tool or a child workflow threw is thrown again here, with its causes and properties. */
-function errorOf(error: SkeinError): Error {
-  const isThrown = error.code === 'TOOL_THREW' || error.code === 'WORKFLOW_THREW';
-  const thrown = isThrown ? decodeValue(Object(error.details).thrown) : undefined;
-  return thrown instanceof Error ? thrown : new CallError(error);
 }

@@ -1,11 +1,21 @@
-/** Keeps the signals of a run until its code consumes them. */
+/** Keeps the signals and updates of a run until its code consumes them. */
+import { type Interruptible, onAbort } from './abort.ts';
+import { type Demand, demandFor } from './demand.ts';
 import { type Pending, peek, pending, Task } from './tasks.ts';
 
-interface Waiter extends Pending {
+export interface Message {
+  readonly name: string;
+  readonly value: unknown;
+  /** Its position among the run's inputs. */
+  readonly position: number;
+  /** The key of an update, whose sender waits for a reply. Only a handler takes one. */
+  readonly update?: string;
+}
+
+interface Waiter extends Pending, Interruptible {
   /** Earlier waits have lower numbers, and are served first. */
   readonly order: number;
   readonly name: string;
-  readonly isShielded: boolean;
   /** Once its timeout has passed, it takes only a signal from before this position. */
   expiredAt?: number;
 }
@@ -22,7 +32,13 @@ const SWEEP_EVERY = 256;
 const UNREAD_NAMES_MAX = 100;
 
 export class Mailbox {
-  readonly #signals: { name: string; value: unknown; position: number }[] = [];
+  /** In runtime version 1, any subscriber outside a decided race keeps a wait first in line. */
+  ranksWaits = true;
+  readonly #warn: (message: string) => void;
+  #signals: Message[] = [];
+  #mayHaveUpdates = false;
+  /** For each name, the latest withdrawn wait that has code behind it. */
+  readonly #stoppedBranches = new Map<string, Waiter>();
   #waiters: Waiter[] = [];
   /** The waits that have lost a race. A loop can leave thousands, which a signal must not have to pass. */
   readonly #withdrawn = new Set<Waiter>();
@@ -30,9 +46,26 @@ export class Mailbox {
   #nextPosition = 0;
   #isDispatching = false;
 
+  constructor(warn: (message: string) => void) {
+    this.#warn = warn;
+  }
+
+  /** Such a branch would continue in plain JavaScript, and the author may count on that. */
+  get warnings(): readonly string[] {
+    return [...this.#stoppedBranches]
+      .filter(
+        ([name, waiter]) =>
+          this.#withdrawn.has(waiter) && this.#signals.some((each) => each.name === name),
+      )
+      .map(
+        ([name]) =>
+          `the signal ${name} is kept for the next ctx.signal, because the branch that waited for it has lost a race; to handle it at any time, use ctx.on`,
+      );
+  }
+
   /** The names of the signals that the code waits for. */
   get awaited(): readonly string[] {
-    const wanted = this.#waiters.filter(({ task }) => task.isWanted);
+    const wanted = this.#waiters.filter((waiter) => this.#demandFor(waiter) !== 'none');
     return [...new Set(wanted.map(({ name }) => name))];
   }
 
@@ -50,23 +83,45 @@ export class Mailbox {
     return Object.fromEntries(counts);
   }
 
-  add(name: string, value: unknown, position: number): void {
-    this.#signals.push({ name, value, position });
-    this.#nextPosition = position + 1;
+  add(message: Message): void {
+    this.#signals.push(message);
+    this.#mayHaveUpdates ||= message.update !== undefined;
+    this.#nextPosition = message.position + 1;
     void this.#dispatch();
   }
 
+  /** Consumes the oldest message that matches. */
+  take(isMatch: (message: Message) => boolean): Message | undefined {
+    const at = this.#signals.findIndex(isMatch);
+    return at < 0 ? undefined : this.#signals.splice(at, 1)[0];
+  }
+
+  takeUpdates(): readonly Message[] {
+    if (!this.#mayHaveUpdates) return [];
+    this.#mayHaveUpdates = false;
+    const updates = this.#signals.filter(({ update }) => update !== undefined);
+    this.#signals = this.#signals.filter(({ update }) => update === undefined);
+    return updates;
+  }
+
   /** Resolves to the next signal of a name, or to undefined if `timeout` resolves before it arrives. */
-  next(name: string, isShielded: boolean, timeout?: Promise<unknown>): Promise<unknown> {
-    const waiter: Waiter = { ...pending(), order: ++this.#waits, name, isShielded };
+  next(name: string, options: Interruptible, timeout?: Promise<unknown>): Promise<unknown> {
+    const waiter: Waiter = { ...pending(), order: ++this.#waits, name, ...options };
     if (this.#waits % SWEEP_EVERY === 0)
-      for (const each of [...this.#waiters]) this.#checkWanted(each);
+      for (const each of [...this.#waiters]) this.#checkDemand(each);
     this.#waiters.push(waiter);
     const expire = (): void => {
       waiter.expiredAt = this.#nextPosition;
       void this.#dispatch();
     };
     if (timeout) void peek(timeout, expire, () => undefined);
+    // The wait reports the abort of its timer.
+    if (waiter.signal) Task.of(timeout)?.addConsumer(waiter.task);
+    onAbort(waiter.signal, waiter.promise, (reason) => {
+      this.#withdrawn.delete(waiter);
+      this.#waiters = this.#waiters.filter((each) => each !== waiter);
+      waiter.reject(reason);
+    });
     void this.#dispatch();
     return waiter.promise;
   }
@@ -74,11 +129,11 @@ export class Mailbox {
   /** Rejects the waits that are not shielded. */
   cancel(error: Error): void {
     for (const waiter of [...this.#withdrawn, ...this.#waiters]) {
-      if (waiter.isShielded) continue;
+      if (waiter.shield?.isOpen) continue;
       this.#withdrawn.delete(waiter);
       waiter.reject(error);
     }
-    this.#waiters = this.#waiters.filter(({ isShielded }) => isShielded);
+    this.#waiters = this.#waiters.filter(({ shield }) => shield?.isOpen);
   }
 
   /** Drops all waits without settling them. */
@@ -106,12 +161,17 @@ export class Mailbox {
 
   /** Gives the oldest signal that is wanted to its first waiter, or else ends a wait that has expired. */
   #settleOne(): Waiter | undefined {
-    for (const [at, { name, value, position }] of this.#signals.entries()) {
+    for (const [at, { name, value, position, update }] of this.#signals.entries()) {
+      if (update !== undefined) continue;
       const waiter = this.#firstWanted(
         (each) => each.name === name && position < (each.expiredAt ?? Infinity),
       );
       if (!waiter) continue;
       this.#signals.splice(at, 1);
+      if (this.#demandFor(waiter) === 'doubtful')
+        this.#warn(
+          `the signal ${name} went to a callback of a wait that has lost a race, so no later ctx.signal gets it; to handle it at any time, use ctx.on`,
+        );
       return this.#settle(waiter, value);
     }
     const expired = this.#firstWanted(hasExpired);
@@ -119,12 +179,26 @@ export class Mailbox {
   }
 
   #firstWanted(isMatch: (waiter: Waiter) => boolean): Waiter | undefined {
-    return this.#waiters.filter(isMatch).find((waiter) => this.#checkWanted(waiter));
+    let doubtful: Waiter | undefined;
+    for (const waiter of this.#waiters.filter(isMatch)) {
+      const demand = this.#checkDemand(waiter);
+      if (demand === 'certain') return waiter;
+      if (demand === 'doubtful') doubtful ??= waiter;
+    }
+    return doubtful;
   }
 
-  /** Returns whether a wait is wanted, and otherwise withdraws it until it may be again. */
-  #checkWanted(waiter: Waiter): boolean {
-    if (waiter.task.isWanted) return true;
+  #demandFor({ task }: Waiter): Demand {
+    if (this.ranksWaits) return demandFor(task);
+    return task.isWanted ? 'certain' : 'none';
+  }
+
+  /** Withdraws a wait for which there is no demand, until there may be again. */
+  #checkDemand(waiter: Waiter): Demand {
+    const demand = this.#demandFor(waiter);
+    if (demand !== 'none') return demand;
+    if (waiter.task.dependents().some(({ role }) => role === 'callback' || role === 'function'))
+      this.#stoppedBranches.set(waiter.name, waiter);
     this.#waiters.splice(this.#waiters.indexOf(waiter), 1);
     this.#withdrawn.add(waiter);
     waiter.task.onWanted(() => {
@@ -133,7 +207,7 @@ export class Mailbox {
       this.#waiters.splice(at, 0, waiter);
       void this.#dispatch();
     });
-    return false;
+    return demand;
   }
 
   #settle(waiter: Waiter, value: unknown): Waiter {

@@ -1,19 +1,11 @@
 /** Changes the built-in objects of a workflow's context, so that the tasks learn of every subscription. */
-import { isQuiet, peek, quietly, Task } from './tasks.ts';
+import { intercept, type Method, replace } from './built-ins.ts';
+import { isResolver, watchedExecutor } from './own-promises.ts';
+import { isQuiet, peek, quietly, type Role, Task } from './tasks.ts';
 
-/** The global with which a rewritten async function gets its task. */
-export const NEW_TASK = '__skein_task';
-/** The last parameter of such a function, by which it is recognised. */
-export const REST = '__skein_rest';
-const REWRITTEN = new RegExp(`^[^({]*\\([^(){]*${REST}\\)`);
-const AsyncFunction = (async () => undefined).constructor;
-
-type Method = (this: unknown, ...args: never[]) => unknown;
+const EMPTY_FUNCTION = /^[\w$ ]*\(\)\s*(?:=>\s*)?(?:\{\s*\}|void 0|null)$/;
+const sourceOf = Function.prototype.toString;
 let isInstalled = false;
-
-export function defineNewTask(): void {
-  Object.defineProperty(globalThis, NEW_TASK, { value: () => new Task(), configurable: true });
-}
 
 export function installPromiseHooks(): void {
   if (isInstalled) return;
@@ -23,50 +15,49 @@ export function installPromiseHooks(): void {
   replace(Promise.prototype, 'then', () => then);
   replace(Promise.prototype, 'finally', trackedFinally);
   replace(Promise, 'resolve', trackedResolve);
+  replace(Promise, 'withResolvers', watchedResolvers);
   for (const name of ['all', 'allSettled', 'race', 'any'])
     replace(Promise, name, (native) => combinator(native, name === 'race' || name === 'any'));
-  // Libraries tell an async function from one that takes a callback by these two properties.
-  intercept(Function.prototype, 'constructor', (it) => isRewritten(it) && AsyncFunction);
-  intercept(Function.prototype, Symbol.toStringTag, (it) => isRewritten(it) && 'AsyncFunction');
-}
-
-const isRewritten = (value: unknown): boolean =>
-  typeof value === 'function' && REWRITTEN.test(Function.prototype.toString.call(value));
-
-function replace(owner: object, name: string, wrap: (native: Method) => Method): void {
-  Object.defineProperty(owner, name, { value: wrap(Reflect.get(owner, name)) });
-}
-
-/** Calls `onRead` whenever an inherited property is read. A truthy result replaces the property's value. */
-function intercept(prototype: object, key: PropertyKey, onRead: (of: unknown) => unknown): void {
-  const original: unknown = Reflect.get(prototype, key);
-  Object.defineProperty(prototype, key, {
-    configurable: true,
-    get() {
-      return onRead(this) || original;
-    },
-    set(value: unknown) {
-      Object.defineProperty(this, key, { value, writable: true, configurable: true });
-    },
-  });
 }
 
 type Handler = (value: unknown) => unknown;
 
+function roleOf(onValue: Handler | undefined, onError: Handler | undefined): Role {
+  if (isResolver(onValue)) return 'resolver';
+  if (typeof onValue !== 'function') return 'guard';
+  const ignoresValue =
+    onValue.length === 0 && (onValue === onError || EMPTY_FUNCTION.test(sourceOf.call(onValue)));
+  return ignoresValue ? 'guard' : 'callback';
+}
+
 function then(this: unknown, onValue?: Handler, onError?: Handler): Promise<unknown> {
-  const task = new Task();
-  if (isQuiet() || Task.of(this)?.subscribe(task) === false) return peek(this, onValue, onError);
+  if (isQuiet()) return peek(this, onValue, onError);
+  const task = new Task(roleOf(onValue, onError));
+  if (Task.of(this)?.subscribe(task) === false) return peek(this, onValue, onError);
   const followed = (handler?: Handler): Handler | undefined =>
-    typeof handler === 'function' ? (value) => task.awaits(handler(value)) : undefined;
+    typeof handler === 'function'
+      ? (value) => task.awaits(handler(task.resumed(value)))
+      : undefined;
   return task.returns(peek(this, followed(onValue), followed(onError)));
 }
 
 /** The native method reads `constructor` before it calls `then`, which is not a second subscription. */
 const trackedFinally = (native: Method): Method =>
-  function (...args) {
-    const task = new Task();
+  function (onSettled: unknown) {
+    const task = new Task('guard');
     Task.of(this)?.addConsumer(task);
-    return task.returns(quietly(() => native.apply(this, args)) as Promise<unknown>);
+    const scoped = typeof onSettled === 'function' ? () => task.resumed(onSettled)?.() : onSettled;
+    return task.returns(quietly(() => Reflect.apply(native, this, [scoped])));
+  };
+
+const watchedResolvers = (native: Method): Method =>
+  function () {
+    const made = native.call(this) as PromiseWithResolvers<unknown>;
+    watchedExecutor(this, (resolve, reject) => Object.assign(made, { resolve, reject }))(
+      made.resolve,
+      made.reject,
+    );
+    return made;
   };
 
 const trackedResolve = (native: Method): Method =>
@@ -87,7 +78,7 @@ const combinator = (native: Method, isRace: boolean): Method =>
     for (const source of sources) source?.addConsumer(task);
     const result = quietly(() => Reflect.apply(native, this, [entrants]));
     const leave = (): void => {
-      for (const source of sources) source?.removeConsumer(task);
+      for (const source of sources) source?.leaveRace(task);
     };
     if (isRace) void peek(result, leave, leave);
     return task.returns(result);

@@ -1,15 +1,5 @@
 /** Builds `ctx.runs` and `ctx.setLabels`. The node validates their arguments. */
-
-/** The parts of an instance that issue commands. */
-interface Issuer {
-  issue(
-    kind: 'runs' | 'labels',
-    target: string,
-    input: unknown,
-    options?: typeof PERSISTENT,
-  ): Promise<unknown>;
-  seqOf(promise: Promise<unknown>): number | undefined;
-}
+import type { Operations } from './operations.ts';
 
 /** The node marks only its own outages as retryable, and a repeated request takes effect once. */
 const PERSISTENT = { retry: { attempts: 10, minMs: 500, maxMs: 60_000 } };
@@ -19,11 +9,11 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
 
 const nameOf = (workflow: unknown): unknown => (isObject(workflow) ? workflow.name : workflow);
 
-export function runsOf(run: Issuer) {
+export function runsOf(run: Pick<Operations, 'issue' | 'commands'>) {
   const addressOf = (to: unknown): unknown => {
     if (!(to instanceof Promise))
       return isObject(to) ? { ...to, workflow: nameOf(to.workflow) } : to;
-    const child = run.seqOf(to);
+    const child = run.commands.seqOf(to);
     if (child !== undefined) return { child };
     throw new TypeError('expected the promise that ctx.child has returned, found another promise');
   };

@@ -3,11 +3,19 @@
  * signal, and a failure that nothing awaits would go unnoticed. The promises stay native and get no
  * extra steps, so they settle in the order that JavaScript prescribes.
  */
+import { currentScope, enterScope } from './scope.ts';
+
+/**
+ * A `source` is settled by the runtime. A `function` is an async function or a combinator. The others come
+ * from `then`: a `guard` does not use the value, and a `resolver` passes it to a promise of the code's own.
+ */
+export type Role = 'source' | 'function' | 'callback' | 'guard' | 'resolver';
 
 /** Is told that a promise which had no subscriber has been rejected. It may still get one. */
 type FailureListener = (task: Task, reason: unknown) => void;
 
 const nativeThen = Promise.prototype.then;
+const withResolvers = Promise.withResolvers.bind(Promise);
 const tasks = new WeakMap<object, Task>();
 /** The promises without a subscriber that are not watched yet. */
 const unwatched = new Map<Task, Promise<unknown>>();
@@ -19,14 +27,27 @@ let quietDepth = 0;
 export class Task {
   /** Rises with every subscription. */
   static progress = 0;
+  /** The promise whose executor is running. */
+  static creator: { readonly isSettled: boolean } | undefined;
   /** Stands for a subscriber about which nothing is known. */
   static readonly #unknown = new Task();
+  readonly role: Role;
+  readonly creator = Task.creator;
+  /** The promise has been in a race that is decided. */
+  hasRaced = false;
+  /** The code has not kept the promise, so it cannot await it later. */
+  isDropped = false;
+  readonly #scope = currentScope();
   /** Undefined until the first subscriber. Only a race that has been decided leaves again. */
   #consumers: Set<Task> | undefined;
   /** The subscriptions that `awaits` has recorded, and that the language has yet to make. */
   #announced = 0;
   /** The listeners for the next subscriber. */
   #listeners: (() => void)[] | undefined;
+
+  constructor(role: Role = 'function') {
+    this.role = role;
+  }
 
   /** Returns the task of a promise, unless the runtime itself is subscribing to it. */
   static of(value: unknown): Task | undefined {
@@ -35,6 +56,10 @@ export class Task {
 
   get hasSubscriber(): boolean {
     return this.#consumers !== undefined;
+  }
+
+  get consumers(): Iterable<Task> {
+    return this.#consumers ?? [];
   }
 
   /** False if every chain of subscribers ends in a race that another promise has won. */
@@ -48,7 +73,7 @@ export class Task {
     const reached = new Set<Task>([this]);
     for (const task of reached) {
       yield task;
-      for (const consumer of task.#consumers ?? []) reached.add(consumer);
+      for (const consumer of task.consumers) reached.add(consumer);
     }
   }
 
@@ -77,6 +102,12 @@ export class Task {
     return value;
   }
 
+  /** Enters the scope in which the task began, and passes on the value with which it continues. */
+  resumed<Value>(value?: Value): Value | undefined {
+    enterScope(this.#scope);
+    return value;
+  }
+
   /** Records a subscription, and returns false if `awaits` has announced it. */
   subscribe(consumer: Task = Task.#unknown): boolean {
     const isNew = this.#announced === 0;
@@ -93,8 +124,9 @@ export class Task {
     for (const listener of this.#listeners?.splice(0) ?? []) listener();
   }
 
-  removeConsumer(consumer: Task): void {
-    this.#consumers?.delete(consumer);
+  leaveRace(race: Task): void {
+    this.hasRaced = true;
+    this.#consumers?.delete(race);
   }
 }
 
@@ -104,13 +136,24 @@ export interface Pending<T = unknown> extends PromiseWithResolvers<T> {
 }
 
 export function pending<T = unknown>(): Pending<T> {
-  const made = { ...Promise.withResolvers<T>(), task: new Task() };
+  const made = { ...withResolvers<T>(), task: new Task('source') };
   void made.task.returns(made.promise);
   return made;
 }
 
 export const rejected = (reason: unknown): Promise<never> =>
   new Task().returns(Promise.reject(reason));
+
+/** Passes on a value that the code ignores. */
+export function drop<Value>(value: Value): Value {
+  const task = tasks.get(value as object);
+  if (task) task.isDropped = true;
+  return value;
+}
+
+/** Returns whether a promise may have been rejected unnoticed. A source waits for an input. */
+export const hasUnwatchedCode = (): boolean =>
+  unwatched.keys().some(({ role }) => role !== 'source');
 
 export const isQuiet = (): boolean => quietDepth > 0;
 

@@ -88,7 +88,7 @@ export class VmContext {
     const settings = { seed, atMs: inputs[0]?.[0], bytes, logBytes };
     if (from === 0) this.#enter('load', this.load, JSON.stringify(settings));
     for (const [atMs, json] of inputs) this.#enter('deliver', atMs, json);
-    this.#enter('status', query);
+    while (report.status === '') this.#enter('status', query);
     return report;
   }
 

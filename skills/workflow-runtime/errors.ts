@@ -1,0 +1,72 @@
+/** Converts between what the code throws and what the engine records. */
+import type { SkeinError, WorkflowEnding, WorkflowHost } from '../../contracts/index.ts';
+import { encodeThrown } from '../../contracts/thrown-values.ts';
+import { CallError, CancelledError, decodeValue, UnsupportedValueError } from '../../workflow.ts';
+
+/** A command, with an error whose stack has the position of the call in the code. */
+interface Origin {
+  readonly seq: number;
+  readonly site: Error;
+}
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly unknown[];
+}
+
+/** The answer of a Standard Schema. */
+export interface Validated {
+  readonly value?: unknown;
+  readonly issues?: readonly Issue[];
+}
+
+/** The command whose failure each error reports. */
+const origins = new WeakMap<object, Origin>();
+
+const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
+
+export const isFailureOfCall = (thrown: unknown): boolean => origins.has(thrown as object);
+
+/** What a tool or a child workflow threw is thrown again here, with its causes and properties. */
+export function errorOf(error: SkeinError, origin: Origin): Error {
+  const isThrown = error.code === 'TOOL_THREW' || error.code === 'WORKFLOW_THREW';
+  const thrown = isThrown ? decodeValue(Object(error.details).thrown) : undefined;
+  const made = thrown instanceof Error ? thrown : new CallError(error);
+  origins.set(made, origin);
+  return made;
+}
+
+export function invalidInput({
+  message,
+  path = [],
+}: Issue): Extract<WorkflowEnding, { kind: 'input-invalid' }> {
+  const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
+  return { kind: 'input-invalid', pointer: text(pointer), expected: text(message) };
+}
+
+export function endingOf(
+  thrown: unknown,
+  { host, isCancelled }: { readonly host: WorkflowHost; readonly isCancelled: boolean },
+): WorkflowEnding {
+  const origin = origins.get(thrown as object);
+  if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
+  const own = ownEndingOf(thrown, isCancelled);
+  if (own) return own;
+  return { kind: 'threw', ...host.describe(thrown), thrown: encodeThrown(thrown) };
+}
+
+/** Returns the ending for an error of the runtime itself. */
+function ownEndingOf(thrown: unknown, isCancelled: boolean): WorkflowEnding | undefined {
+  try {
+    const causes = thrown instanceof AggregateError ? thrown.errors : [thrown];
+    if (isCancelled && causes.some((each) => each instanceof CancelledError))
+      return { kind: 'cancelled' };
+    if (thrown instanceof UnsupportedValueError) {
+      const { pointer, found, stack } = thrown;
+      return { kind: 'unsupported', pointer: text(pointer), found, stack: text(stack) };
+    }
+  } catch {
+    // The value is a proxy whose traps throw, so it is none of the runtime's errors.
+  }
+  return undefined;
+}
