@@ -109,6 +109,8 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
   readonly events?: Events;
   /** Each method is called as `(state, input, ctx)`, changes `state` in place, and returns JSON. */
   readonly methods: Methods;
+  /** The names of the methods that only read. They commit nothing, and a change fails with ACTOR_READ_ONLY. */
+  readonly readOnly?: readonly string[];
   /** A handler for each name that is passed to `ctx.remind`. `close` also handles `close.1`, `close.2` and so on. */
   readonly reminders?: Readonly<
     Record<string, Method<NoInfer<State>, FiredReminder, NoInfer<Events>>>
@@ -304,6 +306,10 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
     'an object with 1 to 100 methods',
     (value) => isObject(value) && integer(1, 100)[1](Object.keys(value).length),
   ],
+  readOnly: [
+    'a list of method names',
+    (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
+  ],
   reminders: OBJECT,
   capabilities: OBJECT,
   limits: OBJECT,
@@ -343,11 +349,14 @@ function problemOf(definition: unknown): string | undefined {
   const {
     input = {},
     methods,
+    readOnly = [],
     migrations = {},
     version = 1,
   } = definition as Fields & AnyDurableActor;
   const stray = Object.keys(input).find((name) => !Object.hasOwn(methods, name));
   if (stray !== undefined) return `input.${stray} is the schema of no method`;
+  const missing = readOnly.find((name) => !Object.hasOwn(methods, name));
+  if (missing !== undefined) return `readOnly names ${missing}, which is no method`;
   const unused = Object.keys(migrations).find((to) => Number(to) < 2 || Number(to) > version);
   if (unused !== undefined)
     return `migrations.${unused} would never run: each is named after the version that it produces, from 2 to version (${version})`;

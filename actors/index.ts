@@ -67,6 +67,7 @@ export {
   splitModuleKey,
 } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
+export { checkReadOnly, isReadOnly, markedCause } from './module/read-only-turn.ts';
 export { type RunMessage, runRequestsIn } from './module/run-messages.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
 export { trustedTurns } from './module/trusted-turn.ts';

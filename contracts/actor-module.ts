@@ -20,6 +20,12 @@ export const ActorModuleSchema = Type.Object(
         {
           input: AuthorSchema,
           output: Type.Optional(AuthorSchema),
+          readOnly: Type.Optional(
+            Type.Boolean({
+              description:
+                'The handler commits nothing, and fails if it changes anything. Default false.',
+            }),
+          ),
           description: Type.Optional(Type.String({ maxLength: 500 })),
         },
         closed,
@@ -60,6 +66,8 @@ export type TurnCause =
       readonly payload: Json;
       /** The caller passed no input. `payload` is then null. */
       readonly isOmitted?: true;
+      /** The turn must report whether it has changed the state. */
+      readonly isReadOnly?: true;
     }
   | {
       readonly kind: 'reminder';
@@ -129,6 +137,8 @@ export const TurnOutputSchema = Type.Object(
     state: Type.Unsafe<Readonly<Record<string, Json>>>({ type: 'object' }),
     /** The `version` that the actor declares for its state, if any. */
     stateVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })),
+    /** Set only by a read-only method, whose state the node never stores. */
+    isStateChanged: Type.Optional(Type.Boolean()),
     /** Reminders to set or cancel, in this order. */
     reminders: Type.Array(
       Type.Union([

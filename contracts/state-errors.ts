@@ -130,6 +130,15 @@ export const STATE_ERRORS = {
       `${d.actor} is overloaded: with ${d.ahead} messages ahead, this one needs at least ${d.waitMs} ms, more than is left of its timeout`,
     'The message was not processed, so a retry is safe. An actor handles one message at a time: send fewer, allow a longer timeout, or spread the work over several keys.',
   ),
+  ACTOR_READ_ONLY: row(
+    'actor',
+    422,
+    1,
+    'final',
+  )<{ actor: string; method: string; change: string }>(
+    (d) => `${d.actor}.${d.method} is read-only, but tried to ${d.change}`,
+    'Nothing was changed. Move the change to another method, or remove this one from `readOnly`. `sort` and `reverse` change a list in place; use `toSorted` and `toReversed`.',
+  ),
   ACTOR_STORAGE_FULL: row(
     'actor',
     413,

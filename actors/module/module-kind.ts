@@ -20,7 +20,6 @@ import {
   type Json,
   type Result,
   SkeinException,
-  type SkillPackage,
   success,
   type TenantId,
   type TraceHeaders,
@@ -28,9 +27,10 @@ import {
   type TurnOutput,
 } from '../../contracts/index.ts';
 import type { ModuleState } from './module-turn.ts';
+import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { failureOfStopped } from './turn-output.ts';
-import type { ModuleTurn, QueuedTurn } from './turn-request.ts';
+import type { EndedTurn, ModuleTurn, QueuedTurn } from './turn-request.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface ModuleMessage {
@@ -75,7 +75,7 @@ export type TurnRunner = (
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
   ctx: VirtualContext,
-) => Promise<Result<TurnOutput & { readonly version: string; readonly code: SkillPackage }>>;
+) => Promise<Result<EndedTurn>>;
 
 /** How the actors of a kind are scheduled and placed. */
 export type KindOptions = Pick<
@@ -132,6 +132,10 @@ export function moduleKind(
     const requests = runRequestsIn(ended.value);
     if (!requests.ok) return fail(requests);
     const { reply, version, stateVersion } = ended.value;
+    if (isReadOnly(ended.value.code.manifest, cause)) {
+      if (ended.value.passivate) ctx.passivate();
+      return success(reply);
+    }
     moveReceipts(state, ctx);
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);

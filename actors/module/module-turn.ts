@@ -1,4 +1,5 @@
 /** Executes one turn of a package's actor in a sandbox on this node. */
+
 import { gt } from 'semver';
 import type { MessageReceipt } from '../../cluster/index.ts';
 import {
@@ -8,7 +9,6 @@ import {
   type SkillPackage,
   success,
   type TurnInput,
-  type TurnOutput,
 } from '../../contracts/index.ts';
 import { contractOf } from '../resources.ts';
 import {
@@ -18,11 +18,12 @@ import {
   type PoolCall,
   type TurnDependencies,
 } from './pool-call.ts';
+import { checkReadOnly, markedCause } from './read-only-turn.ts';
 import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
 import { refuseUnknownWorkflows } from './run-messages.ts';
 import type { TurnLane } from './turn-lane.ts';
 import { checkMethod, readTurnOutput } from './turn-output.ts';
-import type { ModuleTurn } from './turn-request.ts';
+import type { EndedTurn, ModuleTurn } from './turn-request.ts';
 
 export type { TurnDependencies };
 
@@ -53,7 +54,7 @@ export async function runTurn(
   turn: ModuleTurn,
   state: Readonly<ModuleState>,
   deps: TurnDependencies,
-): Promise<Result<TurnOutput & { readonly version: string; readonly code: SkillPackage }>> {
+): Promise<Result<EndedTurn>> {
   const { address: actor, cause } = turn;
   const found = deps.find(turn.skill);
   if (!found.ok) return found;
@@ -71,7 +72,7 @@ export async function runTurn(
   }
   const input: TurnInput = {
     key: turn.key,
-    cause,
+    cause: markedCause(manifest, cause),
     version,
     state: state.data,
     writtenBy: state.version,
@@ -90,6 +91,7 @@ export async function runTurn(
   if (!output.ok) return output;
   if (output.value.stopped?.reads) lane?.noteRead(cause);
   return (
+    checkReadOnly(manifest, cause, output.value) ??
     refuseUnknownWorkflows(output.value, deps.find) ??
     success({ ...output.value, version, code: found.value })
   );

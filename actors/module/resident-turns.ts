@@ -5,6 +5,7 @@
  * same batch. Such a turn has no effect of its own. Its output is used only if it is the actor's very
  * next turn and has exactly the input that it was computed from, and is dropped otherwise.
  */
+
 import {
   type Json,
   keepNewest,
@@ -16,6 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { contractOf } from '../resources.ts';
 import { ASK_MS, callPool, type Executed, type TurnDependencies } from './pool-call.ts';
+import { isReadOnly, markedCause } from './read-only-turn.ts';
 import { BATCH_TURNS, type TurnChain, TurnLane } from './turn-lane.ts';
 import type { ModuleTurn } from './turn-request.ts';
 
@@ -103,14 +105,17 @@ export async function runBatched(
   lane: TurnLane,
   { system }: TurnDependencies,
 ): Promise<Result<Json | undefined>> {
-  const queued = lane.mayChain(input.cause) ? (turn.queued?.(BATCH_TURNS - 1) ?? []) : [];
+  // A read-only turn does not store an initial or migrated state, so the next turn cannot start from it.
+  const isDiscarded = input.writtenBy !== input.version && isReadOnly(skill.manifest, input.cause);
+  const queued =
+    !isDiscarded && lane.mayChain(input.cause) ? (turn.queued?.(BATCH_TURNS - 1) ?? []) : [];
   const unfitAt = queued.findIndex(({ cause }) => !lane.mayChain(cause));
   const { key, version, canRead } = input;
   const followers = (unfitAt < 0 ? queued : queued.slice(0, unfitAt)).map(({ message, cause }) => ({
     message,
     input: {
       key,
-      cause,
+      cause: markedCause(skill.manifest, cause),
       version,
       state: null,
       writtenBy: version,

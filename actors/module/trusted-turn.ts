@@ -1,4 +1,5 @@
 /** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
+
 import { gt } from 'semver';
 import {
   failure,
@@ -27,6 +28,7 @@ import {
 } from '../../sandbox/index.ts';
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './module-kind.ts';
+import { checkReadOnly, markedCause } from './read-only-turn.ts';
 import { refuseUnknownWorkflows } from './run-messages.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
 import { checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
@@ -52,7 +54,7 @@ export function trustedTurns(
     }
     const input: TurnInput = {
       key,
-      cause,
+      cause: markedCause(manifest, cause),
       version,
       // The handler works on a copy, so that a failed turn changes nothing.
       state: JSON.parse(JSON.stringify(state.data)) as Json,
@@ -88,6 +90,7 @@ export function trustedTurns(
     const output = readTurnOutput(name, copied.value);
     if (!output.ok) return output;
     const refused =
+      checkReadOnly(manifest, cause, output.value) ??
       refuseUnportable(name, output.value) ??
       checkMessages(manifest, output.value) ??
       refuseUnknownWorkflows(output.value, deps.find);

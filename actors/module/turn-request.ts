@@ -1,10 +1,12 @@
 /** What the node asks the sandbox to do in one turn of a package's actor. */
 import type {
+  SkillPackage,
   TenantId,
   TraceContext,
   TraceHeaders,
   TurnCause,
   TurnInput,
+  TurnOutput,
 } from '../../contracts/index.ts';
 
 /** A message that waits for an actor. */
@@ -40,3 +42,6 @@ export interface ModuleTurn {
   /** The ID of the open storage. Without it, the turn stops at an unanswered read. */
   readonly storage?: number;
 }
+
+/** The checked output of a turn, with the package that executed it. */
+export type EndedTurn = TurnOutput & { readonly version: string; readonly code: SkillPackage };

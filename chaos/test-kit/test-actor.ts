@@ -9,7 +9,10 @@ import {
   causeOf,
   checkMessages,
   checkMethod,
+  checkReadOnly,
   failureOfStopped,
+  isReadOnly,
+  markedCause,
   readActorMessage,
   readTurnOutput,
   runRequestsIn,
@@ -294,7 +297,7 @@ export class ActorTest {
     const manifest = this.#manifest;
     const input: TurnInput = {
       key: this.#key,
-      cause,
+      cause: markedCause(manifest, cause),
       version: manifest.version,
       state: this.state,
       writtenBy: this.#version,
@@ -352,9 +355,11 @@ export class ActorTest {
   #commit(output: TurnOutput, cause: TurnCause, before: readonly Reminder[]): Result<Json> {
     const refused =
       failureOfStopped(this.#manifest.name, output, cause) ??
+      checkReadOnly(this.#manifest, cause, output) ??
       checkMessages(this.#manifest, output) ??
       this.#checkGrants(output);
     if (refused) return refused;
+    if (isReadOnly(this.#manifest, cause)) return success(output.reply);
     const requests = runRequestsIn(output);
     if (!requests.ok) return requests;
     const storage = this.#storage.after(output);

@@ -192,6 +192,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
       (wanted.messages ??= []).push({ kind: isObject(to) ? to.kind : to, key, type, payload: payload === undefined ? undefined : copyOf(payload, '/messages/' + type) });
     },
   });
+  const stateBefore = cause.isReadOnly ? JSON.stringify(state) : undefined;
   let reply = null;
   try {
     if (cause.kind === 'message') {
@@ -211,6 +212,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
   if (schemas && wanted.events) for (const event of wanted.events)
     event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;
   if (writes.size > 0) wanted.writes = Array.from(writes, ([key, value]) => ({ key, value }));
+  if (cause.isReadOnly) wanted.isStateChanged = JSON.stringify(state) !== stateBefore;
   return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
 };
 `;

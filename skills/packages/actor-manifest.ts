@@ -17,6 +17,7 @@ export const MANIFEST_FIELDS = [
   'packageVersion',
   'capabilities',
   'limits',
+  'readOnly',
   'resident',
   'passivateAfterIdleMs',
 ] as const;
@@ -35,6 +36,7 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
 export function manifestOfActor(definition: AnyDurableActor, file?: string): Result<SkillManifest> {
   const { kind, version = 1, resident = true, passivateAfterIdleMs } = definition;
   const methods = Object.keys(definition.methods ?? {});
+  const readOnly = Array.isArray(definition.readOnly) ? definition.readOnly : [];
   const copied = plainCopy({
     name: kind,
     version: definition.packageVersion ?? (Number.isInteger(version) ? `${version}.0.0` : version),
@@ -42,7 +44,12 @@ export function manifestOfActor(definition: AnyDurableActor, file?: string): Res
     input: false,
     output: false,
     actor: {
-      messages: Object.fromEntries(methods.map((name) => [name, { input: true }])),
+      messages: Object.fromEntries(
+        methods.map((name) => [
+          name,
+          { input: true, readOnly: readOnly.includes(name) || undefined },
+        ]),
+      ),
       resident,
       passivateAfterIdleMs,
     },
