@@ -2,6 +2,7 @@
 import {
   failure,
   generatedKey,
+  NO_USAGE,
   type Random,
   type RunId,
   type StructuredOutcome,
@@ -35,7 +36,23 @@ export async function executeKeyed(
   }
   const { key, signal, by = 'a caller', idempotencyKey = generatedKey(random) } = request;
   const delivery = startDelivery(run, { key, signal, by, idempotencyKey });
-  const { runId } = valueIn(await deliveries.deliver(delivery));
+  const delivered = await deliveries.deliver(delivery);
+  // A client follows an interrupted run instead of repeating its request, which would lose the signal.
+  if (!delivered.ok && delivered.error.code === 'RUN_INTERRUPTED')
+    valueIn(failure('NODE_AWAY', { reason: delivered.error.message }));
+  const { runId } = valueIn(delivered);
   await adopt(runId);
-  return { outcome: deliveries.follow(runId, onEvent, left).then(valueIn) };
+  let { correlationId } = run.definition;
+  const listener = (event: RunEvent): void => {
+    if (event.type === 'run.started') correlationId = event.correlationId;
+    onEvent(event);
+  };
+  const outcome = deliveries
+    .follow(runId, listener, left)
+    .then((followed) =>
+      followed.ok
+        ? followed.value
+        : { ...followed, runId, correlationId, attempts: 0, usage: NO_USAGE, elapsedMs: 0 },
+    );
+  return { outcome };
 }

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { decodeValue, failure, valueIn } from '../../../contracts/index.ts';
-import { RunIndex } from '../../../runs/index.ts';
+import { Retention, RunIndex } from '../../../runs/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { simulatedEngine } from '../../support/simulated-engine.ts';
+import { recordingLog } from '../../support/systems.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
 let messaging: object;
@@ -185,6 +186,41 @@ describe('signal-with-start', () => {
     await add('tea', { input: { scenario: 'calls', calls: [] } });
     await endOf(first);
     expect((await engine.list()).map(({ state }) => state)).toEqual(['succeeded', 'succeeded']);
+  });
+
+  it('finds a paused continuation, and starts afresh once retention has deleted the runs', async () => {
+    const { engine, add, endOf } = setUp();
+    const {
+      journal,
+      contents,
+      index,
+      control,
+      time: { clock, timers },
+    } = engine;
+    const keep = { succeededMs: 300_000, failedMs: 300_000 };
+    new Retention({ journal, contents, index, clock, timers, keep, log: recordingLog().log });
+    const first = await add('roll');
+    await add('roll');
+    await engine.time.advance(3_600_000);
+    await engine.must(control.pause(first, 'ops'));
+    for (const item of ['tea', 'done']) await add(item);
+    await engine.must(control.resume(first));
+    expect(await endOf(first)).toEqual(['tea']);
+    await engine.time.advance(3_600_000);
+    expect(await engine.list()).toEqual([]);
+    expect(await endOf(await add('done'))).toEqual([]);
+  });
+
+  it('names the run of the key to a caller that is interrupted', async () => {
+    const { engine, add } = setUp();
+    const runId = await add('tea');
+    const { outcome } = engine.start('messaging', { key: 'ada', runId: undefined });
+    await engine.time.advance(10_000);
+    engine.runs.rest();
+    expect(await runOn(engine.time, outcome)).toMatchObject({
+      runId,
+      error: { code: 'RUN_INTERRUPTED' },
+    });
   });
 
   it('refuses to retry a failed run whose key a later one has', async () => {

@@ -96,6 +96,13 @@ describe("a group's runs", () => {
     expect(requests).toEqual([keyed, keyed]);
   });
 
+  it('repeat a signal-with-start under one idempotency key', async () => {
+    const { runs, requests } = fakeGroup({ a: [() => unreachable], b: [() => answerOf()] });
+    const keyed = { ...REQUEST, key: 'ada', signal: { name: 'add' } };
+    await runs.run(keyed, nothing);
+    expect(requests).toEqual([{ ...keyed, idempotencyKey: expect.any(String) }, requests[0]]);
+  });
+
   it.each([
     ['drains', () => answerOf(DRAINING)],
     ['is full', () => answerOf(skeinError('OVERLOADED', { reason: '64 runs are active' }))],

@@ -8,7 +8,17 @@ import { ACTIONS } from '../../../../sandbox/policy/actions.ts';
 const TYPES = { String: 'string', Long: 'number', Bool: 'boolean', Strings: 'object' } as const;
 
 it('has a row for every host call, for running and logging, and for operator actions', () => {
-  const others = ['run', 'log', 'fault.inject', 'api.call', 'peer.forward', 'tool.call'];
+  const others = [
+    'run',
+    'log',
+    'fault.inject',
+    'api.call',
+    'peer.forward',
+    'runs.start',
+    'runs.signal',
+    'runs.cancel',
+    'tool.call',
+  ];
   expect(Object.keys(ACTIONS).sort()).toEqual([...CALL_NAMES, ...others].sort());
 });
 
