@@ -397,6 +397,31 @@ export class SkeinClient {
   }
 
   /**
+   * Calls a handler that a workflow has registered with `ctx.on`, and resolves to its result. Rejects with
+   * INPUT_INVALID if the handler's checks refuse the value, or with the handler's error. A repeat of an
+   * `idempotencyKey` gets the first reply. After ASK_TIMEOUT, by default 30 s, the update is still handled.
+   *
+   * @example
+   * const count = await skein.update(run.id, 'add', 'tea', { idempotencyKey: 'click-17' });
+   */
+  async update(
+    id: string,
+    name: string,
+    value: unknown = null,
+    options: { readonly idempotencyKey?: string; readonly timeoutMs?: number } = {},
+  ): Promise<unknown> {
+    refuseUnknown('update', options, ['idempotencyKey', 'timeoutMs']);
+    const { idempotencyKey, timeoutMs } = options;
+    const path = `/v1/runs/${encodeURIComponent(id)}/update`;
+    const reply = await this.#request<{ readonly value: unknown }>(
+      path,
+      { name, value, timeoutMs },
+      keyHeader(idempotencyKey),
+    );
+    return reply.value;
+  }
+
+  /**
    * Reads a workflow's state through a handler that it has registered with `ctx.query`. It works on
    * running and finished runs, and changes nothing. Rejects with QUERY_NOT_FOUND for an unknown name.
    * `decodeValue` of `skein/workflow` restores values such as a `Date` or a `Map`.

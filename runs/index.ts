@@ -123,3 +123,4 @@ export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
 export { FIRST_LABEL } from './workflow/definition.ts';
 export { DeployedTools } from './workflow/deployed-tools.ts';
 export { finalOutcome } from './workflow/follow-continuations.ts';
+export { isUnanswered, UPDATE_TIMEOUT_MS_MAX } from './workflow/updates.ts';

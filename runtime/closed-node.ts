@@ -56,7 +56,7 @@ export class CloseGuard {
     this.#guardAsync(node, ['register', 'publish', 'remove', 'yank', 'query']);
     this.#guardAsync(node, ['backUp', 'profile', 'drain']);
     this.#guardAsync(node.runs, ['follow', 'query', 'durability', 'signal', 'cancel', 'pause']);
-    this.#guardAsync(node.runs, ['resume', 'goOn', 'retry', 'fork', 'upgrade']);
+    this.#guardAsync(node.runs, ['resume', 'goOn', 'retry', 'fork', 'upgrade', 'update']);
     this.#guardAsync(node.runs, ['findCallback', 'completeCallback']);
     this.#guardAsync(node.approvals, ['list', 'show', 'vote']);
     this.#guardAsync(node.schedules, ['list', 'pause', 'resume', 'trigger', 'steer']);

@@ -162,6 +162,7 @@ const Signal = closed({
   value: Type.Optional(Type.Unknown()),
   idempotencyKey,
 });
+const Update = closed({ ...Signal.properties, timeoutMs: Type.Optional(Type.Integer()) });
 const WorkflowQuery = closed({ name: text(200), input: Type.Optional(Type.Unknown()) });
 const Retry = closed({
   budget: PlanSchema.properties.budget,
@@ -317,6 +318,11 @@ export const ROUTES: readonly Route[] = [
   post('/v1/runs/:id/signal', Signal, {
     node: ({ runs }, { name, body: { name: signal, ...sent } }) =>
       runs.signal(name, signal, sent as { by: string }),
+    group: owningNode,
+  }),
+  post('/v1/runs/:id/update', Update, {
+    node: ({ runs }, { name, body: { name: update, ...sent } }) =>
+      runs.update(name, update, sent as { by: string }),
     group: owningNode,
   }),
   post('/v1/runs/:id/callback', closed({ token: text(200) }), {

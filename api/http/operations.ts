@@ -353,6 +353,41 @@ const OPERATIONS: readonly Operation[] = [
     ),
     takesIdempotencyKey: true,
   },
+  operation('updateRun', {
+    method: 'POST',
+    path: '/v1/runs/{id}/update',
+    role: 'runner',
+    status: 200,
+    summary: "Calls a handler of a workflow, and responds with the handler's result or error.",
+    body: Type.Object(
+      {
+        name: Type.String({ minLength: 1, maxLength: 200, examples: ['add'] }),
+        value: Type.Optional(anyJson),
+        timeoutMs: Type.Optional(
+          Type.Integer({
+            minimum: 1,
+            maximum: 240_000,
+            description: 'How long to wait for the reply. Default 30,000.',
+          }),
+        ),
+      },
+      closed,
+    ),
+    takesIdempotencyKey: true,
+    answer: Type.Object({ value: anyJson }, closed),
+    maxBodyBytes: SIGNAL_BYTES,
+    handle: async (request) => {
+      const { caller, node, name, body, idempotencyKey } = request;
+      const found = await latestRun(request, name);
+      if (!found.ok) return found;
+      const { runId } = found.value.run;
+      const permitted = await request.permit(runId);
+      if (!permitted.ok) return permitted;
+      const order = { by: nameOf(caller), ...body, idempotencyKey };
+      const reply = await node.post<unknown>(`/v1/runs/${runId}/update`, order);
+      return reply.ok ? success({ value: reply.value ?? null }) : reply;
+    },
+  }),
   ...RUN_DETAIL_OPERATIONS,
   ...SCHEDULE_OPERATIONS,
   ...CODE_OPERATIONS,

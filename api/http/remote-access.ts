@@ -44,7 +44,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'GET /v1/runs/:id/durability': admin(),
   'POST /v1/runs/:id/query': admin(),
   ...Object.fromEntries(
-    ['cancel', 'pause', 'resume', 'retry', 'signal', 'upgrade'].map((action) => [
+    ['cancel', 'pause', 'resume', 'retry', 'signal', 'update', 'upgrade'].map((action) => [
       `POST /v1/runs/:id/${action}`,
       admin(`${action}Run`),
     ]),

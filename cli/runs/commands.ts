@@ -158,14 +158,23 @@ function addRuns(program: CliCommand): void {
     .argument('[value]', 'payload as JSON, @file, or - for standard input')
     .option('--idempotency-key <key>', 'send the signal once, however often this key is repeated')
     .handle(async (options, id: string, name: string, value?: string) =>
-      (await commands()).signalCommand(id, name, value, options),
+      (await import('./messages.ts')).signalCommand(id, name, value, options),
+    );
+  one('update', 'Call a handler of a workflow and print its reply')
+    .example(`skein runs update RUN_ID add '"tea"'`)
+    .argument('<name>', 'name that the workflow passed to ctx.on')
+    .argument('[value]', 'payload as JSON, @file, or - for standard input')
+    .option('--idempotency-key <key>', 'handle the update once; a repeat prints the first reply')
+    .option('--timeout <time>', 'how long to wait for the reply (default: 30s)', timeSpan)
+    .handle(async (options, id: string, name: string, value?: string) =>
+      (await import('./messages.ts')).updateCommand(id, name, value, options),
     );
   one('query', "Read a workflow's state through one of its queries")
     .example(`skein runs query RUN_ID progress`)
     .argument('<name>', 'name that the workflow passed to ctx.query')
     .argument('[input]', 'input as JSON, @file, or - for standard input')
     .handle(async (options, id: string, name: string, input?: string) =>
-      (await commands()).queryCommand(id, name, input, options),
+      (await import('./messages.ts')).queryCommand(id, name, input, options),
     );
   runs
     .add('check', 'Check new workflow code against all unfinished runs')

@@ -27,7 +27,6 @@ import {
   printJson,
   printLine,
   printNote,
-  printValue,
   red,
   reportError,
   shortTime,
@@ -442,45 +441,6 @@ export async function followCommand(
   const follow = (forward: typeof onEvent) => client.follow(id, forward);
   const answer = await followAcrossRestarts(client, follow, noteOnInterrupt(onEvent));
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
-}
-
-/** Sends the signal that a `signal` step waits for. */
-export async function signalCommand(
-  id: string,
-  name: string,
-  given: string | undefined,
-  { data, json, idempotencyKey }: GlobalOptions & { readonly idempotencyKey?: string },
-): Promise<number> {
-  const value = await readInput(given, 'value');
-  if (!value.ok) return reportError(value.error, json);
-  const sent = { by: userName(), ...(value.value === undefined ? {} : { value: value.value }) };
-  const path = `/v1/runs/${encodeURIComponent(id)}/signal`;
-  const body = { name, ...sent, idempotencyKey };
-  const result = await askNode<unknown>(data, { path, body });
-  if (!result.ok) return reportError(result.error, json);
-  await warnIfNotReplicated(data);
-  if (json) printJson({ run: id, signal: name });
-  else printLine(`Sent signal ${name} to ${id}.`);
-  return 0;
-}
-
-/** Prints the answer of a query that the workflow has registered. */
-export async function queryCommand(
-  id: string,
-  name: string,
-  given: string | undefined,
-  { data, json }: GlobalOptions,
-): Promise<number> {
-  const input = await readInput(given, 'input');
-  if (!input.ok) return reportError(input.error, json);
-  const path = `/v1/runs/${encodeURIComponent(id)}/query`;
-  const body = { name, input: input.value };
-  const answer = await askNode<Json>(data, { path, body, isReadOnly: true });
-  if (!answer.ok) return reportError(answer.error, json);
-  const value = answer.value ?? null;
-  if (json) printJson(value);
-  else printValue(typeof value === 'string' ? value : JSON.stringify(value, null, 2));
-  return 0;
 }
 
 /** An action to send to a run's owner node. */

@@ -9,10 +9,11 @@ type Step = RunReport['steps'][number];
 /** Returns the fields that name the run's relatives, its unread signals, and whether it is being cancelled. */
 export function workflowFields({ workflow, signals }: RunReport): string[][] {
   if (!workflow) return [];
-  const { parent, firstRun, continuedAs, isCancelling, omittedWaits } = workflow;
+  const { parent, firstRun, continuedAs, isCancelling, omittedWaits, warnings = [] } = workflow;
   return [
     ...(omittedWaits > 0 ? [['waiting', `for ${omittedWaits} more`]] : []),
     ...(signals.length > 0 ? [['unread', `signal ${printable(signals.join(', '))}`]] : []),
+    ...warnings.map((text) => ['warning', printable(text)]),
     ...(isCancelling ? [['status', 'cleaning up; cancel it again to end it at once']] : []),
     ...(parent ? [['parent', parent]] : []),
     ...(firstRun ? [['first run', firstRun]] : []),

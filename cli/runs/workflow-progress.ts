@@ -74,7 +74,9 @@ export class WorkflowProgress {
         return true;
       case 'run.signalled':
         this.#awaited = '';
-        this.#throttled(`${printable(event.by)} sent signal ${printable(event.name)}`);
+        this.#throttled(
+          `${printable(event.by)} sent ${event.isUpdate ? 'update' : 'signal'} ${printable(event.name)}`,
+        );
         return true;
       // A workflow is suspended and resumed at every long wait.
       case 'run.resumed':
@@ -119,6 +121,7 @@ export class WorkflowProgress {
       const how = code === 'RUN_CANCELLED' ? 'cancelled' : `${red(code)}: ${printable(message)}`;
       return this.#throttled(`${event.step}: ${how}`);
     }
+    if (via === 'reply') return this.#throttled(`${event.step}: answered`);
     // The time of a step that was suspended counts only from its last resumption.
     const took =
       via === 'timer' || via === 'workflow' ? '' : ` in ${formatDuration(event.elapsedMs)}`;

@@ -4,6 +4,7 @@ import {
   failure,
   generatedKey,
   isCorrelationId,
+  type Json,
   type NodeId,
   onAbortDuring,
   type Result,
@@ -25,6 +26,7 @@ import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
 import type { Delivered, Delivery, RunDeliveries } from '../requests/delivery.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
+import { completeUpdate, isUnanswered, unanswered } from '../workflow/updates.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
@@ -206,6 +208,20 @@ export class ClusterRuns implements RunControl {
     return refused ?? forwarded.pack({ ...run, definition });
   }
 
+  /** A request to the owner must not take long, so the wait for the reply is a series of repeats. */
+  readonly update: RunControl['update'] = async (id, name, given) => {
+    const { clock, random } = this.#parts.system;
+    const sent = completeUpdate(given, random);
+    if (!sent.ok) return sent;
+    const untilMs = clock.monotonicMs() + sent.value.timeoutMs;
+    for (let leftMs = sent.value.timeoutMs; leftMs > 0; leftMs = untilMs - clock.monotonicMs()) {
+      const timeoutMs = Math.ceil(Math.min(leftMs, OWNER_MS / 2));
+      const reply = await this.#steer<Json>('update', id, [name, { ...sent.value, timeoutMs }]);
+      if (!isUnanswered(reply)) return reply;
+    }
+    return unanswered(id, sent.value);
+  };
+
   /** Fails and compensates a run that used a wrong result, wherever it is by now. Idempotent. */
   async revoke({ id, task, claim: { node, result } }: RevokedAnswer): Promise<Result<void>> {
     const { router, calls } = this.#parts;
@@ -335,7 +351,8 @@ export class ClusterRuns implements RunControl {
       send: takesNewCode(operation, args)
         ? (owner) => offers.during(owner, () => send(owner))
         : send,
-      isRepeatable: isKeyed || operation === 'signal' || isReadOnly(operation),
+      isRepeatable:
+        isKeyed || operation === 'signal' || operation === 'update' || isReadOnly(operation),
       isWriting: () => !isReadOnly(operation),
     });
     // A run that waits for space records nothing else, so the request times out.

@@ -148,6 +148,7 @@ const SteeringSchema = Type.Union([
   steering('invite', text),
   steering('upgrade', Type.Object({ by: text })),
   steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
+  steering('update', text, Type.Object({ by: text, idempotencyKey: text, timeoutMs: count })),
   steering(
     'retry',
     Type.Object({ by: text, skills: flag, budget, idempotencyKey: some, isRepeatOnly: flag }),

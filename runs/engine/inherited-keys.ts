@@ -71,7 +71,7 @@ export class InheritedKeys {
       pages: pages.slice(-PAGES_MAX),
       generated: generated.slice(-GENERATED_KEYS_MAX),
     };
-    return success([{ type: 'workflow.inherited', ...keys }]);
+    return success([{ type: 'workflow.inherited', ...keys, previous: started.runId }]);
   }
 
   /**
@@ -83,17 +83,34 @@ export class InheritedKeys {
     request: Request,
     { key, hash: hashed }: Idempotency,
   ): Promise<Result<void> | undefined> {
+    const first = await this.#find(runId, request, key);
+    if (!first?.ok) return first;
+    return first.value.entry === entryOf(request, [key, hashed])
+      ? success(undefined)
+      : keyReused(key);
+  }
+
+  /** Returns the run before this one, if any earlier run has had a signal with this key. Fails as the journal does. */
+  async predecessorWith(runId: RunId, key: string): Promise<Result<RunId | undefined>> {
+    const first = await this.#find(runId, 'signal', key);
+    return first?.ok === false ? first : success(first?.value.previous);
+  }
+
+  async #find(
+    runId: RunId,
+    request: Request,
+    key: string,
+  ): Promise<Result<{ readonly entry: string; readonly previous?: RunId }> | undefined> {
     const inherited = await this.#of(runId);
     if (!inherited.ok) return inherited;
-    const { pages, generated } = inherited.value;
+    const { pages, generated, previous } = inherited.value;
     const digest = keyDigest(request, key);
     const isGenerated = request === 'signal' && GENERATED_KEY.test(key);
     for (const page of isGenerated ? [{ value: generated }] : pages) {
       const entries = await this.#load(page);
       if (!entries.ok) return entries;
-      const first = entries.value.find((entry) => entry.startsWith(digest));
-      if (first)
-        return first === entryOf(request, [key, hashed]) ? success(undefined) : keyReused(key);
+      const entry = entries.value.find((each) => each.startsWith(digest));
+      if (entry) return success({ entry, previous });
     }
     return undefined;
   }

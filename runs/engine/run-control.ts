@@ -64,7 +64,7 @@ export interface RunControl {
   /** An alias of `resume`. */
   readonly goOn: (run: string) => Promise<Result<void>>;
   /**
-   * Sends a signal to a run. The signal is recorded durably and consumed by one `ctx.signal` or
+   * Sends a signal to a run. The signal is recorded durably and consumed by one `ctx.on`, `ctx.signal` or
    * `signal` step of that name, now or when the step starts. `value` becomes the step's output, and defaults to
    * null.
    * A signal that repeats an `idempotencyKey` of this workflow succeeds without being recorded again,
@@ -80,6 +80,15 @@ export interface RunControl {
     name: string,
     sent: { readonly by: string; readonly value?: Json; readonly idempotencyKey?: string },
   ) => Promise<Result<void>>;
+  /**
+   * Calls a handler that a workflow has registered with `ctx.on`, and resolves to its result.
+   * Fails with INPUT_INVALID if the handler's checks refuse the value, with the handler's error, with
+   * ARGUMENT_INVALID if there is no such handler, with RUN_CONFLICT if the run ends first, or as `signal`
+   * does. After ASK_TIMEOUT, the update is still handled.
+   * @example
+   * const count = await node.runs.update(runId, 'add', { by: 'shop', value: 'tea' });
+   */
+  readonly update: (run: string, name: string, sent: SentUpdate) => Promise<Result<Json>>;
   /**
    * Completes a workflow's callback, as a POST to its URL does. The workflow receives `body`, and the
    * query of `url`. A repeat of the recorded answer succeeds.
@@ -137,6 +146,18 @@ export interface RunControl {
    * const forked = await node.runs.fork(runId, { by: 'alice', from: 'summarize' });
    */
   readonly fork: (run: string, how: ForkRun) => Promise<Result<Forked>>;
+}
+
+/** The last argument of `RunControl.update`. */
+export interface SentUpdate {
+  /** The person or program that sends the update. */
+  readonly by: string;
+  /** The handler's argument. Default null. */
+  readonly value?: Json;
+  /** The update is handled once, and a repeat gets the first reply, even after the run has finished. */
+  readonly idempotencyKey?: string;
+  /** How long to wait for the reply. Default 30,000. */
+  readonly timeoutMs?: number;
 }
 
 /** The result of `RunControl.upgrade`. */

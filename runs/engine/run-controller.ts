@@ -35,6 +35,7 @@ import { nameIn } from '../plan/remote-steps.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import { RunInbox } from '../requests/run-inbox.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
+import { UpdateReplies } from '../workflow/update-replies.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
 import { type DeployedCodeParts, findDeployed } from './deployed-code.ts';
@@ -81,6 +82,7 @@ export class RunController implements RunControl {
   readonly #workflows: WorkflowControl;
   readonly retries: RunRetries;
   readonly deliver: RunDeliveries['deliver'];
+  readonly update: RunControl['update'];
   readonly query: RunControl['query'];
   readonly upgrade: RunControl['upgrade'];
   readonly findCallback: RunControl['findCallback'];
@@ -112,6 +114,13 @@ export class RunController implements RunControl {
       cancel: this.cancel,
     });
     this.deliver = (delivery) => inbox.deliver(delivery);
+    const { system, journal, runs } = parts;
+    this.update = new UpdateReplies({
+      system,
+      journal,
+      runs,
+      signal: (run, signal) => this.#signal(run, signal),
+    }).update;
     this.query = this.#workflows.query;
     this.upgrade = this.#workflows.upgrade;
     this.findCallback = this.#workflows.findCallback;
@@ -406,7 +415,11 @@ export class RunController implements RunControl {
       const repeat = events.ok ? answerToRepeat(recordOf(events.value), signal) : events;
       if (repeat) return repeat;
     }
-    const found = await this.#find(runId, ['running', 'waiting', 'paused'], 'signal');
+    const found = await this.#find(
+      runId,
+      ['running', 'waiting', 'paused'],
+      signal.isUpdate ? 'update' : 'signal',
+    );
     if (!found.ok) return found;
     const wrong = isChecked ? undefined : await this.#checkSignal(runId, signal);
     if (wrong) return wrong;
@@ -441,7 +454,7 @@ export class RunController implements RunControl {
     const { name } = signal;
     const recalled = await loadRun(runId, this.#parts.journal, true, { withoutResults: true });
     if (!recalled.ok) return recalled;
-    if (recalled.value?.past.record.workflow)
+    if (recalled.value && (signal.isUpdate || recalled.value.past.record.workflow))
       return refusalOfSignal(
         signal,
         recalled.value.past.record,

@@ -10,6 +10,7 @@ import {
   keyReused,
   LIMITS,
   type Result,
+  type SkillPackage,
   success,
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
@@ -38,16 +39,21 @@ export const checkSent = (sent: SentSignal | undefined | null): Failure | undefi
     : undefined;
 
 /** Builds a signal from a caller's arguments. Fails with ARGUMENT_INVALID. */
-export function signalOf(name: string, sent: SentSignal): Result<Signal> {
+export function signalOf(
+  name: string,
+  sent: SentSignal,
+  kind: Pick<Signal, 'isUpdate'> = {},
+): Result<Signal> {
   const missing = checkSent(sent);
   if (missing) return missing;
   const { by, value = null, idempotencyKey: key } = sent;
   const storable = checkedCanonicalJson(value, 'value');
   if (!storable.ok) return storable;
   if (key === undefined) return success({ name, by, value });
-  const text = checkIdempotencyKey(key) ?? checkedCanonicalJson([name, value], 'name');
+  const request = kind.isUpdate ? [name, value, 'update'] : [name, value];
+  const text = checkIdempotencyKey(key) ?? checkedCanonicalJson(request, 'name');
   return text.ok
-    ? success({ name, by, value, idempotency: { key, hash: hashOf(text.value) } })
+    ? success({ name, by, value, ...kind, idempotency: { key, hash: hashOf(text.value) } })
     : text;
 }
 
@@ -64,6 +70,10 @@ export function answerToRepeat(
   return first === idempotency.hash ? success(undefined) : keyReused(idempotency.key);
 }
 
+/** The runtime of version 1 would take an update for a signal. */
+const hasHandlers = ({ manifest: { workflow } }: SkillPackage): boolean =>
+  workflow?.runtime !== undefined && !workflow.sealed;
+
 /** The other fields of the sandbox call that carries a signal. */
 const ENVELOPE_BYTES = 1_024;
 
@@ -72,12 +82,16 @@ const ENVELOPE_BYTES = 1_024;
  * for the sandbox would otherwise be recorded, and then fail the run.
  */
 export function refusalOfSignal(
-  { name, value }: Signal,
+  { name, value, isUpdate }: Signal,
   record: RunRecord,
   definition: Parameters<typeof codeOf>[0],
   nowMs: number,
 ): Failure | undefined {
   const { workflow, started } = record;
+  if (isUpdate && (isCallbackSignal(name) || !workflow || !hasHandlers(codeOf(definition)))) {
+    const expected = `the name of a handler of ctx.on, which ${started.plan} does not have; send a signal instead`;
+    return failure('ARGUMENT_INVALID', { argument: 'update', found: name, expected });
+  }
   if (!workflow) return undefined;
   const refused =
     isCallbackSignal(name) && (refusalOfAnswer(name, record, nowMs) ?? invalidAnswer(value));

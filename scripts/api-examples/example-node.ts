@@ -34,6 +34,8 @@ const REFUND_WORKFLOW = `import { workflow } from 'skein/workflow';
 
 export default workflow('refund', async (ctx, { order }) => {
   const review = await ctx.callback({ title: \`Refund of order \${order}\` });
+  const notes = [];
+  ctx.on('note', (text) => notes.push(text));
   ctx.query('review', () => ({ url: review.url }));
   return (await review.wait())?.body ?? null;
 });

@@ -70,6 +70,7 @@ const workflows: Scenario = async (api) => {
   });
   await untilState(api, id, 'waiting');
   await api.record('upgradeRun', at(id, {}));
+  await api.record('updateRun', at(id, { name: 'note', value: 'Arrived damaged' }));
   const { value } = await api.record('queryRun', at(id, { name: 'review' }));
   const parameters = { token: value.url.split('/').at(-1) };
   await api.record('showCallback', { parameters });

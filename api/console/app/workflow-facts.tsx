@@ -10,10 +10,10 @@ export const RunLink = ({ id }: { id: string }) => (
   </a>
 );
 
-/** Links the run to its parent and its continuations. */
+/** Links the run to its parent and its continuations, and shows its warnings. */
 export function Relatives({ run: { workflow } }: { run: RunView }) {
   if (!workflow) return null;
-  const { parent, firstRun, continuedAs, isCancelling } = workflow;
+  const { parent, firstRun, continuedAs, isCancelling, warnings = [] } = workflow;
   const links = [
     ['Child of', parent],
     ['Continues the workflow that started as', firstRun],
@@ -30,6 +30,11 @@ export function Relatives({ run: { workflow } }: { run: RunView }) {
           ),
       )}
       {isCancelling && <p class="waits">Cleaning up after a cancellation</p>}
+      {warnings.map((text) => (
+        <p key={text} class="waits">
+          Warning: {text}
+        </p>
+      ))}
     </>
   );
 }

@@ -14,7 +14,13 @@ import {
   success,
   valueIn,
 } from '../../../contracts/index.ts';
-import { type ExecuteRequest, type RunEvent, RunIndex } from '../../../runs/index.ts';
+import {
+  type ExecuteRequest,
+  isUnanswered,
+  type RunEvent,
+  RunIndex,
+  UPDATE_TIMEOUT_MS_MAX,
+} from '../../../runs/index.ts';
 import { SimulatedLife, seededRandom } from '../../environment/index.ts';
 import { type Engine, type Surroundings, startEngine } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
@@ -110,6 +116,15 @@ export class CrashingNode {
     return this.#request(({ control }) =>
       control.signal(runId, name, { by: BY, value, idempotencyKey }),
     );
+  }
+
+  async update(runId: RunId, name: string, value: Json, key?: string): Promise<Result<Json>> {
+    const idempotencyKey = key ?? `update-${++this.#signals}`;
+    const sent = { by: BY, value, idempotencyKey, timeoutMs: UPDATE_TIMEOUT_MS_MAX };
+    for (;;) {
+      const reply = await this.#request(({ control }) => control.update(runId, name, sent));
+      if (!isUnanswered(reply)) return reply;
+    }
   }
 
   completeCallback(url: string, body: Json): Promise<Result<unknown>> {

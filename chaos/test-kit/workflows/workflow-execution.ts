@@ -108,6 +108,8 @@ export class WorkflowExecution {
       signal: async (name, value = null) => {
         await send(node.signal(runId, name, encodeValue(value)));
       },
+      update: async (name, value = null, { idempotencyKey } = {}) =>
+        decodeValue(await send(node.update(runId, name, encodeValue(value), idempotencyKey))),
       completeCallback: async (url, body = null) => {
         await send(node.completeCallback(url, encodeValue(body)));
       },

@@ -50,7 +50,7 @@ export interface WorkflowTest {
 }
 
 /**
- * A run under test. Virtual time passes only during `sleep`. Each method resolves when the run has
+ * A run under test. Virtual time passes only during `sleep` and `update`. Each method resolves when the run has
  * reacted, and rejects with a `SkeinException` if the engine refuses the request.
  */
 export interface RunningWorkflow {
@@ -60,6 +60,12 @@ export interface RunningWorkflow {
   readonly sleep: (duration: Duration) => Promise<void>;
   /** Sends a signal. */
   readonly signal: (name: string, value?: unknown) => Promise<void>;
+  /** Resolves to the reply of a handler, and rejects with its refusal or its error. */
+  readonly update: (
+    name: string,
+    value?: unknown,
+    options?: { readonly idempotencyKey?: string },
+  ) => Promise<Untyped>;
   /** Completes a callback with `body` and the query of `url`. */
   readonly completeCallback: (url: string, body?: unknown) => Promise<void>;
   /** Returns the answer to a query. */

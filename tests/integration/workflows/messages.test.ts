@@ -1,0 +1,485 @@
+/** Handlers, updates, abort signals, shields and timers, on virtual time. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { sleep, valueIn } from '../../../contracts/index.ts';
+import { readRun } from '../../../runs/history/load-run.ts';
+import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
+import { simulatedEngine } from '../../support/simulated-engine.ts';
+import { runOn } from '../../support/virtual-run.ts';
+import { workflowFiles } from '../../support/workflows.ts';
+
+const HOUR = 3_600_000;
+const by = 'ada';
+const bodies = [];
+/** Adds the body of a workflow to the one bundle that all tests share, and returns its number. */
+const code = (body) => bodies.push(body) - 1;
+const cases = (list) => list.map((body) => [body.replace(/\s+/g, ' ').slice(0, 90), code(body)]);
+const sourceOf = (release) => `import { workflow } from 'skein/workflow';
+const release = ${release};
+const delay = (ms) => new Promise((done) => setTimeout(done, ms));
+const tidy = workflow('tidy', (ctx) => ctx.sleep('9d').finally(() => ctx.shield(() => ctx.call('note', 'tidied'))));
+const nap = workflow('nap', (ctx) => ctx.sleep('3h').then(() => 'rested'), { limits: { cpuMs: 9 }, priority: 1 });
+const capped = workflow('capped', async (ctx) => { for (;;) await ctx.call('note'); }, { budget: { attempts: 2 } });
+const bodies = [${bodies.map((body) => `async (ctx, input) => {\n${body}\n}`)}];
+export default workflow('flow', (ctx, input) => bodies[input.body](ctx, input));`;
+
+const files = workflowFiles();
+const releases = [];
+beforeAll(async () => {
+  for (const release of [1, 2])
+    releases.push(
+      valueIn(await loadSkillPackage(files.write(`${release}/flow.ts`, sourceOf(release)))),
+    );
+});
+afterAll(files.remove);
+
+async function start(body, { runtime } = {}) {
+  const [{ manifest, source }] = releases;
+  const flow = runtime ? packageOf({ ...manifest, workflow: { runtime } }, source) : releases[0];
+  const packages = { flow };
+  const notes = [];
+  const tools = {
+    note: (value) => void notes.push(value),
+    slow: (value) => sleep(engine.time.timers, 1_000).then(() => value),
+    hang: (_, { signal }) =>
+      new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
+    flaky: (value) => {
+      if (!run.isMended) throw new Error('down');
+      notes.push(value);
+    },
+  };
+  const engine = simulatedEngine({ packages, tools });
+  const { runId } = engine.start('flow', { input: { body } });
+  const act = async (name, ...args) => {
+    const result = await runOn(engine.time, engine.control[name](runId, ...args));
+    await engine.time.advance(10);
+    return result;
+  };
+  const run = {
+    engine,
+    runId,
+    notes,
+    act,
+    pass: (ms) => engine.time.advance(ms),
+    signal: async (name, value) => valueIn(await act('signal', name, { by, value })),
+    update: (name, value, more) => act('update', name, { by, value, ...more }),
+    send: (name, value, more) => engine.control.update(runId, name, { by, value, ...more }),
+    deploy: () => Object.assign(packages, { flow: releases[1] }),
+    outcome: () => engine.outcomeOf({ runId }),
+    warnings: async (id = runId) =>
+      (await engine.must(readRun(engine.journal, id))).flatMap(({ type, body }) =>
+        type === 'workflow.warned' ? body.message : [],
+      ),
+  };
+  await run.pass(10);
+  return run;
+}
+
+describe('an update', () => {
+  const counter = code(`let { total = 0 } = input, next;
+    const positive = { '~standard': { validate: (n) => n > 0 ? { value: Number(n) } : { issues: [{ message: 'not positive' }] } } };
+    ctx.on('add', async (n) => { await ctx.call('slow'); return (total += n); }, { input: positive, validate: (n) => n < 100 * release });
+    ctx.on('fail', () => { throw new RangeError('sold out'); });
+    ctx.on('flaky', () => ctx.call('flaky', 'handler'));
+    ctx.on('next', (how) => (next = how));
+    ctx.on('roll', () => ctx.continueAsNew(() => ({ ...input, total })));
+    await ctx.until(() => next);
+    if (next === 'fail') await ctx.call('flaky', 'main');
+    if (next === 'stale') return ctx.continueAsNew({ ...input, total });
+    return next === 'continue' ? ctx.continueAsNew(() => ({ ...input, total })) : total;`);
+
+  it('gets a reply, a refusal or an error, none of which ends the run', async () => {
+    const run = await start(counter);
+    expect(await run.update('add', '5')).toEqual({ ok: true, value: 5 });
+    for (const [name, value, code, text] of [
+      ['add', -1, 'INPUT_INVALID', 'refused the update add: not positive'],
+      ['add', 100, 'INPUT_INVALID', 'returned false'],
+      ['fail', null, 'WORKFLOW_THREW', 'RangeError: sold out'],
+      ['flaky', null, 'TOOL_THREW', 'down'],
+      ['ad', null, 'ARGUMENT_INVALID', 'now has add, fail'],
+    ])
+      expect((await run.update(name, value)).error).toMatchObject({
+        code,
+        message: expect.stringContaining(text),
+      });
+    await run.signal('add', -1);
+    expect(await run.warnings()).toEqual(['a signal add was refused: not positive']);
+    expect((await run.update('next', 'return')).value).toBe('return');
+    expect((await run.outcome()).value).toBe(5);
+    expect((await run.update('add', 1)).error.code).toBe('RUN_CONFLICT');
+  });
+
+  it('is handled once for a key, through a timeout, a restart, continuations and the end', async () => {
+    const run = await start(counter);
+    const key = { idempotencyKey: 'k' };
+    expect((await run.update('add', 5, { ...key, timeoutMs: 100 })).error.code).toBe('ASK_TIMEOUT');
+    await run.engine.restart();
+    for (const next of ['continue', 'continue', 'return']) {
+      expect((await run.update('add', 5, key)).value).toBe(5);
+      await run.update('add', 1);
+      await run.signal('next', next);
+    }
+    expect((await run.update('add', 5, key)).value).toBe(5);
+    expect((await run.update('add', 6, key)).error.code).toBe('IDEMPOTENCY_KEY_REUSED');
+    expect((await run.act('signal', 'add', { by, value: 5, ...key })).error.code).toBe(
+      'IDEMPOTENCY_KEY_REUSED',
+    );
+    expect((await run.outcome()).value).toBe(8);
+  });
+
+  it.each([
+    ['next', 'continue'],
+    ['roll', null],
+  ])('finishes before a continuation, which answers later ones: %s', async (name, value) => {
+    const run = await start(counter);
+    const first = run.send('add', 1);
+    await run.pass(10);
+    expect(await run.update(name, value)).toEqual({ ok: true, value });
+    expect((await run.update('add', 2)).value).toBe(3);
+    expect((await first).value).toBe(1);
+    expect(await run.engine.list()).toHaveLength(2);
+    expect(await run.warnings()).toEqual([]);
+  });
+
+  it('causes a warning if the state of a continuation was read while it ran', async () => {
+    const run = await start(counter);
+    await run.signal('add', 1);
+    await run.signal('next', 'stale');
+    expect(await run.warnings()).toEqual([expect.stringContaining('pass a function')]);
+  });
+
+  it('finishes before the run returns, and a later one is told of that', async () => {
+    const run = await start(counter);
+    const first = run.send('add', 1);
+    await run.pass(10);
+    await run.signal('next', 'return');
+    expect((await run.update('add', 2)).error.message).toContain('without handling');
+    expect((await first).value).toBe(1);
+  });
+
+  it('waits while its run is paused', async () => {
+    const run = await start(counter);
+    await run.act('pause', by);
+    const reply = run.send('add', 1);
+    await run.pass(5_000);
+    await run.act('resume');
+    expect(await run.engine.must(reply)).toBe(1);
+  });
+
+  it('whose sender was told of a failure is not executed by a retry', async () => {
+    const run = await start(counter);
+    await run.update('flaky');
+    await run.signal('next', 'fail');
+    run.isMended = true;
+    valueIn(await run.act('retry', { by }));
+    expect(run.notes).toEqual(['main']);
+  });
+
+  it('that was refused is not accepted by an upgrade', async () => {
+    const run = await start(counter);
+    await run.update('add', 150);
+    run.deploy();
+    expect((await run.act('upgrade', { by })).error.code).toBe('WORKFLOW_DIVERGED');
+  });
+
+  it('is reused by a fork', async () => {
+    const run = await start(counter);
+    for (const n of [1, 2]) await run.update('add', n);
+    await run.signal('next', 'return');
+    const { runId } = valueIn(await run.act('fork', { by, from: 'slow-3', mayRepeat: true }));
+    await run.pass(2_000);
+    expect(await run.engine.must(run.engine.control.update(runId, 'add', { by, value: 4 }))).toBe(
+      7,
+    );
+  });
+});
+
+describe('handlers and conditions', () => {
+  const late = code(`await ctx.call('slow');
+    ctx.on('b', (n) => seen.push(n)); ctx.on('a', (n) => seen.push(n));
+    const seen = [];
+    return [await ctx.until(() => seen.length === 3), await ctx.until(() => false, { timeout: '1h' }), seen];`);
+  it('get early messages in their order, and time out', async () => {
+    const run = await start(late);
+    await run.signal('a', 1);
+    await run.signal('b', 2);
+    await run.signal('misspelt');
+    expect((await run.update('a', 3)).value).toBe(3);
+    await run.pass(HOUR);
+    expect((await run.outcome()).value).toEqual([true, false, [1, 2, 3]]);
+    expect(await run.warnings()).toEqual(['the run has ended with unread signals: misspelt']);
+  });
+
+  const lock = code(`let holders = 0, most = 0;
+    await Promise.all([1, 2, 3].map(async () => {
+      await ctx.until(() => holders === 0, { timeout: '1d' });
+      most = Math.max(most, ++holders); await ctx.call('note'); holders--;
+    }));
+    return most;`);
+  it('continue one wait at a time, so a condition can be a lock', async () => {
+    expect((await (await start(lock)).outcome()).value).toBe(1);
+  });
+
+  const blocked = code(`let isAsked, answer;
+    ctx.on('ask', async () => { isAsked = true; await ctx.until(() => answer); return answer; });
+    ctx.on('answer', (value) => (answer = value));
+    await ctx.until(() => isAsked);`);
+  it('still get messages after the return if a handler waits for one', async () => {
+    const run = await start(blocked);
+    const reply = run.send('ask');
+    await run.pass(10);
+    expect(await run.warnings()).toEqual([expect.stringContaining('waits for a handler of ask')]);
+    await run.signal('answer', 42);
+    expect([(await reply).value, (await run.outcome()).ok]).toEqual([42, true]);
+  });
+
+  it.each(
+    cases([
+      'await ctx.until(async () => false);',
+      'await ctx.until(true);',
+      "ctx.on('a', () => {}, { validator() {} });",
+      "ctx.on('a', () => {}); await ctx.signal('a');",
+      "await ctx.call('note', 1, { signal: new AbortController() });",
+    ]),
+  )('refuse %s', async (_, body) => {
+    expect((await (await start(body)).outcome()).error.details.name).toBe('TypeError');
+  });
+});
+
+describe('a signal', () => {
+  const racing = (round) => `const round = (wait) => { ${round} };
+    await round(ctx.signal('go'));
+    return round(ctx.signal('go'));`;
+  const RACE = "return Promise.race([wait, ctx.sleep('1h')]);";
+  it.each(
+    cases(
+      [
+        `wait.catch(() => {}); ${RACE}`,
+        `wait.finally(() => console.log('over')); ${RACE}`,
+        `wait.then((value) => console.log(value)); ${RACE}`,
+        'return new Promise((done, fail) => { setTimeout(done, 36e5); wait.then(done, fail); });',
+        'return new Promise((done) => { const timer = setTimeout(done, 36e5); wait.then((value) => { clearTimeout(timer); done(value); }); });',
+      ].map(racing),
+    ),
+  )('goes to the round that is waiting: %s', async (_, body) => {
+    const run = await start(body);
+    await run.pass(1.5 * HOUR);
+    await run.signal('go', 'yes');
+    expect((await run.outcome()).value).toBe('yes');
+  });
+
+  it.each(
+    cases([
+      "await Promise.race([ctx.signal('go').then(() => input.n++), ctx.sleep(1)]); await ctx.sleep('1d');",
+      "const wait = ctx.signal('go'); wait.then(() => input.n++); await Promise.race([wait, ctx.sleep(1)]); await ctx.sleep('1d');",
+    ]),
+  )('for a branch that has lost is reported: %s', async (_, body) => {
+    const run = await start(body);
+    await run.signal('go');
+    expect(await run.warnings()).toEqual([
+      expect.stringMatching(/signal go .*lost a race.*ctx\.on/),
+    ]);
+  });
+});
+
+describe('a background function that throws', () => {
+  const beside = (line) => `${line}
+    async function boom() { await ctx.signal('go'); throw new Error('boom'); }
+    try { await ctx.call('slow'); } finally { await ctx.call('note', 'charged'); }`;
+  it.each(
+    cases(
+      [
+        'void boom();',
+        'boom().then(() => 1);',
+        'const unused = boom();',
+        '[1].forEach(boom);',
+        '[1].map(boom);',
+        'setTimeout(boom);',
+        "ctx.on('go', () => { throw new Error('boom'); });",
+      ].map(beside),
+    ),
+  )('fails the run before any further effect: %s', async (_, body) => {
+    const run = await start(body);
+    await run.signal('go');
+    await run.pass(2_000);
+    expect([(await run.outcome()).error.details.message, run.notes]).toEqual(['boom', []]);
+  });
+
+  const kept = code(`${beside('const later = boom();')} return later.catch(() => 'handled');`);
+  it('is reported at once if the code has kept its promise', async () => {
+    const run = await start(kept);
+    await run.signal('go');
+    expect(await run.warnings()).toEqual([expect.stringContaining('Error: boom')]);
+    await run.pass(2_000);
+    expect((await run.outcome()).value).toBe('handled');
+  });
+
+  const dropped = code(beside('void boom();'));
+  it('lets a run of runtime version 1 go on, also after an upgrade', async () => {
+    const run = await start(dropped, { runtime: 1 });
+    await run.signal('go');
+    run.deploy();
+    valueIn(await run.act('upgrade', { by }));
+    await run.pass(2_000);
+    expect([(await run.outcome()).error.details.message, run.notes]).toEqual(['boom', ['charged']]);
+  });
+});
+
+describe('a cancellation', () => {
+  it.each(
+    cases(
+      [
+        'ctx.until(() => false, { timeout: "9d" })',
+        'delay(9e8)',
+        "ctx.call('slow').then(() => delay(9e8))",
+        "new Promise((done) => ctx.on('go', done))",
+        "(ctx.on('go', () => {}), Promise.withResolvers().promise)",
+        'new Promise(() => setInterval(() => {}, 1000))',
+        "Promise.all([ctx.shield(() => ctx.call('slow')), ctx.sleep('9d')])",
+        "Promise.all([ctx.shield(() => ctx.call('slow')), ctx.sleep(1).then(() => ctx.signal('go'))])",
+        "ctx.shield(async () => [ctx.sleep('9d'), await ctx.call('slow')]).then(([left]) => left)",
+      ].map(
+        (wait) =>
+          `try { await ${wait}; } finally { await delay(100); await ctx.shield(() => ctx.call('note', 'released')); }`,
+      ),
+    ),
+  )('reaches %s', async (_, body) => {
+    const run = await start(body);
+    await run.act('cancel', by);
+    await run.pass(2_000);
+    expect([(await run.outcome()).error.code, run.notes]).toEqual(['RUN_CANCELLED', ['released']]);
+  });
+
+  const scoped = code(`const note = (n) => ctx.call('note', n);
+    await ctx.sleep('9d').catch(() => {});
+    const beside = (async () => { for (let n = 0; n < 50; n++) await note('beside').catch(() => n % 10 || delay(1)); })();
+    async function* lines() { await delay(1); yield await note(3); }
+    await ctx.shield(async () => {
+      await null; await note(1);
+      try { await delay(1).then(() => Promise.reject(1)); } catch { await note(2); }
+      outer: for await (const line of lines()) { await note(4); continue outer; }
+      await note(5).then(() => note(6)).finally(() => note(7));
+      await new Promise((done) => setTimeout(() => done(note(8))));
+      await beside; await note(9);
+    });
+    await note('after');`);
+  it('spares all that a shielded block starts, and nothing beside it', async () => {
+    const run = await start(scoped);
+    await run.act('cancel', by);
+    await run.pass(100);
+    expect(run.notes).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  });
+});
+
+describe('an abort signal', () => {
+  const aborting = (wait) => `const wait = (signal) => ${wait};
+    const stop = new AbortController();
+    ctx.on('stop', () => stop.abort('enough'));
+    const first = await wait(stop.signal).catch(String);
+    const second = await wait(stop.signal).catch(String);
+    await ctx.call('flaky', 'last');
+    return [first, second];`;
+  it.each(
+    cases(
+      [
+        "ctx.sleep('9d', { signal })",
+        "ctx.signal('go', { signal, timeout: '9d' })",
+        "ctx.until(() => false, { signal, timeout: '9d' })",
+        "ctx.call('hang', 1, { signal })",
+        "ctx.call('flaky', 'again', { signal, retry: { attempts: 9, minMs: 6e4, maxMs: 6e4 } })",
+        'ctx.child(tidy, 1, { signal })',
+      ].map(aborting),
+    ),
+  )('ends one wait, which a retry does not repeat: %s', async (_, body) => {
+    const run = await start(body);
+    await run.signal('stop');
+    await run.engine.restart();
+    run.isMended = true;
+    run.notes.length = 0;
+    valueIn(await run.act('retry', { by }));
+    expect([(await run.outcome()).value, run.notes]).toEqual([['enough', 'enough'], ['last']]);
+  });
+
+  const tooLate = code("return ctx.call('slow', 'booked', { signal: AbortSignal.timeout(5) });");
+  it('does not hide a call that has taken effect', async () => {
+    const run = await start(tooLate);
+    await run.pass(2_000);
+    expect((await run.outcome()).value).toBe('booked');
+  });
+});
+
+describe('a child', () => {
+  const timed = code("return ctx.child(nap, null, { timeout: '2h', retry: { attempts: 2 } });");
+  it('times out across a restart, has its full time after a retry, and reports idle options', async () => {
+    const run = await start(timed);
+    await run.pass(HOUR);
+    await run.engine.restart();
+    await run.pass(HOUR);
+    expect((await run.outcome()).error.message).toContain('the child nap did not return within');
+    valueIn(await run.act('retry', { by }));
+    await run.pass(HOUR);
+    expect((await run.outcome()).value).toBe('rested');
+    const [child] = await run.engine.list({ plan: 'nap' });
+    const warnings = [...(await run.warnings()), ...(await run.warnings(child.runId))];
+    expect(warnings.map((text) => /^the option (\w+)/.exec(text)[1])).toEqual([
+      'retry',
+      'limits',
+      'priority',
+    ]);
+  });
+
+  const spends = code('return ctx.child(capped);');
+  it('keeps to its own budget', async () => {
+    const run = await start(spends);
+    expect([(await run.outcome()).error.code, run.notes.length]).toEqual(['BUDGET_EXCEEDED', 2]);
+  });
+});
+
+describe('a patch marker', () => {
+  const patched = code(`for (const name of ['passed', 'ahead', 'passed']) {
+      if (release === 2 && ctx.patched(name)) await ctx.call('note', name);
+      await ctx.signal('go');
+    }`);
+  it('is false for good where the run has passed it, and true ahead and in new runs', async () => {
+    const run = await start(patched);
+    run.deploy();
+    valueIn(await run.act('upgrade', { by }));
+    for (let round = 0; round < 3; round++) {
+      await run.engine.restart();
+      await run.signal('go');
+    }
+    expect([(await run.outcome()).ok, run.notes]).toEqual([true, ['ahead']]);
+    run.engine.start('flow', { input: { body: patched } });
+    await run.pass(10);
+    expect(run.notes).toEqual(['ahead', 'passed']);
+  });
+});
+
+describe('timers', () => {
+  const overdue = code(`const seen = [];
+    const watchdog = setTimeout(() => seen.push('watchdog'), 6e3);
+    const once = setTimeout(() => seen.push('refreshed'), 1e3);
+    setTimeout(() => seen.push(3), 3e3);
+    setImmediate(() => seen.push('immediate'));
+    for (let n = 0; n < 200; n++) await null;
+    seen.push('microtasks');
+    await ctx.sleep(4e3);
+    for (let n = 0; n < 200; n++) await null;
+    clearTimeout(watchdog); seen.push(4); once.refresh();
+    await delay(2e3);
+    return seen;`);
+  it('fire in order when all are overdue, each followed by its microtasks', async () => {
+    const run = await start(overdue);
+    await run.act('pause', by);
+    await run.pass(HOUR);
+    await run.act('resume');
+    await run.pass(HOUR);
+    expect((await run.outcome()).value).toEqual([
+      'microtasks',
+      'immediate',
+      'refreshed',
+      3,
+      4,
+      'refreshed',
+    ]);
+  });
+});
