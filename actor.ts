@@ -127,6 +127,16 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
   readonly packageVersion?: string;
 }
 
+/** What `defineDurableActor` returns. */
+export interface DefinedActor<Kind extends string, State, Methods, Input, Events>
+  extends DurableActor<Kind, State, Methods, Input, Events> {
+  /** A unit test may call a handler with a `ctx` that has only what it uses. */
+  readonly reminders?: Readonly<
+    // biome-ignore lint/suspicious/noExplicitAny: The context gains members with new releases.
+    Record<string, (state: State, reminder: FiredReminder, ctx: any) => unknown>
+  >;
+}
+
 /** Any result of `defineDurableActor`. */
 // biome-ignore lint/suspicious/noExplicitAny: The handlers of every definition must be assignable.
 export type AnyDurableActor = DurableActor<string, any, object, any, any>;
@@ -266,7 +276,7 @@ export function defineDurableActor<
     Input,
     Events
   >,
-): DurableActor<Kind, State, Methods, Input, Events> {
+): DefinedActor<Kind, State, Methods, Input, Events> {
   const problem = problemOf(definition);
   if (problem === undefined) return definition;
   throw Object.assign(new TypeError(`defineDurableActor: ${problem}`), {

@@ -10,6 +10,9 @@ import { loadPlanning } from './features.ts';
 import type { ExecuteRequest } from './runs/index.ts';
 import type { SkeinNode } from './runtime/index.ts';
 
+/** A node, or a stand-in for one. A goal sends no updates. */
+type GoalNode = Omit<SkeinNode, 'runs'> & { readonly runs: Omit<SkeinNode['runs'], 'update'> };
+
 /**
  * Turns a goal into a plan or into code, with the planner that the profile selects, and does not run
  * it. A failure is returned, not thrown. An unknown planner fails with ARGUMENT_INVALID.
@@ -17,7 +20,7 @@ import type { SkeinNode } from './runtime/index.ts';
  * const planned = await planGoal(node, { goal: 'greet Ada' });
  * console.log(planned.ok ? planned.value : planned.error.message);
  */
-export async function planGoal(node: SkeinNode, options: GoalOptions): Promise<PlannedGoal> {
+export async function planGoal(node: GoalNode, options: GoalOptions): Promise<PlannedGoal> {
   return (await loadPlanning()).planGoal(hostOf(node), options);
 }
 
@@ -29,7 +32,7 @@ export async function planGoal(node: SkeinNode, options: GoalOptions): Promise<P
  * const outcome = await runGoal(node, { goal: 'greet Ada', profile });
  * console.log(outcome.ok ? outcome.value : outcome.error.message);
  */
-export async function runGoal(node: SkeinNode, options: GoalOptions): Promise<GoalOutcome> {
+export async function runGoal(node: GoalNode, options: GoalOptions): Promise<GoalOutcome> {
   const { prepareGoal, withoutLogs } = await loadPlanning();
   const prepared = await prepareGoal(hostOf(node), options);
   if (!prepared.ok) return prepared;
@@ -47,7 +50,7 @@ export const modelPlanner: Planner = {
   plan: async (request, context) => (await loadPlanning()).modelPlanner.plan(request, context),
 };
 
-function hostOf(node: SkeinNode) {
+function hostOf(node: GoalNode) {
   const skills = async () => {
     const names = new Set(node.skills().map(({ manifest }) => manifest.name));
     const found = await Promise.all([...names].map((name) => node.describe(name)));

@@ -357,6 +357,12 @@ export interface Workflow<Input = Untyped, Output = Untyped> extends WorkflowOpt
   readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;
 }
 
+/** What `workflow` returns. */
+export interface DefinedWorkflow<Input, Output> extends Workflow<Input, Output> {
+  /** A unit test may call the code with a `ctx` that has only what it uses. */
+  readonly run: (ctx: Untyped, input: Input) => Promise<Output>;
+}
+
 /**
  * Defines a workflow. Export it as the default of a file, and run that file with `skein run`.
  * @example
@@ -369,7 +375,7 @@ export function workflow<Input, Output, Calls = UntypedCalls>(
   name: string,
   run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
   options: WorkflowOptions<NoInfer<Input>> = {},
-): Workflow<Input, Output> {
+): DefinedWorkflow<Input, Output> {
   if (typeof name !== 'string' || typeof run !== 'function')
     throw new TypeError('workflow takes a name and an async function');
   return { ...options, name, run: run as Workflow<Input, Output>['run'] };

@@ -15,15 +15,19 @@ export interface Behaviour {
   readonly runtime: number;
 }
 
+/** The behaviour of a run that records none. */
 export const FIRST_BEHAVIOUR: Behaviour = { engine: 1, runtime: 1 };
+/** The behaviour of a new run of a new package. */
 export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 2 };
 
 /** Returns whether a run's code and calls get objects with sorted keys. */
 export const sortsKeys = ({ engine }: Behaviour = FIRST_BEHAVIOUR): boolean => engine === 1;
 
-/** The most patch markers of a run, and the most warnings in one status. */
+/** The most patch markers of a run. */
 export const PATCHES_MAX = 1_000;
+/** The most warnings in one status. */
 export const WARNINGS_MAX = 20;
+/** The most characters of a warning. */
 export const WARNING_LENGTH_MAX = 500;
 
 /** Something that happens to a workflow. Values are in the form of `encodeValue`. */

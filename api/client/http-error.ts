@@ -12,6 +12,12 @@ export class SkeinHttpError extends Error {
   readonly retryable: boolean;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   declare readonly last?: number;
+  /** For WORKFLOW_THREW, the error that the handler of an update or a query threw. */
+  declare readonly thrown?: {
+    readonly name: string;
+    readonly message: string;
+    readonly code?: string;
+  };
 
   constructor(problem: {
     code: string;
@@ -19,6 +25,7 @@ export class SkeinHttpError extends Error {
     detail: string;
     retryable: boolean;
     last?: number;
+    thrown?: SkeinHttpError['thrown'];
   }) {
     super(`${problem.code}: ${problem.detail}`);
     this.name = 'SkeinHttpError';
@@ -26,6 +33,7 @@ export class SkeinHttpError extends Error {
     this.status = problem.status;
     this.retryable = problem.retryable;
     if (problem.last !== undefined) this.last = problem.last;
+    if (problem.thrown) this.thrown = problem.thrown;
   }
 }
 

@@ -1,7 +1,13 @@
 /** Writes the responses of the HTTP API: JSON, problem documents, console files and event data. */
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { type CodeProblem, ERROR_TABLE, type SkeinError } from '../../contracts/index.ts';
+import {
+  type CodeProblem,
+  decodeValue,
+  ERROR_TABLE,
+  type Json,
+  type SkeinError,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
 import { rateLimitHeaders } from './rate-limit.ts';
@@ -17,6 +23,8 @@ export interface Problem {
   readonly retryable: boolean;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   readonly last?: number;
+  /** For WORKFLOW_THREW, the error that the code threw. */
+  readonly thrown?: { readonly name: string; readonly message: string; readonly code?: string };
   /** For CODE_INVALID, the mistakes in the code. */
   readonly problems?: readonly CodeProblem[];
   /** For CODE_INVALID, the position of the first mistake, if it is known. */
@@ -69,8 +77,17 @@ export function problemOf(error: SkeinError): Problem {
     detail: detailOf(error),
     retryable,
     ...(code === 'EVENTS_EXPIRED' ? { last: (error.details as { last: number }).last } : {}),
+    ...(code === 'WORKFLOW_THREW' ? thrownIn(error) : {}),
     ...(code === 'CODE_INVALID' ? mistakesOf(error) : {}),
   };
+}
+
+function thrownIn({ details }: SkeinError): Pick<Problem, 'thrown'> {
+  const thrown = decodeValue((details as { readonly thrown?: Json }).thrown ?? null);
+  if (!(thrown instanceof Error)) return {};
+  const { name, message, code } = thrown as Error & { readonly code?: unknown };
+  const hasCode = typeof code === 'string' || typeof code === 'number';
+  return { thrown: { name, message, ...(hasCode && { code: String(code) }) } };
 }
 
 function mistakesOf({ details }: SkeinError): Pick<Problem, 'problems' | 'line' | 'column'> {

@@ -16,6 +16,7 @@ import type { SentUpdate } from '../engine/run-control.ts';
 import { checkSent } from '../engine/signals.ts';
 
 const TIMEOUT_MS = 30_000;
+/** The longest wait for a reply. */
 export const UPDATE_TIMEOUT_MS_MAX = 86_400_000;
 
 export type CompleteUpdate = SentUpdate & {

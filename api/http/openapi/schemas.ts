@@ -13,6 +13,15 @@ const Problem = Type.Object({
   code: Type.String({ description: 'An error code from docs/reference/errors.md.' }),
   detail: Type.String(),
   retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
+  thrown: Type.Optional(
+    Type.Object(
+      { name: Type.String(), message: Type.String(), code: Type.Optional(Type.String()) },
+      {
+        description:
+          'For WORKFLOW_THREW, the error that the handler of an update or a query threw.',
+      },
+    ),
+  ),
   last: Type.Optional(
     Type.Integer({ description: "For EVENTS_EXPIRED, the sequence of the actor's latest event." }),
   ),

@@ -31,7 +31,9 @@ const DIRECT_IMPORTS = new Set([
   'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
   'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
-  'skills/workflow-runtime/instance.ts > contracts/thrown-values.ts',
+  'skills/workflow-runtime/errors.ts > contracts/thrown-values.ts',
+  'skills/workflow-runtime/instance.ts > contracts/workflow-protocol.ts',
+  'skills/workflow-runtime/patches.ts > contracts/workflow-protocol.ts',
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/credentials.ts',
   'sandbox/guest/diagnostics.ts > contracts/credentials.ts',
