@@ -7,7 +7,10 @@
  * such as `[Circular]`. JSON is written as text with captured builtins, so it stays valid whatever
  * the code has replaced. Getters are called only for the standard properties of an error.
  */
-import { CREDENTIAL_NAME } from '../../contracts/credentials.ts';
+
+/** A confined host cannot import `contracts/credentials.ts`, so a test keeps this copy equal. */
+const CREDENTIAL_NAME =
+  /authorization|cookie|passw(or)?d|passphrase|secret|token$|credentials?$|(api|private|access|account|subscription).?key|^x-.*(key|auth)$|^(auth|pass|pwd|pfx|jwt|_header|rawHeaders)$/i;
 
 /** The most characters of JSON that the properties of a thrown value can take. */
 export const PROPERTIES_LENGTH_MAX = 16_000;

@@ -2,6 +2,7 @@ import { Socket } from 'node:net';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { CREDENTIAL_NAME } from '../../../contracts/credentials.ts';
 import {
   checkedJson,
   decodeValue,
@@ -11,6 +12,7 @@ import {
   trimmedValue,
   withoutCredentials,
 } from '../../../contracts/index.ts';
+import { GUEST_DIAGNOSTICS } from '../../../sandbox/guest/diagnostics.ts';
 import { thrownDetails } from '../../../sandbox/index.ts';
 
 const errorWith = (fields: object) => Object.assign(new Error('failed'), fields);
@@ -128,4 +130,8 @@ test('a replay matches an error that an earlier release described', () => {
   const recorded = threw({ url: '/a?token=1' });
   expect(isSameResult(threw({ url: '/a?token=[secret]', issues: [] }), recorded)).toBe(true);
   expect(isSameResult(threw({ url: '/b?token=[secret]' }), recorded)).toBe(false);
+});
+
+test('the sandbox knows the same names of credentials', () => {
+  expect(GUEST_DIAGNOSTICS).toContain(String(CREDENTIAL_NAME));
 });
