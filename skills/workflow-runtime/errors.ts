@@ -1,6 +1,6 @@
 /** Converts between what the code throws and what the engine records. */
 import type { SkeinError, WorkflowEnding, WorkflowHost } from '../../contracts/index.ts';
-import { encodeThrown } from '../../contracts/thrown-values.ts';
+import { encodeThrown, thrownBySkill } from '../../contracts/thrown-values.ts';
 import { CallError, CancelledError, decodeValue, UnsupportedValueError } from '../../workflow.ts';
 
 /** A command, with an error whose stack has the position of the call in the code. */
@@ -28,10 +28,17 @@ const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFor
 export const isFailureOfCall = (thrown: unknown): boolean => origins.has(thrown as object);
 
 /** What a tool or a child workflow threw is thrown again here, with its causes and properties. */
-export function errorOf(error: SkeinError, origin: Origin): Error {
+export function errorOf(error: SkeinError, origin: Origin, isFirstVersion: boolean): Error {
   const isThrown = error.code === 'TOOL_THREW' || error.code === 'WORKFLOW_THREW';
   const thrown = isThrown ? decodeValue(Object(error.details).thrown) : undefined;
   const made = thrown instanceof Error ? thrown : new CallError(error);
+  // A cause would change the digest of a recorded command whose input holds the error.
+  if (error.code === 'SKILL_THREW' && !isFirstVersion)
+    Object.defineProperty(made, 'cause', {
+      value: thrownBySkill(error.details),
+      writable: true,
+      configurable: true,
+    });
   origins.set(made, origin);
   return made;
 }

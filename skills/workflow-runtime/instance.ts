@@ -230,7 +230,8 @@ export class Instance implements WorkflowGuest, Operations {
         : this.timers.reach(deadlineMs, () => resolve(undefined));
     const isEndedEarly = input.error.code === 'RUN_CANCELLED';
     if (isEndedEarly && command.isAborted) return signal && reject(signal.reason);
-    if (!isEndedEarly || !command.isCancelling) return reject(errorOf(input.error, { seq, site }));
+    if (!isEndedEarly || !command.isCancelling)
+      return reject(errorOf(input.error, { seq, site }, this.isFirstVersion));
     // The code has returned and cannot handle this, so the run must not report success.
     if (command.isOwed) this.#ending = { kind: 'cancelled' };
     this.#failures.isInterrupted = true;

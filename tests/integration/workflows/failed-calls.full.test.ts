@@ -112,3 +112,15 @@ it('a retry with a higher limit delivers the result without repeating the call',
   expect(valueIn(await node.runs.follow(runId))).toMatchObject({ value: 9_000 });
   expect(toolCalls).toBe(1);
 });
+
+it.each(CALLS)('the code gets what %s threw', async (_, call) => {
+  const file = make(`const caught = await ${call}.catch((error) => error);
+    const { name, code, issues, response } = caught instanceof CallError ? caught.cause : caught;
+    return [name, code, issues, response.headers];`);
+  expect(valueIn(await runWorkflow(node, file, { grants }))).toEqual([
+    'HttpError',
+    'E404',
+    ['id'],
+    { cookie: '[secret]', 'retry-after': '3' },
+  ]);
+});
