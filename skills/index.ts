@@ -6,6 +6,7 @@ export { manifestOfActor } from './packages/actor-manifest.ts';
 export { declaredExports, globalsIn } from './packages/bundle.ts';
 export { packageOf } from './packages/content-hash.ts';
 export { DefinitionSandbox } from './packages/definition-sandbox.ts';
+export { earlierBuildOf } from './packages/earlier-build.ts';
 export { ImportBoundary } from './packages/import-boundary.ts';
 export {
   encodePackage,

@@ -19,6 +19,7 @@ import { groupDirOf } from '../../data-directory/index.ts';
 import {
   DefinitionSandbox,
   type Evaluation,
+  earlierBuildOf,
   isActorFile,
   loadPackageIn,
   type PublishOptions,
@@ -146,7 +147,10 @@ export class NodeSkills {
   async addActorFiles(): Promise<Result<void>> {
     let result: Result<void> = success(undefined);
     for (const file of this.#actorFiles) {
-      const loaded = await loadPackageIn(this.definitions, file);
+      const built = await loadPackageIn(this.definitions, file);
+      const loaded = built.ok
+        ? success(await earlierBuildOf(built.value, this.registry.list()))
+        : built;
       if (this.#isClosed || (!loaded.ok && loaded.error.code === 'HALTED')) break;
       this.#actorFiles = this.#actorFiles.filter((each) => each !== file);
       const added = loaded.ok ? this.registry.hold(loaded.value, { folder: file }) : loaded;

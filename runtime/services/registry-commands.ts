@@ -1,6 +1,11 @@
 /** The commands that change a node's registry. Each is audited and shared with the cluster. */
 import { failure, type Result, type SkillPackage } from '../../contracts/index.ts';
-import type { Generation, Promotion, PublishOptions } from '../../skills/index.ts';
+import {
+  earlierBuildOf,
+  type Generation,
+  type Promotion,
+  type PublishOptions,
+} from '../../skills/index.ts';
 import { skillItemName } from '../configuration/registry-items.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { countPromotions, type PromotionCounter } from '../observability/run-metrics.ts';
@@ -22,8 +27,9 @@ export class RegistryCommands {
     this.countPromotion = metrics ? countPromotions(metrics) : () => undefined;
   }
 
-  async register(skill: SkillPackage, by?: string): Promise<Result<SkillPackage>> {
+  async register(built: SkillPackage, by?: string): Promise<Result<SkillPackage>> {
     const { registry } = this.#skills;
+    const skill = await earlierBuildOf(built, registry.list());
     const registered = await this.#parts.config.changeRegistry(
       skillItemName(skill),
       by,

@@ -171,15 +171,16 @@ async function moduleIn(
   );
   const { version, sources, names, ...rest } = JSON.parse(textWith('.map')) as SourceMapPayload;
   const plain = { text: bundled, mappings: rest.mappings };
-  const { text, mappings } = manifest.workflow
+  const { text, mappings, codeHash } = manifest.workflow
     ? await trackAsyncFunctions({ ...plain, origins: sources.map(originOf) }, BUILD_MS_MAX)
-    : plain;
+    : { ...plain, codeHash: undefined };
   const map = JSON.stringify({
     version,
     sources: sources.map(withoutParents),
     names,
     mappings,
     x_skein_lines: lines,
+    x_skein_code: codeHash,
   });
   const data = Buffer.from(map).toString('base64');
   return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;

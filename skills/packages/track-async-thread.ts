@@ -3,10 +3,12 @@
  * `function f($0) { const task = hooks.task(); return task.returns((async (a) => { task.resumed(await task.awaits(x)); })($0)); }`.
  * The body stays a native async function with its name, so its semantics and stack traces remain.
  */
+
 import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
 import { HOOKS, REST } from '../workflow-runtime/async-functions.ts';
+import { codeHashOf } from './code-hash.ts';
 import { AWAITED, around, type Edit, hooksAt, TASK, type Wrapper } from './hook-calls.ts';
 
 export interface MappedModule {
@@ -23,11 +25,16 @@ export interface TrackingTask extends MappedModule {
   readonly origins: readonly Origin[];
 }
 
+export interface TrackedModule extends MappedModule {
+  /** See `codeHashOf`. */
+  readonly codeHash: string;
+}
+
 const ARGUMENT = '__skein_';
 const PROLOGUE = `const ${TASK} = ${HOOKS}.task(); let ${AWAITED};`;
 const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
 
-export default function track({ text, mappings, origins }: TrackingTask): MappedModule {
+export default function track({ text, mappings, origins }: TrackingTask): TrackedModule {
   const segments = decode(mappings);
   const edits: Edit[] = [];
 
@@ -50,10 +57,11 @@ export default function track({ text, mappings, origins }: TrackingTask): Mapped
     origins[segments[(body.loc?.start.line ?? 1) - 1]?.at(-1)?.[1] ?? -1];
 
   const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
+  const codeHash = codeHashOf({ program, text, segments });
   visit(program, program);
   // The sort is stable, so edits at one offset stay nested as they were made.
   edits.sort((a, b) => a.at - b.at);
-  return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)) };
+  return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)), codeHash };
 }
 
 /** The task of a generator only keeps its scope. */

@@ -9,7 +9,7 @@ import { startNode } from '../../../start.ts';
 import { portsAt, unzip } from '../../support/data-fixtures.ts';
 import { FULL } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
-import { startWorkflow, untilState } from '../../support/workflows.ts';
+import { startWorkflow, untilState, workflowFiles } from '../../support/workflows.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/workflows');
 /** Every timer of the fixtures is due by then, and their callback has not expired. */
@@ -136,3 +136,25 @@ it(
     expect(JSON.stringify(notes)).toContain('{"b":2,"y":1}');
   },
 );
+
+it('the files that 60d2dff7 added can be added again, unless they have changed', FULL, async () => {
+  const files = workflowFiles();
+  onTestFinished(files.remove);
+  const { node } = await open('60d2dff7-standalone', {
+    skillFolders: [files.write('rated.ts', SOURCES.rated)],
+  });
+  const add = async (name: string, source: string) =>
+    node.register(valueIn(await loadSkillPackage(files.write(`${name}.ts`, source))));
+  const stored = node.skills().map(({ contentHash }) => contentHash);
+  for (const [name, source] of Object.entries(SOURCES))
+    expect(stored).toContain(valueIn(await add(name, source)).contentHash);
+  for (const [from, to] of [
+    ["'1h'", "'2h'"],
+    ['[first,', '[input,'],
+    ['await ctx.sleep', 'ctx.sleep'],
+    ['}, {})', '}, { limits: { cpuMs: 500 } })'],
+  ])
+    expect(await add('sleeping', SOURCES.sleeping.replace(from, to))).toMatchObject({
+      error: { code: 'VERSION_REFUSED' },
+    });
+});

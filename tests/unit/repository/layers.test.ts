@@ -18,6 +18,8 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/plain-main.ts > host/timers.ts',
   // These threads need one function each, and would take up to a second to load a whole layer.
   'runs/code/compile-thread.ts > skills/without-types.ts',
+  'skills/packages/first-runtime-thread.ts > contracts/syntax-tree.ts',
+  'skills/packages/scopes.ts > contracts/syntax-tree.ts',
   'skills/packages/track-async-thread.ts > contracts/syntax-tree.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
   'sandbox/kill-switch/halt-folder.ts > store/sqlite/database-file.ts',
@@ -36,7 +38,6 @@ const DIRECT_IMPORTS = new Set([
   'skills/workflow-runtime/patches.ts > contracts/workflow-protocol.ts',
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/credentials.ts',
-  'sandbox/guest/diagnostics.ts > contracts/credentials.ts',
   // No node loads guest source text, so the layer's index leaves it out.
   'chaos/test-kit/workflows/vm-sandbox.ts > sandbox/guest/workflow-prelude.ts',
   // These parts of the test kit are not public.
