@@ -10,16 +10,10 @@ export default workflow(
   'subscription',
   async (ctx: WorkflowContext<typeof tools>, state: State) => {
     let { plan } = state;
+    ctx.on('plan', (chosen: Plan) => (plan = chosen), { validate: (chosen) => chosen in PRICES });
     ctx.query('nextBill', () => PRICES[plan]);
     await ctx.call('bill', { month: state.month, amount: PRICES[plan] });
-
-    // One timer serves the whole month, so a change of plan does not postpone the next bill.
-    const monthEnd = ctx.sleep('30d');
-    for (;;) {
-      const chosen = await Promise.race([ctx.signal<Plan>('plan'), monthEnd]);
-      if (!chosen) break;
-      plan = chosen;
-    }
+    await ctx.sleep('30d');
     // Each month is a run with an empty history, and with the code that is deployed by then.
     return ctx.continueAsNew({ plan, month: state.month + 1 }, { upgrade: true });
   },

@@ -288,10 +288,6 @@ const WORKFLOW_TIMERS = `
 import ofSkill from 'skein:skill-timers';
 const timers = () => globalThis[Symbol.for('skein.platform')]?.timers ?? ofSkill;
 ${GLOBALS.timers?.map((name) => `export const ${name} = (...all) => timers().${name}(...all);`).join('\n')}
-const promisified = Symbol.for('nodejs.util.promisify.custom');
-const later = (start) => { const { promise, resolve } = Promise.withResolvers(); start(resolve); return promise; };
-setTimeout[promisified] = (ms, value) => later((resolve) => setTimeout(resolve, ms, value));
-setImmediate[promisified] = (value) => later((resolve) => setImmediate(resolve, value));
 export default { ${GLOBALS.timers} };`;
 
 /**

@@ -158,3 +158,28 @@ it('the files that 60d2dff7 added can be added again, unless they have changed',
       error: { code: 'VERSION_REFUSED' },
     });
 });
+
+it(
+  'a run of 60d2dff7 takes updates once it is upgraded, and skips a patch that it has passed',
+  FULL,
+  async () => {
+    const { node, dataDir, runs, resultOf } = await open('60d2dff7-standalone');
+    const sent = { by: 'test', value: 21 };
+    expect((await node.runs.update(runs.signalled, 'go', sent)).error.code).toBe(
+      'ARGUMENT_INVALID',
+    );
+    const file = join(dataDir, '../signalled.ts');
+    const source = SOURCES.signalled
+      .replace(
+        "await ctx.signal('go')]",
+        "ctx.on('double', (n) => 2 * n) && ctx.patched('passed'), await ctx.signal('go'), ctx.patched('ahead')]",
+      )
+      .replace('}, {})', "}, { version: '2.0.0' })");
+    fs.writeFileSync(file, source);
+    valueIn(await node.register(valueIn(await loadSkillPackage(file))));
+    valueIn(await node.runs.upgrade(runs.signalled, { by: 'test' }));
+    expect(valueIn(await node.runs.update(runs.signalled, 'double', sent))).toBe(42);
+    valueIn(await node.runs.signal(runs.signalled, 'go', sent));
+    expect(await resultOf(runs.signalled)).toEqual(['signalled', false, 21, true]);
+  },
+);

@@ -202,6 +202,18 @@ describe('a rewritten function', () => {
     expect((await run(source)).value).toEqual(expected);
   });
 
+  it('is recognised as async while its module loads', FULL, async () => {
+    const before = `const AsyncFunction = Object.getPrototypeOf(async () => {}).constructor;
+      const makers = [() => async (a) => a, () => async function () {}.bind(null), () => (a) => a];
+      const answers = makers.map((make) => [
+        make() instanceof AsyncFunction, make().constructor.name, Object.prototype.toString.call(make()),
+        String(make()).startsWith('async ('),
+      ]);`;
+    expect((await run('return answers;', {}, { before })).value).toEqual(
+      new Function(`${before} return answers;`)(),
+    );
+  });
+
   it('can be called at the top level of a module', FULL, async () => {
     files.write('early.ts', 'export const early = await (async () => await 1)();');
     const file = files.write(
