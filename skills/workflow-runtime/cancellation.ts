@@ -18,20 +18,24 @@ export class Cancellation {
     this.message = message;
   }
 
-  /** Call it once no call is open, because such a promise may stand for one. */
+  /** Rejects the waits from before the cancellation, and returns whether there were any. */
+  interruptEarlier(): boolean {
+    return this.#reject(this.#earlier.splice(0));
+  }
+
+  /** Also rejects the waits that began later, for a run that cannot end otherwise. */
   interrupt(nextTimerMs: number): 'interrupted' | 'waiting' | 'exhausted' {
-    let rejects = this.#earlier.splice(0).filter((reject) => pendingRejects.has(reject));
-    if (rejects.length === 0) {
-      this.#graceEndsMs ??= Date.now() + GRACE_MS;
-      if (nextTimerMs <= this.#graceEndsMs) return 'waiting';
-      rejects = [...pendingRejects];
-    }
-    if (rejects.length === 0 || ++this.#rounds > ROUNDS_MAX) return 'exhausted';
-    const error = new CancelledError(this.message);
-    for (const reject of rejects) {
-      pendingRejects.delete(reject);
-      reject(error);
-    }
-    return 'interrupted';
+    if (this.interruptEarlier()) return 'interrupted';
+    this.#graceEndsMs ??= Date.now() + GRACE_MS;
+    if (nextTimerMs <= this.#graceEndsMs) return 'waiting';
+    return ++this.#rounds <= ROUNDS_MAX && this.#reject([...pendingRejects])
+      ? 'interrupted'
+      : 'exhausted';
+  }
+
+  #reject(candidates: readonly ((reason: unknown) => void)[]): boolean {
+    const rejects = candidates.filter((reject) => pendingRejects.delete(reject));
+    for (const reject of rejects) reject(new CancelledError(this.message));
+    return rejects.length > 0;
   }
 }

@@ -27,6 +27,7 @@ import { PERMANENT_SHIELD } from './shields.ts';
 import { peek } from './tasks.ts';
 
 const CALLBACK_TIMEOUT = '7d';
+const READS_CLOCK = /\bDate\.now\(|\bnew Date\(\)/;
 const HOST_CALLS = {
   http: ['request'],
   kv: ['get', 'entry', 'set', 'delete'],
@@ -69,6 +70,10 @@ export function contextOf(
     until: (condition: () => unknown, options?: WaitOptions) => {
       const wait = { ...waitOptionsOf(options, 'ctx.until'), shield: run.shields.current };
       functionOf(condition, 'the condition of ctx.until');
+      if (wait.deadlineMs === undefined && READS_CLOCK.test(String(condition)))
+        run.warn(
+          'a condition of ctx.until reads the clock, but time alone does not wake a run; give it a timeout',
+        );
       return run.refusal(wait.signal) ?? run.conditions.add({ ...wait, condition });
     },
     get isHandling() {

@@ -106,13 +106,12 @@ export class Instance implements WorkflowGuest, Operations {
   readonly runTask = (): boolean => {
     enterScope(ROOT_SCOPE);
     if (!this.#ending && this.#checkFailures()) return true;
-    if (this.#ending && !this.shields.isAnyOpen) return false;
+    if (this.#ending && !this.shields.isAnyOpen) return this.#interruptOwnWaits();
     if (this.conditions.step() || this.timers.step()) return true;
     if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step();
     if (this.#finishing ? this.#drain(this.#finishing) : this.handlers.step()) return true;
-    if (this.commands.isAnswerDue) return false;
-    // Until then, the code may be on its way to registering the handler.
-    if (!this.#finishing) this.handlers.refuseUnknown();
+    // While a call is open, the code may be on its way to registering the handler.
+    if (!this.#finishing && !this.commands.isAnswerDue) this.handlers.refuseUnknown();
     return this.#interruptOwnWaits();
   };
 
@@ -182,6 +181,8 @@ export class Instance implements WorkflowGuest, Operations {
     const { commands, mailbox, conditions, handlers } = this;
     if (this.#ending?.kind === 'diverged') return true;
     if (!this.#ending || commands.openCalls > 0) return false;
+    // A branch whose sleep is being cancelled has yet to start its clean-up.
+    if (commands.isAnswerDue && !this.isFirstVersion) return false;
     if (!this.shields.isAnyOpen) return true;
     // Clean-up in another branch may still be waiting.
     const awaitsHandler = conditions.isAnyOpen && handlers.names.length > 0;
@@ -229,7 +230,10 @@ export class Instance implements WorkflowGuest, Operations {
         ? resolve(decodeValue(input.value))
         : this.timers.reach(deadlineMs, () => resolve(undefined));
     const isEndedEarly = input.error.code === 'RUN_CANCELLED';
-    if (isEndedEarly && command.isAborted) return signal && reject(signal.reason);
+    // Each client library has its own error for an abort.
+    const hasToolThrown = input.error.code === 'TOOL_THREW' && !command.isChild;
+    if (command.isAborted && (isEndedEarly || hasToolThrown))
+      return signal && reject(signal.reason);
     if (!isEndedEarly || !command.isCancelling)
       return reject(errorOf(input.error, { seq, site }, this.isFirstVersion));
     // The code has returned and cannot handle this, so the run must not report success.
@@ -254,9 +258,12 @@ export class Instance implements WorkflowGuest, Operations {
     this.conditions.cancel(error);
   }
 
+  /** Such a wait may stand for a call or a shielded block, so those settle first. */
   #interruptOwnWaits(): boolean {
-    if (this.isFirstVersion || this.shields.isAnyOpen) return false;
-    const state = this.#cancellation?.interrupt(this.timers.nextMs) ?? 'waiting';
+    if (!this.#cancellation || this.isFirstVersion || this.#hasCrashed) return false;
+    if (this.shields.isAnyOpen || this.commands.isAnswerDue) return false;
+    if (this.#ending) return this.#cancellation.interruptEarlier();
+    const state = this.#cancellation.interrupt(this.timers.nextMs);
     if (state === 'exhausted') this.#end({ kind: 'cancelled' });
     return state !== 'waiting';
   }

@@ -41,7 +41,9 @@ async function start(body, { runtime } = {}) {
     note: (value) => void notes.push(value),
     slow: (value) => sleep(engine.time.timers, 1_000).then(() => value),
     hang: (_, { signal }) =>
-      new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason))),
+      new Promise((_, reject) =>
+        signal.addEventListener('abort', () => reject(new Error('canceled'))),
+      ),
     flaky: (value) => {
       if (!run.isMended) throw new Error('down');
       notes.push(value);
@@ -209,6 +211,13 @@ describe('handlers and conditions', () => {
     expect(await run.warnings()).toEqual(['the run has ended with unread signals: misspelt']);
   });
 
+  const clock = code("ctx.on('a', () => {}); await ctx.until(() => Date.now() > 9e15);");
+  it('warn of a wait for the clock', async () => {
+    expect(await (await start(clock)).warnings()).toEqual([
+      expect.stringContaining('give it a timeout'),
+    ]);
+  });
+
   const lock = code(`let holders = 0, most = 0;
     await Promise.all([1, 2, 3].map(async () => {
       await ctx.until(() => holders === 0, { timeout: '1d' });
@@ -347,6 +356,18 @@ describe('a cancellation', () => {
     await run.act('cancel', by);
     await run.pass(2_000);
     expect([(await run.outcome()).error.code, run.notes]).toEqual(['RUN_CANCELLED', ['released']]);
+  });
+
+  const branches =
+    code(`const branch = (name, wait) => wait.finally(() => ctx.shield(() => ctx.call('note', name)));
+    await Promise.all([branch('sleep', ctx.sleep('9d')), branch('timer', delay(9e8)), ctx.signal('go')]);`);
+  it('lets every branch clean up, although another has ended the code', async () => {
+    const run = await start(branches);
+    await run.act('cancel', by);
+    expect([(await run.outcome()).error.code, run.notes]).toEqual([
+      'RUN_CANCELLED',
+      ['sleep', 'timer'],
+    ]);
   });
 
   const scoped = code(`const note = (n) => ctx.call('note', n);
