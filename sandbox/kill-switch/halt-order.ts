@@ -88,6 +88,7 @@ export const HaltScopeSchema = Type.Union([
     closed,
   ),
 ]);
+export const checkScope = checker(HaltScopeSchema);
 const statementFields = {
   id: Type.String({ pattern: HALT_ID.source }),
   reason: text,

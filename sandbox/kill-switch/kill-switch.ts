@@ -32,7 +32,14 @@ import {
 import { describeScope } from './describe-scope.ts';
 import { type HaltReceipt, type Stopped, signReceipt } from './halt-acknowledgement.ts';
 import { HaltFolder } from './halt-folder.ts';
-import { DAMAGED, type HaltOrder, type HaltRecord, signOrder, signRelease } from './halt-order.ts';
+import {
+  checkScope,
+  DAMAGED,
+  type HaltOrder,
+  type HaltRecord,
+  signOrder,
+  signRelease,
+} from './halt-order.ts';
 
 export interface KillSwitchOptions {
   readonly key: NodeKey;
@@ -169,6 +176,15 @@ export class KillSwitch {
    * OVERLOADED, ARGUMENT_INVALID or IDEMPOTENCY_KEY_REUSED.
    */
   order({ idempotencyKey: key, ...request }: HaltRequest): Result<HaltRecord> {
+    const scope = checkScope(request.scope);
+    if (!scope.ok) {
+      const expected = "{ kind: 'all' }, or the kind node, skill or tenant with a name";
+      return failure('ARGUMENT_INVALID', {
+        argument: 'scope',
+        found: scope.mismatch.found,
+        expected,
+      });
+    }
     if (key === undefined) return this.#newOrder(request);
     const invalid = checkIdempotencyKey(key);
     if (invalid) return invalid;

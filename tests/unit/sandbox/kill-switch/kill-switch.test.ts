@@ -61,6 +61,22 @@ async function settled(promise: Promise<HaltReceipt>, time: ReturnType<typeof si
 }
 
 describe('a halt order', () => {
+  it.each([undefined, 'mail', { skill: 'mail' }, { kind: 'skill' }, { kind: 'all', name: 'mail' }])(
+    'is refused with the scope %j',
+    (scope) => {
+      const ordered = started().killSwitch.order({
+        scope,
+        reach: 'local',
+        reason: 'a test',
+        by: 'ada',
+      });
+      expect(ordered.error).toMatchObject({
+        code: 'ARGUMENT_INVALID',
+        details: { argument: 'scope' },
+      });
+    },
+  );
+
   it('takes effect before it is acknowledged, and its acknowledgement is signed', async () => {
     const stopped = { ...NOTHING_STOPPED, runs: 3 };
     const { killSwitch, time, audited } = started(async () => success(stopped));
