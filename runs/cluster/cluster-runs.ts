@@ -53,6 +53,7 @@ import {
   isRuns,
   isStatistics,
   OWNER_MS,
+  UPGRADE_MS,
 } from './peer-schemas.ts';
 import { clusterUnavailable, type RunRouter } from './run-router.ts';
 import { type EventBatch, LONG_POLL_MS } from './subscriptions.ts';
@@ -336,11 +337,12 @@ export class ClusterRuns implements RunControl {
     const run = await this.#locate(id);
     if (!run.ok) return run;
     const request = { operation, run: run.value, args };
+    const timeoutMs = operation === 'upgrade' ? UPGRADE_MS : OWNER_MS;
     const isKeyed = Object(args[0]).idempotencyKey !== undefined;
     const send = async (owner: NodeId): Promise<Result<T>> => {
       const reply =
         (scope && (await rules.refusal(owner, scope))) ??
-        (await calls.call<T>(owner, isKeyed ? 'steerOnce' : 'steer', request, OWNER_MS));
+        (await calls.call<T>(owner, isKeyed ? 'steerOnce' : 'steer', request, timeoutMs));
       if (!isUnknownMethod(reply)) return reply;
       return clusterUnavailable(
         `${owner}, the owner of the run, has an earlier release that would ignore the idempotency key. Finish the upgrade`,

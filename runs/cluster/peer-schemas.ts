@@ -20,6 +20,8 @@ import type { ControlOperation } from './owned-runs.ts';
 /** The timeout of a request to one of many nodes, and of one that only the owner can answer. */
 export const ASK_MS = 3_000;
 export const OWNER_MS = 10_000;
+/** The owner answers an upgrade only once the run's calls in flight have finished. */
+export const UPGRADE_MS = 60_000;
 
 const text = Type.String({ maxLength: 1_000 });
 const some = Type.Optional(text);

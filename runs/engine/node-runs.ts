@@ -347,6 +347,12 @@ export class NodeRuns {
     const { system, gate, pool, verifier, approvals, halted } = this.#parts;
     const { runId, tenant } = run;
     gate.releaseRequest(runId);
+    // The node began to stop while the history was loading, and would not wait for this run's calls.
+    if (past && this.#isResting) {
+      lease.end();
+      gate.leave(runId);
+      return this.#rest(run);
+    }
     lease.hold(estimateBytes(definition.input));
     const log = this.#logOf(runId, past?.length ?? 0);
     const stored = past ? undefined : storeDefinition(definition, log);
@@ -436,6 +442,12 @@ export class NodeRuns {
     else if (!run.ref) this.#onWriteFailed(run, paused.error);
   }
 
+  /** Keeps a run suspended until `wake`. A waiting caller can follow it wherever it resumes. */
+  #rest(run: RunHandle): void {
+    this.#rested.push(run.runId);
+    this.handles.interrupt(run, 'the node has suspended its runs');
+  }
+
   #park(run: RunHandle, { wakeAtMs, isPaused, isRested }: Parked, bytes: number): void {
     if (this.#isClosing) return this.handles.interrupt(run, 'the node stopped');
     const { runId, tenant } = run;
@@ -444,11 +456,7 @@ export class NodeRuns {
     // Callers stay attached until the partition is released, and then follow the run to its next owner.
     if (!this.#queue.isOwned(runId))
       return this.#parts.placement?.isHeld(runId) ? undefined : this.handles.interrupt(run, MOVED);
-    if (this.#isResting) {
-      // A waiting caller can follow the run wherever it resumes.
-      this.#rested.push(runId);
-      this.handles.interrupt(run, 'the node has suspended its runs');
-    }
+    if (this.#isResting) this.#rest(run);
     // A vote or a signal arrived while the run was suspending, or the request to suspend it no
     // longer applies.
     else if (!isHeld && (isNudged || isRested))
