@@ -56,8 +56,11 @@ export async function reportWorkflow(
     return isRunId(run) ? run : null;
   };
   const unhandled = history.inputs.slice(history.activated);
+  // A run does not succeed before it has passed each unread signal-with-start on.
   const signals = unhandled.flatMap(({ cause }) =>
-    cause.type === 'run.signalled' ? cause.name : [],
+    cause.type === 'run.signalled' && !cause.isUpdate && !(cause.start && outcome?.ok)
+      ? cause.name
+      : [],
   );
   return {
     steps,

@@ -1,9 +1,16 @@
 /** Keeps a signal-with-start from being lost to a run that ends without reading it. */
-import type { Result, RunId, WorkflowStatus } from '../../contracts/index.ts';
+import { type Result, type RunId, success, type WorkflowStatus } from '../../contracts/index.ts';
 import type { Signalled } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import type { WorkflowRecord } from '../history/workflow-record.ts';
 import { GENERATION_LABEL } from '../workflow/definition.ts';
+
+export interface Handover {
+  readonly next: RunId;
+  readonly signals: readonly Signalled[];
+  /** The names of the unread signals that the code has seen, and that stay with the run. */
+  readonly kept: readonly string[];
+}
 
 /**
  * Passes such signals to the next run of the business key. The run must not end before this has
@@ -12,7 +19,7 @@ import { GENERATION_LABEL } from '../workflow/definition.ts';
 export function handOverUnread(
   run: RunContext,
   status: WorkflowStatus,
-): Promise<Result<RunId>> | undefined {
+): Promise<Result<Handover>> | undefined {
   const { args, record } = run;
   const history = record.workflow;
   if (!history || !(GENERATION_LABEL in record.labels)) return undefined;
@@ -23,14 +30,21 @@ export function handOverUnread(
   if (unread().length === 0) return undefined;
   return run.durable().then(async (error) => {
     if (error) return { ok: false, error };
-    const next = await args.keys.handOver(args, record, unread);
-    const facts = { run: args.runId, correlationId: args.correlationId, tenant: args.tenant };
-    if (next.ok)
-      run.system.log.info('unread signals have started the next run of the key', {
-        ...facts,
-        next: next.value,
-      });
-    return next;
+    let signals: readonly Signalled[] = [];
+    const next = await args.keys.handOver(args, record, () => {
+      signals = unread();
+      return signals;
+    });
+    if (!next.ok) return next;
+    const late = new Set(history.inputs.slice(history.activated).map(({ cause }) => cause));
+    const seen = Map.groupBy(
+      signals.filter((signal) => !late.has(signal)),
+      ({ name }) => name,
+    );
+    const kept = Object.entries(status.unread ?? {}).flatMap(([name, count]) =>
+      count > (seen.get(name)?.length ?? 0) ? name : [],
+    );
+    return success({ next: next.value, signals, kept });
   });
 }
 
@@ -43,7 +57,7 @@ function unreadStarts(
   const left = new Map(Object.entries(unread));
   const found: Signalled[] = [];
   for (const [position, { cause }] of [...inputs.entries()].slice(from).reverse()) {
-    if (cause.type !== 'run.signalled') continue;
+    if (cause.type !== 'run.signalled' || cause.isUpdate) continue;
     if (position < activated) {
       const count = left.get(cause.name) ?? 0;
       if (count === 0) continue;

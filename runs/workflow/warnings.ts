@@ -1,10 +1,11 @@
 /** Tells a workflow's author what the engine has done where it cannot know what they meant. */
 import { printable } from '../../contracts/index.ts';
 import type { RunContext } from '../engine/run-context.ts';
+import type { Handover } from '../requests/unread-signals.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { codeOf, memberOf } from './definition.ts';
 
-/** Further warnings of a run are dropped, apart from the one at its end. */
+/** Further warnings of a run are dropped, apart from those at its end. */
 const RECORDED_MAX = 100;
 const LISTED_MAX = 20;
 
@@ -38,4 +39,13 @@ export function warnOfUnread(run: RunContext, all: readonly string[]): void {
   if (names.size === 0) return;
   const listed = [...names].slice(0, LISTED_MAX).join(', ');
   warn(run, `the run has ended with unread signals: ${listed}`, Number.POSITIVE_INFINITY);
+}
+
+export function warnOfHandover(run: RunContext, { next, signals }: Handover): void {
+  const listed = [...new Set(signals.map(({ name }) => name))].slice(0, LISTED_MAX).join(', ');
+  warn(
+    run,
+    `the run has passed signals that it did not read to ${next}, the next run of its key: ${listed}`,
+    Number.POSITIVE_INFINITY,
+  );
 }

@@ -19,7 +19,7 @@ import { printable, withSourcePositions } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { isOwnHalt } from '../engine/attempt.ts';
 import type { LiveStep } from '../engine/live-step.ts';
-import { termsNow } from '../engine/run-args.ts';
+import { type Signalled, termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { heapBytesOf } from '../engine/run-memory.ts';
 import { isTemporary } from '../engine/run-request.ts';
@@ -37,7 +37,7 @@ import { resultOfEnding } from './endings.ts';
 import { type Command, isReplyLine, readCommand, readLogLine } from './guest-output.ts';
 import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
-import { warn, warnOfOptions, warnOfUnread } from './warnings.ts';
+import { warn, warnOfHandover, warnOfOptions, warnOfUnread } from './warnings.ts';
 import { type Progress, WorkflowInstance } from './workflow-instance.ts';
 
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
@@ -63,6 +63,7 @@ export class WorkflowDriver implements RunDriver {
   /** The signals that the code waits for. Undefined until it is known to have handled its inputs. */
   #awaited: readonly string[] | undefined;
   #unread: readonly string[];
+  #handedOver: readonly Signalled[] = [];
   #isBusy = false;
   #hasSentAdmission = false;
   /** Whether the code has handled the inputs with which this incarnation began. */
@@ -165,7 +166,9 @@ export class WorkflowDriver implements RunDriver {
     const late = inputs
       .slice(activated)
       .flatMap(({ cause }) =>
-        cause.type === 'run.signalled' && !cause.isUpdate ? cause.name : [],
+        cause.type === 'run.signalled' && !cause.isUpdate && !this.#handedOver.includes(cause)
+          ? cause.name
+          : [],
       );
     const unread = [...this.#unread, ...late];
     if (continued) return warnOfUnread(this.#run, unread.filter(isCallbackSignal));
@@ -363,7 +366,13 @@ export class WorkflowDriver implements RunDriver {
   #handOver(status: Progress['status'], ending: WorkflowEnding): void {
     const handover = handOverUnread(this.#run, status);
     if (!handover) return this.#end(ending);
-    this.#work(handover, (next) => (next.ok ? this.#end(ending) : this.#run.interrupt(next.error)));
+    this.#work(handover, (passed) => {
+      if (!passed.ok) return this.#run.interrupt(passed.error);
+      this.#handedOver = passed.value.signals;
+      this.#unread = this.#unread.filter((name) => passed.value.kept.includes(name));
+      warnOfHandover(this.#run, passed.value);
+      this.#end(ending);
+    });
   }
 
   #end(ending: WorkflowEnding): void {

@@ -17,7 +17,7 @@ export interface MappedModule {
   readonly mappings: string;
 }
 
-/** Who has written a source. The platform's code stays as it is. */
+/** Who has written a source. The platform's functions and promises are not tracked. */
 export type Origin = 'author' | 'package' | 'platform';
 
 export interface TrackingTask extends MappedModule {
@@ -45,6 +45,9 @@ export default function track({ text, mappings, origins }: TrackingTask): Tracke
       owner && origin !== 'platform'
         ? hooksAt({ node, parent, owner, text, isAuthors: origin === 'author' })
         : [];
+    // `fetch` leaves such a promise pending, which would count as a wait of the code for ever.
+    if (origin === 'platform' && text.slice(node.start, node.end) === 'Promise.withResolvers()')
+      wrappers.push(around(node, `${HOOKS}.quietly(() => `, ')'));
     const isFunction = 'params' in node;
     if (isFunction && node.async && originOf(node) !== 'platform')
       wrappers.push(node.generator ? generatorWrapperOf(node) : wrapperOf(node, parent, text));

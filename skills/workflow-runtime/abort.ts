@@ -26,3 +26,7 @@ export function onAbort(
   const remove = (): void => void all.delete(listener);
   void peek(promise, remove, remove);
 }
+
+/** Returns whether a wait has a signal that only the code aborts. That of `AbortSignal.timeout` has `endsMs`. */
+export const awaitsAbort = ({ signal }: Interruptible): boolean =>
+  signal?.aborted === false && Reflect.get(signal, 'endsMs') === undefined;

@@ -1,7 +1,7 @@
 /** Supports the code that the bundler has rewritten (`skills/packages/track-async-thread.ts`). */
 import { intercept, replace } from './built-ins.ts';
 import { watchedExecutor } from './own-promises.ts';
-import { drop, Task } from './tasks.ts';
+import { drop, quietly, Task } from './tasks.ts';
 
 /** The global through which that code reaches `hooks`. */
 export const HOOKS = '__skein_hooks';
@@ -15,6 +15,7 @@ const sourceOf = Function.prototype.toString;
 const hooks = {
   task: () => new Task(),
   executor: watchedExecutor,
+  quietly,
   drop,
   dropAll: (values: unknown) => (Array.isArray(values) ? values.map(drop) : values),
   /** Wraps a callback whose caller ignores its result. */

@@ -12,6 +12,7 @@ import type {
 } from '../../contracts/index.ts';
 import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../contracts/workflow-protocol.ts';
 import { CancelledError, decodeValue, encodeValue, type Workflow } from '../../workflow.ts';
+import { awaitsAbort } from './abort.ts';
 import { Cancellation } from './cancellation.ts';
 import { Commands } from './commands.ts';
 import { Conditions } from './conditions.ts';
@@ -308,6 +309,8 @@ export class Instance implements WorkflowGuest, Operations {
     }
     if (warning) this.warn(warning);
     // New messages could keep the run going for ever, so they wait unless a handler may depend on one.
+    const isAbortable = this.mailbox.awaitsAbort || this.commands.open.values().some(awaitsAbort);
+    if (isAbortable && handlers.step()) return true;
     if (this.commands.isAnswerDue) return false;
     if (this.commands.open.size === 0)
       this.warn(`the run would end, but waits for a handler of ${handlers.running} to finish`);

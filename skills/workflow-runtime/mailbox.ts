@@ -1,5 +1,5 @@
 /** Keeps the signals and updates of a run until its code consumes them. */
-import { type Interruptible, onAbort } from './abort.ts';
+import { awaitsAbort, type Interruptible, onAbort } from './abort.ts';
 import { type Demand, demandFor } from './demand.ts';
 import { type Pending, peek, pending, Task } from './tasks.ts';
 
@@ -69,16 +69,20 @@ export class Mailbox {
     return [...new Set(wanted.map(({ name }) => name))];
   }
 
+  get awaitsAbort(): boolean {
+    return this.#waiters.some(awaitsAbort);
+  }
+
   /** The positions of the signals that have not been consumed. */
   get unconsumed(): readonly number[] {
     return this.#signals.map(({ position }) => position);
   }
 
-  /** The number of signals that have not been consumed, by name. */
+  /** The number of signals that have not been consumed, by name. The sender of an update is told instead. */
   get unread(): Readonly<Record<string, number>> {
     const counts = new Map<string, number>();
-    for (const { name } of this.#signals)
-      if (counts.has(name) || counts.size < UNREAD_NAMES_MAX)
+    for (const { name, update } of this.#signals)
+      if (update === undefined && (counts.has(name) || counts.size < UNREAD_NAMES_MAX))
         counts.set(name, (counts.get(name) ?? 0) + 1);
     return Object.fromEntries(counts);
   }

@@ -53,6 +53,7 @@ const trackedFinally = (native: Method): Method =>
 const watchedResolvers = (native: Method): Method =>
   function () {
     const made = native.call(this) as PromiseWithResolvers<unknown>;
+    if (isQuiet()) return made;
     watchedExecutor(this, (resolve, reject) => Object.assign(made, { resolve, reject }))(
       made.resolve,
       made.reject,

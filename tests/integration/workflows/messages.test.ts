@@ -156,6 +156,7 @@ describe('an update', () => {
     await run.signal('next', 'return');
     expect((await run.update('add', 2)).error.message).toContain('without handling');
     expect((await first).value).toBe(1);
+    expect(await run.warnings()).toEqual([]);
   });
 
   it('waits while its run is paused', async () => {
@@ -420,6 +421,26 @@ describe('an abort signal', () => {
     expect([(await run.outcome()).value, run.notes]).toEqual([['enough', 'enough'], ['last']]);
   });
 
+  it.each(
+    cases(
+      [
+        "ctx.sleep('9d', { signal })",
+        "ctx.signal('go', { signal })",
+        'ctx.child(tidy, 1, { signal })',
+      ].map(
+        (wait) => `const wait = (signal) => ${wait}, stop = new AbortController();
+          ctx.on('work', () => wait(stop.signal).catch(String));
+          ctx.on('stop', () => stop.abort());
+          return ctx.until(() => ctx.isHandling);`,
+      ),
+    ),
+  )('reaches a handler that holds up the end of its run: %s', async (_, body) => {
+    const run = await start(body);
+    await run.signal('work');
+    await run.signal('stop');
+    expect((await run.outcome())?.value).toBe(true);
+  });
+
   const tooLate = code("return ctx.call('slow', 'booked', { signal: AbortSignal.timeout(5) });");
   it('does not hide a call that has taken effect', async () => {
     const run = await start(tooLate);
@@ -452,6 +473,23 @@ describe('a child', () => {
   it('keeps to its own budget', async () => {
     const run = await start(spends);
     expect([(await run.outcome()).error.code, run.notes.length]).toEqual(['BUDGET_EXCEEDED', 2]);
+  });
+});
+
+describe('a run whose history is loading when its node suspends its runs', () => {
+  const woken = code("await ctx.signal('go'); await ctx.call('note', 'called');");
+  it('starts no call until the node resumes them', async () => {
+    const run = await start(woken);
+    const { runs } = run.engine;
+    const signalled = { type: 'run.signalled', name: 'go', by, value: { value: null } };
+    await run.engine.must(runs.events.append(run.runId, signalled));
+    runs.resume([run.runId]);
+    runs.rest();
+    await run.pass(10);
+    expect(run.notes).toEqual([]);
+    runs.wake();
+    await run.pass(10);
+    expect(run.notes).toEqual(['called']);
   });
 });
 

@@ -51,6 +51,14 @@ it('delivers each signal-with-start once and in order, across continuations, fai
     expect(ends.slice(1)).toEqual([[1, 2], [3], 'WORKFLOW_THREW', [4]]);
 }, 120_000);
 
+it('names the run that has got the unread signals, and does not report them as lost', async () => {
+  const { events } = await execute({ scenario: 'shop', items: ['done', 1, 'done'] }, 0);
+  const { runId } = events.findLast(({ type }) => type === 'run.started');
+  const at = events.findIndex(({ type }) => type === 'workflow.warned');
+  expect(events[at].message).toContain(`to ${runId}, the next run of its key: add`);
+  expect(events[at + 1].type).toBe('run.completed');
+});
+
 it('starts a run once, and lets it clean up however often it is cancelled', async () => {
   for await (const { ends, events } of everyCrash({ scenario: 'cancel' })) {
     expect(ends).toEqual([null, 'RUN_CANCELLED']);
