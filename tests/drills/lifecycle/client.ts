@@ -12,8 +12,8 @@ export type Trace = (what: string, details?: unknown) => void;
 const READ_MS = 5_000;
 
 export class Client {
-  /** The jobs whose start was acknowledged. */
-  readonly started = new Map<string, { runId: string; request: ExecuteRequest }>();
+  /** The jobs whose start was acknowledged, and the inboxes that have been seen. */
+  readonly started = new Map<string, { runId: string; request?: ExecuteRequest }>();
   readonly #fleet: Fleet;
   readonly #history: History;
   readonly #time: SimulatedTime;
@@ -33,9 +33,9 @@ export class Client {
       const left = new AbortController();
       const onEvent = (event): void => {
         if (event.type !== 'run.started') return;
-        if (!this.started.has(subject.job))
+        if (!request.key && !this.started.has(subject.job))
           this.started.set(subject.job, { runId: event.runId, request });
-        resolve(success(undefined));
+        resolve(success(event.runId));
       };
       void node.execute(request, onEvent, left.signal).then(resolve);
       return promise.finally(() => left.abort());
@@ -76,6 +76,7 @@ export class Client {
     const known = this.#history.reports.get(runId)?.run;
     if (known && known.changedAtMs > changedAtMs) return;
     this.#history.reports.set(runId, report);
+    if (report.input.isInbox && !report.input.round) this.started.set(report.input.id, { runId });
     if (known?.changedAtMs === changedAtMs && known.state === state) return;
     if (state === 'failed' && report.error !== null) this.#history.failures.push(report);
     this.#trace(`${nameOf(report)} ${runId} is ${state}`, report.error ?? report.waits);
@@ -88,7 +89,15 @@ export class Client {
     const fromMs = clock.wallMs();
     const result = await act(node);
     const error = result.ok ? undefined : result.error;
-    this.#history.requests.push({ ...subject, releases, error, fromMs, untilMs: clock.wallMs() });
+    const reply = result.ok ? result.value : undefined;
+    this.#history.requests.push({
+      ...subject,
+      releases,
+      error,
+      reply,
+      fromMs,
+      untilMs: clock.wallMs(),
+    });
     this.#trace(`${subject.kind} ${subject.job} at ${node.id}`, error?.message ?? 'acknowledged');
   }
 }

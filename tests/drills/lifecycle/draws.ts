@@ -15,7 +15,12 @@ export class Draws {
   constructor(seed: number) {
     this.#random = seededRandom(`lifecycle/${seed}`);
     this.workflows = this.list(1, 2, () => this.pick(WORKFLOWS));
-    this.#steps = ['call', 'call', ...this.some(['sleep', 'signal', 'child', 'parallel'] as const)];
+    this.#steps = [
+      'call',
+      'call',
+      ...this.some(['sleep', 'signal', 'child', 'parallel'] as const),
+      ...this.some(this.some(['mail', 'patch', 'abort', 'timeout'] as const)),
+    ];
   }
 
   chance(probability: number): boolean {
@@ -48,6 +53,7 @@ export class Draws {
       id: `j${++this.#jobs}`,
       key: this.chance(0.85) ? 'a' : 'b',
       ...(this.chance(0.15) && { priority: 1 }),
+      ...(this.chance(0.7) && { hasHandlers: true }),
       rounds: this.#rounds(0),
     };
   }
@@ -62,7 +68,8 @@ export class Draws {
 
   #step(depth: number): Step {
     const kind = this.pick(this.#steps);
-    if (kind === 'signal') return { kind };
+    if (kind === 'signal' || kind === 'mail' || kind === 'patch') return { kind };
+    if (kind === 'abort' || kind === 'timeout') return { kind, ms: this.pick([10, 500, 3_000]) };
     if (kind === 'sleep') return { kind, ms: this.pick([500, 3_000, 3_000, 45_000]) };
     if (kind === 'parallel' && depth < DEPTH_MAX)
       return { kind, branches: this.list(2, 3, () => this.#sequence(depth + 1)) };

@@ -103,6 +103,9 @@ async function play(world: World, trace: Trace): Promise<void> {
   trace('> heal');
   await heal(world);
   await settle(world);
+  if (!world.history.requests.some(({ kind }) => kind === 'update')) return;
+  await OPERATIONS['repeat updates'].apply(world, {});
+  await settle(world);
 }
 
 async function keepObserving(world: World): Promise<never> {

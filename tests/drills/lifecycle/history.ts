@@ -20,6 +20,13 @@ export interface Call extends Period {
   readonly startedAtMs?: number;
   /** The value of a signal that the code has consumed. */
   readonly signal?: string;
+  /** The value of an update, a mail or a note that the code has got. */
+  readonly message?: string;
+  /** The value of a mail that the code has sent, and the run that took it. */
+  readonly mailed?: string;
+  readonly inbox?: string;
+  /** That run has also acknowledged a note, whose value is the path. */
+  readonly hasNoted?: boolean;
 }
 
 export interface Request extends Period {
@@ -28,6 +35,8 @@ export interface Request extends Period {
   /** Undefined if the request was acknowledged. */
   readonly error?: SkeinError;
   readonly signal?: string;
+  /** The reply to an update, or the ID of the run that took a start. */
+  readonly reply?: unknown;
   /** The releases that were deployed on any node at the time. */
   readonly releases: readonly number[];
 }
@@ -44,6 +53,9 @@ const RECOVERY_MS = 20_000;
 
 export const isOpen = ({ run }: Report): boolean =>
   run.state !== 'succeeded' && run.state !== 'failed';
+/** Returns whether an error says that an update is recorded, and has no reply yet. */
+export const isRecorded = (error?: SkeinError): boolean =>
+  error?.code === 'ASK_TIMEOUT' && error.message.includes('has recorded the update');
 export const nameOf = ({ input, run }: Report): string =>
   `${input.id}/${input.round ?? 0} (${run.plan})`;
 
@@ -82,6 +94,12 @@ export class History {
     return this.requests.filter(
       ({ job, kind }) => job === rootOf(input.id) && kinds.includes(kind),
     );
+  }
+
+  /** Returns the ID of the run that acknowledged a mail. */
+  inboxOf(mail: string): string {
+    const request = this.requests.find(({ job, error }) => job === mail && !error);
+    return this.calls.find(({ mailed }) => mailed === mail)?.inbox ?? (request?.reply as string);
   }
 
   callsOf({ run }: Report): Call[] {

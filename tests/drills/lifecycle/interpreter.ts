@@ -1,8 +1,41 @@
-/** The workflow code of the lifecycle model. It executes the job in its input, and catches no error. */
+/** The workflow code of the lifecycle model. It executes the job in its input, and catches only the errors that it provokes. */
 import type { WorkflowContext } from 'skein/workflow';
 import type { Job, Step } from './scenario.ts';
 
 const BACKOFF = { attempts: 3, minMs: 1_500, maxMs: 4_000 };
+
+/** Returns a rejection handler that turns the errors with these codes or names into false. */
+const expecting =
+  (...kinds: string[]) =>
+  (thrown) => {
+    if (kinds.includes(thrown.code) || kinds.includes(thrown.name)) return false;
+    throw thrown;
+  };
+
+async function mail(ctx: WorkflowContext, path: string) {
+  const id = `from-${path.replaceAll('/', '-')}`;
+  const rounds = [[{ kind: 'receive' }, { kind: 'sleep', ms: 500 }]];
+  const job = { id, key: 'a', rounds, isInbox: true, hasHandlers: true };
+  const { runId: inbox } = await ctx.runs.start('plain', job, {
+    key: 'inbox',
+    signal: { name: 'mail', value: id },
+  });
+  const hasNoted = await ctx.runs
+    .signal(inbox, 'note', path)
+    .then(() => true, expecting('RUN_CONFLICT', 'RUN_NOT_FOUND'));
+  return ctx.call('record', { path, mailed: id, inbox, hasNoted });
+}
+
+function addHandlers(ctx: WorkflowContext, run: string): void {
+  let count = 0;
+  const handle = async (message: string) => {
+    const path = `${run}.message${++count}`;
+    await ctx.call('record', { path, message, ms: 300 });
+    return path;
+  };
+  ctx.on('add', handle);
+  ctx.on('note', handle);
+}
 
 export async function interpret(ctx: WorkflowContext, job: Job, release: number) {
   const { round = 0, rounds, key } = job;
@@ -17,6 +50,20 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
         return ctx.sleep(step.ms);
       case 'signal':
         return ctx.call('record', { path, signal: await ctx.signal('go') });
+      case 'mail':
+        return mail(ctx, path);
+      case 'receive':
+        return ctx.call('record', { path, message: await ctx.signal('mail') });
+      case 'patch':
+        return release === 2 && ctx.patched(path) && ctx.call('record', { path });
+      case 'abort':
+        return ctx
+          .sleep('9d', { signal: AbortSignal.timeout(step.ms) })
+          .catch(expecting('TimeoutError'));
+      case 'timeout': {
+        const endless = { id: path, key, rounds: [[{ kind: 'signal' }]], isTimed: true };
+        return ctx.child('plain', endless, { timeout: step.ms }).catch(expecting('TOOL_TIMEOUT'));
+      }
       case 'child':
         return ctx.child(step.workflow, { id: path, key, rounds: step.rounds });
       case 'parallel':
@@ -28,6 +75,7 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
   };
 
   await ctx.call('record', { path: `${id}/${round}`, startedAtMs: Date.now() });
+  if (job.hasHandlers) addHandlers(ctx, `${id}/${round}`);
   await sequence(rounds[round] ?? [], `${id}/${round}`);
   return round + 1 < rounds.length ? ctx.continueAsNew({ ...job, round: round + 1 }) : { release };
 }

@@ -63,7 +63,8 @@ export const OPERATIONS = {
       for (const [job, { request }] of client.started) {
         const latest = (await client.observe()) && history.latest(job);
         // The key of a finished workflow may have expired.
-        if (latest && isOpen(latest)) await client.start({ kind: 'repeat start', job }, request);
+        if (request && latest && isOpen(latest))
+          await client.start({ kind: 'repeat start', job }, request);
       }
     },
   }),
@@ -71,11 +72,65 @@ export const OPERATIONS = {
     weight: 4,
     draw: (draws) => ({ ...someJobs(draws), signal: draws.pick(['s1', 's1', 's2', 's3']) }),
     apply: async ({ client }, { jobs, signal }) => {
-      const sent = { by, value: signal, idempotencyKey: signal };
       for (const job of jobs)
         await client.control({ kind: 'signal', job, signal }, (runs, id) =>
-          runs.signal(id, 'go', sent),
+          runs.signal(id, 'go', { by, value: signal, idempotencyKey: `${job}/${signal}` }),
         );
+    },
+  }),
+  'signal with start': define({
+    weight: 2,
+    draw: (draws) => ({
+      tenant: draws.chance(0.75) ? 'acme' : 'globex',
+      jobs: draws.list(1, 3, () => draws.newJob()),
+      times: draws.between(1, 2),
+    }),
+    apply: async ({ client }, { tenant, jobs, times }) => {
+      const inbox = { target: { kind: 'skill', skill: 'plain' }, tenant, key: 'inbox' };
+      for (const {
+        id,
+        key,
+        rounds: [first = [], ...later],
+      } of jobs) {
+        const rounds = [[{ kind: 'receive' }, ...first], ...later];
+        const input = { id, key, rounds, isInbox: true, hasHandlers: true };
+        const request = {
+          ...inbox,
+          input,
+          signal: { name: 'mail', value: id },
+          idempotencyKey: id,
+        };
+        for (let sent = 0; sent < times; sent++)
+          await client.start({ kind: 'keyed start', job: id }, request);
+      }
+    },
+  }),
+  update: define({
+    weight: 4,
+    draw: (draws) => ({
+      ...someJobs(draws),
+      signal: draws.pick(['u1', 'u1', 'u2']),
+      timeoutMs: draws.pick([50, 50, 2_000]),
+    }),
+    apply: async ({ client }, { jobs, signal, timeoutMs = 50 }) => {
+      for (const job of jobs) {
+        const { request } = client.started.get(job) ?? {};
+        if (request && !request.input.hasHandlers) continue;
+        const value = `${signal} of ${job}`;
+        await client.control({ kind: 'update', job, signal }, (runs, id) =>
+          runs.update(id, 'add', { by, value, idempotencyKey: `${job}/add/${signal}`, timeoutMs }),
+        );
+      }
+    },
+  }),
+  'repeat updates': define({
+    weight: 1,
+    draw: () => ({}),
+    apply: async (world) => {
+      const updates = world.history.requests.filter(({ kind }) => kind === 'update');
+      const byKey = Map.groupBy(updates, ({ job, signal }) => `${job} ${signal}`);
+      for (const [{ job, signal }] of byKey.values())
+        await OPERATIONS.update.apply(world, { jobs: [job], signal, timeoutMs: 2_000 });
     },
   }),
   cancel: define({
@@ -163,7 +218,7 @@ export const OPERATIONS = {
   'request after call': define({
     weight: 3,
     draw: (draws) => ({
-      request: draws.pick(['pause', 'cancel', 'upgrade', 'signal']),
+      request: draws.pick(['pause', 'cancel', 'upgrade', 'signal', 'update']),
       afterMs: draws.between(-6, 10),
     }),
     apply: async (world, { request, afterMs }) => {

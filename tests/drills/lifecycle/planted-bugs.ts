@@ -63,12 +63,24 @@ const wakesLate: StartNode = (options, ports) => {
   const after = (ms: number, fire: () => void) => ports.timers.after(ms * 2, fire);
   return startNode(options, { ...ports, timers: { ...ports.timers, after } });
 };
+const forgetsUpdateKeys = withRuns((runs) => ({
+  update: (id, name, { by, value }) => runs.update(id, name, { by, value }),
+}));
+const swallowsMessages = withOptions(({ tools }) => {
+  const run = (input, ctx) => (input.message ? null : tools.record.run(input, ctx));
+  return { tools: { ...tools, record: { ...tools.record, run } } };
+});
 const acknowledge = async () => success(undefined);
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
 const AWAIT: Step = { kind: 'signal' };
 const WAIT = { kind: 'wait', ms: 1_000 };
 const SIGNAL = { kind: 'signal', jobs: ['j1'], signal: 's1' };
+const UPDATE = { kind: 'update', jobs: ['j1'], signal: 'u1', timeoutMs: 2_000 };
+const LISTEN = {
+  ...starting('plain', 0),
+  jobs: [{ id: 'j1', key: 'a', rounds: [[AWAIT]], hasHandlers: true }],
+};
 const DEPLOY = { kind: 'deploy', node: 0, ms: 100, release: 2, hasInvoice: true };
 
 function starting(workflow: string, count: number, ...steps: Step[]): Operation {
@@ -137,6 +149,11 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     withRuns(() => ({ signal: acknowledge })),
     [starting('plain', 1, AWAIT), SIGNAL],
   ),
+  noMessageRepeats: bug(forgetsUpdateKeys, [LISTEN, UPDATE]),
+  repeatsGetOneReply: bug(forgetsUpdateKeys, [LISTEN, UPDATE]),
+  updatesAreHandled: bug(swallowsMessages, [LISTEN, UPDATE]),
+  noMailIsLost: bug(swallowsMessages, [starting('plain', 1, { kind: 'mail' })]),
+  noNoteIsLost: bug(swallowsMessages, [starting('plain', 1, { kind: 'mail' })]),
   schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
   runsSettle: bug(
     withRuns(() => ({ resume: acknowledge })),

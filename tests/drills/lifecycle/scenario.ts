@@ -8,6 +8,12 @@ export type Step =
   | { kind: 'call'; tool: ToolName; ms: number; retries?: boolean }
   | { kind: 'sleep'; ms: number }
   | { kind: 'signal' }
+  /** `mail` sends a signal-with-start and then a signal to the tenant's inbox, which has a step `receive`. */
+  | { kind: 'mail' | 'receive' }
+  /** A call that only release 2 makes. */
+  | { kind: 'patch' }
+  /** A sleep that is aborted, or a child that times out. */
+  | { kind: 'abort' | 'timeout'; ms: number }
   | { kind: 'child'; workflow: WorkflowName; rounds: Step[][] }
   | { kind: 'parallel'; branches: Step[][] };
 
@@ -21,6 +27,11 @@ export interface Job {
   round?: number;
   priority?: number;
   isScheduled?: boolean;
+  /** The job handles the update `add` and the signal `note`. */
+  hasHandlers?: boolean;
+  /** The job has the business key `inbox`. */
+  isInbox?: boolean;
+  isTimed?: boolean;
 }
 
 /** The version of the program that starts a node. */

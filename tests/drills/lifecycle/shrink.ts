@@ -1,7 +1,7 @@
 /** Reduces a failing scenario until no single simplification keeps it failing. */
 import type { Scenario } from './scenario.ts';
 
-const OPTIONAL = ['priority', 'retries', 'scheduledRunMs'];
+const OPTIONAL = ['priority', 'retries', 'hasHandlers', 'scheduledRunMs'];
 
 /** Yields copies of a value that lack a part of a list, a needless branch or an optional field. Large cuts come first. */
 function* reductions(value: unknown): Generator<unknown> {

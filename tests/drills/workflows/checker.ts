@@ -84,6 +84,10 @@ function check(execution: Execution, outcome: StructuredOutcome | undefined, mod
     assert(isSame, `${name} was repeated with another input`);
   }
   same('the result', resultOf(outcome), model.result);
+  for (const [at, expected] of model.replies) {
+    const reply = execution.replies.get(at);
+    same(`the reply to ${at}`, reply && resultOf(reply), expected);
+  }
   // An at-most-once call that the program has reported as unknown may not have taken effect.
   const happened = [...new Set(effects.map(({ at }) => at))];
   same('the list of effects', happened.toSorted(), model.effects.toSorted());
@@ -104,6 +108,7 @@ function same(what: string, found: unknown, expected: unknown): void {
 function resultOf(outcome: StructuredOutcome): Result {
   if (outcome.ok) return { value: outcome.value };
   const { code, message, details } = outcome.error;
+  if (code === 'INPUT_INVALID') return { error: 'refused' };
   if (code === 'RUN_CANCELLED') return { error: 'stopped' };
   return { error: code.endsWith('_THREW') ? details.message : message };
 }

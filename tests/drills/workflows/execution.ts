@@ -9,6 +9,8 @@ import { CrashingNode } from '../../../chaos/test-kit/workflows/crashing-node.ts
 import { SkippedTime } from '../../../chaos/test-kit/workflows/skipped-time.ts';
 import {
   type Journal,
+  type Json,
+  type Result,
   type RunId,
   type SkillPackage,
   type StructuredOutcome,
@@ -57,6 +59,7 @@ const TOOLS = { idempotent: 'idempotent', once: 'once', unknown: 'idempotent' } 
 
 export class Execution {
   readonly effects: Effect[] = [];
+  readonly replies = new Map<string, Result<Json>>();
   readonly node: CrashingNode;
   readonly journal: Journal;
   /** The stream and the event types of each write that the journal has received. */
@@ -156,13 +159,17 @@ export class Execution {
   }
 
   async #tool(tool: string, input, { idempotencyKey: key }: ToolContext): Promise<unknown> {
-    const { at, takesMs = 0, failures = 0, throws, returns = at, signal, cancel } = input;
+    const { at, takesMs = 0, failures = 0, throws, returns = at, signal, update, cancel } = input;
     const { timers } = this.#time;
     const earlier = this.effects.filter((effect) => effect.key === key).length;
     const wasFinished = this.#isFinished(key);
     this.effects.push({ tool, at, key, input: JSON.stringify(input), wasFinished });
     if (signal && earlier === 0)
       timers.after(signal.afterMs, () => void this.node.signal(signal.to, at, at));
+    if (update && earlier === 0)
+      timers.after(update.afterMs, async () => {
+        this.replies.set(at, await this.node.update(update.to, at, at));
+      });
     if (cancel && earlier === 0)
       timers.after(cancel.afterMs, () => void this.node.cancel(cancel.to));
     await this.#finishEffect(takesMs);

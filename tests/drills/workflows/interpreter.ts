@@ -3,9 +3,10 @@
  * expression has a path, `at`, which names its effects and signals and is the message of its error.
  */
 import { type WorkflowContext as Context, workflow } from 'skein/workflow';
-import type { Ending, Expression, Fetch, Program } from './program.ts';
+import type { Ending, Expression, Fetch, Handled, Program } from './program.ts';
 
 const FOREVER = '400d';
+const LONGEST_TIMEOUT_MS = 2 ** 31 - 1;
 const RETRY = { retry: { attempts: 3 } };
 const SLOW_RETRY = { retry: { attempts: 10, minMs: 60_000, maxMs: 60_000 } };
 
@@ -38,6 +39,34 @@ async function evaluate(ctx: Context, node: Expression, at: string): Promise<unk
         if (thrown.code !== 'EFFECT_UNKNOWN') throw thrown;
         return call(ctx, 'unknown', at);
       });
+    case 'handler':
+    case 'update':
+    case 'refusal': {
+      const handling = await handle(ctx, node, at);
+      await ctx.until(() => handling.isDone, { timeout: FOREVER });
+      return [handling.count, handling.value];
+    }
+    case 'echo': {
+      const child = ctx.child(echo, at);
+      await ctx.runs.signal(child, 'ping', at);
+      await child;
+      return [await ctx.signal(at), (await ctx.signal(at, { timeout: 5 })) ?? 'once'];
+    }
+    case 'patch':
+      return ctx.patched(at) && call(ctx, 'idempotent', at);
+    case 'abort':
+      return aborted(ctx, node, at).catch(reasonOf);
+    case 'abandon': {
+      const input = {
+        at,
+        request: { signal: { to: ctx.runId, afterMs: 0 } },
+        cleanUp: node.cleanUp,
+      };
+      const signal = abortedBy(ctx, at);
+      return node.by === 'signal'
+        ? ctx.child(waiter, input, { signal }).catch(reasonOf)
+        : ctx.child(waiter, input, { timeout: '1m' }).catch(({ code }) => code);
+    }
     case 'fetch':
       return request(ctx, node, at);
     case 'throw':
@@ -98,6 +127,46 @@ async function evaluate(ctx: Context, node: Expression, at: string): Promise<unk
   }
 }
 
+/** Has a message sent to a new handler, and waits until it has arrived. */
+async function handle(ctx: Context, { kind, afterMs, body }: Handled, at: string) {
+  const handling = { count: 0, isDone: kind === 'refusal', value: null as unknown };
+  const validate = () => {
+    handling.count++;
+    return kind !== 'refusal';
+  };
+  const handler = async () => {
+    try {
+      handling.value = await evaluate(ctx, body, `${at}.body`);
+      return handling.value;
+    } finally {
+      handling.isDone = true;
+    }
+  };
+  ctx.on(at, handler, { validate });
+  if (kind === 'handler') await send(ctx, at, afterMs);
+  else await call(ctx, 'idempotent', at, { update: { to: ctx.runId, afterMs } });
+  await ctx.until(() => handling.count > 0);
+  return handling;
+}
+
+function abortedBy(ctx: Context, name: string): AbortSignal {
+  const controller = new AbortController();
+  ctx.on(name, () => controller.abort(new Error(name)));
+  return controller.signal;
+}
+
+async function aborted(ctx: Context, node: Extract<Expression, { kind: 'abort' }>, at: string) {
+  const signal = abortedBy(ctx, at);
+  const request = { signal: { to: ctx.runId, afterMs: node.afterMs }, throws: at };
+  if (node.of === 'call') return call(ctx, 'idempotent', at, request, { ...SLOW_RETRY, signal });
+  await send(ctx, at, node.afterMs);
+  return node.of === 'sleep' ? ctx.sleep(FOREVER, { signal }) : ctx.until(() => false, { signal });
+}
+
+const echo = workflow('echo', async (ctx, at: string) => {
+  await ctx.runs.signal(ctx.parentRunId, at, await ctx.signal('ping'));
+});
+
 const READERS = {
   json: (response: Response) => response.json(),
   text: async (response: Response) => JSON.parse(await response.text()),
@@ -146,6 +215,25 @@ async function race(ctx: Context, node: Extract<Expression, { winner: unknown }>
   return [value, (await late) ?? null];
 }
 
+/** The waits that only a cancellation ends. */
+const ENDLESS = {
+  sleep: (ctx: Context) => ctx.sleep(FOREVER),
+  signal: (ctx: Context) => ctx.signal('never'),
+  until: (ctx: Context) => ctx.until(() => false, { timeout: FOREVER }),
+  setTimeout: () => new Promise((go) => setTimeout(go, LONGEST_TIMEOUT_MS)),
+  /** The shield stays open until the wait beside it has been cancelled. */
+  shield: async (ctx: Context, at: string) => {
+    const shielded = ctx.shield(() => ctx.signal(at));
+    try {
+      await ctx.sleep(FOREVER);
+    } finally {
+      await ctx.shield(() => ctx.runs.signal(ctx.runId, at, at));
+      await shielded;
+      await ctx.shield(() => call(ctx, 'idempotent', `${at}.spared`));
+    }
+  },
+};
+
 async function cancelled(ctx: Context, ending: Extract<Ending, { kind: 'cancel' }>, at: string) {
   const { during, afterMs, cleanUp } = ending;
   const request = { cancel: { to: ctx.runId, afterMs } };
@@ -153,7 +241,7 @@ async function cancelled(ctx: Context, ending: Extract<Ending, { kind: 'cancel' 
   try {
     if (during === 'retry') return await cancelledCall(ctx, at, afterMs);
     await ctx.shield(() => call(ctx, 'idempotent', at, request));
-    return await (during === 'sleep' ? ctx.sleep(FOREVER) : ctx.signal('never'));
+    return await ENDLESS[during](ctx, at);
   } finally {
     await ctx.shield(() => evaluate(ctx, cleanUp, `${at}.cleanUp`));
   }
@@ -177,13 +265,19 @@ interface Input {
 }
 
 async function interpret(ctx: Context, { program, at, before }: Input): Promise<unknown> {
-  const { body, ending } = program;
+  const { body, last, ending } = program;
   const inherited = before === undefined ? [] : [before, await ctx.signal(at)];
   const value = [...inherited, await evaluate(ctx, body, `${at}.body`)];
   const end = `${at}.end`;
+  if (ending.kind === 'continue') await send(ctx, end, ending.signalAfterMs);
+  const handling = last && (await handle(ctx, last, `${at}.last`));
   if (ending.kind === 'continue') {
-    await send(ctx, end, ending.signalAfterMs);
-    return ctx.continueAsNew({ program: ending.next, at: end, before: value });
+    const next = { program: ending.next, at: end, before: value };
+    if (!handling) return ctx.continueAsNew(next);
+    return ctx.continueAsNew(() => ({
+      ...next,
+      before: [value, [handling.count, handling.value]],
+    }));
   }
   if (ending.kind === 'cancel')
     return cancelled(ctx, ending, end).catch((thrown) => {

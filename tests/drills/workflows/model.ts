@@ -6,6 +6,8 @@ export type Result = { value: unknown } | { error: string };
 export class Model {
   /** The paths of the effects that must happen. */
   readonly effects: string[] = [];
+  /** The reply to each update, by its path. */
+  readonly replies = new Map<string, Result>();
   /** The number of runs, with children and continuations. */
   runs = 0;
   readonly result: Result;
@@ -14,16 +16,18 @@ export class Model {
     this.result = attempt(() => this.#run(program, at));
   }
 
-  #run({ body, ending }: Program, at: string, inherited: unknown[] = []): unknown {
+  #run({ body, last, ending }: Program, at: string, inherited: unknown[] = []): unknown {
     this.runs++;
     const value = [...inherited, this.#evaluate(body, `${at}.body`)];
+    const state = last ? [value, this.#evaluate(last, `${at}.last`)] : value;
     if (ending.kind === 'return') return value;
     const end = this.#effect(`${at}.end`);
-    if (ending.kind === 'continue') return this.#run(ending.next, end, [value, end]);
+    if (ending.kind === 'continue') return this.#run(ending.next, end, [state, end]);
     if (ending.kind === 'unawaited') {
       if (ending.cancelAfterMs === undefined) return value;
       throw new Error('stopped');
     }
+    if (ending.during === 'shield') this.#effect(`${end}.spared`);
     if (ending.during === 'child') this.runs++;
     this.#evaluate(ending.cleanUp, `${end}.cleanUp`);
     if (ending.isCaught) return [...value, 'stopped', true];
@@ -34,6 +38,25 @@ export class Model {
     const inner = (part: Expression, name: string | number) =>
       this.#evaluate(part, `${at}.${name}`);
     switch (node.kind) {
+      case 'handler':
+      case 'update':
+      case 'refusal': {
+        this.#effect(at);
+        const reply =
+          node.kind === 'refusal' ? { error: 'refused' } : attempt(() => inner(node.body, 'body'));
+        if (node.kind !== 'handler') this.replies.set(at, reply);
+        return [1, 'value' in reply ? reply.value : null];
+      }
+      case 'echo':
+        this.runs++;
+        return [at, 'once'];
+      case 'abandon':
+        this.runs++;
+        this.#effect(at);
+        inner(node.cleanUp, 'cleanUp');
+        return node.by === 'signal' ? at : 'TOOL_TIMEOUT';
+      case 'abort':
+      case 'patch':
       case 'call':
       case 'once':
       case 'signal':

@@ -8,6 +8,7 @@ import { type Journal, type RunId, success, valueIn } from '../../../contracts/i
 import { loadRun } from '../../../runs/history/load-run.ts';
 import { runStream } from '../../../runs/history/run-log.ts';
 import type { RunEvent } from '../../../runs/index.ts';
+import { isReplyLine } from '../../../runs/workflow/guest-output.ts';
 import { WorkflowInstance } from '../../../runs/workflow/workflow-instance.ts';
 import { commandDigest } from '../../../sandbox/index.ts';
 import { loadValue } from '../../../store/index.ts';
@@ -33,11 +34,12 @@ export async function replayPrefixes(
     const where = `the replay of ${length} events of ${runId}`;
     assert(replayed.ok, `${where} failed: ${replayed.error?.message}`);
     const { commands, status } = replayed.value;
-    const next = digests.slice(recorded, recorded + commands.length);
-    // The engine drops the commands of the activation that ends a run, such as a timer that lost a race.
-    const isNext = status.ending
-      ? recorded === digests.length
-      : next.join() === commands.map(commandDigest).join();
+    // The engine keeps the commands of the activation that ends a run only up to its last reply.
+    const kept = status.ending
+      ? commands.slice(0, commands.findLastIndex(isReplyLine) + 1)
+      : commands;
+    const next = digests.slice(recorded, status.ending ? undefined : recorded + kept.length);
+    const isNext = next.join() === kept.map(commandDigest).join();
     assert(isNext, `${where} issued commands that the run did not`);
   }
   return history.length - first + 1;

@@ -17,7 +17,21 @@ export interface Fetch {
   read: 'json' | 'text' | 'bytes' | 'stream';
 }
 
+/** A message to a handler of `ctx.on`, which evaluates `body` unless its validator refuses. */
+export interface Handled {
+  kind: 'handler' | 'update' | 'refusal';
+  afterMs: number;
+  body: Expression;
+}
+
 export type Expression =
+  | Handled
+  /** A signal that a child sends with `ctx.runs`, in answer to one from its parent. */
+  | { kind: 'echo' }
+  | { kind: 'patch' }
+  | { kind: 'abort'; of: 'sleep' | 'until' | 'call'; afterMs: number }
+  /** A child that its parent gives up. */
+  | { kind: 'abandon'; by: 'signal' | 'timeout'; cleanUp: Expression }
   | { kind: 'call'; takesMs: number; failures: number }
   /** A call of a tool that must not be repeated. */
   | { kind: 'once'; takesMs: number }
@@ -45,7 +59,7 @@ export type Ending =
   | {
       kind: 'cancel';
       afterMs: number;
-      during: 'sleep' | 'signal' | 'retry' | 'child';
+      during: 'sleep' | 'signal' | 'retry' | 'child' | 'until' | 'setTimeout' | 'shield';
       cleanUp: Expression;
       isCaught: boolean;
     };
@@ -53,12 +67,14 @@ export type Ending =
 /** The code of one run. */
 export interface Program {
   body: Expression;
+  /** An update whose handler has only started when the code returns or continues as new. */
+  last?: Handled;
   ending: Ending;
 }
 
 interface Scope {
   readonly mayFail: boolean;
-  /** A child that starts in a shielded block is never cancelled, so it cannot be an orphan. */
+  /** A child that starts in a shielded block is never cancelled, so it cannot be an orphan. No shield covers a handler. */
   readonly isShielded: boolean;
 }
 
@@ -83,18 +99,36 @@ class Generator {
     const scope = { mayFail, isShielded: false };
     const kind = this.pick(['return', 'return', 'return', 'unawaited', 'continue', 'cancel']);
     if (kind === 'return' || (kind === 'continue' && size < 2))
-      return { body: this.#expression(size, scope), ending: { kind: 'return' } };
+      return { body: this.#expression(size, scope), ...this.#last(), ending: { kind: 'return' } };
     const body = this.#expression(size - 1, scope);
     const afterMs = this.pick(DURATIONS_MS);
     if (kind === 'continue')
-      return { body, ending: { kind, signalAfterMs: afterMs, next: this.program(1, mayFail) } };
+      return {
+        body,
+        ...this.#last(),
+        ending: { kind, signalAfterMs: afterMs, next: this.program(1, mayFail) },
+      };
     if (kind === 'unawaited') {
       const isCancelled = mayFail && this.pick([true, false]);
       return { body, ending: { kind, ...(isCancelled && { cancelAfterMs: afterMs }) } };
     }
-    const during = this.pick(['sleep', 'signal', 'retry', 'child']);
+    const during = this.pick([
+      'sleep',
+      'signal',
+      'retry',
+      'child',
+      'until',
+      'setTimeout',
+      'shield',
+    ]);
     const isCaught = !mayFail || this.pick([true, false]);
     return { body, ending: { kind, afterMs, during, isCaught, cleanUp: this.#leaf(SHIELDED) } };
+  }
+
+  #last(): Pick<Program, 'last'> {
+    if (this.pick([true, true, false])) return {};
+    const body = this.#leaf({ mayFail: true, isShielded: false });
+    return { last: { kind: 'update', afterMs: this.pick(DURATIONS_MS), body } };
   }
 
   #expression(size: number, scope: Scope): Expression {
@@ -102,6 +136,7 @@ class Generator {
     const kind = this.pick([
       ...(['sequence', 'all', 'all', 'loop', 'race', 'race', 'any', 'tie'] as const),
       ...(['catch', 'finally', 'child', 'child', 'detached', 'orphan'] as const),
+      ...(['handler', 'update', 'update', 'refusal', 'abandon'] as const),
     ]);
     const safe = { ...scope, mayFail: false };
     const share = 1 + Math.floor(this.#random.next() * (size - 1));
@@ -132,6 +167,15 @@ class Generator {
         return scope.isShielded
           ? this.#leaf(scope)
           : { kind, cleanUp: this.#expression(size - 1, SHIELDED) };
+      case 'abandon':
+        return { kind, by: this.pick(['signal', 'timeout']), cleanUp: first(SHIELDED) };
+      case 'handler':
+      case 'update':
+      case 'refusal': {
+        if (scope.isShielded) return this.#leaf(scope);
+        const body = this.#expression(size - 1, { ...scope, mayFail: kind === 'update' });
+        return { kind, afterMs: this.pick(DURATIONS_MS), body };
+      }
       default:
         return { kind, program: this.program(size - 1, scope.mayFail) };
     }
@@ -140,10 +184,12 @@ class Generator {
   #leaf({ mayFail }: Scope): Expression {
     const kind = this.pick([
       ...(['call', 'call', 'once', 'once', 'fetch', 'fetch'] as const),
-      ...(['sleep', 'signal', 'throw'] as const),
+      ...(['sleep', 'signal', 'throw', 'abort', 'echo', 'patch'] as const),
     ]);
     const ms = this.pick(DURATIONS_MS);
     if (kind === 'throw' && mayFail) return this.#throw();
+    if (kind === 'echo' || kind === 'patch') return { kind };
+    if (kind === 'abort') return { kind, of: this.pick(['sleep', 'until', 'call']), afterMs: ms };
     if (kind === 'once') return { kind, takesMs: ms };
     if (kind === 'fetch') return this.#fetch(ms);
     if (kind === 'sleep') return { kind, ms, by: this.pick(['ctx', 'setTimeout']) };

@@ -14,8 +14,8 @@ beforeAll(async () => {
   code = await loadInterpreter();
 });
 
-// These small programs have a child, a signal, a cancellation, a GET and a POST.
-it.each([2, 14, 19, 22])(
+// These small programs have a child, a handler, an update, a cancellation, a GET and a POST.
+it.each([3, 75, 170])(
   'program %i has one result and repeats no effect, wherever its node crashes',
   async (seed) => {
     const { executions, crashes, prefixes } = await checkProgram(code, seed);
@@ -25,11 +25,19 @@ it.each([2, 14, 19, 22])(
   },
 );
 
+// The drill's contexts do not hide an unhandled rejection, which fails this file.
+it('a finished fetch leaves no wait for a cancellation to reject', async () => {
+  const body = { kind: 'fetch', method: 'GET', takesMs: 0, status: 200, padding: 0, read: 'json' };
+  const ending = { kind: 'cancel', afterMs: 5, during: 'setTimeout', cleanUp: { kind: 'patch' } };
+  const outcome = await new Execution(code, 1, {}).run({ body, ending });
+  expect(outcome.error.code).toBe('RUN_CANCELLED');
+});
+
 it('the generator uses every construct', () => {
   const programs = JSON.stringify(Array.from({ length: 200 }, (_, seed) => generateProgram(seed)));
   const kinds = new Set([...programs.matchAll(/"kind":"(\w+)"/g)].map(([, kind]) => kind));
   expect([...kinds].sort().join(' ')).toBe(
-    'all any call cancel catch child continue detached fetch finally loop once orphan race return sequence signal sleep throw tie unawaited',
+    'abandon abort all any call cancel catch child continue detached echo fetch finally handler loop once orphan patch race refusal return sequence signal sleep throw tie unawaited update',
   );
 });
 

@@ -3,6 +3,7 @@ import { type History, nameOf } from '../history.ts';
 import { stepsOf } from '../scenario.ts';
 
 const IDEMPOTENT = ['record', 'ship'];
+const MAY_MAKE_NO_CALL = ['sleep', 'abort', 'timeout', 'patch'];
 
 export function* noEffectRepeats({ calls }: History) {
   const effects = calls.filter(({ hasEffect }) => hasEffect);
@@ -20,7 +21,8 @@ export function* noStepIsSkipped(history: History) {
       const isDone =
         kind === 'child'
           ? history.latest(path)?.run.state === 'succeeded'
-          : kind === 'sleep' || history.calls.some((call) => call.path === path && call.hasEffect);
+          : MAY_MAKE_NO_CALL.includes(kind) ||
+            history.calls.some((call) => call.path === path && call.hasEffect);
       if (!isDone) yield `${nameOf(report)} succeeded without its ${kind} at ${path}`;
     }
   }

@@ -3,6 +3,7 @@ import type { History } from '../history.ts';
 import * as effects from './effects.ts';
 import * as flowControl from './flow-control.ts';
 import * as liveness from './liveness.ts';
+import * as messages from './messages.ts';
 import * as operators from './operators.ts';
 import * as outcomes from './outcomes.ts';
 import * as schedules from './schedules.ts';
@@ -19,6 +20,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...operators,
   ...flowControl,
   ...signals,
+  ...messages,
   ...schedules,
   ...liveness,
 };

@@ -2,10 +2,13 @@
 import { type History, isOpen, nameOf, type Report } from '../history.ts';
 import { queueOf } from '../queues.ts';
 
+/** A run lists the names of its handlers as waits, but they do not hold it up. */
+const HANDLED = ['add', 'note'];
+
 function isJustified(history: History, report: Report, wait: Report['waits'][number]): boolean {
   if (wait.kind === 'child') {
     const child = history.reports.get(wait.run);
-    return child !== undefined && isOpen(history.latest(child.input.id));
+    return child !== undefined && !child.input.isTimed && isOpen(history.latest(child.input.id));
   }
   if (wait.kind !== 'signal') return false;
   if (wait.name !== 'skein/concurrency') return wait.name === 'go';
@@ -24,7 +27,8 @@ export function* runsSettle(history: History) {
     if (kind === 'start' && !error && !history.latest(job))
       yield `${job} was acknowledged, but has no run`;
   for (const report of history.runs) {
-    const { run, waits, workflow, error } = report;
+    const { run, workflow, error } = report;
+    const waits = report.waits.filter(({ name }) => !HANDLED.includes(name));
     if (workflow.continuedAs && !history.reports.has(workflow.continuedAs))
       yield `the continuation of ${nameOf(report)} does not exist`;
     if (!isOpen(report)) continue;

@@ -1,13 +1,14 @@
 /** Runs and requests end as their callers can expect. */
-import { type History, isOpen, nameOf, type Report } from '../history.ts';
+import { type History, isOpen, isRecorded, nameOf, type Report } from '../history.ts';
 import { limitsOf } from '../releases.ts';
+import { stepsOf } from '../scenario.ts';
 import { outageTimeIn } from '../services.ts';
 
 function hasCause(history: History, report: Report): boolean {
   const { run, input, error, workflow } = report;
   const children = history.failures.filter((child) => child.workflow.parent === run.runId);
   // The failure of a child is judged by itself.
-  if (children.some((child) => child.run.code === run.code)) return true;
+  if (children.some((child) => !child.input.isTimed && child.run.code === run.code)) return true;
   switch (run.code) {
     case 'RUN_CANCELLED':
       return (
@@ -15,6 +16,8 @@ function hasCause(history: History, report: Report): boolean {
         history.failures.some((other) => input.id.startsWith(`${other.input.id}/`)) ||
         (limitsOf(run.plan).debounce !== undefined && !(history.startOf(report) < run.changedAtMs))
       );
+    case 'TOOL_TIMEOUT':
+      return input.isTimed === true;
     case 'EFFECT_UNKNOWN':
       return (
         history.requestsFor(report, 'cancel').length > 1 ||
@@ -40,14 +43,15 @@ export function* failuresHaveCauses(history: History) {
       yield `${nameOf(report)} failed with ${report.run.code}: ${report.error}`;
 }
 
-/** The generated code catches nothing, so it never acts on a failure. */
+/** The generated code never acts on an outage. */
 export function* oneRetryIsEnough(history: History) {
   for (const { kind, job, error, fromMs } of history.requests) {
     if (kind !== 'retry') continue;
     const failures = history.failures.filter(({ input }) => input.id === job);
     const before = failures.findLast(({ run }) => run.changedAtMs <= fromMs);
     if (!before || outageTimeIn(before.error) === undefined) continue;
-    if (error?.code === 'RUN_CONFLICT') yield `the retry of ${job} was refused: ${error.message}`;
+    if (error?.code === 'RUN_CONFLICT' && !error.message.includes('superseded'))
+      yield `the retry of ${job} was refused: ${error.message}`;
     const after = failures.find(({ run }) => run.changedAtMs > fromMs);
     if (error || !after) continue;
     const isStale = outageTimeIn(after.error) < fromMs || after.error.includes('parent has ended');
@@ -55,12 +59,18 @@ export function* oneRetryIsEnough(history: History) {
   }
 }
 
-/** All releases make the same calls, so each can take over from any other. */
+/** Each release can take over from the other, except that release 1 lacks the patched calls. */
 export function* upgradesUseDeployedCode(history: History) {
   const upgrades = history.requests.filter(({ kind }) => kind === 'upgrade');
   for (const [job, requests] of Map.groupBy(upgrades, (request) => request.job)) {
-    for (const { error } of requests)
-      if (['WORKFLOW_DIVERGED', 'UPGRADE_REFUSED'].includes(error?.code))
+    const hasPatch = history.runs.some(
+      ({ input }) => input.id === job && stepsOf(input).some(([, { kind }]) => kind === 'patch'),
+    );
+    for (const { error, releases } of requests)
+      if (
+        !(hasPatch && releases.includes(1)) &&
+        ['WORKFLOW_DIVERGED', 'UPGRADE_REFUSED'].includes(error?.code)
+      )
         yield `the upgrade of ${job} was refused: ${error.message}`;
     const { error, releases } = requests.at(-1);
     const release = history.latest(job)?.output?.release;
@@ -88,6 +98,9 @@ export function* requestsAreServed(history: History) {
   const judged = ['RUN_CONFLICT', 'RUN_NOT_FOUND', 'WORKFLOW_DIVERGED', 'UPGRADE_REFUSED'];
   for (const { kind, job, error, fromMs, untilMs } of history.requests) {
     if (!error || (judged.includes(error.code) && !kind.endsWith('start'))) continue;
+    const isCancelled = history.requests.some((each) => each.kind === 'cancel' && each.job === job);
+    if (isRecorded(error) || (kind === 'update' && error.code === 'RUN_CANCELLED' && isCancelled))
+      continue;
     if (!error.retryable || !history.isDisturbed(fromMs, untilMs))
       yield `${kind} of ${job} failed with ${error.code}: ${error.message}`;
   }

@@ -1,4 +1,4 @@
-/** A signal's value is its idempotency key, and the code reports each one that it consumes. */
+/** A signal's value determines its idempotency key, and the code reports each one that it consumes. */
 import { type History, isOpen } from '../history.ts';
 import { rootOf } from '../scenario.ts';
 
@@ -16,7 +16,7 @@ export function* noSignalRepeats(history: History) {
   }
 }
 
-/** A finished run lists no signals, so there a loss shows as a later signal that was consumed instead. */
+/** A run that fails may have consumed a signal without being able to report that. */
 export function* noSignalIsLost(history: History) {
   const acknowledged = history.requests.filter(({ kind, error }) => kind === 'signal' && !error);
   for (const [job, requests] of Map.groupBy(acknowledged, (request) => request.job)) {
@@ -28,6 +28,11 @@ export function* noSignalIsLost(history: History) {
     const isAwaited = latest.waits.some(({ name }) => name === 'go');
     if (isOpen(latest) && (isAwaited || !latest.signals.includes('go')))
       yield `signal ${sent[at]} of ${job} is neither consumed nor unread`;
+    const isReported =
+      latest.signals.includes('go') &&
+      latest.workflow.warnings?.some((text) => /unread signals: .*go/.test(text));
+    if (latest.run.state === 'succeeded' && !isReported)
+      yield `signal ${sent[at]} of ${job} has vanished without a report`;
     if (latest.run.state === 'succeeded' && isConsumed.includes(true, at))
       yield `signal ${sent[at]} of ${job} was passed over`;
   }
