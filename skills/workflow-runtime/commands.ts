@@ -46,6 +46,12 @@ export class Commands {
     return this.openCalls + this.#cancelling.size > 0;
   }
 
+  /** Like `isAnswerDue`, but without the children, which may run until their parent ends. */
+  get isAnswerNear(): boolean {
+    const isCall = ({ isChild, deadlineMs }: OpenCommand) => !isChild && deadlineMs === undefined;
+    return this.#cancelling.size > 0 || this.open.values().some(isCall);
+  }
+
   /** Sends a command, and expects no result. Throws if it is too large, or has an unsupported value. */
   post(kind: CommandKind, target: string, input: unknown, options: object): void {
     const value = input === undefined ? null : encodeValue(input);

@@ -311,7 +311,7 @@ export class Instance implements WorkflowGuest, Operations {
     // New messages could keep the run going for ever, so they wait unless a handler may depend on one.
     const isAbortable = this.mailbox.awaitsAbort || this.commands.open.values().some(awaitsAbort);
     if (isAbortable && handlers.step()) return true;
-    if (this.commands.isAnswerDue) return false;
+    if (this.commands.isAnswerNear) return false;
     if (this.commands.open.size === 0)
       this.warn(`the run would end, but waits for a handler of ${handlers.running} to finish`);
     return (this.conditions.isAnyOpen || pendingRejects.size > 0) && handlers.step();

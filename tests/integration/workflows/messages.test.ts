@@ -242,6 +242,14 @@ describe('handlers and conditions', () => {
     expect([(await reply).value, (await run.outcome()).ok]).toEqual([42, true]);
   });
 
+  const besideChild = code(`void ctx.child(tidy); ${bodies[blocked]}`);
+  it('also get them while a child is open', async () => {
+    const run = await start(besideChild);
+    await run.signal('ask');
+    await run.signal('answer', 42);
+    expect((await run.outcome())?.ok).toBe(true);
+  });
+
   it.each(
     cases([
       'await ctx.until(async () => false);',
