@@ -13,10 +13,13 @@ export const CREDENTIAL_NAME =
 /** Elsewhere than in a query, these names mostly stand for something else. */
 const PARAMETER_NAME = /^(key|sig)$|signature$/i;
 const PARAMETER_LISTS = /^(params|searchParams|query|qs)$/;
+/** The members of these hold messages about a field, and not its value. */
+const FIELD_ERRORS = /^(field_?)?errors$/i;
 
 /** Returns whether a property holds a credential. `parent` is the name of the object that has it. */
 export const isCredential = (name: string, parent = ''): boolean =>
-  CREDENTIAL_NAME.test(name) || (PARAMETER_LISTS.test(parent) && PARAMETER_NAME.test(name));
+  (CREDENTIAL_NAME.test(name) && !FIELD_ERRORS.test(parent)) ||
+  (PARAMETER_LISTS.test(parent) && PARAMETER_NAME.test(name));
 
 const URL_USER = /(:\/\/(?:[^\s:/?#"]*:)?)[^\s/?#"]+@/g;
 const PARAMETER = /(?<![\w.%-])([\w.%-]{1,64})=([^\s&;?"']+)/g;

@@ -28,7 +28,7 @@ export const WORKFLOW_ERRORS = {
   )<{ workflow: string; command: number; found: string; expected: string }>(
     (d) =>
       `the code of workflow ${d.workflow} differs from the run’s history at step ${d.command}: it issues ${d.found}, but the history has ${d.expected}`,
-    'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. The duration of a timer counts as its input. Change only what comes later, or let the run move with `ctx.continueAsNew(state, { upgrade: true })`. To repeat a call of a finished run under the new code, use `skein fork ID --from STEP --new-skills`.',
+    'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. The duration of a timer counts as its input. Change only what comes later, put the change behind `ctx.patched(name)`, or let the run move with `ctx.continueAsNew(state, { upgrade: true })`. To repeat a call of a finished run under the new code, use `skein fork ID --from STEP --new-skills`.',
   ),
   UPGRADE_REFUSED: row(
     'run',

@@ -208,6 +208,11 @@ export class NodeRuns {
     return this.#starts.execute(request, { onEvent, left });
   }
 
+  /** Whether the node was started for one command, and executes only the runs that have a listener. */
+  get isTemporary(): boolean {
+    return this.#parts.resumes === false;
+  }
+
   /** Resumes unfinished runs. Paused runs resume only if `isReleased` is true, or their missing tool is here. */
   resume(runs: readonly RunId[], isReleased = false): void {
     this.#queue.add(runs, isReleased);

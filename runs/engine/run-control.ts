@@ -152,8 +152,8 @@ export interface RunControl {
 export interface SentUpdate {
   /** The person or program that sends the update. */
   readonly by: string;
-  /** The handler's argument. Default null. */
-  readonly value?: Json;
+  /** The handler's argument, which must be JSON. Default null. */
+  readonly value?: unknown;
   /** The update is handled once, and a repeat gets the first reply, even after the run has finished. */
   readonly idempotencyKey?: string;
   /** How long to wait for the reply. Default 30,000. */

@@ -29,7 +29,7 @@ export interface Signal
 type SentSignal = Parameters<RunControl['signal']>[2];
 
 /** Fails with ARGUMENT_INVALID if a caller has left out the last argument of `signal`. */
-export const checkSent = (sent: SentSignal | undefined | null): Failure | undefined =>
+export const checkSent = (sent: object | undefined | null): Failure | undefined =>
   sent === undefined || sent === null
     ? failure('ARGUMENT_INVALID', {
         argument: 'sent',

@@ -1,7 +1,6 @@
 /** Sends an update on the node that owns its run, and finds its reply in any run of the workflow. */
 import {
   errorOf,
-  failure,
   type Journal,
   type Json,
   type Result,
@@ -18,7 +17,13 @@ import { type Signal, signalOf } from '../engine/signals.ts';
 import { readRun } from '../history/load-run.ts';
 import { recordOf } from '../history/run-record.ts';
 import type { Command } from './guest-output.ts';
-import { completeUpdate, endedWithoutReply, unanswered } from './updates.ts';
+import {
+  completeUpdate,
+  endedWithoutReply,
+  pausedWithoutNode,
+  replyDeleted,
+  unanswered,
+} from './updates.ts';
 
 export interface UpdateRepliesParts {
   readonly system: ActorSystem;
@@ -85,6 +90,7 @@ export class UpdateReplies {
     let isNew = false;
     const listener: RunListener = (event) => {
       if (event.type === 'run.signalled') isNew ||= event.idempotency?.key === key;
+      if (event.type === 'run.paused' && runs.isTemporary) resolve(pausedWithoutNode(runId, key));
       if (event.type === 'step.started' && event.command?.update === key)
         resolve(success({ reply: event.command.stored }));
     };
@@ -97,9 +103,8 @@ export class UpdateReplies {
     try {
       const sent = toSend && (await signal(runId, toSend));
       if (sent?.ok === false) return sent;
-      const past = isNew ? undefined : await this.#lookInHistory(runId, key);
-      // A node that was started for one command executes only the runs that have a listener.
-      if (!past && !isNew) runs.resume([runId]);
+      const past = isNew && !runs.isTemporary ? undefined : await this.#lookInHistory(runId, key);
+      if (!past && runs.isTemporary) runs.resume([runId]);
       return past ?? (await Promise.race([promise, timeout]));
     } finally {
       runs.handles.removeListener(runId, listener);
@@ -120,7 +125,8 @@ export class UpdateReplies {
       : await runs.inheritedKeys.predecessorWith(runId, key);
     if (!previous.ok) return previous;
     if (previous.value) return success({ next: previous.value });
-    return record.outcome && afterEnd(runId, record.outcome);
+    if (record.outcome) return afterEnd(runId, record.outcome);
+    return record.paused && runs.isTemporary ? pausedWithoutNode(runId, key) : undefined;
   }
 }
 
@@ -129,9 +135,3 @@ const afterEnd = (
   outcome: Result<unknown> & { readonly continuedAs?: RunId },
 ): Found =>
   outcome.continuedAs ? success({ next: outcome.continuedAs }) : endedWithoutReply(runId, outcome);
-
-function replyDeleted(runId: RunId): Found {
-  const { error } = failure('RUN_CONFLICT', { runId, state: 'deleted', wish: 'update' });
-  const message = `the update has been handled, but retention has deleted its reply with ${runId}`;
-  return { ok: false, error: { ...error, message } };
-}

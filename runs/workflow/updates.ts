@@ -3,6 +3,7 @@
  * keeps no state on the node, and can ask again with the key after any failure.
  */
 import {
+  checkedJson,
   type Failure,
   failure,
   generatedKey,
@@ -20,6 +21,7 @@ const TIMEOUT_MS = 30_000;
 export const UPDATE_TIMEOUT_MS_MAX = 86_400_000;
 
 export type CompleteUpdate = SentUpdate & {
+  readonly value: Json;
   readonly idempotencyKey: string;
   readonly timeoutMs: number;
 };
@@ -30,7 +32,7 @@ export function completeUpdate(sent: SentUpdate, random: Random): Result<Complet
   if (missing) return missing;
   const {
     by,
-    value,
+    value = null,
     idempotencyKey = generatedKey(random),
     timeoutMs = TIMEOUT_MS,
     ...others
@@ -42,8 +44,10 @@ export function completeUpdate(sent: SentUpdate, random: Random): Result<Complet
       found: `the option ${unknown}`,
       expected: 'by, value, idempotencyKey or timeoutMs',
     });
+  const storable = checkedJson(value, 'value');
+  if (!storable.ok) return storable;
   if (Number.isInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= UPDATE_TIMEOUT_MS_MAX)
-    return success({ by, value, idempotencyKey, timeoutMs });
+    return success({ by, value: value as Json, idempotencyKey, timeoutMs });
   const expected = `an integer from 1 to ${UPDATE_TIMEOUT_MS_MAX}`;
   return failure('ARGUMENT_INVALID', { argument: 'timeoutMs', found: String(timeoutMs), expected });
 }
@@ -58,11 +62,31 @@ export function unanswered(run: string, { idempotencyKey, timeoutMs }: CompleteU
 export const isUnanswered = (result: Result<Json>): boolean =>
   !result.ok && result.error.code === 'ASK_TIMEOUT' && result.error.retryable;
 
-export function endedWithoutReply(runId: RunId, outcome: Result<unknown>): Failure {
-  const state = outcome.ok ? 'succeeded' : 'failed';
+function conflict(runId: RunId, state: string, message: string): Failure {
   const { error } = failure('RUN_CONFLICT', { runId, state, wish: 'update' });
-  const how = outcome.ok
-    ? 'has finished without handling the update'
-    : `has failed before it answered the update: ${outcome.error.message}`;
-  return { ok: false, error: { ...error, message: `${runId} ${how}` } };
+  return { ok: false, error: { ...error, message } };
 }
+
+export const endedWithoutReply = (runId: RunId, outcome: Result<unknown>): Failure =>
+  outcome.ok
+    ? conflict(runId, 'succeeded', `${runId} has finished without handling the update`)
+    : conflict(
+        runId,
+        'failed',
+        `${runId} has failed before it answered the update: ${outcome.error.message}`,
+      );
+
+export const replyDeleted = (runId: RunId): Failure =>
+  conflict(
+    runId,
+    'deleted',
+    `the update has been handled, but retention has deleted its reply with ${runId}`,
+  );
+
+/** A temporary node has no tools, and nothing can resume a run while it holds the data directory. */
+export const pausedWithoutNode = (runId: RunId, key: string): Failure =>
+  conflict(
+    runId,
+    'paused',
+    `${runId} has recorded the update, but is paused and no node is running; start one, and for the reply repeat the update with the idempotency key ${key}`,
+  );

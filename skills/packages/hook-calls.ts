@@ -46,6 +46,7 @@ export function hooksAt(place: Place): Wrapper[] {
   if (isExecutor(node, parent)) wrappers.push(call(`${HOOKS}.executor`, 'Promise, '));
   const dropping = isAuthors && dropHookOf(place);
   if (dropping) wrappers.push(call(`${HOOKS}.${dropping}`));
+  if (isAuthors && isCallback(node, parent)) wrappers.push(call(`${HOOKS}.scoped`));
   return owner.async ? [...wrappers, ...resumptionsAt(node, parent)] : wrappers;
 }
 
@@ -54,6 +55,13 @@ const isWaitedFor = (node: AnyNode, parent: AnyNode): boolean =>
   parent.type === 'AwaitExpression' ||
   parent.type === 'ReturnStatement' ||
   (parent.type === 'ArrowFunctionExpression' && parent.expression && parent.body === node);
+
+/** A function literal in these places has no name that a wrapper could take from it. */
+const isCallback = (node: AnyNode, parent: AnyNode): boolean =>
+  (node.type === 'ArrowFunctionExpression' || node.type === 'FunctionExpression') &&
+  (parent.type === 'CallExpression'
+    ? parent.callee !== node && methodOf(parent) !== 'then'
+    : parent.type === 'ArrayExpression' || isWaitedFor(node, parent));
 
 const isExecutor = (node: AnyNode, parent: AnyNode): boolean =>
   parent.type === 'NewExpression' &&
@@ -85,11 +93,11 @@ function dropHookOf(place: Place): string | undefined {
   if (isCall(node) && isIgnored(place)) return methodOf(node) === 'map' ? 'dropAll' : 'drop';
   if (parent.type !== 'CallExpression' || parent.callee === node) return undefined;
   const method = methodOf(parent) ?? '';
-  const isCallback =
+  const isResultIgnored =
     method === 'forEach'
       ? parent.arguments[0] === node && node.type !== 'SpreadElement'
       : LISTENER_METHODS.includes(method) && node.type === 'ArrowFunctionExpression';
-  return isCallback ? 'dropping' : undefined;
+  return isResultIgnored ? 'dropping' : undefined;
 }
 
 function isCall(node: AnyNode): boolean {

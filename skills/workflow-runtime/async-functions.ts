@@ -1,6 +1,7 @@
 /** Supports the code that the bundler has rewritten (`skills/packages/track-async-thread.ts`). */
 import { intercept, replace } from './built-ins.ts';
 import { watchedExecutor } from './own-promises.ts';
+import { currentScope, shielded } from './scope.ts';
 import { drop, quietly, Task } from './tasks.ts';
 
 /** The global through which that code reaches `hooks`. */
@@ -16,6 +17,11 @@ const hooks = {
   task: () => new Task(),
   executor: watchedExecutor,
   quietly,
+  /** A callback that a shielded block makes stays shielded, whichever branch of a queue calls it. */
+  scoped: (callback: () => unknown) =>
+    currentScope().isShielded
+      ? new Proxy(asAsync(callback), { apply: (...call) => shielded(() => Reflect.apply(...call)) })
+      : callback,
   drop,
   dropAll: (values: unknown) => (Array.isArray(values) ? values.map(drop) : values),
   /** Wraps a callback whose caller ignores its result. */

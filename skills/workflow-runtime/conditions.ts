@@ -46,9 +46,9 @@ export class Conditions {
   }
 
   /** Rejects the waits that are not shielded. */
-  cancel(error: Error): void {
+  cancel(error: () => Error): void {
     for (const wait of this.#waits)
-      if (!wait.shield?.isOpen && this.#waits.delete(wait)) wait.reject(error);
+      if (!wait.shield?.isOpen && this.#waits.delete(wait)) wait.reject(error());
   }
 
   /** Returns undefined if the wait goes on. A condition that throws rejects it. */

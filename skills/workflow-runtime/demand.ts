@@ -23,7 +23,7 @@ export function demandFor(source: Task): Demand {
 
 function demandOf({ role, creator }: Task, before: Demand): Demand {
   // An executor whose promise has settled without this subscriber has held a race of its own.
-  const hasLost = creator?.isSettled === true;
+  const hasLost = creator?.state === 'settled';
   if (role === 'guard') return hasLost ? 'none' : before;
   if (role === 'resolver') return hasLost ? 'none' : 'certain';
   return hasLost || (role === 'callback' && before !== 'certain') ? 'doubtful' : 'certain';

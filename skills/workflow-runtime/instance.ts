@@ -23,7 +23,7 @@ import { issueGates, replayGates } from './gates.ts';
 import { Handlers } from './handlers.ts';
 import { Mailbox } from './mailbox.ts';
 import type { Operations } from './operations.ts';
-import { pendingRejects } from './own-promises.ts';
+import { pendingPromises } from './own-promises.ts';
 import { Patches } from './patches.ts';
 import { installPromiseHooks } from './promise-hooks.ts';
 import { Refusals } from './refusals.ts';
@@ -47,7 +47,10 @@ export class Instance implements WorkflowGuest, Operations {
   readonly conditions: Conditions;
   readonly mailbox = new Mailbox((message) => this.warn(message));
   readonly handlers: Handlers = new Handlers(this);
-  readonly shields = new Shields(() => this.#cancelWaits());
+  readonly shields = new Shields(() => {
+    this.#cancellation?.onShieldClosed();
+    this.#cancelWaits();
+  });
   readonly timers = new Timers();
   readonly queries = new Map<string, (input: unknown) => unknown>();
   isFirstVersion = false;
@@ -73,7 +76,7 @@ export class Instance implements WorkflowGuest, Operations {
     this.conditions = new Conditions(this.commands);
     this.#refusals = new Refusals(host);
     installPromiseHooks();
-    pendingRejects.clear();
+    pendingPromises.clear();
   }
 
   get isCancelled(): boolean {
@@ -133,15 +136,20 @@ export class Instance implements WorkflowGuest, Operations {
   };
 
   readonly issue: Operations['issue'] = (kind, target, input, options = {}) => {
-    if (this.#isRefusing && kind !== 'sleep') this.#refusals.warnOnce(target, this.isCancelled);
+    if (this.#isRefusing && kind !== 'sleep') {
+      if (this.shields.isAnyOpen)
+        this.warn(
+          `${target} was not called, because it started beside a shielded block; if it is clean-up, put ctx.shield directly around it`,
+        );
+      else this.#refusals.warnOnce(target, this.isCancelled);
+    }
     const shielded = { ...options, shield: this.shields.current };
     return this.refusal(options.signal) ?? this.commands.issue(kind, target, input, shielded);
   };
 
   refusal(signal?: AbortSignal): Promise<never> | undefined {
     if (!this.#isRefusing) return signal?.aborted ? rejected(signal.reason) : undefined;
-    this.#failures.isInterrupted = true;
-    const refused = this.#refusals.refuse(this.#stopped as string);
+    const refused = this.#refusals.refuse(this.#interruption());
     if (this.#refusals.isExhausted) this.#end({ kind: 'cancelled' });
     return refused;
   }
@@ -239,12 +247,17 @@ export class Instance implements WorkflowGuest, Operations {
       return reject(errorOf(input.error, { seq, site }, this.isFirstVersion));
     // The code has returned and cannot handle this, so the run must not report success.
     if (command.isOwed) this.#ending = { kind: 'cancelled' };
+    reject(this.#interruption());
+  }
+
+  /** Returns the error for a call or a wait of a run that has stopped. */
+  #interruption(): CancelledError {
     this.#failures.isInterrupted = true;
-    reject(new CancelledError(this.#stopped));
+    return this.#cancellation?.error() ?? new CancelledError(this.#stopped);
   }
 
   #cancel(message: string): void {
-    this.#cancellation = new Cancellation(message);
+    this.#cancellation = new Cancellation(message, (text) => this.warn(text));
     this.#failures.isInterrupted = true;
     this.#stopped ??= message;
     this.#finishing &&= { ending: () => ({ kind: 'cancelled' }), position: 0 };
@@ -253,7 +266,7 @@ export class Instance implements WorkflowGuest, Operations {
 
   #cancelWaits(): void {
     if (!this.#cancellation) return;
-    const error = new CancelledError(this.#cancellation.message);
+    const { error } = this.#cancellation;
     this.commands.cancel();
     this.mailbox.cancel(error);
     this.conditions.cancel(error);
@@ -314,7 +327,7 @@ export class Instance implements WorkflowGuest, Operations {
     if (this.commands.isAnswerNear) return false;
     if (this.commands.open.size === 0)
       this.warn(`the run would end, but waits for a handler of ${handlers.running} to finish`);
-    return (this.conditions.isAnyOpen || pendingRejects.size > 0) && handlers.step();
+    return (this.conditions.isAnyOpen || pendingPromises.size > 0) && handlers.step();
   }
 
   #end(ending: WorkflowEnding): void {

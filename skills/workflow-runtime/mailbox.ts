@@ -131,11 +131,11 @@ export class Mailbox {
   }
 
   /** Rejects the waits that are not shielded. */
-  cancel(error: Error): void {
+  cancel(error: () => Error): void {
     for (const waiter of [...this.#withdrawn, ...this.#waiters]) {
       if (waiter.shield?.isOpen) continue;
       this.#withdrawn.delete(waiter);
-      waiter.reject(error);
+      waiter.reject(error());
     }
     this.#waiters = this.#waiters.filter(({ shield }) => shield?.isOpen);
   }

@@ -2,15 +2,26 @@
  * The promises that the code settles itself, as in `new Promise((done) => setTimeout(done, ms))`. They are
  * waits too, which a cancellation must be able to reject.
  */
-import { Task } from './tasks.ts';
 
 type Settle = (value: unknown) => void;
 type Executor = (resolve: Settle, reject: Settle) => unknown;
 
+export interface OwnPromise {
+  readonly reject: Settle;
+  /** What the code has done with it. One that is `resolved` follows another promise. */
+  state: 'pending' | 'resolved' | 'settled';
+  /** Its executor has set a timer. */
+  hasTimer: boolean;
+}
+
 const NativePromise = Promise;
 const resolvers = new WeakSet<object>();
-/** The `reject` functions of the promises that are pending. */
-export const pendingRejects = new Set<Settle>();
+let executing: OwnPromise | undefined;
+/** The promises that neither the code nor a cancellation has settled. */
+export const pendingPromises = new Set<OwnPromise>();
+
+/** Returns the promise whose executor is running. */
+export const executingPromise = (): OwnPromise | undefined => executing;
 
 export const isResolver = (value: unknown): boolean => resolvers.has(value as object);
 
@@ -18,19 +29,21 @@ export const isResolver = (value: unknown): boolean => resolvers.has(value as ob
 export function watchedExecutor(type: unknown, executor: Executor): Executor {
   if (type !== NativePromise || typeof executor !== 'function') return executor;
   return (resolve, reject) => {
-    const creator = { isSettled: false };
+    const own: OwnPromise = { reject, state: 'pending', hasTimer: false };
     const [onValue, onError] = [resolve, reject].map((settle) => (value: unknown) => {
-      if (pendingRejects.delete(reject)) creator.isSettled = !(value instanceof NativePromise);
+      if (own.state === 'pending')
+        own.state = value instanceof NativePromise ? 'resolved' : 'settled';
+      pendingPromises.delete(own);
       settle(value);
     }) as [Settle, Settle];
     resolvers.add(onValue);
-    pendingRejects.add(reject);
-    const outer = Task.creator;
-    Task.creator = creator;
+    pendingPromises.add(own);
+    const outer = executing;
+    executing = own;
     try {
       return executor(onValue, onError);
     } finally {
-      Task.creator = outer;
+      executing = outer;
     }
   };
 }

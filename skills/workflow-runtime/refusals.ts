@@ -1,6 +1,5 @@
 /** Answers what the code tries to start after its run was cancelled or has ended. */
 import type { WorkflowHost } from '../../contracts/index.ts';
-import { CancelledError } from '../../workflow.ts';
 import { peek, pending, rejected } from './tasks.ts';
 
 /** A loop that catches every error would never end, so it gets no answer after this many turns. */
@@ -24,14 +23,14 @@ export class Refusals {
     return this.#turns > TURNS_MAX;
   }
 
-  /** Returns a promise that rejects with a `CancelledError`. Calls that start together count as one turn. */
-  refuse(reason: string): Promise<never> {
+  /** Returns a promise that rejects with the error. Calls that start together count as one turn. */
+  refuse(error: Error): Promise<never> {
     if (!this.#isInTurn) {
       this.#turns++;
       this.#isInTurn = true;
       void peek(Promise.resolve(), this.#endTurn, undefined);
     }
-    return this.isExhausted ? pending<never>().promise : rejected(new CancelledError(reason));
+    return this.isExhausted ? pending<never>().promise : rejected(error);
   }
 
   /** Logs the first call that is not made, because the code may never notice. */

@@ -27,3 +27,5 @@ export function inScope<T>(scope: Scope, act: () => T): T {
     current = outer;
   }
 }
+
+export const shielded = <T>(act: () => T): T => inScope({ ...current, isShielded: true }, act);

@@ -1,5 +1,5 @@
 /** Decides which of the code's calls and waits a cancellation spares. */
-import { currentScope, inScope } from './scope.ts';
+import { currentScope, shielded } from './scope.ts';
 
 /** Protects a call or a wait while it is open. */
 export interface Shield {
@@ -34,7 +34,7 @@ export class Shields {
   readonly run = async (work: () => unknown): Promise<unknown> => {
     if (this.#blocks++ === 0) this.#shared = { isOpen: true };
     try {
-      return await inScope({ ...currentScope(), isShielded: true }, work);
+      return await shielded(work);
     } finally {
       this.#shared.isOpen = --this.#blocks > 0;
       if (!this.isAnyOpen) this.#onClosed();

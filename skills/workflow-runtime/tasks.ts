@@ -3,6 +3,7 @@
  * signal, and a failure that nothing awaits would go unnoticed. The promises stay native and get no
  * extra steps, so they settle in the order that JavaScript prescribes.
  */
+import { executingPromise } from './own-promises.ts';
 import { currentScope, enterScope } from './scope.ts';
 
 /**
@@ -27,12 +28,10 @@ let quietDepth = 0;
 export class Task {
   /** Rises with every subscription. */
   static progress = 0;
-  /** The promise whose executor is running. */
-  static creator: { readonly isSettled: boolean } | undefined;
   /** Stands for a subscriber about which nothing is known. */
   static readonly #unknown = new Task();
   readonly role: Role;
-  readonly creator = Task.creator;
+  readonly creator = executingPromise();
   /** The promise has been in a race that is decided. */
   hasRaced = false;
   /** The code has not kept the promise, so it cannot await it later. */

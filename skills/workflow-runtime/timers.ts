@@ -3,6 +3,7 @@
  * that it causes. The pending timers share one durable timer for the earliest deadline.
  */
 import { runOf } from '../platform/context.ts';
+import { executingPromise } from './own-promises.ts';
 import { currentScope, inScope } from './scope.ts';
 import { drop, peek, rejected } from './tasks.ts';
 
@@ -97,6 +98,8 @@ export class Timers {
   }
 
   setTimeout(callback: Callback, ms?: unknown, ...args: unknown[]): Timer {
+    const promise = executingPromise();
+    if (promise) promise.hasTimer = true;
     return new Timer(this, callback, ms, args).refresh();
   }
 

@@ -379,6 +379,41 @@ describe('a cancellation', () => {
     ]);
   });
 
+  const queued = (work, gap, cleanUp) => `const finish = (undo) => ${cleanUp};
+    const jobs = [];
+    const next = async () => { await jobs[0](); ${gap}(() => jobs.shift() && jobs[0] && next(), 2e4); };
+    const add = (job) => new Promise((done, fail) => { if (jobs.push(() => job().then(done, fail)) === 1) next(); });
+    try { await Promise.all([1, 2, 3, 4, 5].map(() => add(() => ${work}))); }
+    finally { await finish((n) => ctx.call('note', n)); }`;
+  it.each(
+    cases([
+      queued(
+        "ctx.call('hang').finally(() => ctx.shield(() => ctx.sleep(1)))",
+        'queueMicrotask',
+        'ctx.shield(() => Promise.all([1, 2].map((n) => add(() => undo(n)))))',
+      ),
+      queued(
+        "ctx.sleep('9d')",
+        'setTimeout',
+        'Promise.all([1, 2].map((n) => add(() => ctx.shield(() => undo(n)))))',
+      ),
+    ]),
+  )('lets clean-up pass through a busy queue: %s', async (_, body) => {
+    const run = await start(body);
+    await run.act('cancel', by);
+    await run.pass(HOUR);
+    expect(run.notes).toEqual([1, 2]);
+  });
+
+  const stubborn = code('for (;;) await delay(1e3).catch(() => {});');
+  it('ends a loop that ignores it, and says so', async () => {
+    const run = await start(stubborn);
+    await run.act('cancel', by);
+    await run.pass(70_000);
+    expect((await run.outcome()).error.code).toBe('RUN_CANCELLED');
+    expect(await run.warnings()).toEqual([expect.stringContaining('began after the cancellation')]);
+  });
+
   const scoped = code(`const note = (n) => ctx.call('note', n);
     await ctx.sleep('9d').catch(() => {});
     const beside = (async () => { for (let n = 0; n < 50; n++) await note('beside').catch(() => n % 10 || delay(1)); })();

@@ -133,6 +133,24 @@ describe('on one node', () => {
   });
 });
 
+it('without a node, the CLI gets a reply, or learns at once that the handler needs a tool', async ({
+  onTestFinished,
+}) => {
+  const data = dataDir();
+  onTestFinished(data.remove);
+  const node = await workflowNode({ dataDir: data.path, tools: { price: () => 1 } });
+  const file = files.make(
+    "ctx.on('ping', () => 7); ctx.on('add', () => ctx.call('price')); await ctx.signal('end');",
+  );
+  const { runId } = await startWorkflow(node, file);
+  valueIn(await node.runs.update(runId, 'add', { by }));
+  await node.close();
+  const update = (name) => skeinInProcess(['runs', 'update', runId, name], data.path);
+  expect((await update('ping')).stdout).toBe('7\n');
+  for (const _ of [1, 2])
+    expect((await update('add')).stderr).toMatch(/RUN_CONFLICT.*is\s+paused/s);
+});
+
 withNats.it(
   'in a cluster, a slow update is answered once while the owner of its run leaves',
   async () => {

@@ -34,6 +34,11 @@ test('an error keeps the data of instances, and loses only cycles, functions and
   });
 });
 
+test('a message about a password is not a password', () => {
+  const data = { errors: { password: ['too short'] }, password: 'hunter2' };
+  expect(stored(errorWith({ data })).data).toEqual({ ...data, password: '[secret]' });
+});
+
 test('an error keeps its getters, hidden properties and causes, from any realm', () => {
   class Declined extends Error {
     get reason() {
