@@ -14,6 +14,7 @@ export interface Call extends Period {
   readonly path: string;
   readonly runId: string;
   readonly idempotencyKey: string;
+  readonly attempt: number;
   /** False during an outage. */
   readonly hasEffect: boolean;
   /** The first call of each run reports when its code started. */

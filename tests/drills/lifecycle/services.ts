@@ -43,10 +43,19 @@ export class Services {
 
   async #serve(tool: string, { ms = 0, ...input }: Input, ctx: ToolContext, life: SimulatedLife) {
     const { clock, timers } = this.#time;
-    const { runId, idempotencyKey } = ctx;
+    const { runId, idempotencyKey, attempt } = ctx;
     const fromMs = clock.wallMs();
     const hasEffect = tool === 'record' || !this.isDown;
-    const call = { tool, ...input, runId, idempotencyKey, hasEffect, fromMs, untilMs: fromMs + ms };
+    const call = {
+      tool,
+      ...input,
+      runId,
+      idempotencyKey,
+      attempt,
+      hasEffect,
+      fromMs,
+      untilMs: fromMs + ms,
+    };
     const cutOff = (): void => {
       call.untilMs = Math.min(call.untilMs, clock.wallMs());
     };

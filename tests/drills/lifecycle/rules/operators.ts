@@ -30,10 +30,11 @@ export function* pausesHold(history: History) {
 
 export function* cancellationsHold(history: History) {
   // An idempotent call that a crash has cut off is repeated, so that the code learns its result.
-  const newCalls = history.calls.filter(
-    (call, at, all) =>
-      !all.slice(0, at).some(({ path, hasEffect }) => path === call.path && hasEffect),
-  );
+  const newCalls = history.calls.filter((call, at, all) => {
+    const earlier = all.slice(0, at).filter(({ path }) => path === call.path);
+    // The crash may have come between the record of the first attempt and its tool.
+    return earlier.length === 0 ? call.attempt === 1 : !earlier.some(({ hasEffect }) => hasEffect);
+  });
   for (const request of history.requests.filter(({ kind, error }) => kind === 'cancel' && !error)) {
     const { job } = request;
     const call = callAfter(history, request, ['retry'], newCalls);
