@@ -297,7 +297,7 @@ export interface WorkflowContext<Calls = UntypedCalls>
    * Ends this run and starts the workflow again with an empty history. Signals that have not been
    * consumed are passed on. With `upgrade`, the new run takes the current version of the workflow's file
    * or package. If `input` is a function, it is called for the input once all handlers have finished.
-   * The promise never settles.
+   * The promise never resolves.
    */
   readonly continueAsNew: (
     input?: unknown,

@@ -60,6 +60,8 @@ export type WorkflowInput =
       readonly name: string;
       readonly value: Json;
       readonly update?: string;
+      /** It is a signal-with-start, which starts another run if this one leaves it unread. */
+      readonly startsRun?: true;
     }
   | { readonly kind: 'cancel'; readonly message: string };
 
@@ -154,6 +156,8 @@ export interface WorkflowStatus {
   readonly signals: readonly string[];
   /** The number of signals that it has not consumed, for at most 100 names. */
   readonly unread?: Readonly<Record<string, number>>;
+  /** The number of signals that the checks of its handlers have refused, once a handler has had one. */
+  readonly refused?: number;
   /** The open commands that it gives up because the run is stopping. */
   readonly cancelling: readonly number[];
   /** The open commands that the code itself has aborted. */

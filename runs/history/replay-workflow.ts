@@ -199,9 +199,16 @@ function causeOf(
   if (input.kind === 'start') return { type: 'run.started' };
   if (input.kind === 'cancel') return { type: 'run.cancelling', error: input.error };
   if (input.kind === 'signal') {
-    const { name, value, update: key } = input;
+    const { name, value, update: key, startsRun } = input;
     const update = key !== undefined && { isUpdate: true as const, idempotency: { key, hash: '' } };
-    return { type: 'run.signalled', name, by: '', value: { value }, ...update };
+    return {
+      type: 'run.signalled',
+      name,
+      by: '',
+      value: { value },
+      ...update,
+      ...(startsRun && { start: { value: null } }),
+    };
   }
   const { step } = input;
   const { result } = steps.get(step) ?? {};

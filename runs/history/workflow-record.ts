@@ -79,12 +79,18 @@ export const newWorkflowRecord = ({
   continued: undefined,
 });
 
-/** Returns the key of a message if it is an update. */
-export const updateOf = ({
+/** Returns what the code learns of a message beyond its name and value. */
+export const deliveryOf = ({
   isUpdate,
   idempotency,
-}: Extract<RunEvent, { type: 'run.signalled' }>): { readonly update?: string } =>
-  isUpdate && idempotency ? { update: idempotency.key } : {};
+  start,
+}: Extract<RunEvent, { type: 'run.signalled' }>): {
+  readonly update?: string;
+  readonly startsRun?: true;
+} => ({
+  ...(isUpdate && idempotency && { update: idempotency.key }),
+  ...(start && { startsRun: true }),
+});
 
 function addCommand(
   { commands, lines }: WorkflowRecord,

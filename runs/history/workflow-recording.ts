@@ -19,7 +19,7 @@ import type {
   InputRecord,
   WorkflowRecord,
 } from './workflow-record.ts';
-import { handledLength, updateOf } from './workflow-record.ts';
+import { deliveryOf, handledLength } from './workflow-record.ts';
 
 /** One call, child or timer of a workflow. */
 export interface RecordedStep {
@@ -42,6 +42,7 @@ export type RecordedInput = { readonly nowMs: number } & (
       readonly name: string;
       readonly value: Json;
       readonly update?: string;
+      readonly startsRun?: true;
     }
   | { readonly kind: 'cancel'; readonly error: SkeinError }
 );
@@ -153,7 +154,7 @@ async function inputOf(
   if (cause.type !== 'run.signalled') return success({ kind: 'result', nowMs, step: cause.step });
   const value = await loadValue(cause.value, journal);
   return value.ok
-    ? success({ kind: 'signal', nowMs, name: cause.name, value: value.value, ...updateOf(cause) })
+    ? success({ kind: 'signal', nowMs, name: cause.name, value: value.value, ...deliveryOf(cause) })
     : value;
 }
 

@@ -72,6 +72,7 @@ const checkStatus = checker(
     signals: Type.Array(Type.String({ maxLength: 200 })),
     unread: Type.Optional(Type.Record(Type.String(), count, { maxProperties: 100 })),
     cancelling: Type.Array(count),
+    refused: Type.Optional(count),
     aborted: Type.Optional(Type.Array(count)),
     warnings: Type.Optional(
       Type.Array(Type.String({ maxLength: WARNING_LENGTH_MAX }), { maxItems: WARNINGS_MAX }),

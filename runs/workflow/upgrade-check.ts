@@ -29,9 +29,10 @@ export async function whyNotUpgradable(upgrade: Upgrade): Promise<Failure | unde
   const { workflow, history, code, replayBefore, replayAfter } = upgrade;
   const next = await replayAfter();
   if (!next.ok) return next;
-  const { ending, unread = {} } = next.value.status;
+  const { ending, unread = {}, refused } = next.value.status;
   const hasFailed = ending && ending.kind !== 'value' && ending.kind !== 'continued';
-  if (!hasFailed && Object.keys(unread).length === 0) return undefined;
+  const mayDiffer = refused !== undefined || Object.keys(unread).length > 0;
+  if (!hasFailed && !mayDiffer) return undefined;
   const missing = notLoadable(workflow, next.value);
   if (missing) return missing;
   const current = await replayBefore();
@@ -41,6 +42,8 @@ export async function whyNotUpgradable(upgrade: Upgrade): Promise<Failure | unde
   const refuse = (reason: string) => failure('UPGRADE_REFUSED', { workflow, reason });
   const result = hasFailed && !status.ending && resultOfEnding(ending, workflow, { code, history });
   if (result && !result.ok) return refuse(`fail the run at once: ${result.error.message}`);
+  if (refused !== undefined && refused !== (status.refused ?? 0))
+    return refuse(`refuse ${refused} of the run’s past signals instead of ${status.refused ?? 0}`);
   // The runtime of an earlier release does not report its unread signals.
   if (!status.unread) return undefined;
   const known = new Map(Object.entries(status.unread));

@@ -30,10 +30,10 @@ import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import {
+  deliveryOf,
   handledLength,
   type InputRecord,
   type RecordedCommand,
-  updateOf,
   type WorkflowRecord,
 } from '../history/workflow-record.ts';
 import { encodedOutput } from './call-results.ts';
@@ -277,7 +277,7 @@ export class WorkflowInstance {
     if (cause.type === 'run.signalled') {
       const value = await load(cause.value);
       return value.ok
-        ? success({ kind: 'signal', name: cause.name, value: value.value, ...updateOf(cause) })
+        ? success({ kind: 'signal', name: cause.name, value: value.value, ...deliveryOf(cause) })
         : value;
     }
     const { seq = 0, via } = this.#history.commands.get(cause.step) ?? {};

@@ -77,7 +77,7 @@ export function contextOf(
       return run.refusal(wait.signal) ?? run.conditions.add({ ...wait, condition });
     },
     get isHandling() {
-      return run.handlers.running !== undefined;
+      return run.handlers.isBusy;
     },
     signal: (name: string, options?: WaitOptions) =>
       nextSignal(run, name, waitOptionsOf(options, 'ctx.signal')),
@@ -99,8 +99,7 @@ export function contextOf(
     continueAsNew: async (input: unknown, options?: { readonly upgrade?: boolean }) => {
       const { upgrade, ...others } = optionsObject(options);
       refuseOthers(others, 'ctx.continueAsNew', 'upgrade');
-      run.continueAsNew(input, upgrade === true);
-      await new Promise(() => undefined);
+      await run.continueAsNew(input, upgrade === true);
     },
   };
   // The timers of all branches share these, so a cancellation rejects the promises around them instead.

@@ -31,7 +31,8 @@ export class Failures {
 
   /** The first failure that is still not handled. */
   get unhandled(): Failure | undefined {
-    return this.#all.find(({ task }) => !task.hasSubscriber);
+    // The handler of an update that has failed never gets to await its other promises.
+    return this.#all.find(({ task }) => !task.hasSubscriber && !task.scope.handling?.hasFailed);
   }
 
   /** Returns a new failure that can never be handled. The code may still await a promise that it has kept. */
@@ -42,7 +43,7 @@ export class Failures {
       if (task.hasSubscriber) continue;
       if (task.isDropped) return failure;
       // A failed call is listed as a step.
-      if (task.role === 'source') continue;
+      if (task.role === 'source' || task.scope.handling?.hasFailed) continue;
       const { name, message } = this.#run.host.describe(reason);
       this.#run.warn(
         `a background function has failed, and fails the run unless the code awaits it later: ${name}: ${message}`,

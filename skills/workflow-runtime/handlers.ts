@@ -13,6 +13,7 @@ interface Handler extends HandlerOptions {
 interface Handling extends Message {
   /** The handler has called `ctx.continueAsNew`, so it may never return. */
   hasContinued: boolean;
+  hasFailed?: true;
 }
 
 interface HandledRun {
@@ -26,9 +27,14 @@ interface HandledRun {
 }
 
 export class Handlers {
+  /** Undefined until a handler has been given a signal. */
+  refusedSignals: number | undefined;
   readonly #run: HandledRun;
   readonly #handlers = new Map<string, Handler>();
   readonly #running = new Set<Handling>();
+  /** The names with a message in an async check, which later ones must not overtake. */
+  readonly #validating = new Set<string>();
+  readonly #failed: (readonly [Message, WorkflowEnding])[] = [];
 
   constructor(run: HandledRun) {
     this.#run = run;
@@ -38,9 +44,13 @@ export class Handlers {
     return [...this.#handlers.keys()];
   }
 
-  /** The name of the oldest handler that has not finished. */
-  get running(): string | undefined {
-    return this.#running.values().next().value?.name;
+  /** The names of the handlers that have not finished, oldest first. */
+  get running(): ReadonlySet<string> {
+    return new Set(this.#running.values().map(({ name }) => name));
+  }
+
+  get isBusy(): boolean {
+    return this.#running.size + this.#failed.length > 0;
   }
 
   has(name: string): boolean {
@@ -55,19 +65,31 @@ export class Handlers {
     };
   }
 
-  /** Starts the handler of the oldest message before a position that has one, and returns whether it did. */
-  step(before = Number.POSITIVE_INFINITY): boolean {
-    if (this.#handlers.size === 0) return false;
-    const message = this.#run.mailbox.take(
-      ({ name, position }) => position < before && this.has(name),
-    );
+  /** Starts the handler of the oldest message that is due, and returns that message. Those of one name stay in order. */
+  step(isDue: (message: Message) => boolean = () => true): Message | undefined {
+    if (this.#handlers.size === 0) return undefined;
+    const { mailbox, isCancelled, hasEnded } = this.#run;
+    const held = new Set(this.#validating);
+    const message = mailbox.take((each) => {
+      if (!this.has(each.name)) return false;
+      if (!isDue(each) || (each.startsRun && (isCancelled || hasEnded))) held.add(each.name);
+      return !held.has(each.name);
+    });
     if (message) void this.#handle({ ...message, hasContinued: false });
-    return message !== undefined;
+    return message;
+  }
+
+  /**
+   * Sends the errors of updates, once it is clear that they have not also ended the run. Their callers then
+   * get the error of the run instead, and a retry of the run can still answer them.
+   */
+  reportFailures(): void {
+    for (const [message, ending] of this.#failed.splice(0)) this.#reply(message, ending);
   }
 
   /** Answers the updates that have no handler. */
   refuseUnknown(): void {
-    for (const message of this.#run.mailbox.takeUpdates())
+    for (const message of this.#run.mailbox.takeUpdates((name) => !this.has(name)))
       this.#reply(message, { kind: 'unknown', known: this.names.slice(0, 100) });
   }
 
@@ -84,7 +106,9 @@ export class Handlers {
     const call = <T>(act: () => T): T => inScope({ ...ROOT_SCOPE, handling }, act);
     let { value } = handling;
     let isAccepted = false;
+    if (handling.update === undefined) this.refusedSignals ??= 0;
     this.#running.add(handling);
+    this.#validating.add(handling.name);
     try {
       if (input) {
         const checked = call(() => input['~standard'].validate(value));
@@ -96,24 +120,37 @@ export class Handlers {
       if ((answer instanceof Promise ? await answer : answer) === false)
         return this.#refuse(handling, { message: 'the validator returned false' });
       isAccepted = true;
+      this.#validating.delete(handling.name);
       const result = call(() => handle(value));
       const reply = isThenable(result) ? await result : result;
       if (handling.update !== undefined && this.#running.has(handling))
         this.#reply(handling, { kind: 'value', value: encodeValue(reply ?? null) });
     } catch (thrown) {
-      // The caller gets the error of the run instead, and a retry of the run may still answer the update.
-      if (this.#run.hasEnded) return;
-      if (!isAccepted) return this.#refuse(handling, this.#run.host.describe(thrown));
-      if (handling.update === undefined) return this.#run.crash(thrown);
-      this.#reply(handling, endingOf(thrown, this.#run));
+      if (isAccepted) this.#fail(handling, thrown);
+      else if (!this.#run.hasEnded) this.#refuse(handling, this.#run.host.describe(thrown));
     } finally {
       this.#running.delete(handling);
+      if (!isAccepted) this.#validating.delete(handling.name);
     }
+  }
+
+  #fail(handling: Handling, thrown: unknown): void {
+    const run = this.#run;
+    if (handling.update === undefined) {
+      if (!run.hasEnded && !run.isCancelled) return run.crash(thrown);
+      return run.warn(
+        `a handler of the signal ${handling.name} did not finish: ${run.host.describe(thrown).message}`,
+      );
+    }
+    handling.hasFailed = true;
+    if (!run.hasEnded && this.#running.has(handling))
+      this.#failed.push([handling, endingOf(thrown, run)]);
   }
 
   #refuse(message: Message, issue: Parameters<typeof invalidInput>[0]): void {
     const ending = invalidInput(issue);
     if (message.update !== undefined) return this.#reply(message, ending);
+    this.refusedSignals = (this.refusedSignals ?? 0) + 1;
     const where = ending.pointer && ` at ${ending.pointer}`;
     this.#run.warn(`a signal ${message.name} was refused${where}: ${ending.expected}`);
   }

@@ -12,13 +12,13 @@ import type {
 } from '../../contracts/index.ts';
 import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../contracts/workflow-protocol.ts';
 import { CancelledError, decodeValue, encodeValue, type Workflow } from '../../workflow.ts';
-import { awaitsAbort } from './abort.ts';
 import { Cancellation } from './cancellation.ts';
 import { Commands } from './commands.ts';
 import { Conditions } from './conditions.ts';
 import { contextOf } from './context.ts';
 import { endingOf, errorOf, invalidInput, type Validated } from './errors.ts';
 import { Failures } from './failures.ts';
+import { drainHandlers, type Finishing } from './finishing.ts';
 import { issueGates, replayGates } from './gates.ts';
 import { Handlers } from './handlers.ts';
 import { Mailbox } from './mailbox.ts';
@@ -29,17 +29,8 @@ import { installPromiseHooks } from './promise-hooks.ts';
 import { Refusals } from './refusals.ts';
 import { currentScope, enterScope, ROOT_SCOPE } from './scope.ts';
 import { Shields } from './shields.ts';
-import { hasUnwatchedCode, rejected, watchFailures } from './tasks.ts';
+import { hasUnwatchedCode, pending, rejected, watchFailures } from './tasks.ts';
 import { Timers } from './timers.ts';
-
-/** The code has returned or asked to continue as new, and its handlers are finishing. */
-interface Finishing {
-  readonly ending: () => WorkflowEnding;
-  /** The messages from this position on are not for this run. */
-  readonly position: number;
-  /** Reported if a handler is still running. */
-  readonly warning?: string;
-}
 
 export class Instance implements WorkflowGuest, Operations {
   readonly host: WorkflowHost;
@@ -110,9 +101,10 @@ export class Instance implements WorkflowGuest, Operations {
   readonly runTask = (): boolean => {
     enterScope(ROOT_SCOPE);
     if (!this.#ending && this.#checkFailures()) return true;
+    if (!this.#ending) this.handlers.reportFailures();
     if (this.#ending && !this.shields.isAnyOpen) return this.#interruptOwnWaits();
     if (this.conditions.step() || this.timers.step()) return true;
-    if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step();
+    if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step() !== undefined;
     if (this.#finishing ? this.#drain(this.#finishing) : this.handlers.step()) return true;
     // While a call is open, the code may be on its way to registering the handler.
     if (!this.#finishing && !this.commands.isAnswerDue) this.handlers.refuseUnknown();
@@ -127,6 +119,7 @@ export class Instance implements WorkflowGuest, Operations {
       signals,
       unread: this.mailbox.unread,
       warnings: [...this.#warnings, ...this.mailbox.warnings].slice(-WARNINGS_MAX),
+      refused: this.handlers.refusedSignals,
       patches: this.#patches.added,
       isProbe: this.#isProbe,
       ending: isStuck ? this.#stuckEnding() : this.#isDone ? this.#finalEnding() : undefined,
@@ -168,7 +161,7 @@ export class Instance implements WorkflowGuest, Operations {
     return this.#patches.applies(name, this.#inputs);
   }
 
-  continueAsNew(state: unknown, upgrade: boolean): void {
+  continueAsNew(state: unknown, upgrade: boolean): Promise<never> {
     this.throwIfStopped();
     const { handling } = currentScope();
     if (handling) handling.hasContinued = true;
@@ -179,7 +172,9 @@ export class Instance implements WorkflowGuest, Operations {
     };
     const warning =
       'a handler was running when ctx.continueAsNew got its state, which may lack that handler’s changes; pass a function that returns the state';
-    this.#finish({ ending, position: 0, ...(!isLazy && state !== undefined && { warning }) });
+    const { promise, reject } = pending<never>();
+    this.#finish({ ending, reject, ...(!isLazy && state !== undefined && { warning }) });
+    return promise;
   }
 
   get #isRefusing(): boolean {
@@ -218,7 +213,7 @@ export class Instance implements WorkflowGuest, Operations {
       if (gates) await replayGates(this, gates);
       const output: unknown = await definition.run(ctx, value);
       const ending = () => ({ kind: 'value', value: encodeValue(output ?? null) }) as const;
-      this.#finish({ ending, position: this.#inputs });
+      this.#finish({ ending, returnedAt: this.#inputs });
     } catch (thrown) {
       this.#end(endingOf(thrown, this));
     }
@@ -260,7 +255,9 @@ export class Instance implements WorkflowGuest, Operations {
     this.#cancellation = new Cancellation(message, (text) => this.warn(text));
     this.#failures.isInterrupted = true;
     this.#stopped ??= message;
-    this.#finishing &&= { ending: () => ({ kind: 'cancelled' }), position: 0 };
+    const { reject } = (!this.#ending && this.#finishing) || {};
+    reject?.(this.#interruption());
+    this.#finishing &&= reject ? undefined : { ending: () => ({ kind: 'cancelled' }) };
     this.#cancelWaits();
   }
 
@@ -302,32 +299,20 @@ export class Instance implements WorkflowGuest, Operations {
   }
 
   #finish(finishing: Finishing): void {
-    const hasHandlers = this.handlers.names.length > 0 || this.handlers.running !== undefined;
+    const hasHandlers = this.handlers.names.length > 0 || this.handlers.isBusy;
     if (hasHandlers || this.#finishing) this.#finishing ??= finishing;
     else this.#end(finishing.ending());
   }
 
-  /** Takes one step towards the end of the run, and returns whether it could. */
-  #drain({ ending, position, warning }: Finishing): boolean {
-    const { handlers } = this;
-    handlers.releaseContinued();
-    if (handlers.step(position)) return true;
-    if (handlers.running === undefined) {
-      try {
-        this.#end(ending());
-      } catch (thrown) {
-        this.#end(endingOf(thrown, this));
-      }
-      return true;
+  /** Returns whether it has done anything. */
+  #drain(finishing: Finishing): boolean {
+    const state = drainHandlers(this, finishing);
+    try {
+      if (state === 'drained') this.#end(finishing.ending());
+    } catch (thrown) {
+      this.#end(endingOf(thrown, this));
     }
-    if (warning) this.warn(warning);
-    // New messages could keep the run going for ever, so they wait unless a handler may depend on one.
-    const isAbortable = this.mailbox.awaitsAbort || this.commands.open.values().some(awaitsAbort);
-    if (isAbortable && handlers.step()) return true;
-    if (this.commands.isAnswerNear) return false;
-    if (this.commands.open.size === 0)
-      this.warn(`the run would end, but waits for a handler of ${handlers.running} to finish`);
-    return (this.conditions.isAnyOpen || pendingPromises.size > 0) && handlers.step();
+    return state !== 'waiting';
   }
 
   #end(ending: WorkflowEnding): void {

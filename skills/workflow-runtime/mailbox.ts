@@ -10,6 +10,8 @@ export interface Message {
   readonly position: number;
   /** The key of an update, whose sender waits for a reply. Only a handler takes one. */
   readonly update?: string;
+  /** It starts another run if this one leaves it unread. */
+  readonly startsRun?: true;
 }
 
 interface Waiter extends Pending, Interruptible {
@@ -100,11 +102,12 @@ export class Mailbox {
     return at < 0 ? undefined : this.#signals.splice(at, 1)[0];
   }
 
-  takeUpdates(): readonly Message[] {
+  takeUpdates(isMatch: (name: string) => boolean): readonly Message[] {
     if (!this.#mayHaveUpdates) return [];
-    this.#mayHaveUpdates = false;
-    const updates = this.#signals.filter(({ update }) => update !== undefined);
-    this.#signals = this.#signals.filter(({ update }) => update === undefined);
+    const isTaken = ({ name, update }: Message): boolean => update !== undefined && isMatch(name);
+    const updates = this.#signals.filter(isTaken);
+    this.#signals = this.#signals.filter((each) => !isTaken(each));
+    this.#mayHaveUpdates = this.#signals.some(({ update }) => update !== undefined);
     return updates;
   }
 

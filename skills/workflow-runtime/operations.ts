@@ -32,5 +32,6 @@ export interface Operations {
   /** Adds a warning to the run's log and report. */
   warn(message: string): void;
   patched(name: string): boolean;
-  continueAsNew(state: unknown, upgrade: boolean): void;
+  /** Rejects if the run is cancelled while its handlers finish. */
+  continueAsNew(state: unknown, upgrade: boolean): Promise<never>;
 }

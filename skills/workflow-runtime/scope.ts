@@ -4,7 +4,7 @@ export interface Scope {
   /** The code was called by `ctx.shield`. */
   readonly isShielded: boolean;
   /** Stands for the call of a message handler to which the code belongs. */
-  readonly handling?: { hasContinued: boolean };
+  readonly handling?: { hasContinued: boolean; readonly hasFailed?: true };
 }
 
 export const ROOT_SCOPE: Scope = { isShielded: false };

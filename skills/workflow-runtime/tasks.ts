@@ -36,7 +36,7 @@ export class Task {
   hasRaced = false;
   /** The code has not kept the promise, so it cannot await it later. */
   isDropped = false;
-  readonly #scope = currentScope();
+  readonly scope = currentScope();
   /** Undefined until the first subscriber. Only a race that has been decided leaves again. */
   #consumers: Set<Task> | undefined;
   /** The subscriptions that `awaits` has recorded, and that the language has yet to make. */
@@ -103,7 +103,7 @@ export class Task {
 
   /** Enters the scope in which the task began, and passes on the value with which it continues. */
   resumed<Value>(value?: Value): Value | undefined {
-    enterScope(this.#scope);
+    enterScope(this.scope);
     return value;
   }
 

@@ -32,7 +32,7 @@ beforeAll(async () => {
 });
 afterAll(files.remove);
 
-async function start(body, { runtime } = {}) {
+async function start(body, { runtime, key } = {}) {
   const [{ manifest, source }] = releases;
   const flow = runtime ? packageOf({ ...manifest, workflow: { runtime } }, source) : releases[0];
   const packages = { flow };
@@ -50,7 +50,11 @@ async function start(body, { runtime } = {}) {
     },
   };
   const engine = simulatedEngine({ packages, tools });
-  const { runId } = engine.start('flow', { input: { body } });
+  const request = { target: { kind: 'skill', skill: 'flow' }, input: { body }, key };
+  const { runId } = await runOn(
+    engine.time,
+    new Promise((started) => void engine.runs.execute(request, started)),
+  );
   const act = async (name, ...args) => {
     const result = await runOn(engine.time, engine.control[name](runId, ...args));
     await engine.time.advance(10);
@@ -65,6 +69,13 @@ async function start(body, { runtime } = {}) {
     signal: async (name, value) => valueIn(await act('signal', name, { by, value })),
     update: (name, value, more) => act('update', name, { by, value, ...more }),
     send: (name, value, more) => engine.control.update(runId, name, { by, value, ...more }),
+    signalWithStart: (name, value) =>
+      runOn(
+        engine.time,
+        new Promise(
+          (sent) => void engine.runs.execute({ ...request, signal: { name, value } }, sent),
+        ),
+      ),
     deploy: () => Object.assign(packages, { flow: releases[1] }),
     outcome: () => engine.outcomeOf({ runId }),
     warnings: async (id = runId) =>
@@ -184,6 +195,47 @@ describe('an update', () => {
     expect((await run.act('upgrade', { by })).error.code).toBe('WORKFLOW_DIVERGED');
   });
 
+  it('is checked like a refused signal in an upgrade', async () => {
+    const run = await start(counter);
+    await run.signal('add', 150);
+    run.deploy();
+    expect((await run.act('upgrade', { by })).error.message).toContain('past signals instead of 1');
+  });
+
+  const shared =
+    code(`const work = ctx.signal('go').then(() => ctx.call('flaky')).then(() => 'done');
+    ctx.on('wait', () => work);
+    return work;`);
+  it('that fails with its run is answered by a retry', async () => {
+    const run = await start(shared);
+    const first = run.send('wait', null, { idempotencyKey: 'k' });
+    await run.pass(10);
+    await run.signal('go');
+    expect((await first).error.message).toMatch(/failed before it answered.*down/);
+    run.isMended = true;
+    valueIn(await run.act('retry', { by }));
+    expect((await run.update('wait', null, { idempotencyKey: 'k' })).value).toBe('done');
+  });
+
+  const twice =
+    code(`ctx.on('both', async () => { for (const call of [ctx.call('flaky'), ctx.call('flaky')]) await call; });
+    return ctx.signal('end');`);
+  it('does not fail the run with a second error', async () => {
+    const run = await start(twice);
+    expect((await run.update('both')).error.code).toBe('TOOL_THREW');
+    await run.signal('end', 'fine');
+    expect((await run.outcome()).value).toBe('fine');
+  });
+
+  const checked = code(
+    "const all = []; ctx.on('add', (ms) => all.push(ms), { validate: ctx.sleep }); await ctx.signal('end');",
+  );
+  it('does not overtake one with a slower validator', async () => {
+    const run = await start(checked);
+    await run.signal('add', 700);
+    expect((await run.update('add', 1)).value).toBe(2);
+  });
+
   it('is reused by a fork', async () => {
     const run = await start(counter);
     for (const n of [1, 2]) await run.update('add', n);
@@ -260,6 +312,44 @@ describe('handlers and conditions', () => {
     ]),
   )('refuse %s', async (_, body) => {
     expect((await (await start(body)).outcome()).error.details.name).toBe('TypeError');
+  });
+});
+
+describe('a run that is ending', () => {
+  const worker = code(`const items = [];
+    ctx.on('add', (item) => items.push(item));
+    ctx.on('poll', () => ctx.until(() => false, { timeout: '1m' }));
+    try {
+      while (await ctx.until(() => items.length > 0, { timeout: '1s' })) await ctx.call('note', items.shift());
+    } finally { await ctx.shield(() => ctx.sleep('1s')); }`);
+
+  it('leaves a signal-with-start to the next run while a handler waits, and takes no further poll', async () => {
+    const run = await start(worker, { key: 'ada' });
+    await run.signal('poll');
+    await run.pass(30_000);
+    await run.signalWithStart('add', 'tea');
+    await run.signal('poll');
+    await run.pass(31_000);
+    expect([(await run.outcome())?.ok, run.notes]).toEqual([true, ['tea']]);
+  });
+
+  it('leaves it to the next run during the clean-up of a cancellation', async () => {
+    const run = await start(worker, { key: 'ada' });
+    await run.act('cancel', by);
+    await run.signalWithStart('add', 'tea');
+    await run.pass(5_000);
+    expect(run.notes).toEqual(['tea']);
+  });
+
+  const rolling = code(`ctx.on('work', () => ctx.sleep('1h'));
+    try { await ctx.until(() => ctx.isHandling); await ctx.continueAsNew(() => input); }
+    finally { await ctx.shield(() => ctx.call('note', 'released')); }`);
+  it('cleans up if it is cancelled before it can continue as new', async () => {
+    const run = await start(rolling);
+    await run.signal('work');
+    await run.act('cancel', by);
+    expect([(await run.outcome()).error.code, run.notes]).toEqual(['RUN_CANCELLED', ['released']]);
+    expect(await run.warnings()).toEqual([expect.stringContaining('work did not finish')]);
   });
 });
 
