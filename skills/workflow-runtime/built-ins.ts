@@ -2,14 +2,8 @@
 
 export type Method = (this: unknown, ...args: never[]) => unknown;
 
-/** The new method keeps the name and the length of the native one. */
 export function replace(owner: object, key: PropertyKey, wrap: (native: Method) => Method): void {
-  const native: Method = Reflect.get(owner, key);
-  const value = Object.defineProperties(wrap(native), {
-    name: { value: native.name },
-    length: { value: native.length },
-  });
-  Object.defineProperty(owner, key, { value, configurable: true });
+  Object.defineProperty(owner, key, { value: wrap(Reflect.get(owner, key)), configurable: true });
 }
 
 /** Calls `onRead` whenever an inherited property is read. A truthy result replaces the property's value. */

@@ -74,8 +74,12 @@ export class Commands {
       return rejected(thrown);
     }
     const isTimer = kind === 'sleep';
+    const { promise, resolve, reject, task } = pending();
     const command = {
-      ...pending(),
+      promise,
+      resolve,
+      reject,
+      task,
       deadlineMs: isTimer ? (input as number) : undefined,
       // Clean-up is finished even if its block has not awaited it.
       shield: shield && !isTimer ? PERMANENT_SHIELD : shield,
@@ -83,14 +87,13 @@ export class Commands {
       isChild,
       site: new Error(),
     };
-    const { promise } = command;
     this.open.set(this.#issued, command);
     this.#seqs.set(promise, this.#issued);
     if (!isTimer) this.openCalls++;
     onAbort(signal, promise, (reason) => {
       this.abort(promise);
       // A call settles only once it is known whether it took effect.
-      if (isTimer) command.reject(reason);
+      if (isTimer) reject(reason);
     });
     return promise;
   }
@@ -114,7 +117,7 @@ export class Commands {
     this.open.delete(seq);
     if (command.deadlineMs === undefined) this.openCalls--;
     const isCancelling = this.#cancelling.delete(seq);
-    return { ...command, isCancelling, isAborted: this.#aborted.delete(seq) };
+    return Object.assign(command, { isCancelling, isAborted: this.#aborted.delete(seq) });
   }
 
   /** Cancels the commands that are not shielded. */

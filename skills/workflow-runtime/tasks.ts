@@ -135,9 +135,9 @@ export interface Pending<T = unknown> extends PromiseWithResolvers<T> {
 }
 
 export function pending<T = unknown>(): Pending<T> {
-  const made = { ...withResolvers<T>(), task: new Task('source') };
-  void made.task.returns(made.promise);
-  return made;
+  const { promise, resolve, reject } = withResolvers<T>();
+  const task = new Task('source');
+  return { promise: task.returns(promise), resolve, reject, task };
 }
 
 export const rejected = (reason: unknown): Promise<never> =>
