@@ -632,7 +632,7 @@ export interface TurnContext {
    * Starts registered workflows, and signals and cancels runs, of the same tenant. Each request takes effect
    * once, after the turn is committed. One that is refused is reported in the node's log.
    * @example
-   * ctx.runs.signal(state.waiting.shift(), 'granted');
+   * ctx.runs.signal({ workflow: 'order', key: 'ada' }, 'granted');
    */
   readonly runs: {
     readonly start: (

@@ -150,7 +150,7 @@ export interface WorkflowRuns {
   /**
    * Starts an independent run, with this run's grants. `isNew` is false if an unfinished run has the `key`.
    * @example
-   * await ctx.runs.start(cart, {}, { key: 'ada', signal: { name: 'add', value: 'tea' } });
+   * await ctx.runs.start('cart', {}, { key: 'ada', signal: { name: 'add', value: 'tea' } });
    */
   readonly start: <Input>(
     workflow: Workflow<Input, unknown> | string,
@@ -235,7 +235,8 @@ export interface WorkflowContext<Calls = UntypedCalls>
    * result or error is the reply of an update, whereas its error on a signal fails the run. Handlers finish
    * before the run returns or continues as new. Returns a function that removes the handler.
    * @example
-   * ctx.on('add', (item: string) => items.push(item), { validate: () => !isClosed });
+   * const items: string[] = [];
+   * ctx.on('add', (item: string) => items.push(item), { validate: () => items.length < 50 });
    */
   readonly on: <Value = Untyped>(
     name: string,
@@ -245,6 +246,8 @@ export interface WorkflowContext<Calls = UntypedCalls>
   /**
    * Resolves to true once a condition on the workflow's variables holds, or to false after `timeout`.
    * @example
+   * let isPaid = false;
+   * ctx.on('paid', () => { isPaid = true; });
    * if (!(await ctx.until(() => isPaid, { timeout: '1d' }))) await ctx.call('remind');
    */
   readonly until: (condition: () => unknown, options?: WaitOptions) => Promise<boolean>;

@@ -4,8 +4,9 @@
  */
 import { CODE_AWAITED } from '../../contracts/code-protocol.ts';
 import type { WorkflowContext } from '../../workflow.ts';
-import { runOf } from '../platform/context.ts';
+import { type Run, runOf } from '../platform/context.ts';
 import { peek, Task } from '../workflow-runtime/tasks.ts';
+import type { Timers } from '../workflow-runtime/timers.ts';
 
 /** The microtasks in which other functions can make their first call after the code has returned. */
 const REACTION_TICKS = 64;
@@ -14,7 +15,8 @@ const AsyncFunction = (async () => undefined).constructor;
 type Callback = (...values: unknown[]) => unknown;
 
 /** An interval that makes calls would otherwise keep the run going for ever. */
-function neverFires(): Promise<never> {
+function neverFires({ timers }: Run & { readonly timers?: Timers }): Promise<never> {
+  if (timers) timers.isStopped = true;
   console.warn(
     'a timer was dropped, because the code had returned; await the function that uses it',
   );
@@ -55,7 +57,9 @@ export class UnfinishedWork {
     Object.assign(http, { request: watched });
     const platform = runOf('a timer');
     const { wait } = platform;
-    Object.assign(platform, { wait: (ms: number) => (this.#onSettled ? neverFires() : wait(ms)) });
+    Object.assign(platform, {
+      wait: (ms: number) => (this.#onSettled ? neverFires(platform) : wait(ms)),
+    });
   }
 
   watch<Value>(name: string, call: Promise<Value>): Promise<Value> {

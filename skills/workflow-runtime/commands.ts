@@ -22,6 +22,9 @@ export interface OpenCommand extends Pending, Interruptible {
   isOwed?: boolean;
 }
 
+/** The sandbox finds the source line of a command in a stack trace, which begins with the runtime's own frames. */
+const CALLERS_MAX = 16;
+
 export class Commands {
   /** The number of open commands other than timers. The run does not end before they have. */
   openCalls = 0;
@@ -55,7 +58,13 @@ export class Commands {
   /** Sends a command, and expects no result. Throws if it is too large, or has an unsupported value. */
   post(kind: CommandKind, target: string, input: unknown, options: object): void {
     const value = input === undefined ? null : encodeValue(input);
-    this.#host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(options)}`);
+    const { stackTraceLimit } = Error;
+    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit && CALLERS_MAX);
+    try {
+      this.#host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(options)}`);
+    } finally {
+      Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+    }
     this.#issued++;
   }
 

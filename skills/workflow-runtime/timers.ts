@@ -83,6 +83,8 @@ interface Deadline {
 
 export class Timers {
   lastId = 0;
+  /** No further deadline fires. */
+  isStopped = false;
   /** The current deadline of each timer, by its ID. */
   readonly #deadlines = new Map<number, Deadline>();
   /** All deadlines in descending order, including outdated ones. */
@@ -139,7 +141,7 @@ export class Timers {
 
   /** A durable timer has fired, perhaps late. `resume` is called after the callbacks that were due by its deadline. */
   reach(atMs: number, resume: () => void): void {
-    if (this.nextMs > atMs) resume();
+    if (this.isStopped || this.nextMs > atMs) resume();
     else this.#reached = { atMs, resume };
   }
 

@@ -207,7 +207,7 @@ it('hides a run from other tenants and does not let them change it', async () =>
   await until('the run is waiting', async () => (await summary()).state === 'waiting');
   const before = await summary();
   for (const { method, path } of OPERATIONS) {
-    const body = /\/(signal|query)$/.test(path)
+    const body = /\/(signal|query|update)$/.test(path)
       ? { name: 'canary' }
       : path === '/v1/runs'
         ? hello('Eve')

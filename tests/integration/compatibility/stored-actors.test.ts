@@ -128,10 +128,11 @@ withNats.it(
 describe.each<Mode>(['standalone', 'cluster'])('a killed %s node of 028dcbf6', SLOW, (mode) => {
   const fixture = `028dcbf6-${mode}-killed`;
   const test = mode === 'cluster' ? withNats.it : it;
+  const tier = mode === 'cluster' ? FULL : {};
 
   test('opens whole, and its reminders fire', FULL, () => expectWhole(fixture, mode));
 
-  test('migrates each state from its stored version, and has released its name', async () => {
+  test('migrates each state from its stored version, and has released its name', tier, async () => {
     const { dataDir, endedAtMs } = unpackActors(fixture);
     const node = await startAt(endedAtMs, dataDir, mode);
     const { key, item } = STORED_CART;

@@ -116,7 +116,7 @@ describe('the CLI', () => {
   });
 
   it.each([
-    ['waiting', 'new Promise((resolve) => setTimeout(resolve, 3_600_000))'],
+    ['waiting', 'ctx.shield(() => new Promise((resolve) => setTimeout(resolve, 3_600_000)))'],
     ['running', "ctx.shield(() => ctx.call('hang'))"],
   ])('says that a cancelled run is still cleaning up while it is %s', async (state, wait) => {
     const { runId, events, outcome } = await startWorkflow(node, files.make(`await ${wait};`));

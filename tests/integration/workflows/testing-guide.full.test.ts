@@ -19,7 +19,7 @@ test('a waiting order can be cancelled', async () => {
     calls: { ...calls, charge: (_order, { sleep }) => sleep('30s') },
     during: async (order) => {
       await order.sleep('2d');
-      await order.cancel(); // Or order.signal('approval', true), or order.query(name).
+      await order.cancel(); // Or order.signal('approval', true), order.update(name, value) or order.query(name).
     },
   });
   assert.equal(run.error?.code, 'RUN_CANCELLED');

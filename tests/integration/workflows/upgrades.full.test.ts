@@ -45,7 +45,7 @@ describe('an upgrade is refused, and says why, if the new code', () => {
       "'bill'",
       "'mail'",
       'WORKFLOW_DIVERGED',
-      /issues mail with \{"amount":10,"month":1\} .* has bill with \{"amount/,
+      /issues mail with \{"month":1,"amount":10\} .* has bill with \{"month/,
     ],
     [
       'sleep(1)',

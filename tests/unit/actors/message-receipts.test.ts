@@ -18,7 +18,7 @@ const count: TurnRunner = async ({ cause }, { data }) => {
   const reply = type === 'pad' ? 'x'.repeat(Number(cause.payload)) : total;
   const erase = type === 'erase';
   const output = { state: { total }, reply, reminders: [], messages, passivate: false, erase };
-  return success({ ...output, version: '1.0.0' });
+  return success({ ...output, version: '1.0.0', code: { manifest: { name: 'counter' } } });
 };
 const counter = moduleKind('counter', count, { pipelined: true }, () => false);
 
