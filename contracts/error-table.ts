@@ -121,7 +121,7 @@ export const ERROR_TABLE = {
   ),
   INPUT_INVALID: badInput<Mismatch & { of: string }>(
     (d) => `invalid input for ${d.of}: ${mismatch(d)}`,
-    'Compare the input with the fields that the plan references, or with the skill’s input schema (`skein skills describe NAME`).',
+    'Compare the input with the fields that the plan references, or with the skill’s input schema (`skein skills describe NAME`). A workflow has its checks in its code.',
   ),
   MESSAGE_INVALID: badInput<{ actor: string; type: string; reason: string }>(
     (d) => `message ${d.type} to actor ${d.actor} was rejected: ${d.reason}`,

@@ -18,7 +18,7 @@ const CLOSED_CALLBACKS = {
 export const WORKFLOW_ERRORS = {
   WORKFLOW_THREW: runError<Thrown & { workflow: string; at?: string; stack?: string }>(
     (d) => `workflow ${d.workflow} threw ${thrownText(d)}`,
-    'The workflow’s own code threw this error. After you have fixed the code, `skein runs retry ID --new-skills` continues the run without repeating its calls.',
+    'The workflow’s own code threw this error. If it has failed the run, fix the code. Then `skein runs retry ID --new-skills` continues the run without repeating its calls.',
   ),
   WORKFLOW_DIVERGED: row(
     'run',

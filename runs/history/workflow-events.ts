@@ -26,6 +26,8 @@ export interface RecordedCommand {
   readonly stored: StoredValue;
   /** The key of the update that a `reply` answers. The options of that command are the `Result`. */
   readonly update?: string;
+  /** The error code of such a reply. Its step succeeds anyway, because a retry has nothing to repeat. */
+  readonly code?: string;
   /** The position of the call in the code that the run had then, such as `order.ts:5:28`. */
   readonly at?: string;
   /** The text of that line. An event omits it if the previous command from this position has the same. */

@@ -117,7 +117,7 @@ function commandSteps(
   );
   const steps: StepReport[] = [];
   let latestInputs: WorkflowRecord['inputs'] = [];
-  for (const [step, { seq, via, target, at, line = '' }] of commands) {
+  for (const [step, { seq, via, target, at, line = '', code }] of commands) {
     latestInputs = inputsAfter.get(seq - 1) ?? latestInputs;
     if (!shown.has(step)) continue;
     const report = reportStep(
@@ -137,6 +137,7 @@ function commandSteps(
       ),
       via,
       ...(at && { source: { at, line } }),
+      ...(code && { code, state: 'failed' }),
       ...(error && { code: error.code }),
       ...(waitsFor?.kind === 'child' && { child: waitsFor.run }),
     });

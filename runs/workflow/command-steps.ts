@@ -114,7 +114,10 @@ export class CommandSteps {
       { code: codeOf(args), history: this.#history },
     );
     const answered = { ...command, options: result as unknown as Json };
-    const step = this.#record({ command: answered, digest, callers: '' }, { update });
+    const step = this.#record(
+      { command: answered, digest, callers: '' },
+      { update, ...(!result.ok && { code: result.error.code }) },
+    );
     this.#run.emit({ type: 'step.succeeded', step, elapsedMs: 0 });
     return success(undefined);
   }
@@ -122,7 +125,7 @@ export class CommandSteps {
   /** Returns the ID of the new step. */
   #record(
     { command, digest, callers }: IssuedCommand,
-    reply?: { readonly update: string },
+    reply?: { readonly update: string; readonly code?: string },
   ): string {
     const seq = this.#history.commands.size + 1;
     const { target } = command;

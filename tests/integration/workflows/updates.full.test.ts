@@ -87,7 +87,9 @@ describe('on one node', () => {
     expect(await cli('runs', 'check', counter)).toMatchObject({ code: 0 });
     await cli('runs', 'update', runId, 'done');
     expect(valueIn(await outcome)).toBe(2);
-    expect((await cli('runs', 'show', runId)).stdout).toMatch(/warning +a signal add was refused/);
+    expect((await cli('runs', 'show', runId)).stdout).toMatch(
+      /warning +a signal add was refused.*reply fail +WORKFLOW_THREW/s,
+    );
     expect(await cli('replay', runId)).toMatchObject({ code: 0 });
   });
 
