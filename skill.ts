@@ -44,6 +44,7 @@ export interface HttpRequest {
 /** The result of `ctx.http.request`. */
 export interface HttpResponse {
   readonly status: number;
+  readonly statusText?: string;
   /** The header names are in lower case. */
   readonly headers: Record<string, string>;
   /** With `listCookies`, the value of each `Set-Cookie` header. `headers` joins them with commas. */

@@ -6,10 +6,10 @@
 import { fromBase64 } from '@exodus/bytes/base64.js';
 import { utf8fromStringLoose, utf8toString, utf8toStringLoose } from '@exodus/bytes/utf8.js';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
-import { runOf } from './context.ts';
 import type { AbortSignal } from './events.ts';
 import { Blob, bytesOf, FormData, multipartOf } from './form-data.ts';
 import { DOMException } from './language.ts';
+import { send } from './send.ts';
 
 export { Blob, FormData };
 
@@ -351,17 +351,14 @@ export async function fetch(
 ): Promise<Response> {
   const request = new Request(input, init);
   const { signal, url, method, redirect, sent } = request;
-  signal?.throwIfAborted();
-  const asked = runOf('fetch').ctx.http.request({
-    ...{ url, method, headers: request.headers.sent },
+  const response = await send({
+    url,
+    method,
+    headers: request.headers.sent,
     ...sent,
-    redirect: redirect === 'follow' ? 'follow' : 'manual',
-    // Pass the signal's deadline on, so that the node does not continue an abandoned request.
-    ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),
+    redirect,
+    signal,
   });
-  const left = Promise.withResolvers<never>();
-  signal?.addEventListener('abort', () => left.reject(signal.reason), { once: true });
-  const response = await (signal ? Promise.race([asked, left.promise]) : asked);
   const { status } = response;
   const { 'skein-final-url': finalUrl, ...headers } = response.headers;
   if (redirect === 'error' && status >= 300 && status < 400)
