@@ -149,13 +149,13 @@ export const LIMITS = {
   compressedFileBytes: 64 * MIB,
   skillLogBytesMax: 4 * MIB,
   skillHostCallsMax: 100_000,
-  skillSourceBytes: 10 * MIB,
+  skillSourceBytes: 20 * MIB,
   manifestBytes: 256 * KIB,
   /**
    * A package file holds the source and the bill of materials as base64 JSON, so it is about 1.5
    * times their size.
    */
-  packageBytes: 16 * MIB,
+  packageBytes: 32 * MIB,
   packageSignatures: 16,
   /** Keys in trusted-signers.yaml. */
   trustedSigners: 1_000,

@@ -20,9 +20,11 @@ import {
 } from '../../contracts/index.ts';
 import { withEsbuild } from '../../host/index.ts';
 import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME, workflowTimers } from '../platform.ts';
+import { browserMaps } from './browser-maps.ts';
 import { type CallLines, callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
+import { ProjectFiles } from './project-files.ts';
 import { trackAsyncFunctions } from './track-async.ts';
 import type { Origin } from './track-async-thread.ts';
 
@@ -80,6 +82,7 @@ export async function bundleSkill(
   const skeinImports = skeinModules(folder, generated);
   const nodeModules = rejectNodeModules(generated.entry === undefined ? '' : TOOLS_HINT);
   const file = relative(folder, entry);
+  const project = new ProjectFiles(boundary);
   const ownCode = new Map<string, string>();
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
@@ -106,6 +109,7 @@ export async function bundleSkill(
             ...(manifest.workflow && WORKFLOW),
             plugins: [
               ...(manifest.workflow ? [workflowTimers] : []),
+              browserMaps(project),
               platform,
               skeinImports,
               confinedFiles(boundary, ownCode),

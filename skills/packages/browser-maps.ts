@@ -1,0 +1,134 @@
+/**
+ * Applies the `browser` maps of package.json files. esbuild would apply every entry, but the sandbox has
+ * no DOM and does have some Node modules, so an entry is skipped where the original suits it better.
+ */
+import { isBuiltin } from 'node:module';
+import { dirname, join } from 'node:path';
+import type { OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from 'esbuild';
+import { isFields, memoized, type ProjectFiles } from './project-files.ts';
+
+interface BrowserMap {
+  readonly directory: string;
+  readonly modules: ReadonlyMap<string, unknown>;
+  /** The same entries by absolute path, which may lack its extension. */
+  readonly files: ReadonlyMap<string, unknown>;
+  readonly hasExports: boolean;
+}
+
+const EMPTY = { path: 'empty', namespace: 'skein-empty' };
+const UNMAPPED = 'without-browser-map';
+const COMMENT_LINE = /^[ \t]*(?:\/\/|\/?\*).*/gm;
+const DOM_USE = /(?<![\w$.])(?:(window|document)\.\w|new (DOMParser|XMLHttpRequest)\b)/g;
+const IO_IMPORT =
+  /(?:from ?|require\()["'](?:node:)?(?:child_process|crypto|fs|http[s2]?|net|os|tls|zlib)["'/]/;
+/** The sandbox passes this test for Node.js, so the code behind it expects the real module. */
+const NODE_TEST = /\bprocess\.versions\??\.node\b/;
+
+function needsDom(code: string): boolean {
+  const uses = code.replace(COMMENT_LINE, '').matchAll(DOM_USE);
+  const names = new Set(uses.map(([, object, type]) => object ?? type));
+  return [...names].some((name) => !code.includes(`typeof ${name}`));
+}
+
+const entryFor = (map: BrowserMap | undefined, file: string): unknown =>
+  map?.files.get(file) ??
+  map?.files.get(file.replace(/\.\w+$/, '')) ??
+  map?.files.get(file.replace(/[/\\]index\.js$/, ''));
+
+class BrowserMaps {
+  readonly #project: ProjectFiles;
+  readonly #build: PluginBuild;
+
+  constructor(project: ProjectFiles, build: PluginBuild) {
+    this.#project = project;
+    this.#build = build;
+  }
+
+  async resolve(args: OnResolveArgs): Promise<OnResolveResult | undefined> {
+    const own = await this.#mapAround(args.resolveDir);
+    const isRelative = args.path.startsWith('.');
+    const ofModule = isRelative ? undefined : own?.modules.get(args.path);
+    if (isRelative ? !own : ofModule === undefined && isBuiltin(args.path)) return undefined;
+    const original = await this.#unmapped(args.path, args);
+    if (original.namespace === 'skein') return undefined;
+    const file = original.namespace === 'file' ? original.path : '';
+    if (own && ofModule !== undefined) return this.#replacement(own, ofModule, file, args);
+    const map = file ? await this.#mapAround(dirname(file)) : undefined;
+    // The conditions of `exports` have already chosen the file.
+    if (!map || (map.hasExports && !isRelative)) return undefined;
+    return this.#replacement(map, entryFor(map, file), file, args);
+  }
+
+  async #replacement(
+    map: BrowserMap,
+    target: unknown,
+    original: string,
+    args: OnResolveArgs,
+  ): Promise<OnResolveResult | undefined> {
+    const { code } = this.#project;
+    if (target === false) {
+      const isForNode =
+        entryFor(map, args.importer) !== undefined || NODE_TEST.test(await code(args.importer));
+      return isForNode ? undefined : EMPTY;
+    }
+    if (typeof target !== 'string') return undefined;
+    for (const specifier of [target, `./${target}`]) {
+      const found = await this.#unmapped(specifier, { ...args, resolveDir: map.directory });
+      const { path, namespace, sideEffects, errors } = found;
+      if (errors.length > 0 || found.external || path === args.importer) continue;
+      const isWorse =
+        namespace === 'file' && needsDom(await code(path)) && !IO_IMPORT.test(await code(original));
+      return isWorse && (original || isBuiltin(args.path))
+        ? undefined
+        : { path, namespace, sideEffects };
+    }
+    return undefined;
+  }
+
+  #unmapped(path: string, { importer, namespace, resolveDir, kind }: OnResolveArgs) {
+    return this.#build.resolve(path, {
+      importer,
+      namespace,
+      resolveDir,
+      kind,
+      pluginData: UNMAPPED,
+    });
+  }
+
+  readonly #mapAround: (directory: string) => Promise<BrowserMap | undefined> = memoized(
+    async (start) => {
+      const file = await this.#project.nearest('package.json', start);
+      if (file === undefined) return undefined;
+      const directory = dirname(file);
+      if (directory !== start) return this.#mapAround(directory);
+      const { browser, exports, name } = (await this.#project.fields(file)) ?? {};
+      // A package.json without a name only sets the module type of a part of its package.
+      if (!isFields(browser))
+        return name || dirname(start) === start ? undefined : this.#mapAround(dirname(start));
+      const entries = Object.entries(browser);
+      const paths = entries.filter(([key]) => /[./]/.test(key));
+      return {
+        directory,
+        modules: new Map(entries),
+        files: new Map(paths.map(([key, target]) => [join(directory, key), target])),
+        hasExports: exports !== undefined,
+      };
+    },
+  );
+}
+
+/** The plugin must precede `platform`, which has a placeholder for every Node module. */
+export const browserMaps = (project: ProjectFiles): Plugin => ({
+  name: 'browser-maps',
+  setup: (build) => {
+    const maps = new BrowserMaps(project, build);
+    build.onResolve({ filter: /.*/, namespace: 'file' }, (args) =>
+      args.pluginData || args.kind === 'entry-point' || /^skein[:/]/.test(args.path)
+        ? undefined
+        : maps.resolve(args),
+    );
+    build.onLoad({ filter: /.*/, namespace: EMPTY.namespace }, () => ({
+      contents: 'module.exports = {};',
+    }));
+  },
+});
