@@ -23,6 +23,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
     'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
+    '431c635a826ee3b412744ff2efb9b8184554960159d4d0d1de7154e9ee42b9f9',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -61,6 +62,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '52468a465ee1034e851c6b23fcd962933ebc123bbfaf8776ee17103f59a9e7ab',
     'e27da4bf94741434863ce20dd09110692d9ddeb284dd769a94bd4b9d566513f5',
     '2c0b40b78d104670cd8d2f54c03e876cb911594465a329af766505e2d9c35e4e',
+    'df59cec0094bdf463c1d11e84bfd540953efb698dfdd17b4cfe828d39be91332',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b

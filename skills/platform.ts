@@ -3,39 +3,59 @@
  * (WinterTC) and the Node modules that do no I/O. The bundler injects only what a skill references,
  * so unused APIs cost nothing and other code cannot reach them. An npm package that imports a Node
  * I/O module gets a placeholder whose functions throw.
- *
- * The code in `platform/` is bundled into users' skills. Any change to its code or strings, even an
- * error message, changes their content hashes, and adding an unchanged skill again under the same
- * version then fails with VERSION_REFUSED. Only its comments are safe to edit.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { BuildOptions, Plugin } from 'esbuild';
+import type { BuildOptions, BuildResult, Plugin } from 'esbuild';
+import { indirectGlobalsIn } from './indirect-globals.ts';
 
 /** The globals, grouped by the file in `platform/` that defines them. */
 const GLOBALS: Readonly<Record<string, readonly string[]>> = {
-  crypto: ['crypto'],
-  encoding: ['TextDecoder', 'TextEncoder', 'atob', 'btoa'],
-  events: ['AbortController', 'AbortSignal', 'CustomEvent', 'Event', 'EventTarget'],
-  fetch: ['Blob', 'FormData', 'Headers', 'Request', 'Response', 'fetch'],
+  base64: ['atob', 'btoa'],
+  blob: ['Blob', 'File'],
+  compression: ['CompressionStream', 'DecompressionStream'],
+  crypto: ['CryptoKey', 'crypto'],
+  'dom-exception': ['DOMException'],
+  encoding: ['TextDecoder', 'TextEncoder'],
+  events: [
+    'AbortController',
+    'AbortSignal',
+    'CustomEvent',
+    'ErrorEvent',
+    'Event',
+    'EventTarget',
+    'MessageEvent',
+  ],
+  fetch: ['Request', 'Response', 'fetch'],
+  'form-data': ['FormData'],
+  headers: ['Headers'],
   language: [
-    'DOMException',
     'navigator',
     'performance',
     'process',
     'queueMicrotask',
+    'reportError',
     'structuredClone',
   ],
   'node-buffer': ['Buffer'],
   streams: [
     'ByteLengthQueuingStrategy',
     'CountQueuingStrategy',
+    'ReadableByteStreamController',
     'ReadableStream',
+    'ReadableStreamBYOBReader',
+    'ReadableStreamBYOBRequest',
+    'ReadableStreamDefaultController',
+    'ReadableStreamDefaultReader',
     'TransformStream',
+    'TransformStreamDefaultController',
     'WritableStream',
+    'WritableStreamDefaultController',
+    'WritableStreamDefaultWriter',
   ],
+  'text-streams': ['TextDecoderStream', 'TextEncoderStream'],
   timers: [
     'clearImmediate',
     'clearInterval',
@@ -45,6 +65,7 @@ const GLOBALS: Readonly<Record<string, readonly string[]>> = {
     'setTimeout',
   ],
   url: ['URL', 'URLSearchParams'],
+  'url-pattern': ['URLPattern'],
 };
 const fileOf = new Map(
   Object.entries(GLOBALS).flatMap(([file, names]) => names.map((name) => [name, file] as const)),
@@ -68,7 +89,7 @@ const REPLACEMENTS: Readonly<Record<string, string>> = {
   url: 'node-url.js',
   buffer: 'node-buffer.js',
   timers: 'timers.js',
-  'stream/web': 'streams.js',
+  'stream/web': 'node-stream-web.js',
   process: 'node-process.js',
   // This package takes its classes from `self`, which the sandbox lacks.
   'abort-controller': 'events.js',
@@ -90,14 +111,9 @@ const FOLDER = fileURLToPath(new URL('./platform/', import.meta.url));
 const NAMESPACE = 'skein';
 const STUB_NAMESPACE = 'skein-outside';
 const REQUIRED = 'required/';
+const INDIRECT = 'indirect/';
 const GLOBAL_PREFIX = '$skein_';
 const PACKAGES = `${sep}node_modules${sep}`;
-/**
- * The encoding library probes these globals for faster native implementations. The sandbox has
- * none, and tests must behave the same way.
- */
-const NATIVE_PROBES =
-  /\bglobalThis\.(?=(?:Buffer|TransformStream|TextDecoder|TextEncoder|atob)\b)/g;
 
 /**
  * The build options for the platform files: one output per API, with shared code in chunks.
@@ -106,7 +122,7 @@ const NATIVE_PROBES =
 export const platformBuild = (): BuildOptions => ({
   entryPoints: {
     ...Object.fromEntries(
-      [...Object.keys(GLOBALS), 'node-url', 'node-process'].map((name) => [
+      [...Object.keys(GLOBALS), 'node-url', 'node-process', 'node-stream-web'].map((name) => [
         name,
         join(FOLDER, `${name}.ts`),
       ]),
@@ -131,7 +147,7 @@ export const platformBuild = (): BuildOptions => ({
   // This replacement is also imported directly. A plugin's result ignores tsconfig.json, so the output
   // would depend on which import esbuild resolved first.
   alias: { tr46: './domain-name.ts' },
-  plugins: [portableUtf16, smaller],
+  plugins: [portableUtf16, withoutNativeProbes, smaller],
 });
 
 /** The platform file that stands for `skein/workflow`. */
@@ -160,9 +176,32 @@ export const portableUtf16: Plugin = {
   },
 };
 
+/**
+ * The encoding library probes globals for faster native implementations. In the sandbox it would find
+ * those that are built on it, and tests must behave the same way.
+ */
+const withoutNativeProbes: Plugin = {
+  name: 'without-native-probes',
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /@exodus[\\/]bytes[\\/].*\.js$/ }, ({ path }) => {
+      const text = readFileSync(path, 'utf8').replace(/\bglobalThis\b/g, '$realm');
+      const isProbing = !text.includes('export class TextDecoder');
+      const code = isProbing
+        ? text.replace(/\bnew (?=Text(?:En|De)coder\b)/g, 'new $realm.')
+        : text;
+      return { contents: `const $realm = {};${code}` };
+    });
+  },
+};
+
 const smaller: Plugin = {
   name: 'smaller',
   setup: ({ onResolve, resolve }) => {
+    onResolve({ filter: /^@exodus\/bytes\/utf8\.js$/ }, ({ importer, kind }) =>
+      importer.endsWith(join('fallback', 'encoding.js'))
+        ? resolve('./utf8.ts', { resolveDir: FOLDER, kind })
+        : undefined,
+    );
     onResolve({ filter: /^@exodus\/bytes\// }, ({ path, resolveDir, kind, pluginData }) => {
       const wanted = SMALLER[path];
       if (wanted === undefined || pluginData === NAMESPACE) return undefined;
@@ -220,8 +259,8 @@ export const platform: Plugin = {
   name: 'platform',
   setup: ({ onResolve, onLoad }) => {
     const platformModule = (path: string) => ({ path, namespace: NAMESPACE, sideEffects: false });
-    onResolve({ filter: /^skein:global-crypto$/ }, () => ({
-      path: 'global-crypto',
+    onResolve({ filter: /^skein:indirect\// }, ({ path }) => ({
+      path: path.slice(NAMESPACE.length + 1),
       namespace: NAMESPACE,
     }));
     onResolve({ filter: /^skein:/ }, ({ path }) =>
@@ -248,16 +287,19 @@ export const platform: Plugin = {
         const file = `./${path.slice(REQUIRED.length)}`;
         return { contents: `const it = require('${file}'); module.exports = it.default ?? it;` };
       }
-      if (path === 'global-crypto') return { contents: GLOBAL_CRYPTO };
-      if (path === 'lazy-globals') return { contents: LAZY_GLOBALS };
+      if (path.startsWith(INDIRECT)) {
+        const wanted = path.slice(INDIRECT.length).split(',');
+        const module = lazyGlobals(PROPERTY_NAMES.filter((name) => wanted.includes(name)));
+        return { contents: `${module.replace('export ', '')} defineGlobals();` };
+      }
+      if (path === 'lazy-globals') return { contents: lazyGlobals(PROPERTY_NAMES) };
       const file = fileOf.get(path);
       if (file !== undefined)
         return {
           contents: `export { ${path}, ${path} as ${GLOBAL_PREFIX}${path} } from './${file}.js';`,
         };
       files ??= platformFiles();
-      const text = (await files).get(path) ?? '';
-      return { contents: `const $realm = {};${text.replace(NATIVE_PROBES, '$realm.')}` };
+      return { contents: (await files).get(path) ?? '' };
     });
     onLoad({ filter: /.*/, namespace: STUB_NAMESPACE }, ({ path }) => ({
       contents: throwingStub(path),
@@ -290,28 +332,43 @@ const timers = () => globalThis[Symbol.for('skein.platform')]?.timers ?? ofSkill
 ${GLOBALS.timers?.map((name) => `export const ${name} = (...all) => timers().${name}(...all);`).join('\n')}
 export default { ${GLOBALS.timers} };`;
 
+/** Only npm packages need `process`, whose empty `env` would hide a mistake in other code. */
+const PROPERTY_NAMES = [...fileOf.keys()].filter((name) => name !== 'process');
+
 /**
- * The module `skein:lazy-globals`, for code that the bundler never sees. esbuild evaluates a required
- * module on first use, so a context pays only for the globals that its code reads. It leaves out
- * `process`, which only npm packages need, and whose empty `env` would hide a mistake.
+ * Returns a module whose `defineGlobals` makes these globals real properties of the global object.
+ * esbuild evaluates a required module on first use, so a context pays only for those that its code
+ * reads. The realm of a test keeps the globals that it has.
  */
-const LAZY_GLOBALS = `
-function define(names, load) {
-  for (const name of names) {
-    if (name === 'process') continue;
-    const set = (value) => Object.defineProperty(globalThis, name, { value, writable: true });
-    const get = () => set(load()[name])[name];
-    Object.defineProperty(globalThis, name, { get, set, configurable: true });
-  }
+const lazyGlobals = (names: readonly string[]): string => `
+function define(name, load) {
+  if (name in globalThis) return;
+  const set = (value) => Object.defineProperty(globalThis, name, { value, writable: true });
+  const get = () => set(load()[name])[name];
+  Object.defineProperty(globalThis, name, { get, set, configurable: true });
 }
 export function defineGlobals() {
-${Object.entries(GLOBALS)
-  .map(([file, names]) => `define(${JSON.stringify(names)}, () => require('./${file}.js'));`)
-  .join('\n')}
+${names.map((name) => `define('${name}', () => require('./${fileOf.get(name)}.js'));`).join('\n')}
 }`;
 
-/** The module `skein:global-crypto`, which makes `crypto` a real property of the global object. */
-const GLOBAL_CRYPTO = `import { crypto } from './crypto.js'; Object.assign(globalThis, { crypto });`;
+/**
+ * Runs a build. If its code may read globals from a variable that holds the global object, as in
+ * `const { Request } = root`, builds it again with those globals as real properties.
+ */
+export async function withIndirectGlobals<Built extends BuildResult>(
+  options: BuildOptions,
+  build: (options: BuildOptions) => Promise<Built>,
+): Promise<Built> {
+  const built = await build(options);
+  if (!options.plugins?.includes(platform)) return built;
+  const bundle = built.outputFiles?.find(({ path }) => path.endsWith('.js'))?.text ?? '';
+  const names = indirectGlobalsIn(bundle, PROPERTY_NAMES);
+  if (names.length === 0) return built;
+  return build({
+    ...options,
+    inject: [`${NAMESPACE}:${INDIRECT}${names}`, ...(options.inject ?? [])],
+  });
+}
 
 const throwingStub = (module: string): string => `
 const no = (name) => new Proxy(

@@ -87,9 +87,7 @@ export async function bundleActorFile(
     : manifestOfActor(Object(reported.value) as AnyDurableActor, file);
   if (!manifest.ok) return manifest;
   const bundle = await bundleSkill(folder, file, manifest.value, boundary, {
-    entry: workflow
-      ? workflowEntry(specifier, reporter.value.source)
-      : `export { default as actor } from ${specifier};`,
+    entry: workflow ? workflowEntry(specifier) : `export { default as actor } from ${specifier};`,
   });
   return bundle.ok ? success({ ...bundle.value, manifest: manifest.value }) : bundle;
 }

@@ -19,7 +19,14 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { withEsbuild } from '../../host/index.ts';
-import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME, workflowTimers } from '../platform.ts';
+import {
+  isPlatform,
+  PLATFORM,
+  platform,
+  WORKFLOW_RUNTIME,
+  withIndirectGlobals,
+  workflowTimers,
+} from '../platform.ts';
 import { browserMaps } from './browser-maps.ts';
 import { type CallLines, callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages } from './confined-files.ts';
@@ -154,7 +161,12 @@ type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
 const limitBuilds = limitConcurrency(4);
 
 const buildModule = (options: BuildOptions): Promise<Built> =>
-  limitBuilds(() => withEsbuild(({ build }) => build(options) as Promise<Built>, BUILD_MS_MAX));
+  limitBuilds(() =>
+    withEsbuild(
+      ({ build }) => withIndirectGlobals(options, (each) => build(each) as Promise<Built>),
+      BUILD_MS_MAX,
+    ),
+  );
 
 /** Matches the comment that esbuild writes for a file outside the skill folder. */
 const ABOVE = /^\/\/ (\.\.\/.+)$/gm;

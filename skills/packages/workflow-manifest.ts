@@ -16,8 +16,6 @@ import type { Workflow } from '../../workflow.ts';
 
 /** A call of a relative path, as esbuild prints it. */
 const PATH_CALL = /\.(?:call|child|runs\s*\.start)\(\s*["`](\.\.?\/[^"`$\n]+)["`]\s*[,)]/g;
-/** Packages often reach `crypto` through a variable for the global object, which the bundler cannot follow. */
-const CRYPTO_PROPERTY = /\w\??\.crypto\b/;
 /** The places in a manifest whose options have other names. */
 const OPTION_POINTERS = [
   [/^\/resources/, '/limits'],
@@ -33,12 +31,11 @@ export const WORKFLOW_RESOURCES = {
 } as const;
 
 /**
- * Returns the entry module of a package, given the quoted specifier of the workflow's file and its
- * bundled source. The runtime comes first, because the top level of any other module may call an async function.
+ * Returns the entry module of a package, given the quoted specifier of the workflow's file.
+ * The runtime comes first, because the top level of any other module may call an async function.
  */
-export const workflowEntry = (specifier: string, source: string): string => `
+export const workflowEntry = (specifier: string): string => `
 import 'skein/workflow';
-${CRYPTO_PROPERTY.test(source) ? "import 'skein:global-crypto';" : ''}
 import definition from ${specifier};
 export { definition };
 export { performHostCall as default, createInstance as workflow } from 'skein/workflow';`;

@@ -6,17 +6,15 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha1 } from '@noble/hashes/legacy.js';
 import { sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
-import { DOMException } from './language.ts';
+import { latin1Text, viewOf } from './bytes.ts';
+import { DOMException } from './dom-exception.ts';
 
 type Bytes = ArrayBuffer | ArrayBufferView;
 type Algorithm = string | { readonly name: string; readonly hash?: Algorithm };
 
 const HASHES = { 'SHA-1': sha1, 'SHA-256': sha256, 'SHA-384': sha384, 'SHA-512': sha512 } as const;
 
-const bytesOf = (data: Bytes): Uint8Array =>
-  ArrayBuffer.isView(data)
-    ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
-    : new Uint8Array(data);
+const SECRET_PLACEHOLDER = /^\{\{secret\.[^{}]+\}\}$/;
 
 const nameOf = (algorithm: Algorithm): string =>
   (typeof algorithm === 'string' ? algorithm : algorithm.name).toUpperCase();
@@ -33,7 +31,7 @@ function hashOf(algorithm: Algorithm | undefined) {
 }
 
 /** An HMAC key. */
-class CryptoKey {
+export class CryptoKey {
   readonly type = 'secret';
   readonly extractable: boolean;
   readonly algorithm: {
@@ -54,9 +52,24 @@ class CryptoKey {
 
 const copyOf = (bytes: Uint8Array): ArrayBuffer => bytes.slice().buffer as ArrayBuffer;
 
+const unsupported = (method: string) => async (): Promise<never> => {
+  throw new DOMException(
+    `crypto.subtle.${method} is not available in the sandbox`,
+    'NotSupportedError',
+  );
+};
+
 const subtle = {
+  decrypt: unsupported('decrypt'),
+  deriveBits: unsupported('deriveBits'),
+  deriveKey: unsupported('deriveKey'),
+  encrypt: unsupported('encrypt'),
+  exportKey: unsupported('exportKey'),
+  generateKey: unsupported('generateKey'),
+  unwrapKey: unsupported('unwrapKey'),
+  wrapKey: unsupported('wrapKey'),
   digest: async (algorithm: Algorithm, data: Bytes): Promise<ArrayBuffer> =>
-    copyOf(hashOf(algorithm)(bytesOf(data))),
+    copyOf(hashOf(algorithm)(viewOf(data))),
   importKey: async (
     format: string,
     data: Bytes,
@@ -68,10 +81,16 @@ const subtle = {
     if (format !== 'raw' || nameOf(algorithm) !== 'HMAC' || hash === undefined)
       throw new DOMException('only raw keys for HMAC can be imported', 'NotSupportedError');
     hashOf(hash);
-    return new CryptoKey(bytesOf(data).slice(), hash, extractable, usages);
+    // Anyone could forge a signature that was made with the placeholder.
+    if (SECRET_PLACEHOLDER.test(latin1Text(viewOf(data))))
+      throw new DOMException(
+        'the key is only the placeholder of a secret; read its value with ctx.secret.get',
+        'DataError',
+      );
+    return new CryptoKey(viewOf(data).slice(), hash, extractable, usages);
   },
   sign: async (_algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer> =>
-    copyOf(hmac(hashOf(key.algorithm.hash), key.bytes, bytesOf(data))),
+    copyOf(hmac(hashOf(key.algorithm.hash), key.bytes, viewOf(data))),
   verify: async (
     _algorithm: Algorithm,
     key: CryptoKey,
@@ -79,8 +98,8 @@ const subtle = {
     data: Bytes,
   ): Promise<boolean> => {
     const [right, given] = [
-      hmac(hashOf(key.algorithm.hash), key.bytes, bytesOf(data)),
-      bytesOf(signature),
+      hmac(hashOf(key.algorithm.hash), key.bytes, viewOf(data)),
+      viewOf(signature),
     ];
     let different = right.length ^ given.length;
     for (const [at, byte] of right.entries()) different |= byte ^ (given[at] ?? 0);
@@ -93,7 +112,7 @@ const RANDOM_BYTES_MAX = 65_536;
 function getRandomValues<T extends ArrayBufferView>(array: T): T {
   if (array.byteLength > RANDOM_BYTES_MAX)
     throw new DOMException(`more than ${RANDOM_BYTES_MAX} bytes at once`, 'QuotaExceededError');
-  const bytes = bytesOf(array);
+  const bytes = viewOf(array);
   for (let at = 0; at < bytes.length; at++) bytes[at] = Math.floor(Math.random() * 256);
   return array;
 }

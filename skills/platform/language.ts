@@ -1,24 +1,10 @@
 /** Small globals that most programs assume to exist. */
 
 import { runNow } from './context.ts';
+import { DOMException } from './dom-exception.ts';
 
-const CODES: Readonly<Record<string, number>> = {
-  InvalidCharacterError: 5,
-  AbortError: 20,
-  TimeoutError: 23,
-  DataCloneError: 25,
-};
-
-export class DOMException extends Error {
-  override readonly name: string;
-  readonly code: number;
-
-  constructor(message = '', name = 'Error') {
-    super(message);
-    this.name = name;
-    this.code = CODES[name] ?? 0;
-  }
-}
+/** Logs an exception that has no caller to catch it. */
+export const reportError = (thrown: unknown): void => console.error(thrown);
 
 export const queueMicrotask = (task: () => void): void => void Promise.resolve().then(task);
 
@@ -145,5 +131,10 @@ function emptyLike(value: object, seen: Map<unknown, unknown>): object {
     return Object(value.valueOf());
   if (value instanceof Promise || value instanceof WeakMap || value instanceof WeakSet)
     return refuse(`#<${value.constructor.name}>`);
+  const tag = String(Reflect.get(value, Symbol.toStringTag));
+  if (/^(?:Headers|Request|Response|FormData|\w+Stream)$/.test(tag)) return refuse(`#<${tag}>`);
+  if (tag === 'Blob') return Reflect.construct(value.constructor, [[value], value]);
+  if (tag === 'File')
+    return Reflect.construct(value.constructor, [[value], Reflect.get(value, 'name'), value]);
   return {};
 }

@@ -9,6 +9,7 @@ declare module '@jspm/core/nodelibs/buffer' {
   }
   export const Buffer: {
     prototype: Bytes;
+    byteLength: (value: unknown, encoding?: unknown) => number;
     from: (value: unknown, encoding?: unknown, length?: unknown) => Bytes;
   };
   const buffer: object;
@@ -19,17 +20,6 @@ declare module '@jspm/core/nodelibs/url' {
   export const resolveObject: (from: string, to: string) => object;
   const url: object;
   export default url;
-}
-declare module 'event-target-shim' {
-  export class Event {
-    constructor(type: string, options?: object);
-    readonly type: string;
-  }
-  export class EventTarget {
-    addEventListener(type: string, listener: (event: Event) => void, options?: object): void;
-    removeEventListener(type: string, listener: (event: Event) => void): void;
-    dispatchEvent(event: Event): boolean;
-  }
 }
 declare module 'whatwg-url' {
   export { URL, URLSearchParams } from 'node:url';

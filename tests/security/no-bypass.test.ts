@@ -99,7 +99,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
     pattern: /\brequire\s*\(/,
     allowed: {
       'skills/platform.ts': 'has it in module source text that esbuild reads',
-      'skills/platform/fetch.ts': 'is resolved by esbuild when bundling for the sandbox',
+      'skills/platform/lazy-streams.ts': 'is resolved by esbuild when bundling for the sandbox',
+      'skills/platform/lazy-urls.ts': 'is resolved by esbuild when bundling for the sandbox',
       'host/debugger.ts': 'has it in a constant script that sets a breakpoint',
       'host/faults/pause-process.ts': 'has it in a constant script that resumes a process',
     },

@@ -241,6 +241,23 @@ it('provides Node’s pure modules, and names the alternative for those that do 
   ).rejects.toThrow(/is not available in the sandbox: use ctx.fs/);
 });
 
+it('throws for what it cannot support', async () => {
+  const source = await moduleOf(`
+    const key = (text) => crypto.subtle.importKey('raw', Buffer.from(text), { name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+    const uses = [
+      () => key('{{secret.hook}}'),
+      () => key('AWS4{{secret.aws}}'),
+      () => crypto.subtle.encrypt(),
+      () => new CompressionStream('brotli'),
+      () => fetch('data:,', { integrity: 'sha256-a' }),
+    ];
+    return Promise.all(uses.map((use) => Promise.try(use).then(() => 'works', ({ name }) => name)));`);
+  expect((await world.attack(source, { resources })).result).toEqual({
+    ok: true,
+    value: ['DataError', 'works', 'NotSupportedError', 'TypeError', 'TypeError'],
+  });
+});
+
 it('adds nothing to a skill that does not use it', async () => {
   expect((await moduleOf('return 1')).split('//# sourceMappingURL')[0]).not.toContain('skein:');
 });

@@ -1,0 +1,2 @@
+/** URL patterns. */
+export { URLPattern } from 'urlpattern-polyfill/urlpattern';
