@@ -25,7 +25,7 @@ export interface HttpRequest {
   readonly body?: string;
   /** Set it if `body` holds bytes in base64, which are then sent decoded. */
   readonly encoding?: 'base64';
-  /** Default 10,000, at most 60,000. */
+  /** Default 10,000. The grant’s `timeoutMs` caps it. */
   readonly timeoutMs?: number;
   /** Rejects with the retryable code HTTP_STATUS if the status is 408, 429, at least 500, or 409 with `Retry-After`. */
   readonly failWhenUnwell?: boolean;

@@ -391,6 +391,8 @@ export class CancelledError extends Error {
   readonly code = 'RUN_CANCELLED';
 }
 
+const callErrors = new WeakSet<object>();
+
 /** Thrown by a call that failed with one of Skein's errors. */
 export class CallError extends Error {
   override readonly name = 'CallError';
@@ -407,5 +409,16 @@ export class CallError extends Error {
     super(error.message);
     this.code = error.code;
     this.details = error.details;
+    callErrors.add(this);
+  }
+
+  /** @internal A network error of `fetch` is both a CallError and a TypeError. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: a subclass inherits this method
+    const { prototype } = this;
+    return (
+      Object.prototype.isPrototypeOf.call(prototype, value as object) ||
+      (prototype === CallError.prototype && callErrors.has(value as object))
+    );
   }
 }

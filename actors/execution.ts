@@ -8,6 +8,7 @@ import {
   type CapabilityGrants,
   canonicalJson,
   type Failure,
+  type FetchTerms,
   type Json,
   NO_USAGE,
   type ResourceContract,
@@ -32,6 +33,10 @@ export interface ExecutionRequest {
   readonly grants: CapabilityGrants;
   readonly withheld?: Withheld;
   readonly resources: ResourceContract;
+  /** See `RunRequest.responseBytes`. */
+  readonly responseBytes?: number;
+  /** See `RunRequest.fetch`. */
+  readonly fetch?: FetchTerms | undefined;
   readonly seed: string;
   readonly startWallMs: number;
   readonly attempt: number;
@@ -79,6 +84,8 @@ export interface ExecutionRequest {
 export interface Invocation extends ExecutionRequest {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
+  /** The input is a host call of a workflow, which this node serves without a sandbox host. */
+  readonly isDirect?: true;
   /** Threads to avoid if another is available, because replicas must run on different threads. */
   readonly avoidThreads?: readonly string[];
   /** The index of the replica in a verified step, from 0. */
@@ -160,6 +167,10 @@ export type PeerAnswered = Readonly<
 
 /** The maximum duration of one attempt, whatever timeout its step sets. */
 export const ATTEMPT_MS = 600_000;
+
+/** Returns how long a caller waits for the pool at most. A direct call ends itself when its `wallMs` have passed. */
+export const attemptMsOf = ({ isDirect, resources }: Invocation): number =>
+  isDirect ? resources.wallMs + ATTEMPT_MS : ATTEMPT_MS;
 
 /** Returns the SHA-256 hash, in hex, of a value's canonical JSON. */
 export const hashOf = (value: unknown): string => hash('sha256', canonicalJson(value));

@@ -48,6 +48,7 @@ export {
 export { answerReads, type ReadableStorage } from './effects/storage-reads.ts';
 export {
   ATTEMPT_MS,
+  attemptMsOf,
   type Execution,
   executionOf,
   failedExecution,
@@ -67,6 +68,7 @@ export {
   splitModuleKey,
 } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
+export { turnMsOf } from './module/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './module/read-only-turn.ts';
 export { type RunMessage, runRequestsIn } from './module/run-messages.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
@@ -90,6 +92,7 @@ export { reservedBytesFor } from './scheduler/call-queues.ts';
 export type { Capacity } from './scheduler/model.ts';
 export { PARALLEL_HOSTS_PER_THREAD } from './scheduler/scale-out.ts';
 export { hasSideEffects, isOnce, outsideCapabilitiesOf } from './side-effects.ts';
+export { httpClientOf } from './skill/execute-call.ts';
 export type { HostsStatus, Quarantine, SkillPoolArgs } from './skill/pool-state.ts';
 export { SLOT_WAIT } from './skill/queued-call.ts';
 export {
@@ -104,7 +107,7 @@ export {
   type SandboxStatus,
   type ThreadOrders,
 } from './skill/sandbox-keeper-module.ts';
-export { httpClientOf, processesOf, skillActor } from './skill/skill-actor.ts';
+export { processesOf, skillActor } from './skill/skill-actor.ts';
 export { skillPoolActor } from './skill/skill-pool-actor.ts';
 export { SKILL_ACTOR } from './skill/slots.ts';
 export {

@@ -5,6 +5,7 @@
 import {
   type CapabilityGrants,
   failure,
+  LIMITS,
   type ResourceContract,
   type ResourceLimits,
   type Result,
@@ -12,7 +13,18 @@ import {
   success,
 } from '../contracts/index.ts';
 import { commonGrants, DEFAULT_RESOURCES, grantsFrom } from '../contracts/schemas.ts';
-import { askedGrants, effectiveGrants, type Withheld } from '../sandbox/index.ts';
+import {
+  askedGrants,
+  bodyBytesOf,
+  effectiveGrants,
+  encodedBytesOf,
+  type HttpLimits,
+  type Withheld,
+} from '../sandbox/index.ts';
+
+const HTTP_DEFAULTS = { cpuMs: LIMITS.fetchCpuMs, wallMs: LIMITS.fetchWallMs };
+/** A body exists as bytes, as text and as JSON, inside the isolate and outside. */
+const BODY_COPIES = 12;
 
 /** The grants and resource limits of one call. */
 export interface CallContract {
@@ -73,7 +85,7 @@ export function contractOf(
     return [[name, isGiven ? byCeiling : ungranted] as const];
   });
   return success({
-    resources: resourcesOf(manifest, ceilings),
+    resources: resourcesOf(manifest, ceilings, granted.http),
     grants: granted,
     withheld: Object.fromEntries(withheld.filter(([, why]) => why !== '')),
   });
@@ -92,16 +104,40 @@ function ungrantedTo({ name, workflow, input }: SkillManifest): string {
  * `ceilings`.
  */
 export function resourcesOf(
-  { resources = {} }: SkillManifest,
+  manifest: SkillManifest,
   ceilings: readonly ResourceLimits[] = [],
+  http: HttpLimits | undefined = manifest.capabilities?.http,
 ): ResourceContract {
-  const limits: Record<string, number> = { ...DEFAULT_RESOURCES, ...defined(resources) };
+  const own = {
+    ...DEFAULT_RESOURCES,
+    ...(http && HTTP_DEFAULTS),
+    ...defined(manifest.resources ?? {}),
+  };
+  const limits: Record<string, number> = {
+    ...own,
+    ...(http && roomForBodies(own, http, manifest)),
+  };
   for (const ceiling of ceilings) {
     for (const [name, most] of Object.entries(defined(ceiling.resources ?? {}))) {
       limits[name] = Math.min(limits[name] as number, most);
     }
   }
   return limits as unknown as ResourceContract;
+}
+
+/** A body that is larger than the default needs more memory, and the command of a workflow holds its request. */
+function roomForBodies(
+  { memoryMiB, outputBytes }: ResourceContract,
+  http: HttpLimits,
+  { workflow }: SkillManifest,
+): Partial<ResourceContract> {
+  const bytes = bodyBytesOf(http);
+  if (bytes <= LIMITS.fetchBytes) return {};
+  const neededMiB = memoryMiB + Math.ceil((BODY_COPIES * bytes) / 1024 / 1024);
+  return {
+    memoryMiB: Math.min(neededMiB, LIMITS.skillMemoryMiBMax),
+    ...(workflow && { outputBytes: Math.max(outputBytes, encodedBytesOf(http)) }),
+  };
 }
 
 const defined = (limits: object): Readonly<Record<string, number>> =>

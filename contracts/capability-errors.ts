@@ -101,7 +101,8 @@ export const CAPABILITY_ERRORS = {
     (d) => `a file operation on ${d.path} failed: ${d.reason}`,
     'Check the free space and permissions of the disk that holds the node’s data directory.',
   ),
-  EFFECT_UNKNOWN: runError<{ skill: string; reason: string }>(
+  /** `isRepeat` marks the retry of such a request, which was not sent. */
+  EFFECT_UNKNOWN: runError<{ skill: string; reason: string; isRepeat?: true }>(
     (d) =>
       `it is unknown whether the side effect of ${d.skill} happened: the skill may run at most once, and its call did not complete after it contacted an external system (${d.reason})`,
     'Check in the external system whether the effect happened. If it did not, `skein runs retry ID` runs the step again. If it did, add `--output JSON` to record the step as succeeded.',

@@ -4,7 +4,7 @@
  * grants are intersected.
  */
 import Type, { type Static } from 'typebox';
-import { HostSchema, ResourceSchema } from './skill.ts';
+import { HostSchema, HTTP_LIMITS, ResourceSchema } from './skill.ts';
 
 /** The schema of the capabilities that can be granted to skills. */
 export const GrantSchema = Type.Object(
@@ -16,12 +16,7 @@ export const GrantSchema = Type.Object(
           methods: Type.Optional(
             Type.Array(Type.String(), { description: 'Default: GET and HEAD.' }),
           ),
-          maxBytes: Type.Optional(
-            Type.Integer({
-              minimum: 1,
-              description: 'Maximum size of one request body, and of one response body.',
-            }),
-          ),
+          ...HTTP_LIMITS,
           privateAddresses: Type.Optional(
             Type.Boolean({
               description:
@@ -99,6 +94,8 @@ export interface CapabilityGrants {
     readonly methods: readonly string[];
     /** The maximum size of one request body, and of one response body. */
     readonly maxBytes?: number;
+    /** The maximum duration of one request. Default: ten minutes. */
+    readonly timeoutMs?: number;
     /**
      * Allows the hosts to resolve to loopback or private addresses, for services that run next to
      * the node.
@@ -199,6 +196,7 @@ const INTERSECTIONS: {
     hosts: inBoth(left.hosts, right.hosts),
     methods: inBoth(left.methods, right.methods),
     ...smaller('maxBytes', left.maxBytes, right.maxBytes),
+    ...smaller('timeoutMs', left.timeoutMs, right.timeoutMs),
     ...(left.privateAddresses && right.privateAddresses ? { privateAddresses: true } : {}),
   }),
   fs: (left, right) => (left === 'write' && right === 'write' ? 'write' : 'read'),

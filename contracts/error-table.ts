@@ -464,18 +464,19 @@ export const ERROR_TABLE = {
     (d) => `the request to ${d.url} is not allowed: ${d.reason}`,
     'List the exact host and port in both skill.json and the plan’s `grants`. A private address also needs `privateAddresses: true` in the grant.',
   ),
-  EGRESS_FAILED: effect<{ url: string; reason: string }>(
+  /** `isUnsent` proves that no server has received the request. */
+  EGRESS_FAILED: effect<{ url: string; reason: string; isUnsent?: true }>(
     (d) => `the request to ${d.url} failed: ${d.reason}`,
     'Check that the server is reachable from the node. A retry may succeed.',
   ),
-  EGRESS_TIMEOUT: effect<{ url: string; timeoutMs: number }>(
+  EGRESS_TIMEOUT: effect<{ url: string; timeoutMs: number; isUnsent?: true }>(
     (d) => `the request to ${d.url} timed out after ${d.timeoutMs} ms`,
-    'The server is slow. Retry, or pass a larger timeoutMs.',
+    'The server is slow. Retry, or raise timeoutMs in the request or in the grant.',
   ),
   EGRESS_TOO_LARGE: skillError<{ url: string; maxBytes: number }>(
     (d) =>
       `the request to ${d.url} was sent, but the response exceeded the limit of ${d.maxBytes} bytes`,
-    'Request less data (one page, or a range), or raise maxBytes up to the limit in the grant.',
+    'Request less data (one page, or a range), or raise http.maxBytes in the grant, and in `capabilities` if it is set there.',
   ),
   HTTP_STATUS: effect<{ url: string; status: number; retryAfterMs?: number }>(
     ({ url, status, retryAfterMs: waitMs }) =>

@@ -61,6 +61,12 @@ export {
 } from './errors.ts';
 export { isExactNumber, parseKeepingDigits } from './exact-number.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './faults.ts';
+export {
+  type FetchHint,
+  type FetchTerms,
+  isSafeMethod,
+  type Repetition,
+} from './fetch-protocol.ts';
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './goal.ts';
 export type { Quota } from './http-errors.ts';
 export { checkIdempotencyKey, generatedKey, keyReused } from './idempotency.ts';

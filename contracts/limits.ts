@@ -91,7 +91,6 @@ export const LIMITS = {
    * calls.
    */
   callsOfOneHost: 100,
-  /** This exceeds the timeout of one HTTP call, whose own error is more informative. */
   skillWallMs: 30_000,
   skillMemoryMiB: 64,
   skillInputBytes: 1 * MIB,
@@ -109,6 +108,16 @@ export const LIMITS = {
   skillHostCallsPerSecond: 1_000,
   hostCallArgumentBytes: 1 * MIB,
   hostCallResultBytes: 1 * MIB,
+  /** One HTTP body. This holds a streamed answer of 30,000 tokens, or 1,000 embeddings in base64. */
+  fetchBytes: 8 * MIB,
+  /** In base64, this fits a message between threads and an append to the journal. */
+  fetchBytesMax: 40 * MIB,
+  fetchMs: 600_000,
+  fetchMsMax: 3_600_000,
+  /** The default `cpuMs` of code that requests HTTP. An SDK parses a whole streamed answer at once. */
+  fetchCpuMs: 10_000,
+  /** The default `wallMs` of such code. It ends before its attempt does, whose error is less informative. */
+  fetchWallMs: 590_000,
   /**
    * Limits on a run's workspace: bytes per read, total bytes, and the number of files and folders.
    */
@@ -139,7 +148,7 @@ export const LIMITS = {
   randomBytes: 64 * KIB,
   /** The maximums that a manifest may request. Larger work must be split. */
   skillCpuMsMax: 60_000,
-  skillWallMsMax: 300_000,
+  skillWallMsMax: 600_000,
   skillMemoryMiBMax: 1_024,
   /** The largest output, and the largest chunk of a file. */
   skillIoBytesMax: 32 * MIB,

@@ -18,6 +18,23 @@ export const HostSchema = Type.String({
   examples: ['api.example.com', '127.0.0.1:8080'],
 });
 
+/** The fields that limit HTTP requests, in a manifest and in a grant. The lower value applies. */
+export const HTTP_LIMITS = {
+  maxBytes: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      description: `Maximum size of one request body, and of one response body; default ${LIMITS.fetchBytes}.`,
+    }),
+  ),
+  timeoutMs: Type.Optional(
+    Type.Integer({
+      minimum: 1,
+      maximum: LIMITS.fetchMsMax,
+      description: `Maximum duration of one request; default ${LIMITS.fetchMs}.`,
+    }),
+  ),
+};
+
 const limited = (maximum: number, description: string) =>
   Type.Optional(Type.Integer({ minimum: 1, maximum, description }));
 
@@ -45,12 +62,7 @@ export const CapabilitySchema = Type.Object(
               },
             ),
           ),
-          maxBytes: Type.Optional(
-            Type.Integer({
-              minimum: 1,
-              description: 'Maximum size of one request body, and of one response body.',
-            }),
-          ),
+          ...HTTP_LIMITS,
         },
         closed,
       ),

@@ -1,12 +1,14 @@
 /**
  * The HTTP client for egress. It resolves names and connects to given addresses, which the caller
- * has already checked. It uses no redirects, cookies or keep-alive, and bounds both time and size.
+ * has already checked. It uses no redirects or cookies, and bounds both time and size.
  */
 import { lookup } from 'node:dns/promises';
 import type { IncomingMessage } from 'node:http';
-import type { SkeinError } from '../contracts/index.ts';
+import { keepNewest, type SkeinError } from '../contracts/index.ts';
+import { type BodyBuffer, BodyBuffers } from './body-buffers.ts';
+import { ConnectionPool } from './connection-pool.ts';
 import { BodyTooLarge, DecompressionError, decompressed } from './content-encoding.ts';
-import { exchange } from './http-exchange.ts';
+import { type Connections, exchange } from './http-exchange.ts';
 import { originOf, ProxyError, proxyFor, proxyResolves } from './proxy-settings.ts';
 import { responseText } from './response-text.ts';
 
@@ -32,6 +34,10 @@ export interface HttpSend {
   /** The maximum size of the response body, after decompression. */
   readonly maxBytes: number;
   readonly signal: AbortSignal;
+  /** Requests of the same tenant share connections. By default a request has its own. */
+  readonly tenant?: string;
+  /** Is asked with the size that the body has reached. If it resolves to false, the body is too large. */
+  readonly mayReceive?: (bytes: number) => Promise<boolean>;
   /**
    * Receives each decompressed chunk of a 2xx response as it arrives. The reply still contains the
    * whole body.
@@ -46,6 +52,7 @@ export type HttpReply = { readonly bytes: number } & (
   | {
       readonly kind: 'answered';
       readonly status: number;
+      readonly statusText?: string;
       readonly headers: Readonly<Record<string, string>>;
       /** The value of each `Set-Cookie` header, which `headers` joins with commas. */
       readonly cookies?: readonly string[];
@@ -56,8 +63,8 @@ export type HttpReply = { readonly bytes: number } & (
       /** The body is not text, or is not valid in its charset. */
       readonly isBinary?: true;
     }
-  | { readonly kind: 'timeout' }
   /** `isUnsent` proves that the server has not received the request. */
+  | { readonly kind: 'timeout'; readonly isUnsent?: true }
   | { readonly kind: 'failed'; readonly reason: string; readonly isUnsent?: true }
   /** A wrapper that meters egress has rejected the request. */
   | { readonly kind: 'refused'; readonly error: SkeinError }
@@ -76,6 +83,8 @@ export interface HttpClient {
   readonly send: (request: HttpSend) => Promise<HttpReply>;
 }
 
+const TENANTS_MAX = 1_000;
+const ABORTED = 'the request was aborted';
 const RESOLVE_MS = 5_000;
 /**
  * A timer that fires this late means that this process was paused, not that the service is slow.
@@ -94,6 +103,8 @@ const systemLookup: Lookup = (hostname) =>
 
 /** Creates a client for the real network, with the proxy and certificate variables of `env`. */
 export function createHttpClient(env: NodeJS.ProcessEnv, lookUp = systemLookup): HttpClient {
+  const pool: Connections = new ConnectionPool();
+  const tenants = new Map<string, BodyBuffers>();
   return {
     resolve: (hostname, url) =>
       lookUp(hostname).catch((thrown: unknown) => {
@@ -103,18 +114,27 @@ export function createHttpClient(env: NodeJS.ProcessEnv, lookUp = systemLookup):
           `${hostname} cannot be resolved, so its address cannot be checked; if only the proxy can resolve it, set SKEIN_PROXY_RESOLVES=1`,
         );
       }),
-    send: (request) => send(request, env),
+    send: (request) => {
+      const { tenant = '' } = request;
+      const buffers = tenants.get(tenant) ?? new BodyBuffers();
+      keepNewest(tenants, tenant, buffers, TENANTS_MAX);
+      return send(request, env, pool, buffers);
+    },
   };
 }
 
 /** The HTTP client that uses the real network. */
 export const realHttpClient: HttpClient = createHttpClient(process.env);
 
-async function send(request: HttpSend, env: NodeJS.ProcessEnv): Promise<HttpReply> {
+async function send(
+  request: HttpSend,
+  env: NodeJS.ProcessEnv,
+  pool: Connections,
+  buffers: BodyBuffers,
+): Promise<HttpReply> {
   // The request was aborted during the DNS lookup, so nothing is sent.
-  if (request.signal.aborted)
-    return { kind: 'failed', reason: 'the request was aborted', isUnsent: true, bytes: 0 };
-  const { address, otherAddresses = [] } = request;
+  if (request.signal.aborted) return { kind: 'failed', reason: ABORTED, isUnsent: true, bytes: 0 };
+  const { address, otherAddresses = [], tenant } = request;
   const addresses = address === RESOLVED_BY_PROXY ? [] : [address, ...otherAddresses];
   const connection = new AbortController();
   const close = (): void => connection.abort();
@@ -126,20 +146,25 @@ async function send(request: HttpSend, env: NodeJS.ProcessEnv): Promise<HttpRepl
     isConnected = true;
   };
   let response: IncomingMessage | undefined;
+  const { signal } = connection;
+  const buffer = buffers.open(signal);
   try {
-    const { signal } = connection;
-    response = await exchange({ ...request, addresses, signal, onConnected }, env);
-    return await read(response, request, count, signal);
+    const reuse = tenant === undefined ? undefined : { pool, tenant };
+    response = await exchange({ ...request, addresses, signal, onConnected, reuse }, env);
+    return await read(response, request, count, buffer, signal);
   } catch (thrown) {
     const { bytes } = count;
     if (thrown instanceof BodyTooLarge) return { kind: 'too-large', bytes };
-    if (deadline.hasPassed && deadline.pausedMs === 0) return { kind: 'timeout', bytes };
+    const unsent = isConnected ? {} : ({ isUnsent: true } as const);
+    if (deadline.hasPassed && deadline.pausedMs === 0) return { kind: 'timeout', bytes, ...unsent };
+    if (request.signal.aborted) return { kind: 'failed', reason: ABORTED, bytes, ...unsent };
     const reason = deadline.hasPassed
       ? `this node was paused for ${deadline.pausedMs} ms while it waited for the response`
       : failureReason(thrown, response !== undefined);
-    return { kind: 'failed', reason, bytes, ...(isConnected ? {} : { isUnsent: true }) };
+    return { kind: 'failed', reason, bytes, ...unsent };
   } finally {
     deadline.cancel();
+    buffer.release();
     request.signal.removeEventListener('abort', close);
     close();
   }
@@ -185,8 +210,9 @@ class Deadline {
 /** Reads the body, and adds its decompressed size to `count`. */
 async function read(
   response: IncomingMessage,
-  { maxBytes, onBody, isLastChunk }: HttpSend,
+  { maxBytes, onBody, isLastChunk, mayReceive }: HttpSend,
   count: { bytes: number },
+  buffer: BodyBuffer,
   signal: AbortSignal,
 ): Promise<HttpReply> {
   const status = response.statusCode ?? 0;
@@ -199,7 +225,8 @@ async function read(
   for await (const chunk of plain ?? response) {
     received += chunk.length;
     count.bytes += chunk.length;
-    if (received > maxBytes) throw new BodyTooLarge();
+    if (received > maxBytes || (await mayReceive?.(received)) === false) throw new BodyTooLarge();
+    await buffer.grow(received);
     chunks.push(chunk);
     if (status >= 200 && status < 300) onBody?.(chunk);
     if (isLastChunk?.(chunk)) break;
@@ -216,6 +243,7 @@ async function read(
   return {
     kind: 'answered',
     status,
+    statusText: response.statusMessage ?? '',
     headers,
     ...(cookies ? { cookies } : {}),
     body: text ?? raw.toString(),

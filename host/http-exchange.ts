@@ -1,9 +1,11 @@
-/** Sends one HTTP request on a connection of its own, directly or through the operator's proxy. */
+/** Sends one HTTP request, directly or through the operator's proxy. */
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { isSafeMethod } from '../contracts/index.ts';
 import { connectToAny } from './connect-to-any.ts';
+import type { ConnectionPool, Pooled } from './connection-pool.ts';
 import { VERSION } from './package-file.ts';
 import {
   type ForwardProxy,
@@ -24,10 +26,12 @@ export interface Exchange extends Origin {
   readonly method: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | Uint8Array | undefined;
-  /** Closes the connection. */
+  /** Closes the connection, unless that has gone back to the pool. */
   readonly signal: AbortSignal;
   /** Called once the connection is ready. Until then, the server has received nothing. */
   readonly onConnected?: () => void;
+  /** Without it, the request has a connection of its own. */
+  readonly reuse?: { readonly pool: Connections; readonly tenant: string } | undefined;
 }
 
 interface Connection {
@@ -36,6 +40,12 @@ interface Connection {
   readonly forwarder?: ForwardProxy;
 }
 
+export type Connections = ConnectionPool<Connection & Pooled>;
+
+/** Like Node's `fetch`, a request gives up on connecting long before its own deadline. */
+const CONNECT_MS = 10_000;
+/** Gateways drop a connection that is silent while a slow response is being computed. */
+const PROBE_MS = 60_000;
 const HEADER_BYTES_MAX = 16 * 1024;
 const USER_AGENT = { 'user-agent': `skein/${VERSION}` };
 
@@ -47,8 +57,56 @@ export async function exchange(
   request: Exchange,
   env: NodeJS.ProcessEnv,
 ): Promise<IncomingMessage> {
-  const { hostHeader, path, method, body, signal } = request;
-  const { socket, forwarder } = await connectionFor(request, env);
+  const { reuse, addresses, signal } = request;
+  const isRepeatable = isSafeMethod(request.method);
+  const idle = await reuse?.pool.take(keyOf(request), addresses, isRepeatable);
+  if (idle) {
+    const { bytesRead } = idle.socket;
+    try {
+      return await sendOn(idle, request);
+    } catch (thrown) {
+      // The server may have closed the idle connection at this very moment.
+      if (!isRepeatable || signal.aborted || idle.socket.bytesRead > bytesRead) throw thrown;
+    }
+  }
+  return sendOn(await open(request, env), request);
+}
+
+const keyOf = ({ reuse, secure, hostname, port, ca }: Exchange): string =>
+  JSON.stringify([reuse?.tenant, secure, hostname, port, ca]);
+
+/** The connection may outlive the request, so the request's signal applies only while it is being opened. */
+async function open(request: Exchange, env: NodeJS.ProcessEnv): Promise<Connection & Pooled> {
+  const opening = new AbortController();
+  const abort = (): void => opening.abort();
+  request.signal.throwIfAborted();
+  request.signal.addEventListener('abort', abort);
+  const timer = setTimeout(abort, CONNECT_MS);
+  try {
+    const connection = await connectionFor({ ...request, signal: opening.signal }, env);
+    const { remoteAddress = '' } = connection.socket.setKeepAlive(true, PROBE_MS);
+    const isDirect = !proxyFor(request, request.addresses, env);
+    return { ...connection, addresses: isDirect ? [remoteAddress] : request.addresses };
+  } catch (thrown) {
+    const isLate = opening.signal.aborted && !request.signal.aborted;
+    abort();
+    throw isLate ? Object.assign(new Error('connecting timed out'), { code: 'ETIMEDOUT' }) : thrown;
+  } finally {
+    clearTimeout(timer);
+    request.signal.removeEventListener('abort', abort);
+  }
+}
+
+async function sendOn(
+  connection: Connection & Pooled,
+  request: Exchange,
+): Promise<IncomingMessage> {
+  const { hostHeader, path, method, body, signal, reuse } = request;
+  const { socket, forwarder } = connection;
+  const close = (): void => void socket.destroy();
+  if (signal.aborted) close();
+  signal.throwIfAborted();
+  signal.addEventListener('abort', close);
   request.onConnected?.();
   // Node sends the body of a GET, HEAD or DELETE without a length, so the server would parse it as
   // another request.
@@ -59,9 +117,13 @@ export async function exchange(
       createConnection: () => socket,
       path: forwarder ? `http://${hostHeader}${path}` : path,
       method,
-      headers: { ...USER_AGENT, ...request.headers, ...own },
+      headers: {
+        ...USER_AGENT,
+        ...request.headers,
+        ...own,
+        ...(reuse && { connection: 'keep-alive' }),
+      },
       maxHeaderSize: HEADER_BYTES_MAX,
-      signal,
     };
     // Node reports a response with status 101 only as an upgrade, and otherwise drops it silently.
     const onUpgrade = (switched: IncomingMessage): void => {
@@ -71,6 +133,11 @@ export async function exchange(
     httpRequest(options, resolve).on('upgrade', onUpgrade).on('error', reject).end(body);
   });
   if (forwarder && response.statusCode === 407) throw refusal(forwarder, hostHeader, 407);
+  // Node frees the socket when both messages are complete, and the server has agreed to keep it open.
+  socket.once('free', () => {
+    signal.removeEventListener('abort', close);
+    reuse?.pool.put(keyOf(request), connection, String(response.headers['keep-alive']));
+  });
   return response;
 }
 

@@ -237,6 +237,7 @@ async function runIn(
         `${headOf('call', run)},"seq":${seq},"name":${JSON.stringify(name)},"args":${argsJson}}`,
       );
     },
+    onAbort: (seq) => send(`${headOf('abort', run)},"seq":${seq}}`),
     onLog,
     onWaits: (answered) => send(`${headOf('waits', run)},"answered":${answered}}`),
   });

@@ -20,6 +20,12 @@ export {
   type HostEffects,
   refuseCall,
 } from './capabilities/dispatch.ts';
+export {
+  bodyBytesOf,
+  encodedBytesOf,
+  type HttpLimits,
+  timeoutMsOf,
+} from './capabilities/http-limits.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
 export type { SandboxLevel } from './confinement/sandbox-level.ts';
 export { diagnostics, isInstance } from './diagnostics.ts';
@@ -155,10 +161,18 @@ export { exceededBound } from './protocol/json-measure.ts';
 export type { HeldExecution } from './run/approval-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
-export { type EffectTape, isDelivered, revealsSecret, type TapedEffect } from './run/effect-log.ts';
+export { DirectCall } from './run/direct-call.ts';
+export {
+  type EffectTape,
+  hasSentNothing,
+  isDelivered,
+  revealsSecret,
+  type TapedEffect,
+} from './run/effect-log.ts';
 export { explainDenial } from './run/explain-denial.ts';
 export { BATCH_CALLS, isBatchable } from './run/hosted-batch.ts';
 export { HostedRun } from './run/hosted-run.ts';
+export { FetchHintSchema, judgeRepetition } from './run/repeated-requests.ts';
 export { seedWords } from './run/run-frame.ts';
 export type { RunQueue } from './run/run-queue.ts';
 export {

@@ -194,7 +194,8 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
     queue: (tenant, resources, tier) => {
       const queue: RunQueue = new RunQueue({
         ports,
-        lease: () => lease(tenant, resources, tier),
+        resources,
+        lease: (needed) => lease(tenant, needed, tier),
         onClose: () => queues.delete(queue),
       });
       queues.add(queue);

@@ -17,7 +17,13 @@ import {
 import { keyValueSpace } from '../../sandbox/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
-import { type Execution, executionOf, failedExecution, type Invocation } from '../execution.ts';
+import {
+  attemptMsOf,
+  type Execution,
+  executionOf,
+  failedExecution,
+  type Invocation,
+} from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { type DelegationCounts, delegate, type WhyNotAllowed } from './delegation.ts';
 import type { DelegationGuards, Distrust } from './guard.ts';
@@ -60,7 +66,6 @@ interface DelegatorState extends DelegatorArgs {
   firstCallMs?: number;
 }
 
-const ASK_MS = 600_000;
 const DISCOVERY_MS = 3_000;
 const NO_SPACE = '';
 
@@ -95,12 +100,15 @@ export const delegatorActor = defineActor({
       const { peers, losses, counts, guards, whyNotAllowed } = state;
       const here = async (): Promise<Execution> => {
         const active = {};
-        state.activeHere.add(active);
+        if (!invocation.isDirect) state.activeHere.add(active);
         const pool = state.pool as RefOf<typeof skillPoolActor>;
-        const answer = await ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
+        const answer = await ask(pool, 'invoke', invocation, {
+          timeoutMs: attemptMsOf(invocation),
+        });
         system.tell(self, 'endedHere', active);
         return executionOf(answer, invocation);
       };
+      if (invocation.isDirect) return ctx.replyLater(here());
       if (invocation.place?.worker && state.workers) {
         const refused = refusalByWorkers(invocation.skill);
         if (refused) return failedExecution(refused, invocation, '');

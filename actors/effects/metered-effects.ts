@@ -1,8 +1,8 @@
 /**
- * Charges a skill's HTTP requests and model calls to its run's budget. Each reserves its maximum
- * cost before it starts.
+ * Charges a skill's HTTP requests and model calls to its run's budget. Each reserves its cost
+ * before it incurs it.
  */
-import type { Json, Result } from '../../contracts/index.ts';
+import type { Json, Result, SkeinError } from '../../contracts/index.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
 import type { ActorRef, Detached } from '../../kernel/index.ts';
 import type {
@@ -17,6 +17,7 @@ import type { Cost, Granted, RunRef } from '../run-protocol.ts';
 
 /** A reservation may have to wait for other calls of the run to release budget. */
 const ASK_MS = 60_000;
+const TRAFFIC_STEP_BYTES = 512 * 1024;
 /** The token overhead of each message in a model's prompt format. */
 const TOKENS_PER_MESSAGE = 8;
 /** The token overhead of the tool instructions that providers add. */
@@ -81,23 +82,56 @@ export const FREE: TokenPrice = { input: 0, output: 0 };
 const costOf = ({ input, output }: TokenPrice, inTokens: number, outTokens: number): number =>
   (inTokens * input + outTokens * output) / 1e6;
 
+/** The traffic that one request has reserved. Reserving its whole limit would make concurrent requests wait. */
+class Traffic {
+  /** Why no more can be reserved. */
+  short: SkeinError | undefined;
+  readonly #budget: CallBudget;
+  readonly #bytesMax: number;
+  #spent = 0;
+  #held = 0;
+
+  constructor(budget: CallBudget, bytesMax: number) {
+    this.#budget = budget;
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Returns whether the budget covers this many bytes in total. */
+  async covers(bytes: number): Promise<boolean> {
+    if (bytes <= this.#spent + this.#held) return true;
+    // A reservation would wait for the release of the one before it.
+    this.settle(this.#spent + this.#held);
+    const wanted = Math.min(bytes - 1 + TRAFFIC_STEP_BYTES, this.#bytesMax) - this.#spent;
+    const taken = await this.#budget.reserve({ egressBytes: wanted });
+    this.#held = taken.ok ? (taken.value.egressBytes ?? wanted) : 0;
+    this.short = taken.ok ? taken.value.short : taken.error;
+    return bytes <= this.#spent + this.#held;
+  }
+
+  /** Reports the bytes that were used in total, and releases the rest. */
+  settle(bytes: number): void {
+    if (this.#held > 0)
+      this.#budget.release({ egressBytes: this.#held }, { egressBytes: bytes - this.#spent });
+    [this.#spent, this.#held] = [bytes, 0];
+  }
+}
+
 const sendWithin =
   (http: HttpClient, budget: CallBudget): HttpClient['send'] =>
   async (request) => {
     const outBytes = Buffer.byteLength(request.body ?? '');
-    const wanted = outBytes + request.maxBytes;
-    const taken = await budget.reserve({ egressBytes: wanted });
-    if (!taken.ok) return { kind: 'refused', error: taken.error, bytes: 0 };
-    const { egressBytes = wanted, short } = taken.value;
-    const maxBytes = egressBytes - outBytes;
-    // The request body alone exceeds the budget, so nothing is sent.
-    const reply: HttpReply =
-      short && maxBytes < 1
-        ? { kind: 'refused', error: short, bytes: 0 }
-        : await http.send({ ...request, maxBytes });
-    budget.release({ egressBytes }, { egressBytes: reply.bytes });
-    const isCut = reply.kind === 'too-large' && short;
-    return isCut ? { kind: 'refused', error: short, bytes: reply.bytes } : reply;
+    const traffic = new Traffic(budget, outBytes + request.maxBytes);
+    const mayReceive = (bytes: number) => traffic.covers(outBytes + bytes);
+    // If the request body alone exceeds the budget, nothing is sent.
+    const reply: HttpReply = (await mayReceive(1))
+      ? await http.send({ ...request, mayReceive })
+      : { kind: 'too-large', bytes: 0 };
+    // A client that does not stream never asks.
+    const isCut =
+      reply.kind === 'answered' ? !(await traffic.covers(reply.bytes)) : reply.kind === 'too-large';
+    traffic.settle(reply.bytes);
+    const { short } = traffic;
+    return isCut && short ? { kind: 'refused', error: short, bytes: reply.bytes } : reply;
   };
 
 /** Returns an upper bound for the cost of a completion. */

@@ -80,7 +80,7 @@ export type TurnRunner = (
 /** How the actors of a kind are scheduled and placed. */
 export type KindOptions = Pick<
   ModuleKind,
-  'pipelined' | 'passivateAfterIdleMs' | 'requiredLabels' | 'mailboxCapacity'
+  'pipelined' | 'turnMs' | 'passivateAfterIdleMs' | 'requiredLabels' | 'mailboxCapacity'
 >;
 
 /** Returns whether a kind is a plain virtual actor type, which has neither tenants nor an envelope. */

@@ -12,7 +12,7 @@ import {
 } from '../../contracts/index.ts';
 import { contractOf } from '../resources.ts';
 import {
-  ASK_MS,
+  askMsOf,
   callPool,
   type Executed,
   type PoolCall,
@@ -109,7 +109,7 @@ async function runResident(
     return error ? { ok: false, error } : success(computed);
   }
   const { clock } = deps.system;
-  const untilMs = clock.monotonicMs() + ASK_MS;
+  const untilMs = clock.monotonicMs() + askMsOf(prepared.skill);
   const batched = lane.mayBatch(cause) ? await runBatched(prepared, lane, deps) : undefined;
   if (batched?.ok === false) return batched;
   if (batched?.value !== undefined) return success(batched.value);
@@ -120,7 +120,7 @@ async function runResident(
 async function runAlone(
   { turn, skill, input }: PreparedTurn,
   deps: TurnDependencies,
-  timeoutMs: number = ASK_MS,
+  timeoutMs: number = askMsOf(skill),
 ): Promise<Result<Executed>> {
   const { tenant, task, cause, storage, trace, callerTrace, startByMs } = turn;
   const contract = contractOf(skill.manifest, deps.terms(tenant));

@@ -11,7 +11,7 @@ import {
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
-import type { CallContract, ContractTerms } from '../resources.ts';
+import { type CallContract, type ContractTerms, resourcesOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 
 /** The node services that a turn depends on. */
@@ -41,9 +41,17 @@ export interface Executed {
   readonly resources: CallContract['resources'];
 }
 
+/** The time that a turn has beside its waits for host calls. */
+const MARGIN_MS = 5_000;
+
+/** Returns the time limit of a package's turns. One that requests HTTP may wait for a slow answer. */
+export const turnMsOf = ({ manifest }: SkillPackage): number =>
+  manifest.capabilities?.http
+    ? Math.max(LIMITS.virtualTurnMs, resourcesOf(manifest).wallMs + MARGIN_MS)
+    : LIMITS.virtualTurnMs;
+
 /** A turn must end before its activation is abandoned for taking too long. */
-export const ASK_MS = LIMITS.virtualTurnMs - 1_000;
-const WALL_MS_MAX = LIMITS.virtualTurnMs - 5_000;
+export const askMsOf = (skill: SkillPackage): number => turnMsOf(skill) - 1_000;
 
 /** Fails if the pool does not answer. */
 export async function callPool(
@@ -52,7 +60,7 @@ export async function callPool(
   { system, pool }: TurnDependencies,
   { trace, timeoutMs }: { readonly trace: TraceContext | undefined; readonly timeoutMs: number },
 ): Promise<Result<Executed>> {
-  const wallMs = Math.min(contract.resources.wallMs, WALL_MS_MAX);
+  const wallMs = Math.min(contract.resources.wallMs, turnMsOf(call.skill) - MARGIN_MS);
   const resources = { ...contract.resources, wallMs };
   const startWallMs = Math.floor(system.clock.wallMs());
   const invocation = { ...call, ...contract, resources, attempt: 1, seed: call.task, startWallMs };

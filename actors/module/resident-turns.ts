@@ -16,7 +16,7 @@ import {
   type TurnInput,
 } from '../../contracts/index.ts';
 import { contractOf } from '../resources.ts';
-import { ASK_MS, callPool, type Executed, type TurnDependencies } from './pool-call.ts';
+import { askMsOf, callPool, type Executed, type TurnDependencies } from './pool-call.ts';
 import { isReadOnly, markedCause } from './read-only-turn.ts';
 import { BATCH_TURNS, type TurnChain, TurnLane } from './turn-lane.ts';
 import type { ModuleTurn } from './turn-request.ts';
@@ -72,7 +72,7 @@ async function runBatch(
   const input = chains.flatMap(({ turns }) => turns.map((turn) => turn.input as unknown as Json));
   const entry = { kind: 'actor', batch } as const;
   const call = { skill, tenant, task: batch[0]?.seed ?? '', input, entry };
-  const options = { trace: chains[0]?.trace, timeoutMs: ASK_MS };
+  const options = { trace: chains[0]?.trace, timeoutMs: askMsOf(skill) };
   return callPool(call, contract.value, deps, options);
 }
 

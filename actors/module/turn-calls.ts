@@ -17,8 +17,8 @@ import {
 import { type effectsActor, remoteFiles, remoteServices } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { contractOf } from '../resources.ts';
+import { httpClientOf, secretsOf } from '../skill/execute-call.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
-import { httpClientOf, secretsOf } from '../skill/skill-actor.ts';
 import type { TurnDependencies } from './module-turn.ts';
 import type { ModuleTurn } from './turn-request.ts';
 

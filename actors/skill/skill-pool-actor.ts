@@ -22,6 +22,7 @@ import { type Execution, failedExecution, failedWith, type Invocation } from '..
 import { CallQueues, keyOf } from '../scheduler/call-queues.ts';
 import { firstCallOf, hasHost, type QueuedCall, type Slot } from '../scheduler/model.ts';
 import { chargedBytes, hasExpired } from '../scheduler/residency.ts';
+import { DirectCalls } from './direct-calls.ts';
 import {
   type HostsStatus,
   type PoolState,
@@ -56,10 +57,14 @@ export const skillPoolActor = defineActor({
   kind: 'skill-pool',
   // The queue is bounded instead. A refused report of a slot would leak its CPU permit.
   mailbox: { capacity: Number.MAX_SAFE_INTEGER },
-  initial: (args: SkillPoolArgs, ctx: ActorContext): PoolState => ({
+  initial: (
+    args: SkillPoolArgs,
+    ctx: ActorContext,
+  ): PoolState & { readonly direct: DirectCalls } => ({
     ...args,
-    // A restart of the pool must not release a skill from quarantine.
+    // A restart of the pool must not release a skill from quarantine, or forget the calls that it can abort.
     ...keptAcrossRestarts(ctx, () => ({
+      direct: new DirectCalls(),
       deaths: new Map(),
       quarantined: new Map(),
       totals: { starts: 0, evictions: 0, calls: 0, queuedMs: 0 },
@@ -77,6 +82,7 @@ export const skillPoolActor = defineActor({
       if (refused) return failedExecution(refused, invocation, '');
       const barred = whyBarred(state, invocation, ctx);
       if (barred) return failedWith(barred, invocation);
+      if (invocation.isDirect) return ctx.replyLater(state.direct.execute(state, invocation, ctx));
       const own = state.queued.sizeOf(invocation.tenant);
       if (state.queued.size >= LIMITS.waitingCalls && own >= QUEUED_PER_TENANT_MIN)
         return unavailable(invocation, 'the queue of waiting calls is full');
@@ -152,6 +158,7 @@ export const skillPoolActor = defineActor({
      */
     halt: (state, _none: void, ctx): number => {
       const { halted = () => undefined } = state;
+      state.direct.halt(halted);
       for (const queue of state.queued.queues) {
         const error = halted(subjectOf(queue.workload.skill, queue.workload.tenant.name));
         if (error)
@@ -167,10 +174,14 @@ export const skillPoolActor = defineActor({
       for (const slot of ending) retire(state, slot, ctx);
       return ending.length;
     },
-    /** Rejects the queued calls of a run that has ended, and those that a slot may yet send back. */
+    /**
+     * Rejects the queued calls of a run that has ended, and those that a slot may yet send back, and aborts its
+     * direct calls. `run/step` does the same for one step.
+     */
     giveUp: (state, run: string) => {
       // The calls of a run are named `run/step/index`.
       const prefix = `${run}/`;
+      state.direct.abort(prefix);
       const isOfRun = ({ invocation }: QueuedCall): boolean =>
         invocation.task?.startsWith(prefix) === true;
       refuseAll(state.queued.remove(isOfRun), CALL_DEADLINE_PASSED);
@@ -190,6 +201,7 @@ export const skillPoolActor = defineActor({
     }),
   },
   signals: {
+    stopped: (state) => state?.direct.abort(''),
     /** The skill actors stop with the pool, which ends their calls and frees their hosts. Queued calls have to be ended here. */
     restarting: (state, reason, ctx) => {
       const facts = { actor: ctx.self.address, reason: describeExit(reason) };

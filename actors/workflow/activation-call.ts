@@ -12,7 +12,7 @@ import {
   success,
   type TenantId,
 } from '../../contracts/index.ts';
-import { exitFailure } from '../../sandbox/index.ts';
+import { encodedBytesOf, exitFailure } from '../../sandbox/index.ts';
 import type { Invocation } from '../execution.ts';
 import type { CallContract } from '../resources.ts';
 
@@ -59,6 +59,7 @@ export function activationCall(
     input: batch as unknown as Json,
     grants: contract.grants.log ? { log: true } : {},
     resources: { ...contract.resources, cpuMs: Math.min(wantedMs, LIMITS.skillCpuMsMax) },
+    responseBytes: encodedBytesOf(contract.grants.http),
     attempt: 1,
     seed: '',
     startWallMs: 0,

@@ -1,4 +1,5 @@
 /** Spreads the runs of each workflow package and tenant over lanes. */
+
 import {
   type Activation,
   type ActivationReport,
@@ -7,6 +8,7 @@ import {
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
+import { encodedBytesOf } from '../../sandbox/index.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { WorkflowProgram } from './activation-call.ts';
 import { Lane, type LaneKind } from './lane.ts';
@@ -71,7 +73,10 @@ export class WorkflowLanes implements WorkflowSandbox {
     const { skill, tenant, contract } = program;
     const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
     const mayLog = contract.grants.log === true;
-    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog].join(' ');
+    const responseBytes = encodedBytesOf(contract.grants.http);
+    const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog, responseBytes].join(
+      ' ',
+    );
     const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
     const lanes = this.#programs.get(key) ?? new ProgramLanes(this.#node, program, terms);
     keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);

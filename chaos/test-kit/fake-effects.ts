@@ -1,5 +1,6 @@
 /** Fake implementations of a skill's capabilities, configured by the test. */
 
+import { once } from 'node:events';
 import {
   type Clock,
   type Json,
@@ -37,7 +38,7 @@ export interface FakeResponse {
   readonly body?: string;
   /** A JSON body, sent with its content type. Takes the place of `body`. */
   readonly json?: Json;
-  /** Makes the connection fail with this reason instead of responding. */
+  /** Makes the connection fail with this reason instead of responding. `ECONNREFUSED` and `ENOTFOUND` mean that the request has not left. */
   readonly failed?: string;
   /**
    * The latency in virtual time. The request times out if this reaches its `timeoutMs`. Default: 0.
@@ -153,7 +154,7 @@ const isStore = (kv: NonNullable<SkillFakes['kv']>): kv is KeyValue => typeof kv
 type Sent = Parameters<HttpClient['send']>[0];
 
 async function answer(
-  { secure, hostHeader, path, method, headers, body, timeoutMs, maxBytes }: Sent,
+  { secure, hostHeader, path, method, headers, body, timeoutMs, maxBytes, signal }: Sent,
   respond: (request: FakeRequest) => Promise<FakeResponse>,
   { timers }: SteppedTime,
 ): ReturnType<HttpClient['send']> {
@@ -164,12 +165,17 @@ async function answer(
       : { body };
   const response = await respond({ method, url, headers, ...content });
   const { afterMs = 0, failed } = response;
-  const wait = (forMs: number): Promise<void> => sleep(timers, forMs);
+  const wait = (forMs: number) => Promise.race([sleep(timers, forMs), once(signal, 'abort')]);
   const sentBytes = Buffer.byteLength(body ?? '');
   const takesMs = Math.min(Math.max(0, afterMs), AFTER_MS_MAX);
   if (takesMs > 0) await wait(Math.min(takesMs, timeoutMs));
   if (takesMs >= timeoutMs) return { kind: 'timeout', bytes: sentBytes };
-  if (failed !== undefined) return { kind: 'failed', reason: failed, bytes: sentBytes };
+  if (signal.aborted)
+    return { kind: 'failed', reason: 'the request was aborted', bytes: sentBytes };
+  if (failed !== undefined) {
+    const isUnsent = failed === 'ECONNREFUSED' || failed === 'ENOTFOUND';
+    return { kind: 'failed', reason: failed, bytes: sentBytes, ...(isUnsent && { isUnsent }) };
+  }
   const text = textOf(response);
   const receivedBytes = Buffer.byteLength(text);
   const bytes = sentBytes + receivedBytes;

@@ -124,13 +124,15 @@ class SkillHost {
   async #runWithGlobals(frame: RunFrame): Promise<void> {
     const calls = new SkillCalls(frame, {
       call: (call, bytes) => this.#receive({ kind: 'call', run: RUN, ...call }, bytes),
+      abort: (seq) => this.#receive({ kind: 'abort', run: RUN, seq }, 0),
       log: (line, bytes) => this.#receive({ kind: 'log', run: RUN, ...line }, bytes),
     });
     const wall = this.#time.timers.after(frame.resources.wallMs, () => {
       this.#limit = { kind: 'limit', limit: 'wall' };
     });
     const rejections = unhandledRejections();
-    const run = { ctx: calls.ctx, wait: calls.wait, startMs: frame.startWallMs };
+    const { ctx, wait, startFetch } = calls;
+    const run = { ctx, wait, startFetch, startMs: frame.startWallMs };
     const enter = skillGlobals({ nowMs: () => this.#nowMs, seed: frame.seed, run });
     let leave = enter();
     /**

@@ -72,6 +72,7 @@ export interface SkillExecution {
   readonly seed: string;
   readonly startWallMs: number;
   readonly tape?: EffectTape;
+  readonly fetch?: RunRequest['fetch'];
   readonly callId?: string | undefined;
 }
 
@@ -124,11 +125,11 @@ async function host(
   time: SteppedTime,
 ): Promise<HostedSkill> {
   const { skill, manifest, input } = execution;
-  const resources = resourcesOf(manifest);
+  const resources = resourcesOf(manifest, [], execution.grants.http);
   const handler = await loadHandler(skill, manifest.name);
   if (!handler.ok) return { report: unstarted(execution, handler), thrown: undefined };
   const used = Buffer.byteLength(JSON.stringify(input));
-  if (used > resources.inputBytes) {
+  if (used > resources.inputBytes && !manifest.workflow) {
     const limit = { limit: resources.inputBytes, unit: 'bytes', used };
     const report = unstarted(execution, failure('SKILL_INPUT_TOO_LARGE', limit));
     return { report, thrown: undefined };
@@ -148,6 +149,7 @@ async function host(
     correlationId: CORRELATION_ID,
     attempt: 1,
     effects,
+    fetch: execution.fetch,
     ...(manifest.sandbox === false ? { task: execution.callId ?? newCallId() } : {}),
     ...(execution.tape ? { tape: execution.tape } : {}),
     ...(execution.entry ? { entry: execution.entry } : {}),

@@ -42,7 +42,7 @@ export interface SharedByPartitions extends HostedType {
 
 /** Beyond this number, an actor gives up its mailbox as soon as it is idle. */
 const MAILBOXES_KEPT = 1_000;
-const DUE_TIMEOUT_MS = 10 * LIMITS.virtualTurnMs;
+const DUE_TIMEOUT_MS = 10 * LIMITS.virtualTurnMs + LIMITS.skillWallMsMax;
 
 export class HostedPartition {
   readonly partition: ActorPartition;

@@ -283,8 +283,9 @@ export class LiveActor implements LocalMailbox {
   async #withTurnTimeout(result: unknown): Promise<unknown> {
     if (!(result instanceof Promise)) return result;
     const { promise, reject } = Promise.withResolvers<never>();
-    const timer = this.#type.ports.timers.after(LIMITS.virtualTurnMs, () =>
-      reject(new TurnTimeout(`the turn took more than ${LIMITS.virtualTurnMs} ms`)),
+    const turnMs = this.#type.definition.turnMs?.() ?? LIMITS.virtualTurnMs;
+    const timer = this.#type.ports.timers.after(turnMs, () =>
+      reject(new TurnTimeout(`the turn took more than ${turnMs} ms`)),
     );
     try {
       return await Promise.race([result, promise]);

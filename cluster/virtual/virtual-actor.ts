@@ -189,6 +189,8 @@ export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
    * Replies and `ctx.tell` still wait until the state is durable. Defaults to false.
    */
   readonly pipelined?: boolean;
+  /** @internal Returns the time limit of a turn, which for a package depends on its current version. */
+  readonly turnMs?: () => number | undefined;
   /**
    * The message handlers, by message type. Their return values are the replies. A type cannot start
    * with `$`.
@@ -223,6 +225,7 @@ const DEFINITION_OPTIONS = knownOptions<VirtualActorDefinition<object, VirtualHa
   version: true,
   migrations: true,
   pipelined: true,
+  turnMs: true,
   receive: true,
   reminders: true,
   otherReminder: true,

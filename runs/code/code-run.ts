@@ -8,6 +8,7 @@ import {
   failure,
   type Json,
   keepNewest,
+  LIMITS,
   type ResourceLimits,
   type Result,
   type SkillManifest,
@@ -113,7 +114,11 @@ async function runnerFor(
   const runner = await loadCodeRunner();
   if (!runner.ok) return runner;
   const given = Object.entries(limits).filter(([, limit]) => limit !== undefined);
-  const resources = { ...runner.value.manifest.resources, ...Object.fromEntries(given) };
+  const resources = {
+    ...runner.value.manifest.resources,
+    ...(http && { cpuMs: LIMITS.fetchCpuMs }),
+    ...Object.fromEntries(given),
+  };
   const manifest = checkManifest({ ...runner.value.manifest, capabilities, resources });
   if (!manifest.ok) {
     const pointer = manifest.mismatch.pointer.replace(/^\/capabilities/, '');

@@ -2,7 +2,7 @@
 
 import type { CallContract, Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
 import {
-  ATTEMPT_MS,
+  attemptMsOf,
   confidenceOf,
   type Execution,
   executionOf,
@@ -13,6 +13,7 @@ import {
 } from '../../actors/index.ts';
 import {
   type Clock,
+  type FetchTerms,
   type Json,
   NO_USAGE,
   type Result,
@@ -57,8 +58,11 @@ export interface Attempt {
   readonly resumes?: HeldExecution | undefined;
   /** See `RunRequest.sortsKeys`. */
   readonly sortsKeys?: true;
-  /** The package to execute, if `skill` only describes the call: its name and its side effects. */
+  /** The workflow whose host call this is. `skill` then only describes the call: its name and its side effects. */
   readonly executes?: SkillPackage;
+  readonly fetch?: FetchTerms;
+  /** Returns whether the call was aborted before it could reach the pool. */
+  readonly isAborted?: () => boolean;
   /** The call has only one effect, which an approval precedes, so it can always wait for one. */
   readonly isSingleEffect?: true;
   /** An attempt that ended by throwing may be retried, although one that was cut off may not. */
@@ -79,6 +83,7 @@ export const invocationOf = (made: Attempt): Invocation => {
   const confidence = confidenceOf(step);
   return {
     skill: made.executes ?? skill,
+    ...(made.executes && { isDirect: true, fetch: made.fetch }),
     tenant,
     input,
     ...contract,
@@ -96,14 +101,17 @@ export const invocationOf = (made: Attempt): Invocation => {
 
 /** Sends an attempt to the skill pool. Never rejects. `timeLeftMs` is the run's remaining time. */
 export async function execute(
-  { step, call, attempt, trace: run }: Attempt,
+  { step, call, attempt, trace: run, isAborted }: Attempt,
   invocation: Invocation,
   { system, pool }: { readonly system: ActorSystem; readonly pool: ActorRef },
   timeLeftMs: number,
 ): Promise<Execution> {
-  const timeoutMs = Math.min(step.timeoutMs ?? ATTEMPT_MS, ATTEMPT_MS);
+  if (isAborted?.())
+    return failedWith(skeinError('RUN_CANCELLED', { reason: 'the call was aborted' }), invocation);
+  const attemptMs = attemptMsOf(invocation);
+  const timeoutMs = Math.min(step.timeoutMs ?? attemptMs, attemptMs);
   const leftMs = Math.min(timeoutMs, timeLeftMs);
-  const limited = leftMs < ATTEMPT_MS ? { ...invocation, timeLeftMs: leftMs } : invocation;
+  const limited = leftMs < attemptMs ? { ...invocation, timeLeftMs: leftMs } : invocation;
   const trace = traceOfAttempt(run, { step: step.id, call }, attempt);
   const options = { timeoutMs, ...(trace ? { trace } : {}) };
   const answer = await system.ask(pool as RefOf<typeof skillPoolActor>, 'invoke', limited, options);

@@ -37,6 +37,8 @@ export type CallTarget = Pick<
   | 'perform'
   | 'child'
   | 'executes'
+  | 'fetch'
+  | 'isAborted'
   | 'isSingleEffect'
   | 'retriesThrown'
 > & { readonly contract?: LiveCall['contract'] };

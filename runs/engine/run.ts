@@ -20,6 +20,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
+import { hasSentNothing } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RecordedOutcome, RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
@@ -378,7 +379,8 @@ export class Run implements RunContext {
   /** A lost attempt cannot report its side effects, so the event history decides. */
   #failedAsRecorded(call: LiveCall, execution: Execution): void {
     const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
-    this.#failed(call, execution, hasReached || execution.usage.hostCalls > 0);
+    const hasCalled = hasReached || execution.usage.hostCalls > 0;
+    this.#failed(call, execution, hasCalled && !hasSentNothing(execution.tape));
   }
 
   #succeeded(call: LiveCall, execution: Execution, value: Json): void {

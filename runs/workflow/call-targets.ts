@@ -14,6 +14,7 @@ import {
   type Failure,
   failure,
   type Json,
+  LIMITS,
   NO_USAGE,
   nearest,
   plainCopy,
@@ -26,6 +27,7 @@ import {
   withSortedKeys,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
+import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
 import type { CallTarget } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
@@ -37,6 +39,7 @@ import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
 import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
+import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
@@ -164,8 +167,11 @@ export class CallTargets {
     { via, command }: { readonly via: CommandRoute; readonly command: Command },
     result: Result<Json>,
   ): Result<Json> {
-    const { inputBytes } = resourcesOf(this.#code.manifest, termsNow(this.#run.args).ceilings);
-    return withinLimit(result, { via, target: command.target }, inputBytes);
+    const [{ manifest }, terms] = [this.#code, termsNow(this.#run.args)];
+    const { inputBytes } = resourcesOf(manifest, terms.ceilings);
+    const contract = isHttpRequest(command) ? contractOf(manifest, terms) : undefined;
+    const responseBytes = contract?.ok ? encodedBytesOf(contract.value.grants.http) : 0;
+    return withinLimit(result, { via, target: command.target }, inputBytes + responseBytes);
   }
 
   /** Makes the run use this package for a name from now on. */
@@ -347,10 +353,15 @@ export class CallTargets {
       });
     const contract = contractOf(manifest, termsNow(this.#run.args));
     if (!contract.ok) return contract;
+    const { resources, grants } = contract.value;
+    // The grant limits a request, unless `wallMs` is set. Its own timeout passes first.
+    const isDefault = name === 'http.request' && resources.wallMs === LIMITS.fetchWallMs;
+    const wallMs = isDefault ? timeoutMsOf(grants.http) + LIMITS.skillWallMs : resources.wallMs;
     return success({
       skill: described(name, effects, true),
       executes: this.#code,
-      contract: contract.value,
+      // No code executes, so the call reserves no CPU time.
+      contract: { ...contract.value, resources: { ...resources, wallMs, cpuMs: 0 } },
       input: { name, args },
       wanted: name,
       isSingleEffect: true,

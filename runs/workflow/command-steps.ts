@@ -27,6 +27,7 @@ import {
   optionsOf,
   readReply,
 } from './guest-output.ts';
+import { HttpSteps, isHttpRequest } from './http-steps.ts';
 import { RequestOrder } from './request-order.ts';
 import { TimerQueue } from './timer-queue.ts';
 import { warn } from './warnings.ts';
@@ -60,19 +61,22 @@ export class CommandSteps {
   readonly #run: RunContext;
   readonly #history: WorkflowRecord;
   readonly #targets: CallTargets;
+  readonly #http: HttpSteps;
   readonly #order: RequestOrder;
   readonly #open = new Map<number, OpenStep>();
   /** The steps that have not been started in this incarnation. */
   readonly #queued = new Set<OpenStep>();
   readonly #inFlight = new Set<OpenStep>();
   readonly #timers = new TimerQueue<OpenStep>();
-  readonly #cancelled = new Set<number>();
+  /** Tells for each cancelled command whether the code has aborted its signal. */
+  readonly #cancelled = new Map<number, boolean>();
   readonly #siteOf: (callers: string) => CallSite | undefined;
 
   constructor(run: RunContext, targets: CallTargets) {
     this.#run = run;
     this.#history = run.record.workflow as WorkflowRecord;
     this.#targets = targets;
+    this.#http = new HttpSteps(run);
     this.#order = new RequestOrder(run.record);
     const code = codeOf(run.args);
     this.#siteOf = code.manifest.workflow?.sealed
@@ -165,11 +169,16 @@ export class CommandSteps {
   #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
     const options = optionsOf(command, via === 'workflow');
-    const { detached: _, withoutInput: __, ...settings } = options.ok ? options.value : {};
+    const {
+      detached: _,
+      withoutInput: __,
+      fetch: ___,
+      ...settings
+    } = options.ok ? options.value : {};
     const step = { id, skill: command.target, ...settings };
     const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
     const open = { seq, via, command, options, live };
-    if (this.#cancelled.has(seq)) live.cancellation = CANCELLED;
+    if (this.#cancelled.has(seq)) this.#markCancelled(open);
     this.#open.set(seq, open);
     if (via === 'timer') this.#addTimer(open);
     else this.#queued.add(open);
@@ -212,16 +221,30 @@ export class CommandSteps {
   }
 
   /** Ends the waits of steps whose results the code no longer wants. An attempt in flight finishes. */
-  cancel(seqs: readonly number[], { aborts = true } = {}): void {
+  cancel(seqs: readonly number[], { aborts = true, bySignal = false } = {}): void {
     for (const seq of seqs) {
       if (this.#cancelled.has(seq)) continue;
-      this.#cancelled.add(seq);
-      const { live } = this.#open.get(seq) ?? {};
-      if (!live) continue;
-      live.cancellation = CANCELLED;
+      this.#cancelled.set(seq, bySignal);
+      const step = this.#open.get(seq);
+      if (!step) continue;
+      const { live } = step;
+      this.#markCancelled(step);
       if (aborts) this.#targets.abort(live.step.id);
       live.interruptWait?.();
     }
+  }
+
+  #markCancelled({ live, command, seq }: OpenStep): void {
+    live.cancellation = CANCELLED;
+    if (isHttpRequest(command))
+      this.#http.abandon(live.step.id, command, this.#cancelled.get(seq) === true);
+  }
+
+  /** Aborts the requests of an incarnation that has ended. */
+  release(): void {
+    for (const { live, command } of this.#inFlight)
+      if (isHttpRequest(command)) this.#http.abandon(live.step.id, command, true);
+    this.#http.release();
   }
 
   /** With `aborts`, the signals of the tools that are executing are aborted too. */
@@ -251,7 +274,8 @@ export class CommandSteps {
     this.#open.delete(step.seq);
     this.#inFlight.delete(step);
     this.#timers.remove(step);
-    const result = this.#targets.deliverable(step, given);
+    const isCut = this.#http.end(id, given);
+    const result = this.#targets.deliverable(step, isCut ? { ok: false, error: CANCELLED } : given);
     if (!result.ok) return this.#run.emit({ type: 'step.failed', step: id, error: result.error });
     this.outputs.set(id, result.value);
     this.#run.emit({ type: 'step.succeeded', step: id, elapsedMs: live.elapsedMs });
@@ -280,7 +304,13 @@ export class CommandSteps {
     if (error) return this.complete(live, { ok: false, error });
     if (!options.ok) return this.complete(live, options);
     const target = this.#targets.of(via, command, options.value);
-    if (!(target instanceof Promise)) return this.#call(live, target);
+    if (!(target instanceof Promise)) {
+      if (!target.ok || !isHttpRequest(command)) return this.#call(live, target);
+      return this.#call(
+        live,
+        this.#http.prepare(live.step.id, command, options.value, target.value),
+      );
+    }
     run.after(target, (found) => {
       if (!found.ok)
         return isTemporary(found.error) ? run.interrupt(found.error) : this.#call(live, found);

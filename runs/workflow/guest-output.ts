@@ -6,6 +6,7 @@ import {
   checkedJson,
   checker,
   closed,
+  type FetchHint,
   failure,
   type Json,
   PATCHES_MAX,
@@ -18,7 +19,7 @@ import {
   type WorkflowStatus,
 } from '../../contracts/index.ts';
 import { StepSchema } from '../../contracts/schemas.ts';
-import { commandDigest } from '../../sandbox/index.ts';
+import { commandDigest, FetchHintSchema } from '../../sandbox/index.ts';
 
 /** Something that a workflow's code asks for. */
 export interface Command {
@@ -32,6 +33,7 @@ export type CommandOptions = Pick<Step, 'retry' | 'timeoutMs' | 'verify' | 'plac
   readonly detached?: boolean;
   /** Submitted code has passed `undefined`, which a command holds as `null`. */
   readonly withoutInput?: boolean;
+  readonly fetch?: FetchHint;
 };
 
 export interface LogLine {
@@ -114,7 +116,15 @@ const checkLine = checker(
 const checkAny = checker(value);
 const { retry, timeoutMs, verify, place } = StepSchema.properties;
 const flag = Type.Optional(Type.Boolean());
-const OPTIONS = { retry, timeoutMs, verify, place, detached: flag, withoutInput: flag };
+const OPTIONS = {
+  retry,
+  timeoutMs,
+  verify,
+  place,
+  detached: flag,
+  withoutInput: flag,
+  fetch: Type.Optional(FetchHintSchema),
+};
 const checkOptions = checker(Type.Object(OPTIONS, closed));
 const checkChildOptions = checker(
   Type.Object({ ...OPTIONS, timeoutMs: Type.Optional(count) }, closed),
@@ -182,9 +192,9 @@ export function optionsOf({ options, target }: Command, isChild: boolean): Resul
   const argument = `options of the call to ${target}`;
   if (!checked.ok) {
     const option = `${checked.mismatch.pointer.slice(1)} in the ${argument}`;
-    // The runtime sends `timeout` in milliseconds, and the last two options are its own.
+    // The runtime sends `timeout` in milliseconds, and the last three options are its own.
     const asWritten = (text: string) =>
-      text.replace('timeoutMs', 'timeout').replace(', detached, withoutInput', ', signal');
+      text.replace('timeoutMs', 'timeout').replace(', detached, withoutInput, fetch', ', signal');
     const { found, expected } = checked.mismatch;
     return failure('ARGUMENT_INVALID', {
       argument: asWritten(option),

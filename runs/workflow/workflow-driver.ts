@@ -185,6 +185,7 @@ export class WorkflowDriver implements RunDriver {
     void this.#admission?.confirmStart();
     this.#instance.close();
     this.#targets.abort();
+    this.#steps.release();
   }
 
   /** Returns whether the code may execute. */
@@ -335,7 +336,8 @@ export class WorkflowDriver implements RunDriver {
     }
     if (status.ending) return this.#handOver(status, status.ending);
     const unwanted = [...status.cancelling, ...(status.aborted ?? [])];
-    this.#steps.cancel(unwanted);
+    this.#steps.cancel(status.cancelling);
+    this.#steps.cancel(status.aborted ?? [], { bySignal: true });
     this.#awaited = status.signals;
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
     if (status.signals.length > 0 && unwanted.length === 0) this.suspend();

@@ -14,6 +14,7 @@ import {
   type TurnDependencies,
   type TurnServices,
   trustedTurns,
+  turnMsOf,
 } from '../../actors/index.ts';
 import {
   type Exposure,
@@ -351,7 +352,11 @@ export class NodeActors {
     const { actor, version } = held.value.manifest;
     if (!actor)
       return failure('SKILL_REFUSED', { skill, reason: `${skill}@${version} has no actor` });
-    const options = { pipelined: true, passivateAfterIdleMs: actor.passivateAfterIdleMs };
+    const turnMs = (): number | undefined => {
+      const current = this.#world.find(skill);
+      return current.ok ? turnMsOf(current.value) : undefined;
+    };
+    const options = { pipelined: true, turnMs, passivateAfterIdleMs: actor.passivateAfterIdleMs };
     const kind = moduleKind(skill, sandboxedTurns(this.#world), options, this.#isPlainKind);
     return this.#register(kind, PACKAGE_ACCESS);
   }

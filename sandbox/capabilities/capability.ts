@@ -3,6 +3,7 @@ import {
   type Capabilities,
   type CapabilityGrants,
   type Failure,
+  type FetchTerms,
   failure,
   type Json,
   type Mismatch,
@@ -23,6 +24,8 @@ export interface CapabilityCall {
   readonly identity?: string;
   /** Identifies this call of this task across attempts and nodes. */
   readonly idempotencyKey?: string;
+  /** Set if `fetch` has made the request. */
+  readonly fetch?: FetchTerms | undefined;
   /** The W3C Trace Context headers to send with the request. */
   readonly traceHeaders?: TraceHeaders | undefined;
   /** Aborts in-flight work when the run ends. */
@@ -60,7 +63,7 @@ export interface Capability<C extends CapabilityName = CapabilityName> {
    * Performs no I/O.
    */
   readonly refuse: (
-    call: Pick<CapabilityCall, 'name' | 'args'>,
+    call: Pick<CapabilityCall, 'name' | 'args' | 'fetch'>,
     grant: NonNullable<Granted<C>>,
     /** All grants, for a capability that depends on another. */
     grants: CapabilityGrants,

@@ -76,7 +76,7 @@ export const reviewedArguments = ({
  * EGRESS_REFUSED.
  */
 export function refuseCall(
-  { name, args }: Pick<CapabilityCall, 'name' | 'args'>,
+  { name, args, fetch }: Pick<CapabilityCall, 'name' | 'args' | 'fetch'>,
   grants: CapabilityGrants,
   effects?: HostEffects,
 ): Failure | undefined {
@@ -90,7 +90,7 @@ export function refuseCall(
   if (effects && !effects[known]) return denied(`this node has no ${row.lacks}`);
   if (!Object.hasOwn(CALLS[known], name.slice(capability.length + 1)))
     return failure('HOST_CALL_INVALID', { capability, reason: `the call ${name} does not exist` });
-  return row.refuse({ name, args }, grant as never, grants);
+  return row.refuse({ name, args, fetch }, grant as never, grants);
 }
 
 const ended = (): Failure => failure('RUN_CANCELLED', { reason: 'the run has ended' });

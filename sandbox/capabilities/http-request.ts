@@ -1,8 +1,10 @@
 /** The schema of the argument to `ctx.http.request`. */
 import Type, { type Static } from 'typebox';
-import { fits, LIMITS } from '../../contracts/index.ts';
+import { fits } from '../../contracts/index.ts';
 
 export const REDIRECTS_MAX = 3;
+/** The Fetch standard sets this number. */
+export const FETCH_REDIRECTS_MAX = 20;
 const HEADERS_MAX = 64;
 
 const SecretValueSchema = Type.Object(
@@ -21,7 +23,7 @@ const RequestSchema = Type.Object(
     body: Type.Optional(Type.String()),
     /** `body` holds bytes in base64. */
     encoding: Type.Optional(Type.Literal('base64')),
-    timeoutMs: Type.Optional(Type.Number({ minimum: 1, maximum: LIMITS.skillWallMsMax })),
+    timeoutMs: Type.Optional(Type.Number({ minimum: 1 })),
     /** Turns a 429 or 5xx response into the retryable failure HTTP_STATUS. */
     failWhenUnwell: Type.Optional(Type.Boolean()),
     redirect: Type.Optional(Type.Union([Type.Literal('manual'), Type.Literal('follow')])),
@@ -30,7 +32,7 @@ const RequestSchema = Type.Object(
     /** Adds `cookies` to the response. It is optional because a skill's output schema may be closed. */
     listCookies: Type.Optional(Type.Boolean()),
     /** The number of redirects followed so far, maintained by `ctx`. */
-    hops: Type.Optional(Type.Integer({ minimum: 0, maximum: REDIRECTS_MAX })),
+    hops: Type.Optional(Type.Integer({ minimum: 0, maximum: FETCH_REDIRECTS_MAX })),
   },
   { additionalProperties: false },
 );

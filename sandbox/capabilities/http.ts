@@ -4,13 +4,23 @@
  * egress check. A redirect is returned as it is, together with the next request if the skill wants
  * it followed.
  */
-import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
+import { hash } from 'node:crypto';
+import {
+  type Failure,
+  failure,
+  isSafeMethod,
+  type Json,
+  LIMITS,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
-import type { HttpClient } from '../../host/index.ts';
+import type { HttpClient, HttpReply } from '../../host/index.ts';
 import { isWrappedBase64 } from '../base64.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
 import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
-import { redactor } from '../secrets/redact.ts';
+import { signedForAws } from '../secrets/aws-signature.ts';
+import { type Redact, redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { HostEffects } from './backends.ts';
 import {
@@ -20,21 +30,25 @@ import {
   RESOURCE_ID_MAX,
   resourceId,
 } from './capability.ts';
-import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
+import { bodyBytesOf, encodedBytesOf, timeoutMsOf } from './http-limits.ts';
+import { bodyOf, FETCH_REDIRECTS_MAX, type GuestRequest, isGuestRequest } from './http-request.ts';
 import { guestCookies, guestResponse } from './http-response.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
 import { nextRequest, withFinalUrl } from './redirects.ts';
 
+/** The default of `ctx.http`. That of `fetch` is the limit of the grant. */
 const TIMEOUT_MS = 10_000;
+/** A timeout signal aborts its `fetch` first, unless the code cannot execute, as in a paused run. */
+const SIGNAL_LEAD_MS = 1_000;
 const HEADER_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}$/;
-const HEADER_VALUE = /^[\t\u0020-\u007e\u00a0-\u00ff]{0,4096}$/;
-/** Only the node may set headers that control routing, message length or the connection. */
-const NODE_HEADERS =
-  /^(host|connection|keep-alive|te|trailer|transfer-encoding|upgrade|content-length|expect|accept-encoding|via|forwarded|x-forwarded-.*|proxy-.*)$/;
+const HEADER_VALUE = /^[\t\u0020-\u007e\u0080-\u00ff]{0,16384}$/;
+/** Only the node sets these. Like a browser, `fetch` drops them. */
+const CONNECTION_HEADERS =
+  /^(host|connection|keep-alive|te|trailer|transfer-encoding|content-length|expect|accept-encoding)$/i;
+/** A request without these would mean something else, so they are always refused. */
+const ROUTING_HEADERS = /^(upgrade|via|forwarded|x-forwarded-.*|proxy-.*)$/i;
 
 const METHODS = ['GET', 'HEAD'];
-/** The response is JSON-escaped inside a frame, which can double its size. */
-const ANSWER_BYTES = LIMITS.hostCallResultBytes / 2;
 
 export const http: Capability<'http'> = {
   effective: (asked, granted) => {
@@ -46,33 +60,42 @@ export const http: Capability<'http'> = {
       hosts: hosts.filter((host) => granted.hosts.includes(host)),
       methods: methods.filter((method) => granted.methods.includes(method)),
       ...smaller('maxBytes', asked.maxBytes, granted.maxBytes),
+      ...smaller('timeoutMs', asked.timeoutMs, granted.timeoutMs),
       ...(granted.privateAddresses ? { privateAddresses: true } : {}),
     };
   },
   lacks: 'network access for skills',
-  refuse: ({ args: [request] }, grant, { secret }) => {
+  refuse: ({ args: [request], fetch }, grant, { secret }) => {
     if (!isGuestRequest(request)) {
       const fields =
         'url, method?, headers?, body?, encoding?, timeoutMs?, redirect?, failWhenUnwell?, until?, listCookies?';
       return malformed('http', `the argument must be { ${fields} }`);
     }
-    const { url, method = 'GET', headers = {}, body, encoding } = request;
+    const { url, method = 'GET', body, encoding } = request;
+    const headers = headersOf(request, fetch !== undefined);
     const problem = headerProblem(headers);
     if (problem) return malformed('http', problem);
+    if (!fetch && (request.timeoutMs ?? 0) > LIMITS.fetchMsMax)
+      return malformed('http', `timeoutMs must be at most ${LIMITS.fetchMsMax}`);
     const refused = (reason: string) =>
       failure('EGRESS_REFUSED', { url: url.slice(0, 200), reason });
     if (!grant.methods.includes(method))
       return refused(`method ${JSON.stringify(method.slice(0, 20))} is not granted`);
-    if (body !== undefined && METHODS.includes(method))
+    if (body !== undefined && isSafeMethod(method))
       return malformed('http', `a ${method} request cannot have a body`);
     if (encoding && !isWrappedBase64(body ?? ''))
       return malformed('http', 'the body is not valid base64');
-    const { maxBytes = LIMITS.hostCallArgumentBytes } = grant;
+    const maxBytes = bodyBytesOf(grant);
     if (Buffer.byteLength(bodyOf(request) ?? '') > maxBytes)
-      return refused(`the body exceeds the granted limit of ${maxBytes} bytes`);
-    return refuseUrl(url, grant) ?? refuseSecrets(headers, secret);
+      return refused(`the body exceeds the granted limit of ${maxBytes} bytes (http.maxBytes)`);
+    return refuseUrl(url, grant) ?? refuseSecrets(url, headers, secret);
   },
   serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects),
+  forReview: (args) => {
+    const { body = '', ...request } = args[0] as GuestRequest;
+    if (body.length <= LIMITS.hostCallArgumentBytes) return args;
+    return [{ ...request, body: { length: body.length, sha256: hash('sha256', body) } }];
+  },
   actionOf: ({ args: [request] }) => {
     const { url: text = '', method = 'GET', headers } = Object(request) as Partial<GuestRequest>;
     const url = typeof text === 'string' && text.length < RESOURCE_ID_MAX ? URL.parse(text) : null;
@@ -98,78 +121,128 @@ async function serveHttp(
   { secret: secrets, clock }: HostEffects,
 ): Promise<Result<Json>> {
   const request = call.args[0] as GuestRequest;
-  const { url, method = 'GET', timeoutMs = TIMEOUT_MS } = request;
+  const { url, method = 'GET' } = request;
+  const isFetch = call.fetch !== undefined;
   const destination = await checkEgress(url, grant, client.resolve);
-  if (!destination.ok) return destination;
+  if (!destination.ok) return markUnsent(destination, request);
   const { url: target, ...where } = destination.value;
-  const headers = filledHeaders(request.headers ?? {}, destination.value, secrets);
+  const body = bodyOf(request);
+  const filled = filledHeaders(headersOf(request, isFetch), destination.value, secrets);
+  if (!filled.ok) return filled;
+  const unsigned = { method, headers: filled.value, body, nowMs: clock?.wallMs() };
+  const headers = await signedForAws(unsigned, destination.value, secrets);
   if (!headers.ok) return headers;
   const redact = redactor(secrets?.values() ?? []);
-  const answerBytesMax = Math.min(grant.maxBytes ?? ANSWER_BYTES, ANSWER_BYTES);
   // A skill that sets `traceparent` continues another trace, to which `tracestate` does not belong.
   const traced = 'traceparent' in headers.value ? {} : call.traceHeaders;
-  const body = bodyOf(request);
+  const key = keyFor(method, call.fetch?.key ?? call.idempotencyKey);
+  const wantedMs = isFetch
+    ? (request.timeoutMs ?? Infinity) + SIGNAL_LEAD_MS
+    : (request.timeoutMs ?? TIMEOUT_MS);
+  const limits = {
+    timeoutMs: Math.min(wantedMs, timeoutMsOf(grant)),
+    maxBytes: bodyBytesOf(grant),
+  };
   const reply = await client.send({
     ...where,
+    ...limits,
     secure: target.protocol === 'https:',
     hostHeader: target.host,
     path: `${target.pathname}${target.search}`,
     method,
-    headers: { ...traced, ...keyFor(method, call.idempotencyKey), ...headers.value },
+    headers: { ...(isFetch && { accept: '*/*' }), ...traced, ...key, ...headers.value },
     ...(body === undefined ? {} : { body }),
-    timeoutMs,
     ...(request.until ? { isLastChunk: jsonRpcResponseDetector() } : {}),
-    maxBytes: answerBytesMax,
     signal: call.signal,
+    tenant: call.tenant,
   });
   call.onEgress(reply.bytes);
+  if (reply.kind === 'answered')
+    return resultOf(reply, { request, target, grant, redact, isFetch, nowMs: clock?.wallMs() });
+  const isUnsent = 'isUnsent' in reply;
+  if (call.signal.aborted && (isUnsent || isSafeMethod(method)) && !request.hops)
+    return failure('RUN_CANCELLED', { reason: 'the request was aborted' });
+  const failed = failureOf(reply, { url: target.href, ...limits }, redact);
+  return isUnsent ? markUnsent(failed, request) : failed;
+}
+
+interface Sent {
+  readonly request: GuestRequest;
+  readonly target: URL;
+  readonly grant: HttpGrant;
+  readonly redact: Redact;
+  readonly isFetch: boolean;
+  readonly nowMs: number | undefined;
+}
+
+function resultOf(
+  reply: Extract<HttpReply, { kind: 'answered' }>,
+  { request, target, grant, redact, isFetch, nowMs }: Sent,
+): Result<Json> {
+  const response = guestResponse(reply, redact, encodedBytesOf(grant));
+  const { status, headers } = response;
+  const delayMs = retryAfterMs(headers, nowMs);
+  // For most APIs a conflict is a result that the skill handles, unless the server asks for a retry.
+  const isTemporary = status === 409 ? delayMs !== undefined : isRetryableStatus(status);
+  if (request.failWhenUnwell && isTemporary) {
+    const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
+    return failure('HTTP_STATUS', { url: target.href, status, ...retryAfter });
+  }
+  const next = nextRequest(request, target, response, isFetch ? FETCH_REDIRECTS_MAX : undefined);
+  if (!next.ok) return next;
+  const listsCookies = request.listCookies || (isFetch && reply.cookies);
+  return success({
+    ...response,
+    headers: withFinalUrl(headers, request),
+    ...(isFetch && reply.statusText && { statusText: redact(reply.statusText) }),
+    ...(listsCookies && { cookies: guestCookies(reply, redact) }),
+    ...(next.value ? { next: { ...next.value } } : {}),
+  });
+}
+
+function failureOf(
+  reply: Exclude<HttpReply, { kind: 'answered' }>,
+  { url, timeoutMs, maxBytes }: { url: string; timeoutMs: number; maxBytes: number },
+  redact: Redact,
+): Failure {
   switch (reply.kind) {
     case 'refused':
       return { ok: false, error: reply.error };
     case 'timeout':
-      return failure('EGRESS_TIMEOUT', { url: target.href, timeoutMs });
-    case 'too-large': {
-      const url = target.href.slice(0, 200);
-      return failure('EGRESS_TOO_LARGE', { url, maxBytes: answerBytesMax });
-    }
+      return failure('EGRESS_TIMEOUT', { url, timeoutMs });
+    case 'too-large':
+      return failure('EGRESS_TOO_LARGE', { url: url.slice(0, 200), maxBytes });
     case 'failed':
-      return failure('EGRESS_FAILED', { url: target.href, reason: redact(reply.reason) });
-    case 'answered': {
-      const response = guestResponse(reply, redact);
-      const { status, headers } = response;
-      const delayMs = retryAfterMs(headers, clock?.wallMs());
-      // For most APIs a conflict is a result that the skill handles, unless the server asks for a retry.
-      const isTemporary = status === 409 ? delayMs !== undefined : isRetryableStatus(status);
-      if (request.failWhenUnwell && isTemporary) {
-        const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
-        return failure('HTTP_STATUS', { url: target.href, status, ...retryAfter });
-      }
-      const next = nextRequest(request, target, { status, headers });
-      if (!next.ok) return next;
-      const cookies = request.listCookies && { cookies: guestCookies(reply, redact) };
-      return success({
-        ...response,
-        headers: withFinalUrl(headers, request),
-        ...cookies,
-        ...(next.value ? { next: { ...next.value } } : {}),
-      });
-    }
+      return failure('EGRESS_FAILED', { url, reason: redact(reply.reason) });
   }
 }
+
+/** After a redirect, a server has received the request, whatever became of the next one. */
+function markUnsent(failed: Failure, { hops }: GuestRequest): Failure {
+  const { error } = failed;
+  if (hops || error.code === 'EGRESS_REFUSED') return failed;
+  return {
+    ok: false,
+    error: { ...error, details: { ...error.details, isUnsent: true } },
+  } as Failure;
+}
+
+const headersOf = ({ headers = {} }: GuestRequest, isFetch: boolean): typeof headers =>
+  isFetch
+    ? Object.fromEntries(Object.entries(headers).filter(([name]) => !CONNECTION_HEADERS.test(name)))
+    : headers;
 
 function headerProblem(headers: NonNullable<GuestRequest['headers']>): string | undefined {
   for (const [name, value] of Object.entries(headers)) {
     if (!HEADER_NAME.test(name)) return 'a header name contains invalid characters';
     const text = typeof value === 'string' ? value : (value.prefix ?? '');
     if (!HEADER_VALUE.test(text)) return `header ${name} contains invalid characters`;
-    if (NODE_HEADERS.test(name.toLowerCase())) return `header ${name} is set by the node`;
+    if (CONNECTION_HEADERS.test(name) || ROUTING_HEADERS.test(name))
+      return `header ${name} is set by the node`;
   }
   return undefined;
 }
 
-/** Safe methods (RFC 9110) change nothing, so they need no idempotency key. */
-const SAFE_METHODS: readonly string[] = ['GET', 'HEAD'];
-
 /** Lets a service deduplicate retries of a request (draft-ietf-httpapi-idempotency-key-header). */
 const keyFor = (method: string, key: string | undefined): Record<string, string> =>
-  key === undefined || SAFE_METHODS.includes(method) ? {} : { 'idempotency-key': `"${key}"` };
+  key === undefined || isSafeMethod(method) ? {} : { 'idempotency-key': `"${key}"` };

@@ -5,6 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { isAmbiguous } from '../egress/egress.ts';
+import { namesIn } from '../secrets/secret-headers.ts';
 import { type GuestRequest, REDIRECTS_MAX } from './http-request.ts';
 
 /** The request that follows a redirect. */
@@ -24,6 +25,7 @@ export function nextRequest(
   request: GuestRequest,
   from: URL,
   { status, headers }: { status: number; headers: Readonly<Record<string, string>> },
+  hopsMax: number = REDIRECTS_MAX,
 ): Result<NextRequest | undefined> {
   if (
     request.redirect !== 'follow' ||
@@ -38,8 +40,7 @@ export function nextRequest(
   const refused = (reason: string) =>
     failure('EGRESS_REFUSED', { url: location.slice(0, 200), reason });
   const hops = (request.hops ?? 0) + 1;
-  if (hops > REDIRECTS_MAX)
-    return refused(`redirect ${hops} exceeds the limit of ${REDIRECTS_MAX}`);
+  if (hops > hopsMax) return refused(`redirect ${hops} exceeds the limit of ${hopsMax}`);
   if (!isUtf8(bytes) || isAmbiguous(location))
     return refused('the redirect location contains characters that must be percent-encoded');
   if (!URL.canParse(location, from.href))
@@ -54,7 +55,7 @@ export function nextRequest(
     const lower = name.toLowerCase();
     if (
       to.origin !== from.origin &&
-      (CREDENTIAL_HEADERS.test(lower) || typeof value !== 'string')
+      (CREDENTIAL_HEADERS.test(lower) || namesIn(value).length > 0)
     ) {
       return false;
     }
@@ -69,6 +70,10 @@ export function nextRequest(
   };
   return success({ request: next, hasBody: body !== undefined && !becomesGet });
 }
+
+/** Returns the next request, with the body of the `first` if it keeps that. */
+export const withBodyOf = (first: unknown, { request, hasBody }: NextRequest): GuestRequest =>
+  hasBody ? { ...request, body: (first as GuestRequest).body } : request;
 
 /** Names the last URL of a redirect in a header, because a skill's output schema may allow no further field. */
 export function withFinalUrl(

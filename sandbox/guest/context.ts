@@ -6,7 +6,7 @@
  *     call   name, arguments (JSON), sequence      log     line (JSON)
  *     value  output (JSON), limitTouched           failed  failure (JSON), limitTouched
  *     loaded (if requested)                        assembly (a WebAssembly instance or memory exists)
- *     stale  (the `ctx` of an earlier turn was used)
+ *     stale  (the `ctx` of an earlier turn was used) abort   sequence
  *
  * The first settlement wins. After it, every `ctx` call is refused here and ignored by the host and
  * the node. Thrown values leave as bounded strings, and a thrown proxy is never inspected.
@@ -17,6 +17,7 @@
 import { CALLS, STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
 import { spanning } from './diagnostics.ts';
 import { GUEST_REPORTING } from './reporting.ts';
+import { GUEST_START_FETCH } from './start-fetch.ts';
 import { GUEST_NEXT_TURN } from './turn-batch.ts';
 import { GUEST_TURN_CONTEXT } from './turn-context.ts';
 
@@ -47,7 +48,7 @@ const hostError = (facts, message) => {
   const error = new ErrorClass(message);
   hide(error, 'name', 'HostError');
   hide(error, 'code', facts.code);
-  hide(error, 'retryable', facts.retryable);
+  hide(error, 'retryable', facts.retryable); if (facts.details !== undefined) hide(error, 'details', facts.details);
   apply(weakSet, hostErrors, [error, facts]);
   return error;
 };
@@ -144,7 +145,7 @@ const deliver = (json) => {
   if (answer.atMs > nowMs) nowMs = answer.atMs;
   if (answer.ok) return waiting.resolve(answer.value);
   waiting.reject(hostError({ __proto__: null, kind: 'call-failed', seq: answer.seq, code: answer.code,
-    retryable: answer.retryable }, answer.message));
+    retryable: answer.retryable, details: ownValue(answer, 'details') }, answer.message));
 };
 
 ${spanning(78, GUEST_REPORTING)}
@@ -173,7 +174,7 @@ const run = async (load, input) => {
       return settle('failed', stringify({ __proto__: null, kind: 'refused', reason: config.missing }));
     }
     if (config.saysLoaded) post('loaded'); if (config.isActor) ctx = turnContext();
-    hide(globalThis, PLATFORM, freeze({ __proto__: null, ctx, wait, startMs: config.startWallMs }));
+    hide(globalThis, PLATFORM, freeze({ __proto__: null, ctx, wait, startFetch, startMs: config.startWallMs }));
     value = await (config.isActor ? handler(parse(input), ctx, (reads) => call('storage', '${STORAGE_READ}', [reads])) : handler(parse(input), ctx));
   } catch (thrown) { ended = { __proto__: null, finish: fail, value: thrown }; return; }
   ended = { __proto__: null, finish: succeed, value };
@@ -233,4 +234,5 @@ return {
   nextTurn: ${GUEST_NEXT_TURN},
 };
 ${GUEST_TURN_CONTEXT}
+${GUEST_START_FETCH}
 `;

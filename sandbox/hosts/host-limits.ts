@@ -4,7 +4,7 @@
  */
 import { LIMITS, type ResourceContract } from '../../contracts/index.ts';
 import { copyShareMiB, QUANTUM_MS } from '../isolate/run-limits.ts';
-import { argumentBoundsOf } from '../protocol/frames.ts';
+import { argumentBoundsOf, type CallLimits } from '../protocol/frames.ts';
 import type { JsonBounds } from '../protocol/json-measure.ts';
 
 const KIB = 1024;
@@ -88,7 +88,7 @@ export const LOG_NOTICE_BYTES = 512;
 export interface FrameBudget {
   readonly bytes: number;
   readonly data: JsonBounds;
-  /** The total number of call, wait, log and done frames. */
+  /** The total number of call, abort, wait, log and done frames. */
   readonly frames: number;
 }
 
@@ -99,15 +99,15 @@ export const IDLE_FRAMES: FrameBudget = {
   frames: 1,
 };
 
-export function frameBudget(resources: ResourceContract): FrameBudget {
-  const { outputBytes, outputDepth, outputNodes, logBytes, hostCalls } = resources;
-  const call = argumentBoundsOf(resources);
+export function frameBudget(limits: CallLimits): FrameBudget {
+  const { outputBytes, outputDepth, outputNodes, logBytes, hostCalls } = limits.resources;
+  const call = argumentBoundsOf(limits);
   return {
     bytes: Math.max(outputBytes, logBytes, call.bytes) + 64 * KIB,
     data: {
       depth: Math.max(outputDepth, call.depth),
       nodes: Math.max(outputNodes, call.nodes),
     },
-    frames: 2 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
+    frames: 3 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
   };
 }

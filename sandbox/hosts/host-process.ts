@@ -233,7 +233,7 @@ export class HostProcess {
     this.#suspendedRun = this.#current && this.#runs;
     this.#current?.suspend();
     this.#current = job;
-    this.#budget = frameBudget(request.resources);
+    this.#budget = frameBudget(request);
     this.#frames = 0;
     this.#priority.watch();
     this.#runs++;
@@ -279,7 +279,7 @@ export class HostProcess {
       const reason = `its source is larger than ${LIMITS.skillSourceBytes} bytes`;
       return failure('SKILL_REFUSED', { skill: skill.manifest.name, reason });
     }
-    return refuseInput(request, resources.inputBytes);
+    return refuseInput(request, resources.inputBytes + (request.responseBytes ?? 0));
   }
 
   /** Kills a host that does not read its call within the start timeout. */

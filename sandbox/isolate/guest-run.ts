@@ -52,6 +52,7 @@ export interface GuestRunOptions extends HostMeters {
   /** Whether an earlier run has used the realm. */
   readonly isResident: boolean;
   readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
+  readonly onAbort: (seq: number) => void;
   readonly onLog: (lineJson: string) => void;
   /**
    * Called when the run has waited long enough for other runs to go ahead. It does nothing until its
@@ -133,6 +134,8 @@ export class GuestRun {
         this.#hasReadSecret ||= first === 'secret.get';
         if (this.#isResidentTurn && !frame.holdsHost) this.#restartFor({});
         else options.onCall({ name: first, argsJson: second, seq: Number(third) });
+      } else if (kind === 'abort') {
+        options.onAbort(Number(first));
       } else if (kind === 'log') {
         options.onLog(first);
       } else if (kind === 'stale') {

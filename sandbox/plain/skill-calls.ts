@@ -5,10 +5,10 @@
  */
 
 import { compileFunction } from 'node:vm';
-import type { Json, TokenBucket } from '../../contracts/index.ts';
-import type { HttpRequest, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
+import type { FetchHint, Json, TokenBucket } from '../../contracts/index.ts';
+import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
-import type { NextRequest } from '../capabilities/redirects.ts';
+import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
 import { diagnostics, isInstance } from '../diagnostics.ts';
 import { GUEST_ENCODE } from '../guest/encode.ts';
 import { LOG_FULL } from '../guest/reporting.ts';
@@ -43,6 +43,7 @@ export interface SkillOutlets {
     call: { readonly seq: number; readonly name: HostCallName; readonly args: readonly Json[] },
     bytes: number,
   ) => void;
+  readonly abort?: (seq: number) => void;
   readonly log: (
     line: { readonly level: Level; readonly message: string; readonly fields?: Json },
     bytes: number,
@@ -114,8 +115,7 @@ export class SkillCalls {
     for (;;) {
       const { next } = reply as { readonly next?: NextRequest };
       if (!next) return reply;
-      const body = next.hasBody ? { body: (given as HttpRequest).body } : {};
-      reply = await this.#call('http', 'http.request', [{ ...next.request, ...body }]);
+      reply = await this.#call('http', 'http.request', [withBodyOf(given, next)]);
     }
   }
 
@@ -138,6 +138,18 @@ export class SkillCalls {
     return this.#call('timer', WAIT, [ms]).finally(() => {
       this.#waits--;
     });
+  };
+
+  /** Backs `fetch`. */
+  readonly startFetch = (request: unknown, hint: FetchHint) => {
+    const before = this.#issued;
+    const response = this.#call('http', 'http.request', [request, hint]) as Promise<HttpResponse>;
+    const seq = this.#issued > before ? this.#issued : 0;
+    return {
+      seq,
+      response,
+      abort: () => void (this.#pending.has(seq) && this.#outlets.abort?.(seq)),
+    };
   };
 
   /** The number of in-flight calls that the run must wait for. */
@@ -263,7 +275,11 @@ export class SkillCalls {
   }
 
   #hostError(
-    { code, retryable }: { readonly code: string; readonly retryable: boolean },
+    {
+      code,
+      retryable,
+      details,
+    }: { readonly code: string; readonly retryable: boolean; readonly details?: Json },
     message: string,
     ending: Ending,
   ): Error {
@@ -272,6 +288,7 @@ export class SkillCalls {
       name: hidden('HostError'),
       code: hidden(code),
       retryable: hidden(retryable),
+      ...(details !== undefined && { details: hidden(details) }),
     });
     this.#endings.set(error, ending);
     return error;

@@ -5,7 +5,14 @@
  */
 
 import Type, { type Static } from 'typebox';
-import { closed, fits, type Json, LIMITS, type ResourceContract } from '../../contracts/index.ts';
+import {
+  type CapabilityGrants,
+  closed,
+  fits,
+  type Json,
+  LIMITS,
+  type ResourceContract,
+} from '../../contracts/index.ts';
 import {
   CALL_ARGUMENTS_MAX,
   CALL_NAMES,
@@ -13,6 +20,7 @@ import {
   STORAGE_READ,
   WAIT,
 } from '../capabilities/call-table.ts';
+import { encodedBytesOf } from '../capabilities/http-limits.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
 import type { RunEntry, RunRules } from '../run/schema-rules.ts';
 import { exceededBound, type JsonBounds } from './json-measure.ts';
@@ -98,6 +106,8 @@ export type AnswerFrame = {
       readonly code: string;
       readonly message: string;
       readonly retryable: boolean;
+      /** Set for a network error. */
+      readonly details?: Json;
     }
 );
 
@@ -199,6 +209,8 @@ const HostFrameSchema = Type.Union([
     },
     closed,
   ),
+  /** The signal of a `fetch` has aborted. The call still gets an answer. */
+  Type.Object({ kind: Type.Literal('abort'), run: count, seq: count }, closed),
   /** The run is idle until its next answer. `answered` counts the answers that it has received. */
   Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),
   /**
@@ -292,13 +304,26 @@ export interface ArgumentBounds extends JsonBounds {
   readonly totalBytes: number;
 }
 
-/** A skill that may return a large value may also pass one to a host call, such as an attachment. */
-export const argumentBoundsOf = ({ outputBytes }: ResourceContract): ArgumentBounds => ({
-  bytes: Math.max(LIMITS.hostCallArgumentBytes, outputBytes),
-  depth: 32,
-  nodes: LIMITS.skillOutputNodes,
-  totalBytes: Math.max(8 * LIMITS.hostCallArgumentBytes, outputBytes),
-});
+/** What the size of a run's host calls depends on. */
+export interface CallLimits {
+  readonly resources: ResourceContract;
+  readonly grants?: CapabilityGrants;
+}
 
-/** The limit on the total size of a run's answers, which the effect log also stores. */
-export const ANSWER_BYTES_TOTAL = 32 * LIMITS.hostCallResultBytes;
+/** A skill that may return a large value may also pass one to a host call, such as an attachment. */
+export function argumentBoundsOf({
+  resources: { outputBytes },
+  grants,
+}: CallLimits): ArgumentBounds {
+  const requestBytes = encodedBytesOf(grants?.http);
+  return {
+    bytes: Math.max(LIMITS.hostCallArgumentBytes, outputBytes, requestBytes),
+    depth: 32,
+    nodes: LIMITS.skillOutputNodes,
+    totalBytes: Math.max(8 * LIMITS.hostCallArgumentBytes, outputBytes, 2 * requestBytes),
+  };
+}
+
+/** Returns the limit on the total size of a run's answers, which the effect log also stores. */
+export const answerBytesOf = ({ grants }: CallLimits): number =>
+  Math.max(32 * LIMITS.hostCallResultBytes, 2 * encodedBytesOf(grants?.http));

@@ -4,7 +4,13 @@
  * single-threaded and runs only when entered, so the order of answers determines everything else.
  */
 
-import { canonicalJson, type Json, type SkeinError } from '../../contracts/index.ts';
+import {
+  canonicalJson,
+  type FetchHint,
+  type Json,
+  type SkeinError,
+} from '../../contracts/index.ts';
+import { WAIT } from '../capabilities/call-table.ts';
 import { printable } from '../printable.ts';
 
 export type EffectAnswer =
@@ -38,6 +44,7 @@ export interface HostCall {
   readonly seq: number;
   readonly name: string;
   readonly args: readonly Json[];
+  readonly fetch?: FetchHint;
 }
 
 /** Returns the error of a call at which the run was held for approval. The guest never received it. */
@@ -56,6 +63,13 @@ export const isDelivered = (effect: TapedEffect): boolean =>
  */
 export const revealsSecret = ({ name, answer }: TapedEffect): boolean =>
   name === 'secret.get' && answer?.ok === true;
+
+/** Returns whether a failed run has reached nothing outside, because none of its requests has left. */
+export const hasSentNothing = ({ effects }: EffectTape): boolean =>
+  effects.some(isUnsent) && effects.every((effect) => effect.name === WAIT || isUnsent(effect));
+
+const isUnsent = ({ answer }: TapedEffect): boolean =>
+  answer?.ok === false && 'isUnsent' in answer.error.details;
 
 export class EffectRecorder {
   readonly #answered: TapedEffect[];

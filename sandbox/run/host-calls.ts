@@ -7,6 +7,7 @@
 import {
   type Clock,
   checkedCanonicalJson,
+  type FetchTerms,
   failure,
   type Json,
   type Mismatch,
@@ -20,9 +21,12 @@ import { modelSpanAttributes } from '../capabilities/llm.ts';
 import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts';
 import { principalOf } from '../policy/policy-request.ts';
 import { printable, printableFailure } from '../printable.ts';
-import { ANSWER_BYTES_TOTAL, type CallFrame } from '../protocol/frames.ts';
+import { answerBytesOf } from '../protocol/frames.ts';
 import { callKeysOf } from './call-keys.ts';
+import type { HostCall } from './effect-log.ts';
 import { explainDenial } from './explain-denial.ts';
+import { judgeRepetition } from './repeated-requests.ts';
+import { originOf } from './run-diagnostics.ts';
 import type { RunRequest } from './run-request.ts';
 
 /** Longer than any run can last. */
@@ -34,14 +38,16 @@ const ESCAPED_SURROGATE = /\\ud[89a-f]/;
 export class HostCalls {
   readonly gate: PolicyCheckContext;
   egressBytes = 0;
+  answerBytes = 0;
   readonly #request: RunRequest;
   readonly #ports: { readonly clock: Clock; readonly timers: Timers };
   readonly #abort = new AbortController();
   /** Descriptions of the calls in flight, by sequence number. */
   readonly #open = new Map<number, string>();
+  /** The calls that `fetch` has made, by sequence number. */
+  readonly #fetches = new Map<number, { readonly abort: AbortController; readonly key?: string }>();
   readonly #keyOf: ReturnType<typeof callKeysOf>;
   #mayCall: Promise<Result<null>> | undefined;
-  #answerBytes = 0;
 
   constructor(
     request: RunRequest,
@@ -52,7 +58,7 @@ export class HostCalls {
     this.#ports = { clock, timers };
     this.#keyOf = callKeysOf(request);
     for (const { answer } of request.resumes?.effects ?? [])
-      this.#answerBytes += answer?.ok ? jsonBytes(answer.value) : 0;
+      this.answerBytes += answer?.ok ? jsonBytes(answer.value) : 0;
     this.gate = { policy, principal: principalOf(skill, tenant), correlationId, clock, timers };
   }
 
@@ -66,16 +72,23 @@ export class HostCalls {
     this.#abort.abort();
   }
 
+  abortFetch(seq: number): void {
+    this.#fetches.get(seq)?.abort.abort();
+  }
+
   /** With `recorded`, the call is performed only once that has succeeded. */
   async serve(
-    { seq, name, args }: CallFrame,
+    made: HostCall,
     recorded?: Promise<Result<null>>,
   ): Promise<{
     readonly result: Result<Json>;
     readonly endWallMs: number;
   }> {
+    const { seq, name, args } = made;
     const { skill, tenant, grants, effects, readStorage } = this.#request;
-    const idempotencyKey = this.#keyOf({ seq, name, args });
+    const idempotencyKey = this.#keyOf(made);
+    const abort = made.fetch && new AbortController();
+    if (abort) this.#fetches.set(seq, { abort, key: idempotencyKey });
     const startWallMs = this.#ports.clock.wallMs();
     const call = {
       name,
@@ -84,7 +97,7 @@ export class HostCalls {
       skill: skill.manifest.name,
       identity: identityOf(skill),
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
-      signal: this.#abort.signal,
+      signal: abort ? AbortSignal.any([this.#abort.signal, abort.signal]) : this.#abort.signal,
       onEgress: (bytes: number) => {
         this.egressBytes += bytes;
       },
@@ -97,11 +110,16 @@ export class HostCalls {
       ? this.#sleep(args)
       : name === STORAGE_READ && readStorage
         ? readStorage(args[0] ?? null)
-        : this.#allowed(recorded).then((allowed) =>
-            allowed.ok
-              ? guardedCall({ ...call, traceHeaders }, grants, effects, this.gate)
-              : allowed,
-          ));
+        : this.#allowed(recorded).then((allowed) => {
+            const terms = allowed.ok ? this.#fetchTermsOf(made) : allowed;
+            if (!terms.ok) return terms;
+            return guardedCall(
+              { ...call, traceHeaders, fetch: terms.value },
+              grants,
+              effects,
+              this.gate,
+            );
+          }));
     this.#open.delete(seq);
     const explained = explainDenial(served, this.#request.skill.manifest, this.#request.withheld);
     const result = this.#admit(name, printableFailure(explained));
@@ -117,6 +135,26 @@ export class HostCalls {
       }),
     );
     return { result, endWallMs };
+  }
+
+  /** Fails with EFFECT_UNKNOWN for a retry that must not be sent. */
+  #fetchTermsOf({ fetch, args }: HostCall): Result<FetchTerms | undefined> {
+    const request = this.#request;
+    if (!fetch?.repeats) return success(fetch ? {} : request.fetch);
+    const { seq } = fetch.repeats;
+    // The URL may hold a secret that the skill has read.
+    const shown = request.grants.secret?.reveal ? { url: 'a request' } : args[0];
+    const {
+      warning: message,
+      refusal,
+      keepsKey,
+    } = judgeRepetition(request.skill, shown, fetch.repeats);
+    notifyListener(request, ({ effects }) =>
+      effects.log?.({ level: 'warn', message, ...originOf(request) }),
+    );
+    // The first request may have been made before the run resumed.
+    const key = this.#fetches.get(seq)?.key ?? (request.task && `${request.task}/${seq}`);
+    return refusal ?? success({ key: keepsKey && key });
   }
 
   #allowed(recorded: Promise<Result<null>> | undefined): Promise<Result<null>> {
@@ -156,9 +194,10 @@ export class HostCalls {
         return failure('SERVICE_REFUSED', { service: name, reason });
       }
     }
-    this.#answerBytes += Buffer.byteLength(json);
-    if (this.#answerBytes <= ANSWER_BYTES_TOTAL) return result;
-    return failure('HOST_CALLS_EXCEEDED', { limit: ANSWER_BYTES_TOTAL, unit: 'bytes of answers' });
+    this.answerBytes += Buffer.byteLength(json);
+    const limit = answerBytesOf(this.#request);
+    if (this.answerBytes <= limit) return result;
+    return failure('HOST_CALLS_EXCEEDED', { limit, unit: 'bytes of answers' });
   }
 }
 

@@ -15,6 +15,7 @@ import {
   type Clock,
   canonicalJson,
   type Json,
+  LIMITS,
   type ResourceContract,
   type Result,
   type SandboxExit,
@@ -48,6 +49,7 @@ import {
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
 import { type CallUnderWay, type HostJob, type HostSlot, KILLED } from './host-job.ts';
 import { deliveredValue, withKeyOrder } from './key-order.ts';
+import { withFetchHint } from './repeated-requests.ts';
 import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
 import { initialStateOf, isResidentTurn, runFrameOf } from './run-frame.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
@@ -85,8 +87,12 @@ const NOTHING_USED = { cpuMs: 0, heapBytes: 0, limitTouched: false };
  */
 const UTF8_BYTES_MAX = 3;
 const CALL_FRAME_BYTES = 100;
-const argumentBytesMax = (resources: ResourceContract): number =>
-  UTF8_BYTES_MAX * argumentBoundsOf(resources).totalBytes + resources.hostCalls * CALL_FRAME_BYTES;
+const argumentBytesMax = (request: RunRequest): number =>
+  UTF8_BYTES_MAX * argumentBoundsOf(request).totalBytes +
+  request.resources.hostCalls * CALL_FRAME_BYTES;
+
+/** A report travels between threads, so one of more than this size loses its effect log. */
+const REPORT_BYTES = LIMITS.messageBytes - LIMITS.hostCallResultBytes;
 
 const LIMIT_CODES = new Set([
   'SKILL_CPU_EXCEEDED',
@@ -166,6 +172,7 @@ export class HostedRun implements HostJob {
       skill: request.skill.manifest.name,
       module: request.skill,
       resources: request.resources,
+      grants: request.grants,
       callError: (seq) => this.#recorder.errorOf(seq),
     };
     this.#hostCalls = new HostCalls(request, ports);
@@ -332,7 +339,9 @@ export class HostedRun implements HostJob {
       return 'a host call or log line in a batch of activations';
     switch (frame.kind) {
       case 'call':
-        return this.#receiveCall(frame, frameBytes);
+        return this.#receiveCall(withFetchHint(frame), frameBytes);
+      case 'abort':
+        return void this.#hostCalls.abortFetch(frame.seq);
       case 'log':
         return this.#receiveLog(frame);
       case 'waits':
@@ -455,7 +464,7 @@ export class HostedRun implements HostJob {
     if (this.#calls - this.#inheritedCalls > callsWithin(hostCallsPerSecond, this.#elapsedWallMs()))
       return 'more calls per second than allowed';
     this.#argumentBytes += frameBytes;
-    if (this.#argumentBytes > argumentBytesMax(this.request.resources))
+    if (this.#argumentBytes > argumentBytesMax(this.request))
       return 'more argument bytes than allowed';
     if (isInherited) {
       this.#receiveRepeatedCall(frame);
@@ -560,8 +569,9 @@ export class HostedRun implements HostJob {
         ok: true,
         value: deliveredValue(this.request, answer.value),
       });
-    const { code, message, retryable } = answer.error;
-    this.#slot.send({ ...head, ok: false, code, message, retryable });
+    const { code, message, retryable, details } = answer.error;
+    const network = code.startsWith('EGRESS_') && { details: details as Json };
+    this.#slot.send({ ...head, ok: false, code, message, retryable, ...network });
   }
 
   #receiveLog(frame: LogFrame): string | undefined {
@@ -616,12 +626,17 @@ export class HostedRun implements HostJob {
     // A batch of turns is neither verified nor replayed.
     const isHashed = !this.#batch;
     const json = result.ok ? (isHashed ? canonicalJson : JSON.stringify)(result.value) : '';
+    const tape = this.#recorder.tape(seed, Math.floor(startWallMs), held);
+    const outputBytes = Buffer.byteLength(json);
+    const isTooLong =
+      this.#argumentBytes + this.#hostCalls.answerBytes + outputBytes > REPORT_BYTES;
+    const hitLimit = !result.ok && LIMIT_CODES.has(result.error.code);
     this.#settle({
       result,
       ...(result.ok && isHashed && { outputHash: hash('sha256', json) }),
-      limitTouched: host.limitTouched || (!result.ok && LIMIT_CODES.has(result.error.code)),
+      limitTouched: host.limitTouched || hitLimit || isTooLong,
       ...(host.exit ? { exit: host.exit } : {}),
-      tape: withKeyOrder(this.request, this.#recorder.tape(seed, Math.floor(startWallMs), held)),
+      tape: withKeyOrder(this.request, isTooLong ? { ...tape, effects: [] } : tape),
       usage: {
         wallMs: this.#ports.clock.monotonicMs() - this.#startMs,
         cpuMs:
@@ -632,7 +647,7 @@ export class HostedRun implements HostJob {
         hostCalls: this.#calls - this.#inheritedCalls,
         egressBytes: this.#hostCalls.egressBytes,
         tokens: 0,
-        outputBytes: Buffer.byteLength(json),
+        outputBytes,
         logBytes: this.#logBytes,
       },
     });

@@ -9,6 +9,7 @@ import type { RunRequest, WarmUp } from './run-request.ts';
 import { type BatchedTurn, rulesOf } from './schema-rules.ts';
 
 type FramedRequest = WarmUp &
+  Partial<Pick<RunRequest, 'grants'>> &
   Pick<RunRequest, 'task' | 'tape' | 'resumes' | 'sortsKeys' | 'mayReuseContext'>;
 
 /** What a frame holds besides the request. It can differ from one host to the next. */
@@ -39,7 +40,7 @@ export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFr
     rules: rulesOf(manifest, entry),
     resources,
     loadMs,
-    argumentCap: argumentBoundsOf(resources),
+    argumentCap: argumentBoundsOf(request),
     log,
     seed: seedWords(seed),
     startWallMs: Math.floor(startWallMs),

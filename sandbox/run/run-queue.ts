@@ -8,10 +8,12 @@
 import {
   failure,
   type Ports,
+  type ResourceContract,
   type Result,
   reasonOf,
   type TimerHandle,
 } from '../../contracts/index.ts';
+import { memoryClassOf } from '../hosts/host-limits.ts';
 import type { LeasedHost } from '../hosts/host-process.ts';
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { type CallUnderWay, type HostJob, KILLED } from './host-job.ts';
@@ -22,8 +24,10 @@ import { SpareHost } from './spare-host.ts';
 
 export interface RunQueueOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  /** The limits for which hosts are leased, until a call needs more memory. */
+  readonly resources?: ResourceContract | undefined;
   /** Leases a host process when the queue has no live one. */
-  readonly lease: () => Promise<Result<LeasedHost>>;
+  readonly lease: (resources: ResourceContract | undefined) => Promise<Result<LeasedHost>>;
   readonly onClose: () => void;
 }
 
@@ -46,11 +50,13 @@ export class RunQueue {
   #capacityWaiters: (() => void)[] = [];
   /** Set between `release` and `open`. It settles when a call needs a host. */
   #released: PromiseWithResolvers<void> | undefined;
+  #resources: ResourceContract | undefined;
   #expected = 0;
   #isClosed = false;
 
   constructor(options: RunQueueOptions) {
     this.#options = options;
+    this.#resources = options.resources;
     this.#spare = new SpareHost({
       timers: options.ports.timers,
       lease: () => this.#tryLease(),
@@ -148,7 +154,7 @@ export class RunQueue {
 
   #tryLease(): Promise<Result<LeasedHost>> {
     return this.#options
-      .lease()
+      .lease(this.#resources)
       .catch((thrown) => failure('SANDBOX_UNAVAILABLE', { reason: reasonOf(thrown) }));
   }
 
@@ -234,10 +240,19 @@ export class RunQueue {
     this.#offerDeadline?.cancel();
     this.#offerDeadline = undefined;
     const next = this.#firstRunnable();
+    if (next && !this.#opening) this.#growFor(next.request.resources);
     if (!next) this.#announceCapacity();
     else if (this.#host?.isAlive()) this.#execute(next, this.#host);
     else if (this.#released) this.#released.resolve();
     else void this.open();
+  }
+
+  /** A grant of large HTTP bodies gives a call more memory than its manifest shows. */
+  #growFor(resources: ResourceContract): void {
+    if (!this.#resources || memoryClassOf(resources) <= memoryClassOf(this.#resources)) return;
+    this.#resources = resources;
+    this.#spare.release();
+    this.#host?.dispose();
   }
 
   #execute(first: HostedRun, host: LeasedHost): void {

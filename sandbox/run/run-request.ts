@@ -2,6 +2,7 @@
 import {
   type CapabilityGrants,
   type CorrelationId,
+  type FetchTerms,
   type Json,
   type ResourceContract,
   type Result,
@@ -57,6 +58,10 @@ export interface RunRequest {
   /** The effective grants; see `effectiveGrants`. */
   readonly grants: CapabilityGrants;
   readonly withheld?: Withheld;
+  /** The input may exceed `inputBytes` by this much, because it may hold an HTTP response. */
+  readonly responseBytes?: number;
+  /** Set if the run performs the `fetch` of a workflow. */
+  readonly fetch?: FetchTerms | undefined;
   /**
    * Decides on the run and each of its calls, within the grants. Without a policy, everything is
    * denied.

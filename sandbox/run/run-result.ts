@@ -14,13 +14,12 @@ import {
 } from '../../contracts/index.ts';
 import { signalled } from '../hosts/exit-status.ts';
 import { printable } from '../printable.ts';
-import { argumentBoundsOf, type Ending } from '../protocol/frames.ts';
+import { argumentBoundsOf, type CallLimits, type Ending } from '../protocol/frames.ts';
 import { thrownError } from './thrown-error.ts';
 
-export interface RunFacts {
+export interface RunFacts extends CallLimits {
   readonly skill: string;
   readonly module: Pick<SkillPackage, 'source'>;
-  readonly resources: ResourceContract;
   /** Returns the error that the node gave to a host call of this run. */
   readonly callError: (seq: number) => SkeinError | undefined;
 }
@@ -72,29 +71,29 @@ function failedCall({ seq }: EndingOf<'call-failed'>, { skill, callError }: RunF
   return failure('SKILL_THREW', { skill, name: 'HostError', message: `host call ${seq} failed` });
 }
 
-function refusedCall(ending: EndingOf<'call-refused'>, { resources }: RunFacts): Failure {
+function refusedCall(ending: EndingOf<'call-refused'>, facts: RunFacts): Failure {
   const { code, capability } = ending;
   const reason = printable(ending.reason, 300);
   switch (code) {
     case 'LOG_EXCEEDED':
-      return failure(code, { limit: resources.logBytes, unit: 'bytes' });
+      return failure(code, { limit: facts.resources.logBytes, unit: 'bytes' });
     case 'HOST_CALLS_EXCEEDED':
-      return failure(code, callLimit(reason, resources));
+      return failure(code, callLimit(reason, facts));
     default:
       return failure(code, { capability, reason });
   }
 }
 
 /** Identifies which call limit the guest hit from the unit at the end of its message. */
-function callLimit(reason: string, resources: ResourceContract) {
-  const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = resources;
+function callLimit(reason: string, limits: CallLimits) {
+  const { hostCalls, hostCallsInFlight, hostCallsPerSecond } = limits.resources;
   const inFlight = 'calls in flight';
   const perSecond = 'calls a second';
   const ofArguments = 'bytes of arguments';
   if (reason.endsWith(inFlight)) return { limit: hostCallsInFlight, unit: inFlight };
   if (reason.endsWith(perSecond)) return { limit: hostCallsPerSecond, unit: perSecond };
   if (reason.endsWith(ofArguments))
-    return { limit: argumentBoundsOf(resources).totalBytes, unit: ofArguments };
+    return { limit: argumentBoundsOf(limits).totalBytes, unit: ofArguments };
   return { limit: hostCalls, unit: 'calls' };
 }
 

@@ -71,3 +71,15 @@ function lookupIn(source: string): Lookup {
     return () => undefined;
   }
 }
+
+/** Returns whether only the author's own functions are among `callers`. Code that was not bundled is all theirs. */
+export function isAuthorsCall(skill: SkillPackage, callers: string): boolean {
+  const places = [...callers.matchAll(POSITION)].flatMap(
+    ([, line, column]) => sourceOf(skill, Number(line), Number(column))?.at ?? [],
+  );
+  const above = places.filter((place) => !PLATFORM_FILE.test(place));
+  return (
+    places.length === 0 ||
+    (above.length > 0 && !above.some((place) => place.includes('node_modules/')))
+  );
+}

@@ -8,8 +8,12 @@
  * are trusted with it.
  */
 import { keepNewest, LIMITS } from '../../contracts/index.ts';
+import { awsCredentialsIn } from './secret.ts';
 
 export const REDACTED = '[secret]';
+
+/** A shorter text would match unrelated data. */
+const TOKEN_LENGTH_MIN = 8;
 
 export type Redact = (text: string) => string;
 
@@ -22,8 +26,12 @@ interface Form {
 
 /** Returns a function that replaces each of the secret values, in any known encoding, with `[secret]`. */
 export function redactor(values: readonly string[]): Redact {
-  const forms = values.flatMap(formsOf).sort((a, b) => b.length - a.length);
+  const forms = values
+    .flatMap(withSessionToken)
+    .flatMap(formsOf)
+    .sort((a, b) => b.length - a.length);
   return (text) => {
+    if (forms.length === 0) return text;
     const lower = text.toLowerCase();
     return forms.reduce(
       (rest, { anchor, pattern }) =>
@@ -31,6 +39,12 @@ export function redactor(values: readonly string[]): Redact {
       text,
     );
   };
+}
+
+/** Of AWS credentials, the session token is sent, and errors about a signature echo it. */
+function withSessionToken(value: string): readonly string[] {
+  const { sessionToken = '' } = awsCredentialsIn(value) ?? {};
+  return sessionToken.length < TOKEN_LENGTH_MIN ? [value] : [value, sessionToken];
 }
 
 /** The characters that the encodings add to those of a secret. */

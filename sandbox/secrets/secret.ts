@@ -69,3 +69,16 @@ export function checkSecret(given: unknown, source: string): Result<Secret> {
     expected: pointer === '/value' ? VALUE_FORMAT : expected,
   });
 }
+
+interface AwsCredentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken: string | undefined;
+}
+
+/** Returns the parts of a value of the form `aws:KEY_ID:SECRET_KEY[:TOKEN]`. */
+export function awsCredentialsIn(value: string): AwsCredentials | undefined {
+  const [, accessKeyId, secretAccessKey = '', sessionToken] =
+    /^aws:([^:]+):([^:]+)(?::(.+))?$/.exec(value) ?? [];
+  return accessKeyId ? { accessKeyId, secretAccessKey, sessionToken } : undefined;
+}

@@ -53,13 +53,27 @@ export const DESCRIBED_LIMITS: Readonly<
   },
   Capabilities: {
     hostCallArgumentBytes: [
-      'Arguments of a host call, in at most 32 levels; all host calls of a call may have 8 MiB, or this limit if it is higher',
+      'Arguments of a host call, in at most 32 levels; all host calls of a call may have 8 MiB, or this limit if it is higher. An HTTP grant adds room for two bodies',
       'HOST_CALL_INVALID',
       '`resources.outputBytes` in skill.json',
     ],
     hostCallResultBytes: [
-      'Result of a host call other than a file or embeddings; an HTTP response or a completion may have half as much',
+      'Result of a host call other than a file, an HTTP response or embeddings; a completion may have half as much',
+      'SERVICE_REFUSED',
+    ],
+    fetchBytes: [
+      'The body of an HTTP request or response',
       'EGRESS_TOO_LARGE',
+      '`http.maxBytes` in the grant',
+    ],
+    fetchBytesMax: ['The largest body, whatever `maxBytes` is', 'EGRESS_TOO_LARGE'],
+    fetchMs: ['Duration of an HTTP request', 'EGRESS_TIMEOUT', '`http.timeoutMs` in the grant'],
+    fetchMsMax: ['The largest `http.timeoutMs`', 'PLAN_INVALID'],
+    fetchCpuMs: ['CPU time of code that requests `http`', 'SKILL_CPU_EXCEEDED', '`cpuMs`'],
+    fetchWallMs: [
+      'Time that a skill or a turn that requests `http` waits for host calls',
+      'SKILL_WALL_EXCEEDED',
+      '`wallMs`',
     ],
     fileBytes: ['One read of a file', 'FILE_TOO_LARGE'],
     workspaceBytes: ['Workspace of a run', 'WORKSPACE_FULL'],
@@ -144,7 +158,7 @@ export const DESCRIBED_LIMITS: Readonly<
       'The writes of a turn, or the entries of one `range` of a virtual actor',
       'ACTOR_STORAGE_FULL',
     ],
-    virtualTurnMs: ['Duration of a turn', 'the turn fails'],
+    virtualTurnMs: ['Duration of a turn, unless its package requests `http`', 'the turn fails'],
     actorEvents: ['Events kept per actor', 'the oldest expire'],
     actorEventsMs: ['Retention of events', 'the oldest expire'],
     actorReceiptsMs: ['Retention of idempotency keys', 'the oldest expire'],

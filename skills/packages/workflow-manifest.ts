@@ -137,7 +137,11 @@ export function manifestOfWorkflow(
       ...(hasGates && { flow: true }),
       ...(uses.length > 0 && { uses }),
     },
-    resources: { ...WORKFLOW_RESOURCES, ...limits },
+    resources: {
+      ...WORKFLOW_RESOURCES,
+      ...(capabilities?.http && { cpuMs: LIMITS.fetchCpuMs }),
+      ...limits,
+    },
     ...(capabilities && { capabilities }),
     ...(effects && { effects }),
   });

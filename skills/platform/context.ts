@@ -1,10 +1,23 @@
 /** The current run, which the sandbox exposes to the platform globals. */
-import type { SkillContext } from '../../skill.ts';
+import type { FetchHint } from '../../contracts/fetch-protocol.ts';
+import type { HttpRequest, HttpResponse, SkillContext } from '../../skill.ts';
+
+/** The host call of a `fetch`. */
+export interface StartedFetch {
+  /** Its position among the run's calls. */
+  readonly seq: number;
+  readonly response: Promise<HttpResponse>;
+  /** Asks the node to close the connection. The response still settles. */
+  readonly abort?: () => void;
+}
 
 export interface Run {
   readonly ctx: SkillContext;
   /** Settles after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<unknown>;
+  readonly startFetch?: (request: HttpRequest, hint: FetchHint) => StartedFetch;
+  /** The run began before network errors were TypeErrors, and its history may hold their messages. */
+  readonly keepsErrors?: boolean;
   readonly startMs: number;
   /** The run's timers survive restarts, so they can be longer than those of Node.js. */
   readonly isDurable?: boolean;

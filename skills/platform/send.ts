@@ -1,6 +1,8 @@
-/** Sends the request of a `fetch` through `ctx.http`, so that the same policy applies to both. */
+/** Sends the request of a `fetch` as an `http.request` host call, so that the policy of `ctx.http` applies. */
+import type { FetchHint } from '../../contracts/fetch-protocol.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
-import { runOf } from './context.ts';
+import { type Run, runOf, type StartedFetch } from './context.ts';
+import { Doubt, type HostError } from './doubt.ts';
 import type { AbortSignal } from './events.ts';
 
 export interface Outgoing extends Pick<HttpRequest, 'url' | 'body' | 'encoding'> {
@@ -10,16 +12,74 @@ export interface Outgoing extends Pick<HttpRequest, 'url' | 'body' | 'encoding'>
   readonly signal: AbortSignal | null;
 }
 
-export function send({ redirect, signal, ...request }: Outgoing): Promise<HttpResponse> {
+/** The node builds the request that follows a redirect. */
+interface Reply extends HttpResponse {
+  readonly next?: { readonly request: HttpRequest; readonly hasBody: boolean };
+}
+
+/** A node of an earlier release has only `ctx.http`. */
+const start = (run: Run, request: HttpRequest, hint: FetchHint): StartedFetch =>
+  run.startFetch?.(request, hint) ?? { seq: 0, response: run.ctx.http.request(request) };
+
+export function send({ redirect, signal, ...rest }: Outgoing): Promise<HttpResponse> {
   signal?.throwIfAborted();
-  const asked = runOf('fetch').ctx.http.request({
-    ...request,
+  const run = runOf('fetch');
+  const request: HttpRequest = {
+    ...rest,
     redirect: redirect === 'follow' ? 'follow' : 'manual',
-    // Pass the signal's deadline on, so that the node does not continue an abandoned request.
+    // The node ends the request even if this code is not executing then.
     ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),
-  });
-  if (!signal) return asked;
-  const left = Promise.withResolvers<never>();
-  signal.addEventListener('abort', () => left.reject(signal.reason), { once: true });
-  return Promise.race([asked, left.promise]);
+  };
+  const doubt = new Doubt(run, request);
+  let call = start(run, request, doubt.hint());
+  const { seq } = call;
+  const aborted = signal ? Promise.withResolvers<never>() : undefined;
+
+  function onAbort(): void {
+    doubt.raise(seq, signal?.reason);
+    call.abort?.();
+    aborted?.reject(signal?.reason);
+  }
+
+  function onReply(reply: Reply): HttpResponse | Promise<HttpResponse> {
+    // The caller has not seen a late reply, so it may still repeat the request.
+    if (signal?.aborted) return reply;
+    if (reply.next) {
+      const body = reply.next.hasBody && { body: request.body };
+      call = start(run, { ...reply.next.request, ...body }, {});
+      return call.response.then(onReply, onError);
+    }
+    signal?.removeEventListener('abort', onAbort);
+    doubt.resolve();
+    return reply;
+  }
+
+  function onError(error: HostError): never {
+    signal?.removeEventListener('abort', onAbort);
+    const reported = doubt.afterFailure(seq, error);
+    const isNetwork = error.code === 'EGRESS_FAILED' || error.code === 'EGRESS_TIMEOUT';
+    throw isNetwork && !run.keepsErrors ? asNetworkError(error) : reported;
+  }
+
+  signal?.addEventListener('abort', onAbort, { once: true });
+  const response = call.response.then(onReply, onError);
+  return aborted ? Promise.race([response, aborted.promise]) : response;
+}
+
+function causeCodeOf({ code, details: { reason = '' } = {} }: HostError): string | undefined {
+  if (code === 'EGRESS_TIMEOUT') return 'ETIMEDOUT';
+  if (reason.endsWith(' cannot be resolved')) return 'ENOTFOUND';
+  return /^[A-Z0-9_]+$/.test(reason) ? reason : 'ECONNRESET';
+}
+
+/**
+ * Gives an error the form that it has in Node.js, by which libraries recognise a network error. It keeps its
+ * `code`, and its identity, through which the run reports the failed call if nothing catches it.
+ */
+function asNetworkError(error: HostError): Error {
+  const cause = Object.assign(new Error(error.message), { code: causeCodeOf(error) });
+  const values = { name: 'TypeError', message: 'fetch failed', cause };
+  for (const [key, value] of Object.entries(values))
+    Object.defineProperty(error, key, { value, writable: true, configurable: true });
+  return Object.setPrototypeOf(error, TypeError.prototype);
 }

@@ -36,7 +36,6 @@ export class UnfinishedWork {
   }
 
   install(): void {
-    const { http } = this.#ctx;
     const dropped = this.#dropped;
     for (const { prototype } of [Promise, Array])
       Object.defineProperty(prototype, CODE_AWAITED, {
@@ -52,12 +51,14 @@ export class UnfinishedWork {
       }
       Object.assign(prototype, { forEach });
     }
-    const { request } = http;
-    const watched: typeof request = (...values) => this.watch('fetch', request(...values));
-    Object.assign(http, { request: watched });
     const platform = runOf('a timer');
-    const { wait } = platform;
+    const { wait, startFetch } = platform as Required<Run>;
     Object.assign(platform, {
+      startFetch: (...values: Parameters<typeof startFetch>) => {
+        const started = startFetch(...values);
+        void this.watch('fetch', started.response);
+        return started;
+      },
       wait: (ms: number) => (this.#onSettled ? neverFires(platform) : wait(ms)),
     });
   }

@@ -1,5 +1,5 @@
 /** Builds the `ctx` of a workflow, and connects `fetch` and the timers to it. */
-import type { CallbackTicket } from '../../contracts/index.ts';
+import type { CallbackTicket, FetchHint } from '../../contracts/index.ts';
 import type {
   Callback,
   CallOptions,
@@ -106,7 +106,20 @@ export function contextOf(
   const wait = (ms: number): Promise<unknown> =>
     run.commands.issue('sleep', 'sleep', Date.now() + ms, { shield: PERMANENT_SHIELD });
   const timers = run.isFirstVersion ? undefined : run.timers;
-  const platform = { ctx, wait, timers, startMs: Date.now(), isDurable: true };
+  const startFetch = (request: unknown, fetch: FetchHint) => {
+    const response = run.issue('host', 'http.request', [request], { fetch });
+    const seq = run.commands.seqOf(response) ?? 0;
+    return { seq, response, abort: () => run.commands.abort(response) };
+  };
+  const platform = {
+    ctx,
+    wait,
+    timers,
+    startFetch,
+    keepsErrors: run.isFirstVersion,
+    startMs: Date.now(),
+    isDurable: true,
+  };
   Object.defineProperty(globalThis, PLATFORM, { value: platform, configurable: true });
   return ctx as unknown as WorkflowContext;
 }

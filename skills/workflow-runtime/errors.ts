@@ -23,6 +23,9 @@ export interface Validated {
 /** The command whose failure each error reports. */
 const origins = new WeakMap<object, Origin>();
 
+const refusedRetries = new WeakSet<object>();
+const WRAPPERS_MAX = 4;
+
 const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
 
 export const isFailureOfCall = (thrown: unknown): boolean => origins.has(thrown as object);
@@ -40,6 +43,7 @@ export function errorOf(error: SkeinError, origin: Origin, isFirstVersion: boole
       configurable: true,
     });
   origins.set(made, origin);
+  if (error.code === 'EFFECT_UNKNOWN' && 'isRepeat' in error.details) refusedRetries.add(made);
   return made;
 }
 
@@ -55,11 +59,25 @@ export function endingOf(
   thrown: unknown,
   { host, isCancelled }: { readonly host: WorkflowHost; readonly isCancelled: boolean },
 ): WorkflowEnding {
-  const origin = origins.get(thrown as object);
+  const origin = origins.get(thrown as object) ?? refusedRetryIn(thrown, WRAPPERS_MAX);
   if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
   const own = ownEndingOf(thrown, isCancelled);
   if (own) return own;
   return { kind: 'threw', ...host.describe(thrown), thrown: encodeThrown(thrown) };
+}
+
+/** An SDK wraps the refusal of its retry in an error of its own, but the operator must learn that an effect is unknown. */
+function refusedRetryIn(thrown: unknown, depth: number): Origin | undefined {
+  if (refusedRetries.has(thrown as object)) return origins.get(thrown as object);
+  try {
+    if (depth === 0 || !(thrown instanceof Error)) return undefined;
+    return Object.values(Object.getOwnPropertyDescriptors(thrown))
+      .map(({ value }) => refusedRetryIn(value, depth - 1))
+      .find(Boolean);
+  } catch {
+    // The value is a proxy whose traps throw.
+    return undefined;
+  }
 }
 
 /** Returns the ending for an error of the runtime itself. */

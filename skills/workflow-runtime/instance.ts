@@ -236,8 +236,11 @@ export class Instance implements WorkflowGuest, Operations {
     const isEndedEarly = input.error.code === 'RUN_CANCELLED';
     // Each client library has its own error for an abort.
     const hasToolThrown = input.error.code === 'TOOL_THREW' && !command.isChild;
-    if (command.isAborted && (isEndedEarly || hasToolThrown))
-      return signal && reject(signal.reason);
+    if (command.isAborted && (isEndedEarly || hasToolThrown)) {
+      if (signal) return reject(signal.reason);
+      // Nothing waits for an aborted timer, while `fetch` learns that its request has not left.
+      if (deadlineMs !== undefined) return;
+    }
     if (!isEndedEarly || !command.isCancelling)
       return reject(errorOf(input.error, { seq, site }, this.isFirstVersion));
     // The code has returned and cannot handle this, so the run must not report success.

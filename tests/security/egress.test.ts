@@ -35,7 +35,7 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
     response.writeHead(Number(status), { location: `/hops/${Number(hops) - 1}/${status}` });
   if (url === '/elsewhere') response.writeHead(307, { location: `http://${otherOrigin}/taken` });
   if (url === '/redirect') response.writeHead(302, { location: `http://${origin}/taken` });
-  response.end(url === '/large' ? 'x'.repeat(2 * 1024 * 1024) : `answer to ${body}`);
+  response.end(url === '/large' ? 'x'.repeat(9 * 1024 * 1024) : `answer to ${body}`);
 }
 
 beforeAll(async () => {
@@ -89,7 +89,7 @@ describe('egress', () => {
     expect(sent).toEqual({ ok: true, value: null });
   });
 
-  test('sends a body over 1 MiB only if both maxBytes and outputBytes allow it', async () => {
+  test('sends a body over 1 MiB if maxBytes allows it, whatever outputBytes is', async () => {
     const source = handlerOf(`const body = 'x'.repeat(2e6);
       return (await ctx.http.request({ url: 'http://${origin}/empty', method: 'POST', body })).status;`);
     const send = async (maxBytes: number, outputBytes: number) => {
@@ -97,7 +97,7 @@ describe('egress', () => {
       const options = { grants: { http }, resources: { cpuMs: 10_000, outputBytes } };
       return (await world.attack(source, { ...granted(true), ...options })).result;
     };
-    expect(await send(3e6, 1e6)).toMatchObject({ error: { code: 'HOST_CALL_INVALID' } });
+    expect(await send(3e6, 1e6)).toEqual({ ok: true, value: 200 });
     expect(await send(1e6, 3e6)).toMatchObject({ error: { code: 'EGRESS_REFUSED' } });
     expect(await send(3e6, 3e6)).toEqual({ ok: true, value: 200 });
     expect(seen.at(-1)?.body).toHaveLength(2e6);

@@ -161,7 +161,7 @@ describe('http_call', () => {
     expect(summaryOf(large.outcome)).toMatchObject({
       code: 'EGRESS_TOO_LARGE',
       retryable: false,
-      maxBytes: 524_288,
+      maxBytes: 8_388_608,
     });
   });
 

@@ -34,7 +34,7 @@ const writesThenResets =
   (socket) =>
     socket.write(text, () => socket.resetAndDestroy());
 
-export const BODY_OVER_LIMIT_BYTES = 600_000;
+export const BODY_OVER_LIMIT_BYTES = 9_000_000;
 const HALF_ANSWER = 'HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\nhalf of';
 
 const FAULTS: Readonly<Record<string, Fault>> = {

@@ -134,7 +134,7 @@ export class FakeCalls implements Surroundings {
   }
 
   async #runSkill(invocation: Invocation): Promise<Execution> {
-    const { skill, tenant, input, grants, seed, startWallMs, task } = invocation;
+    const { skill, tenant, input, grants, seed, startWallMs, task, fetch } = invocation;
     const { manifest, source } = skill;
     const { fakes = {} } = this.#parts.test;
     const space = `skill/${tenant}/${manifest.name}`;
@@ -144,6 +144,7 @@ export class FakeCalls implements Surroundings {
       skill: manifest.workflow ? (performHostCall as unknown as SkillHandler) : source,
       fakes: { ...fakes, kv: await store },
       callId: task,
+      fetch,
       manifest,
       input,
       grants,

@@ -207,8 +207,8 @@ describe('testSkill', () => {
 
   it('stops a skill at its wall-time limit or when it can never settle', async () => {
     const patient = (_input: unknown, ctx: SkillContext) =>
-      ctx.http.request({ url: URL, timeoutMs: 60_000 });
-    const fakes = { http: () => ({ afterMs: 40_000 }) };
+      ctx.http.request({ url: URL, timeoutMs: 600_000 });
+    const fakes = { http: () => ({ afterMs: 595_000 }) };
     expect(await codeOf({ skill: patient, grants: HTTP, fakes })).toBe('SKILL_WALL_EXCEEDED');
     expect(await codeOf({ skill: () => new Promise(() => undefined) })).toBe('SKILL_NEVER_SETTLED');
   });

@@ -1,0 +1,283 @@
+/** Gives one call the backends of its capabilities, its policy, its budget and its spans. */
+import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
+import {
+  failure,
+  type Log,
+  type Result,
+  type RunId,
+  type SkillPackage,
+  type TenantId,
+  type TraceContext,
+  type TraceHeaders,
+  traceHeadersOf,
+} from '../../contracts/index.ts';
+import {
+  activeFaults,
+  breakableServices,
+  describeActiveFaults,
+  faultHit,
+  type HttpClient,
+  realHttpClient,
+  realPorts,
+} from '../../host/index.ts';
+import {
+  type ActorContext,
+  type ActorRef,
+  type ActorSystem,
+  type Detached,
+  parentContext,
+  type RefOf,
+  recordPause,
+  traceOf,
+} from '../../kernel/index.ts';
+import {
+  type HostCallBegun,
+  type HostCallEvent,
+  type HostEffects,
+  type LogLine,
+  principalOf,
+  type RunReport,
+  type RunRequest,
+  runPolicyOf,
+  SecretStore,
+  type Secrets,
+  type SkillPolicy,
+  secretsFor,
+  sharedSecretsOf,
+  type WorkspaceOwner,
+} from '../../sandbox/index.ts';
+import { HOST_CALL } from '../../telemetry/index.ts';
+import { announce, checkpointSink, toAnnounce } from '../effects/announce.ts';
+import {
+  type CallOfRun,
+  type linesActor,
+  remoteFiles,
+  remoteServices,
+  remoteStorage,
+} from '../effects/effects-actor.ts';
+import { remoteKeyValue } from '../effects/kv-actor.ts';
+import { metered } from '../effects/metered-effects.ts';
+import { type Execution, type ExecutionRequest, failedExecution } from '../execution.ts';
+
+/** The caller, and the services of its node. */
+export interface CallServices {
+  readonly skill: SkillPackage;
+  readonly tenant: TenantId;
+  readonly kv: ActorRef;
+  /** The actor that provides workspaces, notifications, models and virtual actors to skills. */
+  readonly effects?: ActorRef;
+  /** The actor that receives the skill's log lines. */
+  readonly lines?: ActorRef;
+  /**
+   * The path of the operator's secrets file. Each thread reads it, so that no message carries a
+   * secret.
+   */
+  readonly secretsFile?: string;
+  /** Without a policy, everything is denied. */
+  readonly policy?: SkillPolicy;
+}
+
+/** Resolves to undefined if it declines the call. */
+export type Runner = (run: RunRequest) => Promise<RunReport | undefined>;
+
+const HTTP = breakableServices(realHttpClient, {
+  timers: realPorts.timers,
+  random: realPorts.random,
+  hit: faultHit,
+  faults: () => activeFaults().services,
+});
+
+/** Returns the HTTP client of this thread's skills. The first caller's `client` wins. */
+export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): HttpClient {
+  return system.extension('http', () => ({ value: client, close: async () => undefined }));
+}
+
+/** Returns this thread's secret store, which is read when a skill first needs a secret. */
+export function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
+  return system.extension('secrets', () => ({
+    value: new SecretStore({ env: process.env, file, shared: sharedSecretsOf(system.node) }),
+    close: async () => undefined,
+  }));
+}
+
+/**
+ * Executes a call. The work outlasts the actor turn, so everything it needs from `ctx` is read
+ * before the first `await`.
+ */
+export async function executeCall(
+  state: CallServices,
+  request: ExecutionRequest,
+  prepared: Promise<Result<Runner>>,
+  ctx: ActorContext,
+): Promise<Execution> {
+  const { skill } = state;
+  const { name, version } = skill.manifest;
+  const { correlationId, clock, log, system, trace: parent } = ctx;
+  const { thread } = ctx.self;
+  const send = ctx.detached();
+  const endAtMs = clock.monotonicMs() + (request.timeLeftMs ?? Number.POSITIVE_INFINITY);
+  const startTime = clock.wallMs();
+  const runner = await prepared;
+  if (!runner.ok) return failedExecution(runner, request, thread);
+  const attributes = {
+    'skein.skill': `${name}@${version}`,
+    'skein.attempt': request.attempt,
+    'skein.replay': request.tape !== undefined,
+  };
+  const span = parent
+    ? trace
+        .getTracer('skein')
+        .startSpan(
+          `${skill.manifest.sandbox === false ? 'plain' : 'sandbox'} call ${name}`,
+          { startTime, attributes },
+          parentContext(parent),
+        )
+    : undefined;
+  const own = span && traceOf(span);
+  const spans = own && hostCallSpans(own);
+  const faults = new Set(describeActiveFaults());
+  const policy = await runPolicyOf(system, state.policy, request);
+  recordPause(own, 'for the policy', startTime, clock.wallMs());
+  const services = { http: httpClientOf(system), ...effectsOf(state, request, send) };
+  const { counted, ...meteredServices } = metered(services, request.purse, send);
+  const { kv = state.kv } = request;
+  const run: RunRequest = {
+    skill,
+    tenant: state.tenant,
+    correlationId,
+    effects: {
+      kv: remoteKeyValue(kv, send, kv.node !== system.node),
+      ...services,
+      ...meteredServices,
+      secret: secretsFor(
+        principalOf(skill, state.tenant).name,
+        secretsOf(system, state.secretsFile),
+      ),
+      random: system.random,
+      clock,
+      log: lineWriter(log, callOf(request), state.lines, send),
+    },
+    ...spans?.events,
+    // An actor's spans are not exported, so its turn passes the caller's headers on unchanged.
+    traceHeaders: (seq) =>
+      request.entry?.kind === 'actor' && request.callerTrace
+        ? request.callerTrace
+        : (spans?.headersOf(seq, request.callerTrace) ?? request.callerTrace),
+    onHostWaited: (sinceMs) => recordPause(own, 'for a host process', sinceMs, clock.wallMs()),
+    onHostLost: () =>
+      log.warn('sandbox host killed; retrying its call in another host', { skill: name }),
+    readStorage: request.storage
+      ? state.effects && remoteStorage(state.effects, request.storage, send)
+      : undefined,
+    beforeCalls: () => announce(toAnnounce(request), send),
+    checkpoints: checkpointSink(request, send),
+    ...request,
+    timeLeftMs: endAtMs - clock.monotonicMs(),
+    ...(policy ? { policy } : {}),
+  };
+  const ended = await runner.value(run);
+  if (!ended) {
+    // Traces and metrics count one call for each attempt.
+    span?.updateName('wait').setAttribute('skein.wait', 'for a batch').end(clock.wallMs());
+    const declined = failure('SANDBOX_UNAVAILABLE', { reason: 'the call was declined' });
+    return { ...failedExecution(declined, request, thread), isDeclined: true };
+  }
+  spans?.endAll(clock.wallMs());
+  const report = { ...ended, usage: { ...ended.usage, ...counted } };
+  if (state.effects && request.entry?.kind === 'actor') {
+    send.tell(state.effects, 'runEnded', workspaceOf(state, request));
+  }
+  if (span) {
+    if (!report.result.ok) {
+      span.setStatus({ code: SpanStatusCode.ERROR, message: report.result.error.message });
+      span.setAttribute('skein.error', report.result.error.code);
+    }
+    span.setAttribute('skein.cpu_ms', report.usage.cpuMs);
+    for (const each of describeActiveFaults()) faults.add(each);
+    if (faults.size > 0) span.setAttribute('skein.faults', [...faults].join(', '));
+    span.end(clock.wallMs());
+  }
+  return { ...report, thread };
+}
+
+/**
+ * The calls of a run, named `run/step/index`, share a workspace. Each turn of a virtual actor has
+ * its own.
+ */
+function workspaceOf({ tenant }: CallServices, { task, entry }: ExecutionRequest): WorkspaceOwner {
+  const [run = ''] = entry?.kind === 'actor' ? [task] : (task?.split('/') ?? []);
+  return { tenant, run };
+}
+
+function effectsOf(state: CallServices, request: ExecutionRequest, send: Detached): HostEffects {
+  const { effects } = state;
+  if (!effects) return {};
+  const owner = workspaceOf(state, request);
+  const files = owner.run === '' ? {} : { fs: remoteFiles(effects, owner, send) };
+  // The task of an actor turn is the actor's address followed by a suffix that starts with # or @.
+  const from = request.entry?.kind === 'actor' ? request.task?.split(/[#@]/, 1)[0] : undefined;
+  return { ...remoteServices(effects, send, { from, by: callOf(request) }), ...files };
+}
+
+/** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */
+function hostCallSpans(parent: TraceContext) {
+  const open = new Map<number, Span>();
+  const events = {
+    onHostCallBegun: ({ seq, name, startWallMs: startTime, detail }: HostCallBegun): void => {
+      const options = { startTime, attributes: { 'skein.detail': detail } };
+      const tracer = trace.getTracer('skein');
+      open.set(seq, tracer.startSpan(`${HOST_CALL}${name}`, options, parentContext(parent)));
+    },
+    onHostCall: ({ seq, endWallMs, ok, detail, attributes }: HostCallEvent): void => {
+      const span = open.get(seq);
+      open.delete(seq);
+      span?.setAttributes({ ...(attributes as Attributes), 'skein.detail': detail });
+      if (!ok) span?.setStatus({ code: SpanStatusCode.ERROR, message: detail });
+      span?.end(endWallMs);
+    },
+  };
+  /**
+   * A host call that is aborted together with its sandbox reports no end, so its span is closed
+   * here.
+   */
+  const endAll = (endWallMs: number): void => {
+    for (const span of open.values()) {
+      span
+        .setStatus({ code: SpanStatusCode.ERROR, message: 'aborted with the skill call' })
+        .end(endWallMs);
+    }
+    open.clear();
+  };
+  /** Returns undefined if tracing is off. */
+  const headersOf = (seq: number, caller: TraceHeaders | undefined): TraceHeaders | undefined => {
+    const span = open.get(seq);
+    return span?.isRecording() ? traceHeadersOf(traceOf(span), caller) : undefined;
+  };
+  return { events, endAll, headersOf };
+}
+
+/**
+ * Writes a call's lines to the log, and to the followers of its run. The writer of an unsandboxed
+ * call outlives it, so it must not hold the request.
+ */
+function lineWriter(
+  log: Log,
+  by: CallOfRun | undefined,
+  lines: ActorRef | undefined,
+  send: Detached,
+) {
+  return ({ level, message, ...origin }: LogLine): void => {
+    log[level](message, { ...origin });
+    if (!by || !lines) return;
+    const { run, ...place } = by;
+    const fields = origin.fields === undefined ? {} : { fields: origin.fields };
+    const line = { type: 'skill.logged', ...place, level, message, ...fields } as const;
+    send.tell(lines as RefOf<typeof linesActor>, 'line', { run, line });
+  };
+}
+
+function callOf({ task, entry }: ExecutionRequest): CallOfRun | undefined {
+  const [run, step, call] = entry?.kind === 'actor' ? [] : (task?.split('/') ?? []);
+  if (run === undefined || step === undefined) return undefined;
+  return { run: run as RunId, step, call: Number(call) };
+}
