@@ -5,20 +5,36 @@
  * I/O module gets a placeholder whose functions throw.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
+import { builtinModules, isBuiltin } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { BuildOptions, BuildResult, Plugin } from 'esbuild';
 import { indirectGlobalsIn } from './indirect-globals.ts';
 
-/** The globals, grouped by the file in `platform/` that defines them. */
+/** The globals, grouped by the file in `platform/` that defines them. Those that libraries use while they load come first. */
 const GLOBALS: Readonly<Record<string, readonly string[]>> = {
+  'dom-exception': ['DOMException'],
+  language: [
+    'navigator',
+    'performance',
+    'process',
+    'queueMicrotask',
+    'reportError',
+    'structuredClone',
+  ],
+  timers: [
+    'clearImmediate',
+    'clearInterval',
+    'clearTimeout',
+    'setImmediate',
+    'setInterval',
+    'setTimeout',
+  ],
+  encoding: ['TextDecoder', 'TextEncoder'],
   base64: ['atob', 'btoa'],
   blob: ['Blob', 'File'],
   compression: ['CompressionStream', 'DecompressionStream'],
   crypto: ['CryptoKey', 'crypto'],
-  'dom-exception': ['DOMException'],
-  encoding: ['TextDecoder', 'TextEncoder'],
   events: [
     'AbortController',
     'AbortSignal',
@@ -31,14 +47,6 @@ const GLOBALS: Readonly<Record<string, readonly string[]>> = {
   fetch: ['Request', 'Response', 'fetch'],
   'form-data': ['FormData'],
   headers: ['Headers'],
-  language: [
-    'navigator',
-    'performance',
-    'process',
-    'queueMicrotask',
-    'reportError',
-    'structuredClone',
-  ],
   'node-buffer': ['Buffer'],
   streams: [
     'ByteLengthQueuingStrategy',
@@ -56,14 +64,6 @@ const GLOBALS: Readonly<Record<string, readonly string[]>> = {
     'WritableStreamDefaultWriter',
   ],
   'text-streams': ['TextDecoderStream', 'TextEncoderStream'],
-  timers: [
-    'clearImmediate',
-    'clearInterval',
-    'clearTimeout',
-    'setImmediate',
-    'setInterval',
-    'setTimeout',
-  ],
   url: ['URL', 'URLSearchParams'],
   'url-pattern': ['URLPattern'],
 };
@@ -250,10 +250,21 @@ export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | '
       ]),
     ),
   },
-  inject: [...fileOf.keys()].map((name) => `${NAMESPACE}:${name}`),
+  inject: [`${NAMESPACE}:globals`],
   mainFields: ['browser', 'module', 'main'],
   conditions: ['worker', 'browser', 'import', 'default'],
 };
+
+/** One module has all globals, because esbuild adds a call for each injected module to every CommonJS file. */
+const INJECTED = Array.from(
+  fileOf,
+  ([name, file]) => `export { ${name}, ${name} as ${GLOBAL_PREFIX}${name} } from './${file}.js';`,
+).join('\n');
+
+/** Other imports need no round trip from esbuild to this plugin. */
+const REPLACED_IMPORT = new RegExp(
+  `^(node:.*|${[...builtinModules, ...Object.keys(REPLACEMENTS)].join('|')})$`,
+);
 
 export const platform: Plugin = {
   name: 'platform',
@@ -269,7 +280,7 @@ export const platform: Plugin = {
     onResolve({ filter: /.*/, namespace: NAMESPACE }, ({ path }) =>
       platformModule(path.replace(/^\.\//, '')),
     );
-    onResolve({ filter: /.*/ }, ({ path, importer, kind }) => {
+    onResolve({ filter: REPLACED_IMPORT }, ({ path, importer, kind }) => {
       const name = path.replace(/^node:/, '');
       const replacement = REPLACEMENTS[ALIASES[name] ?? name];
       if (replacement !== undefined)
@@ -293,11 +304,7 @@ export const platform: Plugin = {
         return { contents: `${module.replace('export ', '')} defineGlobals();` };
       }
       if (path === 'lazy-globals') return { contents: lazyGlobals(PROPERTY_NAMES) };
-      const file = fileOf.get(path);
-      if (file !== undefined)
-        return {
-          contents: `export { ${path}, ${path} as ${GLOBAL_PREFIX}${path} } from './${file}.js';`,
-        };
+      if (path === 'globals') return { contents: INJECTED };
       files ??= platformFiles();
       return { contents: (await files).get(path) ?? '' };
     });

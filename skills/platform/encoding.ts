@@ -1,2 +1,6 @@
 /** Text encoding. */
-export { TextDecoder, TextEncoder } from '@exodus/bytes/encoding-lite.js';
+import * as library from '@exodus/bytes/encoding-lite.js';
+
+// The library is evaluated lazily. With a plain re-export, esbuild would drop the call that evaluates it.
+export const TextDecoder = library.TextDecoder;
+export const TextEncoder = library.TextEncoder;

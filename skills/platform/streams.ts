@@ -1,5 +1,8 @@
 /** Web streams. */
-export {
+import * as polyfill from 'web-streams-polyfill';
+
+// The polyfill is evaluated lazily. With a plain re-export, esbuild would drop the call that evaluates it.
+export const {
   ByteLengthQueuingStrategy,
   CountQueuingStrategy,
   ReadableByteStreamController,
@@ -13,4 +16,4 @@ export {
   WritableStream,
   WritableStreamDefaultController,
   WritableStreamDefaultWriter,
-} from 'web-streams-polyfill';
+} = polyfill;

@@ -258,6 +258,17 @@ it('throws for what it cannot support', async () => {
   });
 });
 
+it.each(['ReadableStream', 'TextEncoder', 'URL', 'Blob'])(
+  'defines %s before a module that is its only user loads',
+  async (name) => {
+    const source = await moduleOf('return kind;', `const kind = typeof ${name};`);
+    expect((await world.attack(source, { resources })).result).toEqual({
+      ok: true,
+      value: 'function',
+    });
+  },
+);
+
 it('adds nothing to a skill that does not use it', async () => {
   expect((await moduleOf('return 1')).split('//# sourceMappingURL')[0]).not.toContain('skein:');
 });

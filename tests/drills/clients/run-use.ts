@@ -81,7 +81,13 @@ export async function inSandbox(use: Use, form: Form): Promise<unknown[]> {
   const log = { level: 'silent', format: 'json' } as const;
   const skill = form === 'code' ? '' : writePackage(name, use.file, form);
   const node = valueIn(
-    await startNode({ dataDir: 'memory', threads: 1, log, actorGrants: grants }),
+    await startNode({
+      dataDir: 'memory',
+      threads: 1,
+      log,
+      actorGrants: grants,
+      skillFolders: form === 'actor' ? [skill] : [],
+    }),
   );
   const run = async () => {
     if (form === 'code') {
@@ -89,7 +95,6 @@ export async function inSandbox(use: Use, form: Form): Promise<unknown[]> {
       return node.runCode(`${code}\nreturn JSON.stringify(await use(input));`, { input, grants });
     }
     if (form !== 'actor') return node.execute({ target: { kind: 'skill', skill }, input, grants });
-    valueIn(await node.skills.add(skill));
     return node.actors.ask({
       skill: name,
       key: 'a',
