@@ -1,7 +1,14 @@
 import type { AnyNode } from 'acorn';
 
 /** Returns the nodes directly below a node of a JavaScript syntax tree. */
-export const childrenOf = (node: AnyNode): readonly AnyNode[] =>
-  Object.values(node)
-    .flat()
-    .filter((value): value is AnyNode => typeof Object(value).type === 'string');
+export function childrenOf(node: AnyNode): readonly AnyNode[] {
+  const children: AnyNode[] = [];
+  for (const value of Object.values(node)) {
+    if (isNode(value)) children.push(value);
+    else if (Array.isArray(value)) for (const item of value) if (isNode(item)) children.push(item);
+  }
+  return children;
+}
+
+const isNode = (value: unknown): value is AnyNode =>
+  typeof value === 'object' && value !== null && 'type' in value;

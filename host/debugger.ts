@@ -1,5 +1,6 @@
 /** Lets the user attach a debugger to this process and break at a given line. */
 import inspector from 'node:inspector';
+import { isAbsolute } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 
@@ -17,9 +18,12 @@ session.post('Debugger.enable', () =>
 parentPort.on('message', () => undefined);
 `;
 
+/** Whether a debugger can attach to this process. */
+export const isInspected = (): boolean => inspector.url() !== undefined;
+
 /**
  * Opens the inspector on loopback, passes its address to `tell`, and waits for a debugger. The main
- * thread then breaks at the one-based `line`.
+ * thread then breaks at the one-based `line` of `file`, which is a path or the name of a script.
  * @returns a function that closes the inspector
  */
 export async function stopAt(
@@ -29,7 +33,10 @@ export async function stopAt(
   if (!inspector.url()) inspector.open(0, '127.0.0.1');
   tell(new URL(inspector.url() ?? '').host);
   inspector.waitForDebugger();
-  const workerData = { lineNumber: line - 1, url: pathToFileURL(file).href };
+  const workerData = {
+    lineNumber: line - 1,
+    url: isAbsolute(file) ? pathToFileURL(file).href : file,
+  };
   const worker = new Worker(BREAKPOINT, { eval: true, workerData });
   await new Promise<void>((set) => worker.once('message', () => set()));
   return async () => {

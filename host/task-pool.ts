@@ -4,6 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import type * as Library from 'piscina';
+import { isInspected } from './debugger.ts';
 
 /** A pool of threads that run the same function. */
 export interface TaskPool<I, O> {
@@ -27,6 +28,8 @@ export function taskPool<I, O>(
     filename: moduleUrl,
     maxThreads: threads,
     ...(idleMs === undefined ? { minThreads: threads } : { minThreads: 0, idleTimeout: idleMs }),
+    // A thread that inherited `--inspect-brk` would wait for a debugger of its own.
+    ...(isInspected() && { execArgv: [] }),
     atomics: 'disabled',
     recordTiming: false,
   });

@@ -37,7 +37,7 @@ export { type WorkspaceOwner, Workspaces } from './files/workspaces.ts';
 export { type ActorTurnHandler, compileActorTurn } from './guest/actor-turn.ts';
 export { GUEST_ENCODE } from './guest/encode.ts';
 export type { HostAtWork, LeasedHost as HostProcess } from './hosts/host-process.ts';
-export { scriptOf } from './isolate/module-as-script.ts';
+export { SKILL_FILE, scriptOf } from './isolate/module-as-script.ts';
 export {
   activeOrders,
   expiredRecordIds,

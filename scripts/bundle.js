@@ -29,8 +29,8 @@ const ENTRIES = [
   'chaos/sweep/sweep-thread.ts',
   'ops/node-operations.ts',
   'runs/code/compile-thread.ts',
-  'skills/packages/first-runtime-thread.ts',
-  'skills/packages/track-async-thread.ts',
+  'skills/packages/code-hash-thread.ts',
+  'skills/packages/rewrite-thread.ts',
   // esbuild does not expand a wildcard that stands for a folder.
   ...fs.globSync('features/*/index.ts', { cwd: ROOT }),
   'features/ai/memory/text-thread.ts',

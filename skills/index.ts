@@ -3,10 +3,12 @@
 export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-ins.ts';
 export { isActorFile } from './packages/actor-file.ts';
 export { manifestOfActor } from './packages/actor-manifest.ts';
+export { originOf } from './packages/build-origins.ts';
 export { declaredExports, globalsIn } from './packages/bundle.ts';
 export { packageOf } from './packages/content-hash.ts';
+export { bundleLineOf, debugMapOf } from './packages/debug-map.ts';
 export { DefinitionSandbox } from './packages/definition-sandbox.ts';
-export { earlierBuildOf } from './packages/earlier-build.ts';
+export { earlierBuildOf, withLegacyBuild } from './packages/earlier-build.ts';
 export { ImportBoundary } from './packages/import-boundary.ts';
 export {
   encodePackage,
@@ -28,7 +30,7 @@ export {
   loadSkillPackage,
   readManifest,
 } from './packages/skill-package.ts';
-export { loadForRegistry } from './packages/unbundled-source.ts';
+export { checkerOptionsOf } from './packages/tsconfig-paths.ts';
 export { SkillCatalog } from './registry/catalog.ts';
 export {
   type Evaluation,

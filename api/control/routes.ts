@@ -42,7 +42,7 @@ import {
 } from '../../runtime/index.ts';
 import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
-import { isActorFile, loadForRegistry, PromotionSchema } from '../../skills/index.ts';
+import { isActorFile, loadSkillPackage, PromotionSchema } from '../../skills/index.ts';
 import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import { isInGroup, memberOfCluster, nodesOutsideGroup } from './group-members.ts';
@@ -427,7 +427,7 @@ export const ROUTES: readonly Route[] = [
     node: async (node, { body }) => {
       const skill = await (isActorFile(body.folder)
         ? node.describe(resolve(body.folder))
-        : loadForRegistry(body.folder, node.skills()));
+        : loadSkillPackage(body.folder));
       const added = skill.ok ? await node.register(skill.value, body) : skill;
       if (!added.ok) return added;
       const current = await node.describe(added.value.manifest.name);

@@ -12,6 +12,7 @@ import {
   packageOf,
   readManifest,
   type SignedPackage,
+  withLegacyBuild,
 } from '../../skills/index.ts';
 import { sbomOf } from './sbom.ts';
 import { writeSkillTypes } from './skill-types.ts';
@@ -20,6 +21,8 @@ import { checkTypes, type TypeCheck } from './type-check.ts';
 export interface Packed {
   /** The package, not yet signed. */
   readonly signed: SignedPackage;
+  /** Returns the package in the form to publish, which takes a second build. */
+  readonly publishable: () => Promise<SignedPackage>;
   readonly types: TypeCheck;
   readonly notes: readonly string[];
 }
@@ -35,7 +38,7 @@ export async function packSkill(path: string, signal?: AbortSignal): Promise<Res
   }
   const bundled = await bundleFolder(given);
   if (!bundled.ok) return bundled;
-  const { manifest, entry, source, inputs, notes } = bundled.value;
+  const { manifest, entry, source, inputs, notes, origin } = bundled.value;
   const types = await checkTypes(given, entry, manifest, signal);
   if (!types.ok) return types;
   const sbom = await sbomOf(folder, manifest, inputs);
@@ -43,7 +46,11 @@ export async function packSkill(path: string, signal?: AbortSignal): Promise<Res
   const skill = packageOf(manifest, source);
   const signed = { skill, sbom: sbom.value, signatures: [] };
   const missing = manifest.sandbox === false ? [] : await missingGlobals(source, manifest);
-  return success({ signed, types: types.value, notes: [...notes, ...missing] });
+  const publishable = async (): Promise<SignedPackage> => ({
+    ...signed,
+    sbom: withLegacyBuild(sbom.value, await origin.legacyBuild()),
+  });
+  return success({ signed, publishable, types: types.value, notes: [...notes, ...missing] });
 }
 
 /**

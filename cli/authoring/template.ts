@@ -127,7 +127,7 @@ ${manifest.description}
 }
 
 /**
- * Only editors use this file. If Skein is not installed in the project, it points at the types of
+ * The file is for editors. If Skein is not installed in the project, it points at the types of
  * the running installation.
  */
 function tsconfigOf(folder: string): string {

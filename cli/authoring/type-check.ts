@@ -17,7 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { currentWorkingDir, packageFile, runProgram } from '../../host/index.ts';
 import { insteadOf } from '../../sandbox/index.ts';
-import { declaredExports, ImportBoundary } from '../../skills/index.ts';
+import { checkerOptionsOf, declaredExports, ImportBoundary } from '../../skills/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
 import { importerOf, refusedTypeFile } from './type-imports.ts';
 
@@ -54,7 +54,8 @@ export async function checkTypes(
   const work = await mkdtemp(join(tmpdir(), 'skein-types-'));
   try {
     const files = [CHECK_FILE, ...(manifest.webAssembly ? [GLOBALS_FILE] : [])];
-    await writeFile(join(work, 'tsconfig.json'), JSON.stringify(configOf(work, files)));
+    const config = configOf(work, files, await checkerOptionsOf(boundary));
+    await writeFile(join(work, 'tsconfig.json'), JSON.stringify(config));
     await writeFile(join(work, GLOBALS_FILE), WEB_ASSEMBLY);
     const text = isFile ? `import ${JSON.stringify(entry)};` : checkText(folder, entry, manifest);
     await writeFile(join(work, CHECK_FILE), text);
@@ -111,7 +112,11 @@ export const entryPointTypes = (name: 'actor' | 'skill' | 'testing' | 'workflow'
   return existsSync(source) ? source : packageFile(`dist/${name}.d.ts`);
 };
 
-const configOf = (work: string, files: readonly string[]): object => ({
+const configOf = (
+  work: string,
+  files: readonly string[],
+  own: { readonly paths: object },
+): object => ({
   compilerOptions: {
     target: 'es2024',
     lib: ['es2024'],
@@ -125,7 +130,9 @@ const configOf = (work: string, files: readonly string[]): object => ({
     allowJs: true,
     allowImportingTsExtensions: true,
     resolveJsonModule: true,
+    ...own,
     paths: {
+      ...own.paths,
       'skein/actor': [entryPointTypes('actor')],
       'skein/skill': [entryPointTypes('skill')],
       'skein/workflow': [entryPointTypes('workflow')],

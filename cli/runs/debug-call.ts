@@ -41,15 +41,17 @@ export async function debugCall(
   };
   printLine(`${bold(name)} ${endOf(first.value)}`);
   printLine(`The call will run again and break at ${place.file}:${place.line}`);
-  printLine('Attach a debugger to continue:');
-  const end = await stopAt(place, (address) => {
-    printLine(`  node inspect ${address}`);
-    printLine('  or use chrome://inspect, or "Attach to Node Process" in your editor');
-  });
+  const end = await stopAt(place, showDebuggerAddress);
   const again = await runOnce(recording, call, entry.value);
   await end();
   printNote(again.ok ? `The call ${endOf(again.value)}` : again.error.message);
   return 0;
+}
+
+export function showDebuggerAddress(address: string): void {
+  printLine('Attach a debugger to continue:');
+  printLine(`  node inspect ${address}`);
+  printLine('  or use chrome://inspect, or "Attach to Node Process" in your editor');
 }
 
 async function entryOf(folder: string): Promise<Result<string>> {

@@ -61,7 +61,7 @@ export interface ReplayRunOptions extends GlobalOptions {
   readonly with?: string;
   /** Saves calls that failed before and now succeed as tests of that skill. */
   readonly keep?: boolean;
-  /** Breaks in a debugger where the first failed call threw. */
+  /** Breaks in a debugger where the workflow or the first failed call threw. */
   readonly inspect?: boolean;
 }
 
@@ -101,7 +101,7 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   if (!recording.ok) return reportError(recording.error, json);
   if (folder === undefined && (keep || inspect)) {
     const argument = keep ? '--keep' : '--inspect';
-    const expected = '--with FOLDER as well, to name the skill';
+    const expected = '--with FOLDER as well, to name the skill, or --with FILE for a workflow';
     const invalid = failure('ARGUMENT_INVALID', {
       argument,
       found: 'the flag without --with',
@@ -115,13 +115,17 @@ export async function replayRunCommand(run: string, options: ReplayRunOptions): 
   const { workflow, skills } = recording.value;
   const isCode =
     workflow && replacement.value?.manifest.name === skills[workflow.code]?.manifest.name;
-  if (isCode && (keep || inspect)) {
+  if (isCode && (keep || (inspect && step !== undefined))) {
     const wrong = {
-      argument: keep ? '--keep' : '--inspect',
+      argument: keep ? '--keep' : '--step',
       found: 'a workflow',
       expected: '--with a skill folder',
     };
     return reportError(failure('ARGUMENT_INVALID', wrong).error, json);
+  }
+  if (isCode && inspect && replacement.value) {
+    const { debugWorkflow } = await import('./debug-workflow.ts');
+    return debugWorkflow({ ...recording.value, workflow }, replacement.value, json);
   }
   const replaysCode = workflow && step === undefined && (isCode || !replacement.value);
   const calls = callsOf(recording.value, step, replacement.value, replaysCode === true);

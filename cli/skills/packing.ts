@@ -42,7 +42,8 @@ export async function packCommand(
 ): Promise<number> {
   const packed = await packSkill(resolve(path));
   if (!packed.ok) return reportError(packed.error, options.json);
-  const { signed, types, notes } = packed.value;
+  const { publishable, types, notes } = packed.value;
+  const signed = await publishable();
   const file = resolve(options.out ?? packageFileName(signed));
   const written = writePackage(file, signed);
   if (!written.ok) return reportError(written.error, options.json);

@@ -70,7 +70,7 @@ export class UpgradeChecker {
       history: historyOf(workflow),
       code: this.#code,
       replayBefore: () => replayAlone(recording, recordedCode(recording), this.#sandbox),
-      replayAfter: () => replayIn(recording, this.#code, this.#queue),
+      replayAfter: () => replayIn(recording, this.#code, sandboxOn(this.#queue, recording)),
     });
   }
 
@@ -85,22 +85,23 @@ const recordedCode = ({ skills, workflow }: WorkflowRecording): SkillPackage =>
 function replayAlone(
   recording: WorkflowRecording,
   code: SkillPackage,
-  sandbox: Pick<Sandbox, 'queue'>,
+  sandbox: Pick<Sandbox, 'queue'> | WorkflowSandbox,
 ): Promise<Result<Progress>> {
+  if (!('queue' in sandbox)) return replayIn(recording, code, sandbox);
   const queue = sandbox.queue(recording.tenant, resourcesOf(code.manifest));
-  return replayIn(recording, code, queue).finally(() => queue.close());
+  return replayIn(recording, code, sandboxOn(queue, recording)).finally(() => queue.close());
 }
 
 function replayIn(
   recording: WorkflowRecording,
   code: SkillPackage,
-  queue: Queue,
+  sandbox: WorkflowSandbox,
 ): Promise<Result<Progress>> {
   const { runId, tenant, plan, input, terms, workflow } = recording;
   const results = new Map(workflow.steps.map(({ step, result }) => [step, result]));
   const history = historyOf(workflow);
   const instance = new WorkflowInstance({
-    sandbox: sandboxOn(queue, recording),
+    sandbox,
     definition: {
       runId,
       tenant,
@@ -119,7 +120,7 @@ function replayIn(
 /** Never rejects. `replacement` is run instead of the recorded code. */
 export async function replayWorkflow(
   recording: WorkflowRecording,
-  sandbox: Pick<Sandbox, 'queue'>,
+  sandbox: Pick<Sandbox, 'queue'> | WorkflowSandbox,
   replacement?: SkillPackage,
 ): Promise<ReplayedWorkflow> {
   const { workflow, outcome } = recording;

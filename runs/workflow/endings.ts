@@ -15,7 +15,7 @@ import type { WorkflowRecord } from '../history/workflow-record.ts';
 
 /** A frame of the bundled runtime or, in a test, of the process that executes the code. */
 const RUNTIME_FRAME = /\n\s+at [^\n]*(?:skein:[\w-]+\.js|file:\/\/|\bnode:)[^\n]*/g;
-const POSITION = /\n\s+at (?:[^\n]* \()?([^\s()]+:\d+:\d+)/;
+const POSITION = /\n\s+at (?:[^\n]* \(|async )?([^\s()]+:\d+:\d+)/g;
 
 /** Returns the result of an ending, with the step whose failure it is, if any. */
 export function resultOfEnding(
@@ -106,7 +106,8 @@ function described(
 ): ReturnType<typeof thrownError> {
   const { stack: all, at: _, ...rest } = thrownError(thrown, code);
   const stack = all?.replace(RUNTIME_FRAME, '');
-  const at = stack && POSITION.exec(stack)?.[1];
+  const places = [...(stack ?? '').matchAll(POSITION)].map(([, place = '']) => place);
+  const at = places.find((place) => !place.includes('node_modules/')) ?? places[0];
   return { ...rest, ...(at && { at }), ...(stack && { stack }) };
 }
 

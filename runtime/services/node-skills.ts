@@ -198,7 +198,20 @@ export class NodeSkills {
     if (!signed.ok) return signed;
     // The publisher may have added its key to the trusted signers a moment ago.
     await this.#trust?.refresh();
-    return this.#publish(signed.value, options);
+    const admitted = this.registry.admits(signed.value);
+    if (!admitted.ok) return this.#unavailable() ?? admitted;
+    const { skill, sbom } = signed.value;
+    const published = this.registry.published().map((each) => each.signed);
+    // A package whose signatures have lapsed cannot run, so keeping it would be no success.
+    const usable = published.filter(
+      (each) => each.skill.manifest.name === skill.manifest.name && this.registry.verify(each).ok,
+    );
+    const earlier = await earlierBuildOf(
+      skill,
+      usable.map((each) => each.skill),
+      sbom,
+    );
+    return earlier === skill ? this.#publish(signed.value, options) : success(earlier);
   }
 
   /**

@@ -12,9 +12,10 @@ import {
   unmigratedRegistry,
 } from '../../data-directory/index.ts';
 import {
+  earlierBuildOf,
   folderPackageStore,
   loadBuiltIns,
-  loadForRegistry,
+  loadSkillPackage,
   memoryPackageStore,
   type PackageStore,
   type RegistryTrust,
@@ -57,9 +58,13 @@ export async function openRegistry(
         (own.manifest.version === version || stored?.value.ownNames.includes(name)),
     );
   const builtIns = (await loadBuiltIns()).filter((skill) => !skill.ok || !isShadowed(skill.value));
+  const loadFolder = async (folder: string): Promise<Result<SkillPackage>> => {
+    const built = await loadSkillPackage(folder);
+    return built.ok ? { ok: true, value: await earlierBuildOf(built.value, held) } : built;
+  };
   const loaded = [
     ...builtIns.map((skill) => ['built-in', skill] as const),
-    ...(await Promise.all(folders.map((folder) => loadForRegistry(folder, held)))).map(
+    ...(await Promise.all(folders.map(loadFolder))).map(
       (skill, at) => [{ folder: folders[at] ?? '' }, skill] as const,
     ),
   ];

@@ -1,21 +1,24 @@
 /** Reads the source map of a package, which is as untrusted as the rest of it. */
-import { SourceMap, type SourceMapping } from 'node:module';
 import { type CallSite, keepNewest, type SkillPackage } from '../../contracts/index.ts';
 import { printable } from '../printable.ts';
+import { Mappings } from './mappings.ts';
 
-type Source = Pick<SkillPackage, 'source'>;
+type Source = Pick<SkillPackage, 'source'> & { readonly contentHash?: string };
 type Lookup = (line: number, column: number) => CallSite | undefined;
 
 const MAP = /^\/\/# sourceMappingURL=data:application\/json;base64,([\w+/=]+)\s*$/;
 /** Bounds the work, which runs on a shared thread and which a skill can trigger on every call. */
-const MAP_CHARACTERS = 1024 * 1024;
+const MAP_CHARACTERS = 8 * 1024 * 1024;
+/** The same for the JSON around `mappings`, which costs more to read. */
+const JSON_CHARACTERS = 2 * 1024 * 1024;
+const MAPPINGS = /(?<="mappings":\s?")[^"]*/;
 const POSITION = /(\d+):(\d+)/g;
 /** The files of Skein's own runtime in a bundle. */
 const PLATFORM_FILE = /^skein[\w-]*:/;
 const PACKAGES_CACHED = 64;
 
 const lookups = new WeakMap<object, Lookup>();
-/** Every run that resumes has a copy of its package, so workflows share a lookup by the package's hash. */
+/** Every run that resumes has a copy of its package, so they share a lookup by the package's hash. */
 const sharedLookups = new Map<string, Lookup>();
 
 /** Strips the source map, which can be larger than the code and which only the node needs. */
@@ -26,23 +29,32 @@ export function withoutMap(source: string): string {
 
 /** Returns the place in the source files of a position in the bundle. */
 export function sourceOf(skill: Source, line: number, column: number): CallSite | undefined {
-  const lookup = lookups.get(skill) ?? lookupIn(skill.source);
-  lookups.set(skill, lookup);
-  return lookup(line, column);
+  return lookupOf(skill)(line, column);
 }
+
+function lookupOf(skill: Source): Lookup {
+  const { contentHash = '' } = skill;
+  const lookup = lookups.get(skill) ?? sharedLookups.get(contentHash) ?? lookupIn(skill.source);
+  lookups.set(skill, lookup);
+  if (contentHash) keepNewest(sharedLookups, contentHash, lookup, PACKAGES_CACHED);
+  return lookup;
+}
+
+/** Whether a place is in the author's own files. */
+export const isAuthors = (place: string): boolean =>
+  !PLATFORM_FILE.test(place) && !place.includes('node_modules/');
 
 /**
  * Returns the innermost of `callers` that is in the author's own files, or else in a dependency.
  * `callers` are positions in the bundle, such as `12:5 40:9`.
  */
 export function callSiteOf(skill: SkillPackage, callers: string): CallSite | undefined {
-  const lookup = sharedLookups.get(skill.contentHash) ?? lookupIn(skill.source);
-  keepNewest(sharedLookups, skill.contentHash, lookup, PACKAGES_CACHED);
+  const lookup = lookupOf(skill);
   let inDependency: CallSite | undefined;
   for (const [, line, column] of callers.slice(0, 200).matchAll(POSITION)) {
     const site = lookup(Number(line), Number(column));
     if (!site || PLATFORM_FILE.test(site.at)) continue;
-    if (!site.at.includes('node_modules/')) return site;
+    if (isAuthors(site.at)) return site;
     inDependency ??= site;
   }
   return inDependency;
@@ -54,13 +66,17 @@ function lookupIn(source: string): Lookup {
   const [, data] = (comment.length <= MAP_CHARACTERS && MAP.exec(comment)) || [];
   if (data === undefined) return () => undefined;
   try {
-    const payload = JSON.parse(Buffer.from(data, 'base64').toString('utf8'));
-    const map = new SourceMap(payload);
+    const json = Buffer.from(data, 'base64').toString('utf8');
+    const [mappings = ''] = MAPPINGS.exec(json) ?? [];
+    if (json.length - mappings.length > JSON_CHARACTERS) return () => undefined;
+    const payload = JSON.parse(json.replace(MAPPINGS, ''));
+    const map = new Mappings(mappings);
     const lines = Object(payload.x_skein_lines);
     return (line, column) => {
-      const found = map.findEntry(line - 1, column - 1) as Partial<SourceMapping>;
-      const { originalSource: file, originalLine = 0, originalColumn = 0 } = found;
-      if (typeof file !== 'string') return undefined;
+      const found = map.find(line - 1, column - 1);
+      const file: unknown = found && payload.sources?.[found.source];
+      if (!found || typeof file !== 'string') return undefined;
+      const { line: originalLine, column: originalColumn } = found;
       const text: unknown = Object(lines[file])[originalLine + 1];
       return {
         at: printable(`${file}:${originalLine + 1}:${originalColumn + 1}`, 300),

@@ -14,7 +14,7 @@ import { type DescribedThrow, diagnostics } from '../diagnostics.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
 import { printable, printableJson, printableLines } from '../printable.ts';
 import { exceededBound } from '../protocol/json-measure.ts';
-import { sourceOf } from './source-positions.ts';
+import { isAuthors, sourceOf } from './source-positions.ts';
 
 export interface ThrownError {
   readonly name: string;
@@ -46,11 +46,11 @@ export function thrownError(
     ...propertiesIn(properties),
   };
   if (stack === undefined) return summary;
-  let first: string | undefined;
+  const places: string[] = [];
   const own = withoutCredentials(stack.slice(0, STACK_CHARACTERS)).replaceAll(OWN, '');
-  const shown = withSourcePositions(own, skill, (place) => {
-    first ??= place;
-  });
+  const shown = withSourcePositions(own, skill, (place) => places.push(place));
+  const first =
+    places.find((place) => isAuthors(place) && !place.startsWith('skill.js:')) ?? places[0];
   const at = first === undefined ? {} : { at: first };
   return { ...summary, ...at, stack: printableLines(shown, 4_000) };
 }

@@ -115,6 +115,10 @@ async function report(
   const result = evaluated.value;
   if (result.ok) keepNewest(reports, skill.contentHash, result.value, REPORTS_MAX);
   if (result.ok) return result;
-  const { message = result.error.message } = Object(result.error.details);
-  return failure('SKILL_BUILD_FAILED', { file, reason: String(message) });
+  const { message = result.error.message, at } = Object(result.error.details);
+  const isPlace = typeof at === 'string' && !/^(skein[\w-]*|skill\.js):/.test(at);
+  return failure('SKILL_BUILD_FAILED', {
+    file,
+    reason: isPlace ? `${message} (${at})` : String(message),
+  });
 }

@@ -118,17 +118,23 @@ class BrowserMaps {
 }
 
 /** The plugin must precede `platform`, which has a placeholder for every Node module. */
-export const browserMaps = (project: ProjectFiles): Plugin => ({
-  name: 'browser-maps',
-  setup: (build) => {
-    const maps = new BrowserMaps(project, build);
-    build.onResolve({ filter: /.*/, namespace: 'file' }, (args) =>
-      args.pluginData || args.kind === 'entry-point' || /^skein[:/]/.test(args.path)
-        ? undefined
-        : maps.resolve(args),
-    );
-    build.onLoad({ filter: /.*/, namespace: EMPTY.namespace }, () => ({
-      contents: 'module.exports = {};',
-    }));
-  },
-});
+export function browserMaps(project: ProjectFiles): Plugin {
+  /** A bundle may take a second build, which has the same imports. */
+  const results = new Map<string, Promise<OnResolveResult | undefined>>();
+  return {
+    name: 'browser-maps',
+    setup: (build) => {
+      const maps = new BrowserMaps(project, build);
+      build.onResolve({ filter: /.*/, namespace: 'file' }, (args) => {
+        const { pluginData, kind, path, importer } = args;
+        if (pluginData || kind === 'entry-point' || /^skein[:/]/.test(path)) return undefined;
+        const key = JSON.stringify([importer, kind, path]);
+        if (!results.has(key)) results.set(key, maps.resolve(args));
+        return results.get(key);
+      });
+      build.onLoad({ filter: /.*/, namespace: EMPTY.namespace }, () => ({
+        contents: 'module.exports = {};',
+      }));
+    },
+  };
+}

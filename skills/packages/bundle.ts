@@ -6,9 +6,9 @@
  *
  * A folder may be untrusted, so `import-boundary.ts` limits the files that it can import.
  */
-import { isBuiltin, SourceMap, type SourceMapPayload, type SourceMapping } from 'node:module';
+import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
 import { relative } from 'node:path';
-import type { BuildFailure, BuildOptions, BuildResult, Message, Metafile, Plugin } from 'esbuild';
+import type { BuildFailure, BuildOptions, Message, Metafile, Plugin } from 'esbuild';
 import {
   failure,
   LIMITS,
@@ -28,12 +28,18 @@ import {
   workflowTimers,
 } from '../platform.ts';
 import { browserMaps } from './browser-maps.ts';
-import { type CallLines, callLinesOf } from './call-lines.ts';
-import { confinedFiles, confinedMessages } from './confined-files.ts';
+import type { BuildOrigin } from './build-origins.ts';
+import { type Built, moduleOf, outputOf } from './bundle-output.ts';
+import { callLinesOf } from './call-lines.ts';
+import { confinedFiles, confinedMessages, type LoadedFiles } from './confined-files.ts';
 import type { ImportBoundary } from './import-boundary.ts';
+import { mapComment, withoutParents } from './inline-map.ts';
+import { inputHashOf } from './input-hash.ts';
+import { LEGACY_PLATFORM, type LegacyBuild, legacyBuildOf, legacyGlobals } from './legacy-build.ts';
+import { realPathOf } from './npm-project.ts';
 import { ProjectFiles } from './project-files.ts';
-import { trackAsyncFunctions } from './track-async.ts';
-import type { Origin } from './track-async-thread.ts';
+import { Tsconfigs } from './tsconfig.ts';
+import { tsconfigPaths, withRemedy } from './tsconfig-paths.ts';
 
 export interface Bundle {
   readonly source: string;
@@ -41,9 +47,11 @@ export interface Bundle {
   readonly inputs: readonly string[];
   /** The warnings of esbuild, as `file:line:column: text`. */
   readonly notes: readonly string[];
+  /** The paths of the package.json and tsconfig.json files that the build read. */
+  readonly configFiles: readonly string[];
+  readonly origin: BuildOrigin;
 }
 
-const SANDBOXED: BuildOptions = { platform: 'neutral', ...PLATFORM };
 /** CommonJS packages load Node modules with `require`, which an ES module lacks. */
 const UNSANDBOXED: BuildOptions = {
   platform: 'node',
@@ -53,12 +61,9 @@ const UNSANDBOXED: BuildOptions = {
   },
 };
 /** The file of an actor or a workflow can also be a program. esbuild resolves no import in a dead branch. */
-const DEFINITION: BuildOptions = { define: { ...PLATFORM.define, 'import.meta.main': 'false' } };
+const DEFINITION = { 'import.meta.main': 'false' };
 /** A workflow runs as a script, which has no `import.meta` and must end with its exports. */
-const WORKFLOW: BuildOptions = {
-  legalComments: 'inline',
-  define: { ...DEFINITION.define, 'import.meta': '{}' },
-};
+const WORKFLOW = { ...DEFINITION, 'import.meta': '{}' };
 const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 30_000;
 
@@ -86,47 +91,28 @@ export async function bundleSkill(
   boundary: ImportBoundary,
   generated: GeneratedModules = {},
 ): Promise<Result<Bundle>> {
-  const skeinImports = skeinModules(folder, generated);
-  const nodeModules = rejectNodeModules(generated.entry === undefined ? '' : TOOLS_HINT);
+  const job: Job = { folder, entry, manifest, boundary, generated };
   const file = relative(folder, entry);
   const project = new ProjectFiles(boundary);
-  const ownCode = new Map<string, string>();
+  const configs = new Tsconfigs(project);
+  const loaded: LoadedFiles = { ownCode: new Map(), hashes: new Map() };
   const buildFailure = (reason: string) => failure('SKILL_BUILD_FAILED', { file, reason });
   try {
-    const built = await buildModule({
-      absWorkingDir: folder,
-      entryPoints: [generated.entry === undefined ? entry : GENERATED_ENTRY],
-      outfile: `${folder}/skill.js`,
-      bundle: true,
-      write: false,
-      metafile: true,
-      sourcemap: 'external',
-      sourcesContent: false,
-      format: 'esm',
-      target: 'es2024',
-      charset: 'utf8',
-      logLevel: 'silent',
-      // A tsconfig in the skill folder is only for the editor.
-      tsconfigRaw: {},
-      ...(manifest.sandbox === false
-        ? { ...UNSANDBOXED, plugins: [skeinImports, confinedFiles(boundary)] }
-        : {
-            ...SANDBOXED,
-            ...(generated.entry !== undefined && DEFINITION),
-            ...(manifest.workflow && WORKFLOW),
-            plugins: [
-              ...(manifest.workflow ? [workflowTimers] : []),
-              browserMaps(project),
-              platform,
-              skeinImports,
-              confinedFiles(boundary, ownCode),
-              nodeModules,
-            ],
-          }),
+    const options = optionsOf(job, {
+      // An optional `import()` of a missing package then rejects, as an optional `require` throws.
+      platform: { ...PLATFORM, supported: { 'dynamic-import': false } },
+      beforePlatform: browserMaps(project),
+      files: [tsconfigPaths(configs), confinedFiles(boundary, loaded, configs)],
     });
-    const nameOf = (path: string): string => withoutParents(relative(folder, path));
-    const lines = manifest.workflow && callLinesOf(ownCode, nameOf);
-    const source = await moduleIn(built, manifest, lines);
+    const built = await withIndirectGlobals(options, buildModule);
+    const output = outputOf(built, folder, linesOf(job, loaded));
+    const inputHash = inputHashOf(built.metafile, {
+      folder: boundary.folder,
+      entry: (await realPathOf(entry)) ?? entry,
+      hashes: loaded.hashes,
+      manifest: generated.entry === undefined ? manifest : null,
+    });
+    const source = await moduleOf(output, manifest, inputHash);
     const sizeBytes = Buffer.byteLength(source);
     if (sizeBytes > LIMITS.skillSourceBytes)
       return buildFailure(
@@ -137,7 +123,14 @@ export async function bundleSkill(
     const inputs = Object.keys(built.metafile.inputs).filter((path) => !path.includes(':'));
     const own = built.warnings.filter(({ location }) => !isPlatform(location?.file));
     const warnings = await confinedMessages(own, boundary);
-    return success({ source, inputs: inputs.sort(), notes: warnings.map(textOf) });
+    const { problems } = await configs.at(boundary.folder);
+    return success({
+      source,
+      inputs: inputs.sort(),
+      notes: [...warnings.map(textOf), ...problems],
+      configFiles: [...project.consulted],
+      origin: { entry, files: output.files, legacyBuild: legacyBuilder(job) },
+    });
   } catch (thrown) {
     const { errors } = thrown as Partial<BuildFailure>;
     const isNotExported = ({ location, text }: Message): boolean =>
@@ -146,13 +139,88 @@ export async function bundleSkill(
       return buildFailure(
         'the file has no default export. Write `export default defineDurableActor({ … })` or `export default workflow(…)`',
       );
-    return errors?.[0]
-      ? failedBuild(await confinedMessages(errors.slice(0, ERRORS_SHOWN), boundary))
-      : buildFailure(reasonOf(thrown));
+    if (!errors?.[0]) return buildFailure(reasonOf(thrown));
+    const shown = await confinedMessages(errors.slice(0, ERRORS_SHOWN), boundary);
+    return failedBuild(await Promise.all(shown.map((each) => withRemedy(each, project, configs))));
   }
 }
 
-type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
+interface Job {
+  readonly folder: string;
+  readonly entry: string;
+  readonly manifest: SkillManifest;
+  readonly boundary: ImportBoundary;
+  readonly generated: GeneratedModules;
+}
+
+/** What differs between a current build and a legacy build. */
+interface Toolchain {
+  readonly platform: BuildOptions;
+  readonly beforePlatform: Plugin;
+  /** The plugins that find and load the project's files. */
+  readonly files: readonly Plugin[];
+}
+
+function optionsOf({ folder, entry, manifest, generated }: Job, tools: Toolchain): BuildOptions {
+  const isDefinition = generated.entry !== undefined;
+  const plugins = [skeinModules(folder, generated), ...tools.files];
+  const common: BuildOptions = {
+    absWorkingDir: folder,
+    entryPoints: [isDefinition ? GENERATED_ENTRY : entry],
+    outfile: `${folder}/skill.js`,
+    bundle: true,
+    write: false,
+    metafile: true,
+    sourcemap: 'external',
+    sourcesContent: false,
+    format: 'esm',
+    target: 'es2024',
+    charset: 'utf8',
+    logLevel: 'silent',
+    // This keeps esbuild from reading tsconfig files without regard to the import boundary.
+    tsconfigRaw: {},
+  };
+  if (manifest.sandbox === false) return { ...common, ...UNSANDBOXED, plugins };
+  return {
+    ...common,
+    platform: 'neutral',
+    ...tools.platform,
+    ...(manifest.workflow && { legalComments: 'inline' }),
+    define: {
+      ...tools.platform.define,
+      ...(isDefinition && DEFINITION),
+      ...(manifest.workflow && WORKFLOW),
+    },
+    plugins: [
+      ...(manifest.workflow ? [workflowTimers] : []),
+      tools.beforePlatform,
+      platform,
+      ...plugins,
+      rejectNodeModules(isDefinition ? TOOLS_HINT : ''),
+    ],
+  };
+}
+
+const linesOf = ({ folder, manifest }: Job, { ownCode }: LoadedFiles) =>
+  manifest.workflow && callLinesOf(ownCode, (path) => withoutParents(relative(folder, path)));
+
+function legacyBuilder(job: Job): BuildOrigin['legacyBuild'] {
+  async function build(): Promise<LegacyBuild> {
+    const loaded: LoadedFiles = { ownCode: new Map(), hashes: new Map() };
+    const options = optionsOf(job, {
+      platform: LEGACY_PLATFORM,
+      beforePlatform: legacyGlobals,
+      files: [confinedFiles(job.boundary, loaded)],
+    });
+    const { text, map } = outputOf(await buildModule(options), job.folder, linesOf(job, loaded));
+    return legacyBuildOf(job.manifest, text + mapComment(map), job.generated.entry !== undefined);
+  }
+  let result: Promise<LegacyBuild | undefined> | undefined;
+  return () => {
+    result ??= build().catch(() => undefined);
+    return result;
+  };
+}
 
 /**
  * More concurrent builds would gain no throughput, and each could become slow enough to hit the
@@ -161,53 +229,7 @@ type Built = BuildResult<{ readonly write: false; readonly metafile: true }>;
 const limitBuilds = limitConcurrency(4);
 
 const buildModule = (options: BuildOptions): Promise<Built> =>
-  limitBuilds(() =>
-    withEsbuild(
-      ({ build }) => withIndirectGlobals(options, (each) => build(each) as Promise<Built>),
-      BUILD_MS_MAX,
-    ),
-  );
-
-/** Matches the comment that esbuild writes for a file outside the skill folder. */
-const ABOVE = /^\/\/ (\.\.\/.+)$/gm;
-
-/**
- * Returns the module with an inline source map, which gives errors their file and line. Leading
- * `../` is removed from paths, so the output does not reveal where packages are installed.
- */
-async function moduleIn(
-  { outputFiles, metafile }: Built,
-  manifest: SkillManifest,
-  lines: CallLines | undefined,
-): Promise<string> {
-  const textWith = (ending: string): string =>
-    outputFiles.find(({ path }) => path.endsWith(ending))?.text ?? '';
-  const bundled = textWith('skill.js').replace(ABOVE, (line, path) =>
-    Object.hasOwn(metafile.inputs, path) ? `// ${withoutParents(path)}` : line,
-  );
-  const { version, sources, names, ...rest } = JSON.parse(textWith('.map')) as SourceMapPayload;
-  const plain = { text: bundled, mappings: rest.mappings };
-  const { text, mappings, codeHash } = manifest.workflow
-    ? await trackAsyncFunctions({ ...plain, origins: sources.map(originOf) }, BUILD_MS_MAX)
-    : { ...plain, codeHash: undefined };
-  const map = JSON.stringify({
-    version,
-    sources: sources.map(withoutParents),
-    names,
-    mappings,
-    x_skein_lines: lines,
-    x_skein_code: codeHash,
-  });
-  const data = Buffer.from(map).toString('base64');
-  return `${text}//# sourceMappingURL=data:application/json;base64,${data}\n`;
-}
-
-function originOf(source: string): Origin {
-  if (isPlatform(source)) return 'platform';
-  return source.includes('node_modules/') ? 'package' : 'author';
-}
-
-const withoutParents = (path: string): string => path.replace(/^(?:\.\.\/)+/, '');
+  limitBuilds(() => withEsbuild(({ build }) => build(options) as Promise<Built>, BUILD_MS_MAX));
 
 /** What a skill uses instead of each Node module. */
 const ALTERNATIVES: Readonly<Record<string, string>> = {
@@ -224,7 +246,7 @@ const TYPES_ONLY = 'skein-types';
 const GENERATED_ENTRY = 'skein-entry';
 /**
  * A definition is validated when its package is built, so the package needs no more of `skein/actor`
- * than this. A change to an export changes the content hashes of the packages that import it.
+ * than this.
  */
 const ACTOR_MODULE = `export const defineDurableActor = (definition) => definition;
 export const typed = () => ({ '~standard': { version: 1, validate: (value) => ({ value }) } });
@@ -266,7 +288,7 @@ const skeinModules = (
 const rejectNodeModules = (hint: string): Plugin => ({
   name: 'reject-node-modules',
   setup: ({ onResolve }) => {
-    onResolve({ filter: /.*/ }, ({ path }) => {
+    onResolve({ filter: /^[^./@]/ }, ({ path }) => {
       if (!isBuiltin(path)) return undefined;
       const name = path.replace(/^node:/, '').split('/', 1)[0] ?? '';
       const text = `the Node module ${path} is not available in the sandbox: use ${ALTERNATIVES[name] ?? 'ctx'} instead${hint}`;
@@ -279,7 +301,9 @@ function outputProblem({ outputs }: Metafile, manifest: SkillManifest): string |
   const names = declaredExports(manifest);
   // A package may require an optional dependency that is not installed.
   const isAllowed = ({ path, kind }: { readonly path: string; readonly kind: string }) =>
-    kind === 'require-call' || (manifest.sandbox === false && isBuiltin(path));
+    kind === 'require-call' ||
+    (kind === 'dynamic-import' && /^[\w@][^:]*$/.test(path)) ||
+    (manifest.sandbox === false && isBuiltin(path));
   for (const { exports, imports, entryPoint } of Object.values(outputs)) {
     const left = imports.find((each) => each.external && !isAllowed(each));
     if (left) return `the import ${left.path} could not be bundled`;
@@ -297,18 +321,10 @@ function failedBuild(errors: readonly Message[]): Result<never> {
   return failure('SKILL_BUILD_FAILED', {
     file,
     ...(line === undefined ? {} : { line, column: column + 1 }),
-    reason: withRemedy(first?.text ?? ''),
+    reason: first?.text ?? '',
     ...(others.length === 0 ? {} : { more: others.map(textOf) }),
   });
 }
-
-/** Adds the next step to esbuild's message about a missing package. */
-const withRemedy = (text: string): string => {
-  const [, name] = /^Could not resolve "([^."/][^"]*)"$/.exec(text) ?? [];
-  return name === undefined
-    ? text
-    : `${text}: run npm install ${name}, or correct the package name`;
-};
 
 const textOf = ({ location, text }: Message): string =>
   location ? `${location.file}:${location.line}:${location.column + 1}: ${text}` : text;

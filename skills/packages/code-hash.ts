@@ -1,6 +1,6 @@
 /**
- * Hashes the author's part of a workflow's bundle, with its npm packages. Unlike the content hash, the
- * result does not depend on the bundled runtime, whose variables make the bundler rename the author's.
+ * Hashes the author's part of a bundle, with its npm packages. Unlike the content hash, the
+ * result does not depend on the platform code, whose variables make the bundler rename the author's.
  */
 import { hash } from 'node:crypto';
 import type { SourceMapMappings } from '@jridgewell/sourcemap-codec';
@@ -12,6 +12,12 @@ export interface ParsedBundle {
   readonly text: string;
   /** The decoded `mappings` of the source map. */
   readonly segments: SourceMapMappings;
+}
+
+export interface HashedCode {
+  readonly codeHash: string;
+  /** The name of the variable at each use of the platform. The hash does not cover these. */
+  readonly uses: readonly string[];
 }
 
 /** Returns the text that stands for a variable in the hash. */
@@ -28,10 +34,11 @@ const isNode = (value: unknown): value is AnyNode =>
 const withoutSuffix = (name: string): string => name.replace(/\d{1,9}$/, '');
 
 /** `original` returns what a node was before the bundle was rewritten. */
-export function codeHashOf(
-  bundle: ParsedBundle,
-  original = (node: AnyNode): AnyNode => node,
-): string {
+export function codeHashOf(bundle: ParsedBundle, original: (node: AnyNode) => AnyNode): HashedCode {
+  const uses: string[] = [];
+  const statements = authorsStatements(bundle);
+  const authors = topLevelNames(statements);
+  const platform = new Set(topLevelNames(bundle.program.body)).difference(new Set(authors));
   const tokens: string[] = [];
   let variables = 0;
 
@@ -42,6 +49,7 @@ export function codeHashOf(
   }
 
   function write(value: unknown, scope: Scope): void {
+    if (isNode(value) && isInitializer(value, platform)) return;
     tokens.push('(');
     if (Array.isArray(value)) for (const item of value) write(item, scope);
     else if (isNode(value)) writeNode(original(value), scope);
@@ -61,12 +69,25 @@ export function codeHashOf(
     }
   }
 
-  const statements = authorsStatements(bundle);
-  write(
-    [statements, definitionIn(bundle.program)],
-    within(runtimeScope(bundle), topLevelNames(statements)),
+  /** The platform is minified, so a use of its variables is identified by its extent in the author's file. */
+  const outermost: Scope = ({ name, loc }) => {
+    if (!loc || !platform.has(name)) return name;
+    uses.push(withoutSuffix(name));
+    const next = bundle.segments[loc.end.line - 1]?.find(([column]) => column >= loc.end.column);
+    return `platform ${next?.slice(2, 4)}`;
+  };
+  write([statements, exportsOf(bundle.program)], within(outermost, authors));
+  return { codeHash: hash('sha256', tokens.join('')), uses };
+}
+
+/** Whether a statement evaluates a platform module. That depends on how the platform's files import each other. */
+function isInitializer(node: AnyNode, platform: ReadonlySet<string>): boolean {
+  if (node.type !== 'ExpressionStatement' || node.expression.type !== 'CallExpression')
+    return false;
+  const { callee } = node.expression;
+  return (
+    callee.type === 'Identifier' && callee.name.startsWith('init_') && platform.has(callee.name)
   );
-  return hash('sha256', tokens.join(''));
 }
 
 function authorsStatements({ program, text }: ParsedBundle): readonly AnyNode[] {
@@ -78,23 +99,9 @@ function authorsStatements({ program, text }: ParsedBundle): readonly AnyNode[] 
   });
 }
 
-/** Returns the variable that holds the file's default export. */
-const definitionIn = ({ body }: Program): AnyNode | undefined =>
+const exportsOf = ({ body }: Program): readonly unknown[] =>
   body
     .flatMap((statement) =>
       statement.type === 'ExportNamedDeclaration' ? statement.specifiers : [],
     )
-    .find(({ exported }) => exported.type === 'Identifier' && exported.name === 'definition')
-    ?.local;
-
-/** The runtime is minified, so its variables are identified by their first use and their extent in the author's file. */
-function runtimeScope({ program, segments }: ParsedBundle): Scope {
-  const declared = new Set(topLevelNames(program.body));
-  const numbers = new Map<string, number>();
-  return ({ name, loc }) => {
-    if (!loc || !declared.has(name)) return name;
-    if (!numbers.has(name)) numbers.set(name, numbers.size);
-    const next = segments[loc.end.line - 1]?.find(([column]) => column >= loc.end.column);
-    return `runtime#${numbers.get(name)} ${next?.slice(2, 4)}`;
-  };
-}
+    .map(({ exported, local }) => ['name' in exported ? exported.name : exported.raw, local]);

@@ -3,11 +3,14 @@
  * that it follows and the files that it quotes in errors.
  */
 import { basename, dirname, extname, resolve, sep } from 'node:path';
-import type { Loader, Message, OnLoadResult, Plugin } from 'esbuild';
+import type { Loader, Message, OnLoadResult, Plugin, PluginBuild, TransformFailure } from 'esbuild';
 import { LIMITS, type Result, success } from '../../contracts/index.ts';
 import { readBounded, textOf } from '../../host/index.ts';
 import type { ImportBoundary } from './import-boundary.ts';
+import { fileHashOf } from './input-hash.ts';
 import { realPathOf } from './npm-project.ts';
+import { type Fields, memoized } from './project-files.ts';
+import type { Tsconfigs } from './tsconfig.ts';
 
 /** All files of one skill together. */
 const READ_BYTES_MAX = 64 * 1024 * 1024;
@@ -33,13 +36,27 @@ const asNodeReads = (bytes: Buffer): Result<string> => success(bytes.toString('u
 
 const refuse = (text: string) => ({ errors: [{ text, detail: REFUSED }] });
 
+/** What a build has read, by path. */
+export interface LoadedFiles {
+  /** The text of each module that is not in a dependency. */
+  readonly ownCode: Map<string, string>;
+  readonly hashes: Map<string, string>;
+}
+
 /**
  * Every bundled file passes through `onLoad`, however it was found: glob imports, for one, never reach
- * `onResolve`. `ownCode` receives the text of each module that is not in a dependency.
+ * `onResolve`. Without `configs`, files are compiled with the default options.
  */
-export function confinedFiles(boundary: ImportBoundary, ownCode?: Map<string, string>): Plugin {
+export function confinedFiles(
+  boundary: ImportBoundary,
+  { ownCode, hashes }: LoadedFiles,
+  configs?: Tsconfigs,
+): Plugin {
   let readBytes = 0;
-  const load = async (path: string): Promise<OnLoadResult> => {
+  /** A bundle may take a second build, which reads no file again. */
+  const results = new Map<string, Promise<OnLoadResult>>();
+  const whyOutside = memoized((path) => boundary.whyOutside(path));
+  const load = async (path: string, esbuild: Esbuild): Promise<OnLoadResult> => {
     const file = (await realPathOf(path)) ?? path;
     const refused = await boundary.whyNotImportable(file);
     if (refused !== undefined) return refuse(refused);
@@ -52,30 +69,36 @@ export function confinedFiles(boundary: ImportBoundary, ownCode?: Map<string, st
     readBytes += text.value.length;
     if (readBytes > READ_BYTES_MAX)
       return refuse(`the skill's imports exceed the limit of ${READ_BYTES_MAX} bytes`);
-    if (!isDependency && loader !== 'json') ownCode?.set(path, text.value);
+    if (!isDependency && loader !== 'json') ownCode.set(path, text.value);
     const resolveDir = dirname(path);
     const contents =
       loader === 'json' ? text.value : await withConfinedMap(text.value, resolveDir, boundary);
-    return { contents, loader, resolveDir };
+    const isCompiled = loader !== 'js' && loader !== 'json';
+    const options = isCompiled && configs ? (await configs.at(resolveDir)).emit : {};
+    hashes.set(path, fileHashOf(file, text.value, options));
+    if (Object.keys(options).length === 0) return { contents, loader, resolveDir };
+    return { ...(await compiled(esbuild, { path, contents, loader }, options)), resolveDir };
   };
   return {
     name: 'confined-files',
-    setup: ({ onResolve, onLoad }) => {
+    setup: ({ onResolve, onLoad, esbuild }) => {
       // Refusing before the lookup keeps `try { require(path) }` from finding out which host files exist.
       onResolve(
         { filter: /^(\.\.?(\/|$)|\/)/, namespace: 'file' },
         async ({ path, resolveDir, kind }) => {
           const outside =
-            kind === 'entry-point'
-              ? undefined
-              : await boundary.whyOutside(resolve(resolveDir, path));
+            kind === 'entry-point' ? undefined : await whyOutside(resolve(resolveDir, path));
           return outside === undefined ? undefined : refuse(outside);
         },
       );
       onResolve({ filter: /^file:/ }, () =>
         refuse('a skill cannot import a file: URL. Use a relative path within its project'),
       );
-      onLoad({ filter: /.*/, namespace: 'file' }, ({ path }) => load(path));
+      onLoad({ filter: /.*/, namespace: 'file' }, ({ path }) => {
+        const result = results.get(path) ?? load(path, esbuild);
+        results.set(path, result);
+        return result;
+      });
       onLoad({ filter: /.*/, namespace: 'dataurl' }, ({ path }) =>
         decodedData(path).includes(MAP_PRAGMA)
           ? refuse('a data: URL cannot name a source map. Remove its sourceMappingURL comment')
@@ -83,6 +106,35 @@ export function confinedFiles(boundary: ImportBoundary, ownCode?: Map<string, st
       );
     },
   };
+}
+
+type Esbuild = PluginBuild['esbuild'];
+
+/** A build has one set of compiler options, but each package of a workspace may have its own. */
+async function compiled(
+  esbuild: Esbuild,
+  { path, contents, loader }: { path: string; contents: string; loader: Loader },
+  compilerOptions: Fields,
+): Promise<OnLoadResult> {
+  const located = (message: Message): Message => ({
+    ...message,
+    location: message.location && { ...message.location, file: path, namespace: 'file' },
+  });
+  try {
+    const { code } = await esbuild.transform(contents, {
+      loader,
+      sourcefile: basename(path),
+      sourcemap: 'inline',
+      sourcesContent: false,
+      charset: 'utf8',
+      tsconfigRaw: JSON.stringify({ compilerOptions }),
+    });
+    return { contents: code, loader: 'js' };
+  } catch (thrown) {
+    const { errors } = thrown as Partial<TransformFailure>;
+    if (!errors) throw thrown;
+    return { errors: errors.map(located) };
+  }
 }
 
 const MAP_PRAGMA = 'sourceMappingURL';

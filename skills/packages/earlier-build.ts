@@ -1,59 +1,82 @@
 /**
- * A workflow's package includes the runtime, so an unchanged file gets another content hash with each
- * release that changes the runtime. Adding it again must not look like a version conflict.
+ * A package includes platform code and depends on the bundler, so unchanged files get another content
+ * hash with a new release. Adding them again must not look like a version conflict.
  */
-import { canonicalJson, type SkillManifest, type SkillPackage } from '../../contracts/index.ts';
-import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
-import type { StoredBundle } from './first-runtime-thread.ts';
+import { canonicalJson, type SkillPackage } from '../../contracts/index.ts';
+import { originOf } from './build-origins.ts';
+import { packageOf } from './content-hash.ts';
+import { splitModule } from './inline-map.ts';
+import { isLegacyBuild, type LegacyBuild } from './legacy-build.ts';
+import type { Sbom } from './package-file.ts';
+import { isFields } from './project-files.ts';
+import { isUnbundledSource } from './unbundled-source.ts';
 
-const THREAD_URL = moduleBeside(import.meta.url, 'first-runtime-thread');
-const IDLE_MS = 10_000;
-const PARSE_MS_MAX = 30_000;
-const MAP_START = '//# sourceMappingURL=data:application/json;base64,';
+const LEGACY_PROPERTY = 'skein:legacy-build';
+/** A folder may be compared for each of its runs. */
+const matches = new WeakMap<SkillPackage, string>();
 
-let threads: TaskPool<StoredBundle, string> | undefined;
-
-/** The manifests of the first runtime have no `members`, which follow from the code. */
-const withoutRuntime = (manifest: SkillManifest): string =>
-  canonicalJson({
-    ...manifest,
-    workflow: { ...manifest.workflow, runtime: undefined, members: undefined },
-  });
-
-/** Returns the `registered` package that was built from the same workflow code as `skill` with another runtime, or else `skill`. */
+/**
+ * Returns the `registered` package that was built from the same files as `skill`, or else `skill`.
+ * A package can claim any origin, but gains nothing by it, because the registered one stays.
+ * `sbom` stands in for the files if `skill` was packed elsewhere.
+ */
 export async function earlierBuildOf(
   skill: SkillPackage,
   registered: readonly SkillPackage[],
+  sbom?: Sbom,
 ): Promise<SkillPackage> {
-  const { name, version, workflow } = skill.manifest;
+  const { name, version, sandbox } = skill.manifest;
   const earlier = registered.find(
     ({ manifest }) => manifest.name === name && manifest.version === version,
   );
-  if (!workflow || !earlier || earlier.manifest.workflow?.runtime === workflow.runtime)
-    return skill;
-  if (withoutRuntime(earlier.manifest) !== withoutRuntime(skill.manifest)) return skill;
-  try {
-    return (await identityOf(earlier)) === (await identityOf(skill)) ? earlier : skill;
-  } catch {
-    // The bundler did not write one of the packages, so the registry reports their conflict.
-    return skill;
+  if (!earlier || earlier.contentHash === skill.contentHash) return skill;
+  if (earlier.manifest.sandbox !== sandbox) return skill;
+  if (matches.get(skill) === earlier.contentHash) return earlier;
+  // If the bundler did not write one of the packages, the registry reports their conflict.
+  if (!(await haveSameFiles(earlier, skill, sbom).catch(() => false))) return skill;
+  matches.set(skill, earlier.contentHash);
+  return earlier;
+}
+
+async function haveSameFiles(
+  earlier: SkillPackage,
+  skill: SkillPackage,
+  sbom?: Sbom,
+): Promise<boolean> {
+  const before = recordOf(earlier);
+  if (before) {
+    const now = recordOf(skill);
+    return before.inputs === now?.inputs || before.bundle === now?.bundle;
   }
+  const origin = originOf(skill);
+  const isSameManifest = canonicalJson(earlier.manifest) === canonicalJson(skill.manifest);
+  if (origin && isSameManifest && (await isUnbundledSource(earlier, origin.entry))) return true;
+  const legacy = sbom ? legacyBuildIn(sbom) : await origin?.legacyBuild();
+  return legacy !== undefined && isLegacyBuild(earlier, legacy);
 }
 
-/** A package can claim any hash, but gains nothing by it, because the registered package is the one that stays. */
-async function identityOf({ source }: SkillPackage): Promise<string> {
-  const at = source.lastIndexOf(MAP_START);
-  const map = Buffer.from(source.slice(at + MAP_START.length), 'base64').toString();
-  const { x_skein_code: recorded, x_skein_lines: lines, mappings } = JSON.parse(map);
-  return JSON.stringify([
-    recorded ?? (await computedHash({ text: source.slice(0, at), mappings })),
-    lines,
-  ]);
+/**
+ * Returns what the bundler recorded, unless the package was edited afterwards. `bundle` stays the same
+ * when only types or unused code change. An unsandboxed package would inherit the trust in a folder
+ * by such a claim, so it must be reproduced exactly.
+ */
+function recordOf({ manifest, source }: SkillPackage) {
+  const { text = '', map } = splitModule(source) ?? {};
+  if (!map?.x_skein_build || manifest.sandbox === false) return undefined;
+  const { inputs, output } = map.x_skein_build;
+  if (typeof inputs !== 'string' || output !== packageOf(manifest, text).contentHash)
+    return undefined;
+  return { inputs, bundle: `${output}${map.mappings}` };
 }
 
-function computedHash(bundle: StoredBundle): Promise<string> {
-  threads ??= taskPool(THREAD_URL, 1, { idleMs: IDLE_MS });
-  const late = new AbortController();
-  const timer = realTimers.after(PARSE_MS_MAX, () => late.abort());
-  return threads.run(bundle, late.signal).finally(() => timer.cancel());
+/** Adds what a node needs to compare a packed folder with a package that records no inputs. */
+export function withLegacyBuild(sbom: Sbom, legacy: LegacyBuild | undefined): Sbom {
+  const properties = [{ name: LEGACY_PROPERTY, value: JSON.stringify(legacy) }];
+  return { ...sbom, ...(legacy && { properties }) };
+}
+
+function legacyBuildIn(sbom: Sbom): LegacyBuild | undefined {
+  const properties = 'properties' in sbom ? [sbom.properties].flat() : [];
+  const found = properties.filter(isFields).find(({ name }) => name === LEGACY_PROPERTY);
+  return found && JSON.parse(String(found.value));
 }

@@ -21,6 +21,7 @@ import {
 import { checkManifest, readDocument } from '../../contracts/schemas.ts';
 import { currentWorkingDir, readBounded, realClock } from '../../host/index.ts';
 import { bundleActorFile, isActorFile } from './actor-file.ts';
+import { type BuildOrigin, rememberOrigin } from './build-origins.ts';
 import { type Bundle, bundleSkill } from './bundle.ts';
 import { packageOf } from './content-hash.ts';
 import type { DefinitionSandbox } from './definition-sandbox.ts';
@@ -35,7 +36,11 @@ const ENTRIES = ['index.ts', 'index.js'];
  */
 const cache = new Map<
   string,
-  { readonly skill: SkillPackage; readonly seen: ReadonlyMap<string, string> }
+  {
+    readonly skill: SkillPackage;
+    readonly origin: BuildOrigin;
+    readonly seen: ReadonlyMap<string, string>;
+  }
 >();
 const CACHE_SIZE_MAX = 50;
 /**
@@ -101,17 +106,19 @@ async function loadOnce(
   cache.delete(key);
   if (known && isUnchanged(known.seen, await fingerprintsOf([...known.seen.keys()], clock))) {
     cache.set(key, known);
+    rememberOrigin(known.skill, known.origin);
     return success(known.skill);
   }
   const loaded = await bundleFolder(folder, sandbox);
   if (!loaded.ok) return loaded;
   const skill = packageOf(loaded.value.manifest, loaded.value.source);
-  const { entry, inputs } = loaded.value;
+  const { entry, inputs, configFiles, origin } = loaded.value;
+  rememberOrigin(skill, origin);
   const names = isActorFile(folder) ? inputs : ['skill.json', ...inputs];
-  const files = names.map((name) => resolve(dirname(entry), name));
+  const files = [...names, ...configFiles].map((name) => resolve(dirname(entry), name));
   const seen = await fingerprintsOf([...new Set([...files, ...files.map(dirname)])], clock);
   if (!seen) return success(skill);
-  keepNewest(cache, key, { skill, seen }, CACHE_SIZE_MAX);
+  keepNewest(cache, key, { skill, origin, seen }, CACHE_SIZE_MAX);
   return success(skill);
 }
 

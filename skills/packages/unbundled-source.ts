@@ -4,42 +4,14 @@
  * would look like a version conflict.
  */
 import { stripTypeScriptTypes } from 'node:module';
-import { resolve } from 'node:path';
-import {
-  canonicalJson,
-  LIMITS,
-  type Result,
-  type SkillPackage,
-  success,
-} from '../../contracts/index.ts';
+import { LIMITS, type SkillPackage } from '../../contracts/index.ts';
 import { readBounded } from '../../host/index.ts';
-import { findEntry, loadSkillPackage } from './skill-package.ts';
 
-/**
- * Loads a folder, but returns the `registered` package if the first release built that from the
- * same files. Fails as `loadSkillPackage` does.
- */
-export async function loadForRegistry(
-  folder: string,
-  registered: readonly SkillPackage[],
-): Promise<Result<SkillPackage>> {
-  const loaded = await loadSkillPackage(folder);
-  if (!loaded.ok) return loaded;
-  const { manifest, contentHash } = loaded.value;
-  const earlier = registered.find(
-    (each) =>
-      each.manifest.name === manifest.name &&
-      each.contentHash !== contentHash &&
-      canonicalJson(each.manifest) === canonicalJson(manifest),
-  );
-  if (!earlier) return loaded;
-  const entry = await findEntry(resolve(folder), manifest);
-  if (!entry.ok) return entry;
-  const text = await readBounded(entry.value, LIMITS.skillSourceBytes);
-  if (!text.ok) return text;
-  // Earlier releases stored a file's byte order mark with its source.
-  const stored = earlier.source.replace(/^\ufeff/, '');
-  return isSourceOf(stored, entry.value, text.value) ? success(earlier) : loaded;
+/** Whether the first release made the module of this package from the file `entry`. */
+export async function isUnbundledSource(earlier: SkillPackage, entry: string): Promise<boolean> {
+  const text = await readBounded(entry, LIMITS.skillSourceBytes);
+  // That release stored a file's byte order mark with its source.
+  return text.ok && isSourceOf(earlier.source.replace(/^\ufeff/, ''), entry, text.value);
 }
 
 function isSourceOf(stored: string, file: string, text: string): boolean {

@@ -16,8 +16,10 @@ import {
   type SkillPackage,
   success,
 } from '../../contracts/index.ts';
+import { originOf } from '../packages/build-origins.ts';
 import { packageOf } from '../packages/content-hash.ts';
 import type { DefinitionSandbox } from '../packages/definition-sandbox.ts';
+import { earlierBuildOf } from '../packages/earlier-build.ts';
 import type { SignedPackage } from '../packages/package-file.ts';
 import { folderIdOf, loadPackageIn } from '../packages/skill-package.ts';
 import { type TrustedSigner, validSignersOf, verifySignatures } from '../signing/index.ts';
@@ -135,9 +137,22 @@ export class SkillRegistry {
   async read(folder: string): Promise<Result<SkillPackage>> {
     const loaded = await loadPackageIn(this.#trust.definitions, folder);
     if (!loaded.ok) return loaded;
-    const skill = { ...loaded.value, folder: folderIdOf(folder) };
-    if (skill.manifest.sandbox === false)
-      this.#loadedHere.add(`${skill.folder} ${skill.contentHash}`);
+    const isUnsandboxed = loaded.value.manifest.sandbox === false;
+    // The signatures that allow the folder to run may be those of an earlier release's build.
+    const signed =
+      isUnsandboxed || this.#trust.requireSigned ? this.#published(loaded.value.manifest.name) : [];
+    const built = await earlierBuildOf(
+      loaded.value,
+      signed.map((each) => each.skill),
+    );
+    const skill = { ...built, folder: folderIdOf(folder) };
+    if (isUnsandboxed) {
+      this.#loadedHere.add(`${skill.folder} ${loaded.value.contentHash}`);
+      // An open run may have the package that an earlier release built from the same files.
+      const legacy = await originOf(loaded.value)?.legacyBuild();
+      if (legacy && 'contentHash' in legacy)
+        this.#loadedHere.add(`${skill.folder} ${legacy.contentHash}`);
+    }
     for (const oldest of this.#loadedHere) {
       if (this.#loadedHere.size <= LOADED_HERE_MAX) break;
       this.#loadedHere.delete(oldest);
@@ -486,6 +501,7 @@ export class SkillRegistry {
 
   /** Writes to the store first, then updates the catalog. */
   async #write(entry: StoredSkill): Promise<Result<SkillPackage>> {
+    await this.#adopt(entry.skill);
     const conflict = this.#catalog.conflict(entry.skill);
     if (conflict) return conflict;
     const whole = mergeStoredSkills(this.#stored.get(entry.skill.contentHash), entry);
@@ -493,6 +509,18 @@ export class SkillRegistry {
     if (saved.ok && entry.isAdded && !entry.published)
       this.#heldOnly.delete(entry.skill.contentHash);
     return saved.ok ? this.#addAndNotify(whole) : saved;
+  }
+
+  /** A folder that was named at start-up takes the package that the cluster has of the same files. */
+  async #adopt(skill: SkillPackage): Promise<void> {
+    const held = [...this.#heldOnly]
+      .map((contentHash) => this.#stored.get(contentHash))
+      .find((each) => each && !each.published && idOf(each.skill) === idOf(skill));
+    if (!held || (await earlierBuildOf(held.skill, [skill])) === held.skill) return;
+    this.#heldOnly.delete(held.skill.contentHash);
+    this.#evict(held.skill);
+    this.#heldOnly.add(skill.contentHash);
+    this.#addAndNotify({ ...held, skill });
   }
 
   #addAndNotify(entry: StoredSkill): Result<SkillPackage> {

@@ -1,4 +1,4 @@
-/** Supports the code that the bundler has rewritten (`skills/packages/track-async-thread.ts`). */
+/** Supports the code that the bundler has rewritten (`skills/packages/rewrite-thread.ts`). */
 import { intercept, replace } from './built-ins.ts';
 import { watchedExecutor } from './own-promises.ts';
 import { currentScope, shielded } from './scope.ts';

@@ -249,6 +249,7 @@ const STAGES: readonly Rule[] = [
       'skills/packages/unbundled-source.ts':
         'compares a stored package with the entry file of a folder',
       'skills/packages/actor-file.ts': 'passes an actor file’s bundle to the sandbox',
+      'skills/packages/debug-map.ts': 'reads its source map, and executes nothing',
       'skills/packages/skill-package.ts': 'turns a folder’s bundle into a package',
       'skills/registry/registry.ts':
         'verifies the hash before each call, so modified source never reaches a host',

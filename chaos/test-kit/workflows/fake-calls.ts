@@ -1,4 +1,5 @@
 /** Answers the calls of a workflow under test with the test's fakes, and records them. */
+
 import { type Execution, type Invocation, readTools } from '../../../actors/index.ts';
 import {
   DEFAULT_TENANT,
@@ -10,7 +11,6 @@ import {
   sleep,
   type TenantId,
 } from '../../../contracts/index.ts';
-import { loadSkillPackage } from '../../../skills/index.ts';
 import { millisecondsOf, performHostCall } from '../../../skills/workflow-runtime/index.ts';
 import type { Duration, Tool, ToolContext } from '../../../workflow.ts';
 import { ExpectationFailed, requireArgument } from '../expectation.ts';
@@ -20,6 +20,7 @@ import type { SkillHandler } from '../skill-host.ts';
 import { runSkill } from '../skill-run.ts';
 import type { Surroundings } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
+import { loadForTest } from './vm-sandbox.ts';
 import type { FakeCall, WorkflowCall, WorkflowTest } from './workflow-test.ts';
 
 export interface FakeCallsParts {
@@ -57,7 +58,7 @@ export class FakeCalls implements Surroundings {
   }
 
   readonly registry: Surroundings['registry'] = {
-    read: (path) => this.#parts.time.hold(() => loadSkillPackage(path)),
+    read: (path) => this.#parts.time.hold(() => loadForTest(path)),
     find: (name): Result<SkillPackage> => {
       const known = [...this.tools.keys()].join(', ') || 'none';
       const expected = `a fake for "${name}" in \`calls\``;

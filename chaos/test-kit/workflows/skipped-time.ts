@@ -1,6 +1,6 @@
 /** Virtual time that jumps to the next timer whenever nothing else can happen. */
 import type { Clock, Timers } from '../../../contracts/index.ts';
-import { realTimers } from '../../../host/index.ts';
+import { isInspected, realTimers } from '../../../host/index.ts';
 import { type SimulatedTime, simulatedTime } from '../../environment/index.ts';
 import { ExpectationFailed } from '../expectation.ts';
 
@@ -119,7 +119,8 @@ export class SkippedTime {
   #change(what: string | undefined): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#onChange = resolve;
-    if (what === undefined) return promise;
+    // Real time goes on passing at a breakpoint.
+    if (what === undefined || isInspected()) return promise;
     const expected = `${what} to settle within ${HOLD_MS_MAX} ms of real time`;
     const found = 'it still pending; to let virtual time pass, await the `sleep` that it is given';
     const timer = realTimers.after(HOLD_MS_MAX, () =>

@@ -10,11 +10,14 @@ import {
   type ActivationReport,
   failure,
   keepNewest,
+  type Result,
   type SkillPackage,
   success,
 } from '../../../contracts/index.ts';
+import { isInspected, realTimers } from '../../../host/index.ts';
 import { WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
 import { commandDigest, scriptOf, withoutMap } from '../../../sandbox/index.ts';
+import { debugMapOf, loadSkillPackage, originOf } from '../../../skills/index.ts';
 
 const PRELUDE = new Script(WORKFLOW_PRELUDE, { filename: 'skein:prelude' });
 /** A context runs its microtasks after each script, even an empty one. */
@@ -24,13 +27,33 @@ const scripts = new Map<string, Script>();
 const ignore = (): void => undefined;
 
 /** Returns undefined if the package cannot run as a script. */
-export function compile({ source, contentHash }: SkillPackage): Script | undefined {
-  const known = scripts.get(contentHash);
+export function compile(skill: SkillPackage): Script | undefined {
+  const { source, contentHash } = skill;
+  // Copies of a file share a hash, but each has its own breakpoints.
+  const key = `${contentHash}${originOf(skill)?.entry}`;
+  const known = scripts.get(key);
   const wrapped = known ? undefined : scriptOf({ source: withoutMap(source), entry: 'workflow' });
   if (!wrapped) return known;
-  const script = new Script(wrapped.text, wrapped.origin);
-  keepNewest(scripts, contentHash, script, SCRIPTS_MAX);
+  const script = new Script(`${wrapped.text}\n${debugMapOf(skill)}`, wrapped.origin);
+  keepNewest(scripts, key, script, SCRIPTS_MAX);
   return script;
+}
+
+/** Not every debugger pauses a new script while it binds breakpoints through the source map. */
+const BINDING_MS = 500;
+const announced = new WeakSet<Script>();
+
+/** Loads a package, and gives an attached debugger time to see a workflow before it runs. */
+export async function loadForTest(path: string): Promise<Result<SkillPackage>> {
+  const loaded = await loadSkillPackage(path);
+  const script =
+    isInspected() && loaded.ok && loaded.value.manifest.workflow && compile(loaded.value);
+  if (!script || announced.has(script)) return loaded;
+  announced.add(script);
+  // This only creates the function around the module, which reports the script to the debugger.
+  script.runInThisContext();
+  await new Promise<void>((resolve) => realTimers.after(BINDING_MS, resolve));
+  return loaded;
 }
 
 /**

@@ -18,9 +18,11 @@ const DIRECT_IMPORTS = new Set([
   'sandbox/plain-main.ts > host/timers.ts',
   // These threads need one function each, and would take up to a second to load a whole layer.
   'runs/code/compile-thread.ts > skills/without-types.ts',
-  'skills/packages/first-runtime-thread.ts > contracts/syntax-tree.ts',
+  'skills/packages/code-hash-thread.ts > contracts/syntax-tree.ts',
   'skills/packages/scopes.ts > contracts/syntax-tree.ts',
-  'skills/packages/track-async-thread.ts > contracts/syntax-tree.ts',
+  'skills/packages/rewrite-thread.ts > contracts/syntax-tree.ts',
+  // The test kit's index leaves out the workflow engine, which most tests do not need.
+  'cli/runs/debug-workflow.ts > chaos/test-kit/workflows/vm-sandbox.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
   'sandbox/kill-switch/halt-folder.ts > store/sqlite/database-file.ts',
   // `skein/plan` works on Node 20, and the whole of contracts/ does not.

@@ -1,8 +1,8 @@
-/** A worker thread that computes the code hash of a workflow whose package records none, by undoing its rewritten async functions. */
+/** A worker thread that computes the code hash of a bundle. It undoes how 60d2dff7 rewrote the async functions of a workflow. */
 import { decode } from '@jridgewell/sourcemap-codec';
 import { type AnyNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
-import { codeHashOf } from './code-hash.ts';
+import { codeHashOf, type HashedCode } from './code-hash.ts';
 
 export interface StoredBundle {
   readonly text: string;
@@ -12,7 +12,7 @@ export interface StoredBundle {
 const AWAITS = '__skein_own.awaits(';
 const WRAPPER = '{ const __skein_own = ';
 
-export default function hashStored({ text, mappings }: StoredBundle): string {
+export default function hashStored({ text, mappings }: StoredBundle): HashedCode {
   function original(node: AnyNode): AnyNode {
     if (node.type === 'CallExpression' && node.arguments[0] && text.startsWith(AWAITS, node.start))
       return original(node.arguments[0]);

@@ -1,45 +1,72 @@
 /**
- * The worker thread of `trackAsyncFunctions`. It rewrites `async function f(a) { await x; }` to
+ * The worker thread of `rewritten`. In a workflow, it rewrites `async function f(a) { await x; }` to
  * `function f($0) { const task = hooks.task(); return task.returns((async (a) => { task.resumed(await task.awaits(x)); })($0)); }`.
  * The body stays a native async function with its name, so its semantics and stack traces remain.
  */
 
-import { decode, encode, type SourceMapMappings } from '@jridgewell/sourcemap-codec';
+import {
+  decode,
+  encode,
+  type SourceMapMappings,
+  type SourceMapSegment,
+} from '@jridgewell/sourcemap-codec';
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
 import { HOOKS, REST } from '../workflow-runtime/async-functions.ts';
-import { codeHashOf } from './code-hash.ts';
 import { AWAITED, around, type Edit, hooksAt, TASK, type Wrapper } from './hook-calls.ts';
+import { lostNameOf, naming, type RecordedName } from './original-names.ts';
 
 export interface MappedModule {
   readonly text: string;
   /** The `mappings` of the module's source map. */
   readonly mappings: string;
+  readonly names: readonly string[];
 }
 
 /** Who has written a source. The platform's functions and promises are not tracked. */
-export type Origin = 'author' | 'package' | 'platform';
+type Origin = 'author' | 'package' | 'platform';
 
-export interface TrackingTask extends MappedModule {
-  /** The origin of each source of the source map. */
-  readonly origins: readonly Origin[];
-}
-
-export interface TrackedModule extends MappedModule {
-  /** See `codeHashOf`. */
-  readonly codeHash: string;
+export interface RewriteTask extends MappedModule {
+  readonly sources: readonly string[];
+  readonly isWorkflow: boolean;
+  /** Keeps only one position for each line that the author has not written. */
+  readonly thinsMap: boolean;
 }
 
 const ARGUMENT = '__skein_';
 const PROLOGUE = `const ${TASK} = ${HOOKS}.task(); let ${AWAITED};`;
 const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
 
-export default function track({ text, mappings, origins }: TrackingTask): TrackedModule {
-  const segments = decode(mappings);
+function originOfFile(source: string): Origin {
+  if (source.startsWith('skein:')) return 'platform';
+  return source.includes('node_modules/') ? 'package' : 'author';
+}
+
+export default function rewrite(task: RewriteTask): MappedModule {
+  const { text, names, sources } = task;
+  const origins = sources.map(originOfFile);
+  const segments = decode(task.mappings);
   const edits: Edit[] = [];
+  const statements: Edit[] = [];
 
   /** `owner` is the innermost function around the node. */
   function visit(node: AnyNode, parent: AnyNode, owner?: FunctionNode): void {
+    const isFunction = 'params' in node;
+    const wrappers = task.isWorkflow ? hooksAround(node, parent, owner) : [];
+    const name = isFunction || 'superClass' in node ? lostName(node, parent) : undefined;
+    const named = name === undefined ? undefined : naming(node, parent, name);
+    if (named && 'at' in named) statements.push(named);
+    else if (named) wrappers.push(named);
+    if (task.isWorkflow && isFunction && node.async && originOf(node) !== 'platform')
+      wrappers.push(
+        node.generator ? generatorWrapperOf(node) : wrapperOf(node, parent, text, name),
+      );
+    for (const { before } of wrappers) edits.push(...before);
+    for (const child of childrenOf(node)) visit(child, node, isFunction ? node : owner);
+    for (const { after } of wrappers.reverse()) edits.push(after);
+  }
+
+  function hooksAround(node: AnyNode, parent: AnyNode, owner?: FunctionNode): Wrapper[] {
     const origin = owner && originOf(owner);
     const wrappers =
       owner && origin !== 'platform'
@@ -48,24 +75,44 @@ export default function track({ text, mappings, origins }: TrackingTask): Tracke
     // `fetch` leaves such a promise pending, which would count as a wait of the code for ever.
     if (origin === 'platform' && text.slice(node.start, node.end) === 'Promise.withResolvers()')
       wrappers.push(around(node, `${HOOKS}.quietly(() => `, ')'));
-    const isFunction = 'params' in node;
-    if (isFunction && node.async && originOf(node) !== 'platform')
-      wrappers.push(node.generator ? generatorWrapperOf(node) : wrapperOf(node, parent, text));
-    for (const { before } of wrappers) edits.push(...before);
-    for (const child of childrenOf(node)) visit(child, node, isFunction ? node : owner);
-    for (const { after } of wrappers.reverse()) edits.push(after);
+    return wrappers;
   }
 
-  const originOf = ({ body }: FunctionNode): Origin | undefined =>
-    origins[segments[(body.loc?.start.line ?? 1) - 1]?.at(-1)?.[1] ?? -1];
+  function lostName(node: AnyNode, parent: AnyNode): string | undefined {
+    const file = sources[sourceOf(node)];
+    const isKept = file === undefined || originOfFile(file) === 'platform';
+    return isKept ? undefined : lostNameOf(node, parent, recordedName, file);
+  }
+
+  const lineOf = ({ loc }: AnyNode) => segments[(loc?.start.line ?? 1) - 1] ?? [];
+  const sourceOf = (node: AnyNode): number => lineOf(node).at(-1)?.[1] ?? -1;
+  const originOf = ({ body }: FunctionNode): Origin | undefined => origins[sourceOf(body)];
+  const recordedName: RecordedName = (variable) =>
+    names[
+      lineOf(variable).findLast(([column]) => column === variable.loc?.start.column)?.[4] ?? -1
+    ];
 
   const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
-  const codeHash = codeHashOf({ program, text, segments });
   visit(program, program);
   // The sort is stable, so edits at one offset stay nested as they were made.
-  edits.sort((a, b) => a.at - b.at);
-  return { text: edited(text, edits), mappings: encode(shifted(segments, text, edits)), codeHash };
+  const all = [...statements, ...edits].sort((a, b) => a.at - b.at);
+  const moved = shifted(segments, text, all);
+  return {
+    text: edited(text, all),
+    mappings: encode(task.thinsMap ? thinned(moved, origins) : moved),
+    names: task.thinsMap ? [] : names,
+  };
 }
+
+const thinned = (segments: SourceMapMappings, origins: readonly Origin[]): SourceMapMappings =>
+  segments.map((line) => {
+    const plain = line.map((segment) => segment.slice(0, 4) as SourceMapSegment);
+    if (origins[line.at(-1)?.[1] ?? -1] === 'author') return plain;
+    // A segment in the first column may only continue the line before it.
+    const first = plain.find(([column]) => column > 0) ?? plain[0];
+    if (first) first[0] = 0;
+    return first ? [first] : [];
+  });
 
 /** The task of a generator only keeps its scope. */
 const generatorWrapperOf = ({ body: { start, end } }: FunctionNode): Wrapper =>
@@ -75,12 +122,12 @@ const generatorWrapperOf = ({ body: { start, end } }: FunctionNode): Wrapper =>
  * The parameters move to the inner function, so that an error in them still rejects its promise.
  * The outer function gets placeholders, which keep its `length`.
  */
-function wrapperOf(node: FunctionNode, parent: AnyNode, text: string): Wrapper {
+function wrapperOf(node: FunctionNode, parent: AnyNode, text: string, lostName?: string): Wrapper {
   const firstOptional = node.params.findIndex(({ type }) => /^(Assignment|Rest)/.test(type));
   const length = firstOptional < 0 ? node.params.length : firstOptional;
   const required = Array.from({ length }, (_, index) => `${ARGUMENT}${index}`);
   const all = [...required, `...${REST}`].join(', ');
-  const name = JSON.stringify(nameOf(node, parent));
+  const name = JSON.stringify(lostName ?? nameOf(node, parent));
   // A property gives the inner function its name.
   const open = `{ ${PROLOGUE} return ${TASK}.returns((0, { ${name}: `;
   const after = { at: node.end, text: ` }[${name}])(${all})); }` };

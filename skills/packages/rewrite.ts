@@ -1,22 +1,27 @@
 /**
- * Rewrites the async functions of a workflow's bundle, so that its runtime sees what each one awaits.
+ * Finishes esbuild's output: restores names, lets a workflow's runtime see what each async function
+ * awaits, and thins a large source map.
  * The parser runs on a worker thread, because a bundle may be large and untrusted.
  */
 import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
-import type { TrackedModule, TrackingTask } from './track-async-thread.ts';
+import { mayHaveRenamed } from './original-names.ts';
+import type { MappedModule, RewriteTask } from './rewrite-thread.ts';
 
-const THREAD_URL = moduleBeside(import.meta.url, 'track-async-thread');
+const THREAD_URL = moduleBeside(import.meta.url, 'rewrite-thread');
+const FULL_MAPPINGS_MAX = 512 * 1024;
 const THREADS_MAX = 2;
 const IDLE_MS = 10_000;
 
 /** Idle threads do not keep the process alive, so the pool is never closed. */
-let threads: TaskPool<TrackingTask, TrackedModule> | undefined;
+let threads: TaskPool<RewriteTask, MappedModule> | undefined;
 
 /** Rejects if the module cannot be parsed in time. */
-export async function trackAsyncFunctions(
-  task: TrackingTask,
+export async function rewritten(
+  bundle: Omit<RewriteTask, 'thinsMap'>,
   timeoutMs: number,
-): Promise<TrackedModule> {
+): Promise<MappedModule> {
+  const task = { ...bundle, thinsMap: bundle.mappings.length > FULL_MAPPINGS_MAX };
+  if (!task.isWorkflow && !task.thinsMap && !mayHaveRenamed(task.text)) return bundle;
   threads ??= taskPool(THREAD_URL, THREADS_MAX, { idleMs: IDLE_MS });
   const late = new AbortController();
   const timer = realTimers.after(timeoutMs, () => late.abort());
