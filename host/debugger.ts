@@ -1,6 +1,7 @@
 /** Lets the user attach a debugger to this process and break at a given line. */
 import inspector from 'node:inspector';
 import { isAbsolute } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 
@@ -20,6 +21,11 @@ parentPort.on('message', () => undefined);
 
 /** Whether a debugger can attach to this process. */
 export const isInspected = (): boolean => inspector.url() !== undefined;
+
+const BINDING_MS = 500;
+
+/** Waits for a debugger that binds the breakpoints of a new script without pausing it. Keeps the process alive. */
+export const letBreakpointsBind = (): Promise<void> => delay(BINDING_MS);
 
 /**
  * Opens the inspector on loopback, passes its address to `tell`, and waits for a debugger. The main

@@ -8,7 +8,7 @@ import { realRandom } from './random.ts';
 import { realTimers } from './timers.ts';
 
 export { connectToAny } from './connect-to-any.ts';
-export { isInspected, stopAt } from './debugger.ts';
+export { isInspected, letBreakpointsBind, stopAt } from './debugger.ts';
 export { dyingWithParent } from './die-with-parent.ts';
 export { DriftingClock } from './drifting-clock.ts';
 export { withEsbuild } from './esbuild.ts';

@@ -20,5 +20,6 @@ export function rememberOrigin(skill: SkillPackage, origin: BuildOrigin): void {
   keepNewest(byHash, skill.contentHash, origin, ORIGINS_MAX);
 }
 
+/** Returns undefined for a package that was built elsewhere. */
 export const originOf = (skill: SkillPackage): BuildOrigin | undefined =>
   byPackage.get(skill) ?? byHash.get(skill.contentHash);

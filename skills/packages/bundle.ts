@@ -65,7 +65,7 @@ const DEFINITION = { 'import.meta.main': 'false' };
 /** A workflow runs as a script, which has no `import.meta` and must end with its exports. */
 const WORKFLOW = { ...DEFINITION, 'import.meta': '{}' };
 const ERRORS_SHOWN = 10;
-const BUILD_MS_MAX = 30_000;
+const BUILD_MS_MAX = 90_000;
 
 /** Returns the exports that a skill's manifest requires of its module. */
 export const declaredExports = ({ input, actor, workflow }: SkillManifest): readonly string[] => [

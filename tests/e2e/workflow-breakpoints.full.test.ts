@@ -46,7 +46,7 @@ async function stopsOf(child: ChildProcess, root: string, count: number): Promis
     const { id, method, params, result } = JSON.parse(data);
     if (id > 0 && stops.push(`${id}: ${result.result.value}`) === count) socket.close();
     // Pausing at every script from the start would take a round trip for each dependency of Skein.
-    if (params?.url === 'skein:prelude')
+    if (params?.url?.endsWith('vm-sandbox.ts'))
       send('Debugger.setInstrumentationBreakpoint', {
         instrumentation: 'beforeScriptWithSourceMapExecution',
       });

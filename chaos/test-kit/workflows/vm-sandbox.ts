@@ -14,7 +14,7 @@ import {
   type SkillPackage,
   success,
 } from '../../../contracts/index.ts';
-import { isInspected, realTimers } from '../../../host/index.ts';
+import { isInspected, letBreakpointsBind } from '../../../host/index.ts';
 import { WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
 import { commandDigest, scriptOf, withoutMap } from '../../../sandbox/index.ts';
 import { debugMapOf, loadSkillPackage, originOf } from '../../../skills/index.ts';
@@ -39,8 +39,6 @@ export function compile(skill: SkillPackage): Script | undefined {
   return script;
 }
 
-/** Not every debugger pauses a new script while it binds breakpoints through the source map. */
-const BINDING_MS = 500;
 const announced = new WeakSet<Script>();
 
 /** Loads a package, and gives an attached debugger time to see a workflow before it runs. */
@@ -52,7 +50,7 @@ export async function loadForTest(path: string): Promise<Result<SkillPackage>> {
   announced.add(script);
   // This only creates the function around the module, which reports the script to the debugger.
   script.runInThisContext();
-  await new Promise<void>((resolve) => realTimers.after(BINDING_MS, resolve));
+  await letBreakpointsBind();
   return loaded;
 }
 
