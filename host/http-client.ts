@@ -233,6 +233,7 @@ async function read(
   }
   // A body without a length ends when its connection closes, which an abort also causes.
   signal.throwIfAborted();
+  await buffer.complete();
   if (plain && received > 0) {
     delete headers['content-encoding'];
     delete headers['content-length'];
@@ -246,7 +247,10 @@ async function read(
     statusText: response.statusMessage ?? '',
     headers,
     ...(cookies ? { cookies } : {}),
-    body: text ?? raw.toString(),
+    // Decoding binary data is slow, and only error messages need that.
+    get body() {
+      return text ?? raw.toString();
+    },
     ...(isExact ? {} : { raw }),
     ...(text === undefined ? { isBinary: true } : {}),
     bytes: count.bytes,

@@ -171,7 +171,7 @@ export function originsIn(
     if (via === 'skill') return { skill: skillKeyOf(definition, target), input: plainInput(step) };
     const own = { skill: codeKeyOf(definition), command: { via, target } };
     if (via !== 'host') return { ...own, input: success(step.input) };
-    // A host call is executed as a skill call of the workflow's own package.
+    // A host call is replayed as a skill call of the workflow's own package.
     const args = plainInput(step);
     return { ...own, input: args.ok ? success({ name: target, args: args.value }) : args };
   };

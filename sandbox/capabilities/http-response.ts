@@ -51,9 +51,10 @@ function escapedBytesOf(text: Buffer): number {
   return bytes;
 }
 
-function bodyOf({ body, raw, headers }: Answered, redact: Redact, roomBytes: number): GuestBody {
+function bodyOf(reply: Answered, redact: Redact, roomBytes: number): GuestBody {
+  const { raw, headers } = reply;
   if (raw === undefined) {
-    const text = redact(body);
+    const text = redact(reply.body);
     return fits(text, roomBytes)
       ? { body: text }
       : { body: Buffer.from(text).toString('base64'), encoding: 'base64' };

@@ -53,8 +53,8 @@ const encode = (root, cap) => {
     if ((free -= part.length) < 0) tooLarge('bytes');
     piece += part;
     if (piece.length < 16384) return;
-    // The round trip gives one flat string. Until then, each part takes 32 bytes besides its text.
-    text += parse(stringify(piece));
+    // The round trip gives one flat string. Until then, each part takes 32 bytes besides its text, which is nothing beside copies of a huge one.
+    text += part.length > 1e6 ? piece : parse(stringify(piece));
     piece = '';
   };
   const putString = (value, pointer) => {

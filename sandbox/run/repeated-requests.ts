@@ -57,7 +57,7 @@ export function judgeRepetition(
   if (isAuthorsCall(code, callers)) return { warning: repeated };
   if ((code.manifest.effects ?? 'once') !== 'once')
     return { warning: `${repeated}; both requests have the same Idempotency-Key`, keepsKey: true };
-  const reason = `${subject} may have taken effect, so a package's retry of it was not sent; to allow retries, declare effects: 'idempotent', or set an Idempotency-Key header`;
+  const reason = `${subject} may have taken effect, so a package's retry of it was not sent; to allow retries, set an Idempotency-Key header, or declare effects: 'idempotent' in a workflow or skill`;
   const { error } = failure('EFFECT_UNKNOWN', { skill: 'http.request', reason, isRepeat: true });
   return { warning: reason, refusal: { ok: false, error: { ...error, message: reason } } };
 }

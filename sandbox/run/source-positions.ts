@@ -94,8 +94,5 @@ export function isAuthorsCall(skill: SkillPackage, callers: string): boolean {
     ([, line, column]) => sourceOf(skill, Number(line), Number(column))?.at ?? [],
   );
   const above = places.filter((place) => !PLATFORM_FILE.test(place));
-  return (
-    places.length === 0 ||
-    (above.length > 0 && !above.some((place) => place.includes('node_modules/')))
-  );
+  return places.length === 0 || (above.length > 0 && above.every(isAuthors));
 }

@@ -22,7 +22,7 @@ const OPTION_POINTERS = [
   [/^\/workflow(\/members\/\d+)?/, ''],
 ] as const;
 
-/** The default limits of a workflow. The input is that of one host call or activation, and the output that of one activation. */
+/** The default limits of a workflow. The input and the output are those of one activation. */
 export const WORKFLOW_RESOURCES = {
   cpuMs: LIMITS.workflowCpuMs,
   memoryMiB: LIMITS.workflowMemoryMiB,

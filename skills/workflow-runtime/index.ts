@@ -59,7 +59,7 @@ export const createInstance = (host: WorkflowHost): WorkflowGuest => new Instanc
 
 type Capabilities = Record<string, Record<string, (...args: unknown[]) => unknown>>;
 
-/** The package's default export. Each host call of the workflow is executed as a skill call of it. */
+/** The package's default export. A replay and the test kit execute a host call of the workflow as a skill call of it. */
 export function performHostCall(
   { name, args }: { readonly name: string; readonly args: readonly unknown[] },
   ctx: Capabilities,

@@ -73,14 +73,19 @@ export class FakeCalls implements Surroundings {
     const call = skill.manifest.workflow
       ? { name: hostCall.name, input: hostCall.args }
       : { name: skill.manifest.name, input };
-    return this.#record(call, () =>
-      this.#parts.time
+    const { time, onFault } = this.#parts;
+    return this.#record(call, async () => {
+      const execution = await time
         .hold(() => this.#runSkill(invocation))
         .catch((thrown) => {
-          this.#parts.onFault(thrown);
+          onFault(thrown);
           throw thrown;
-        }),
-    );
+        });
+      // The signal of a `fetch` may abort before a slow fake has answered.
+      const { wallMs } = execution.usage;
+      if (invocation.fetch && wallMs > 0) await sleep(time.timers, wallMs);
+      return execution;
+    });
   };
 
   readonly askActor: Surroundings['askActor'] = (message) => {

@@ -135,6 +135,19 @@ describe('a workflow under test', () => {
     expect(faked.value).toBe(0);
     expect((await testWorkflow(file, { fakes })).error.code).toBe('CAPABILITY_DENIED');
   });
+
+  it('lets a fetch wait for a slow fake until its signal aborts', async () => {
+    const grants = { http: { hosts: ['shop.test'] } };
+    const file = files.make(
+      `const controller = new AbortController();
+      setTimeout(() => controller.abort(), 120_000);
+      return fetch('https://shop.test/', controller).then(({ status }) => status, ({ name }) => name);`,
+      { options: JSON.stringify({ capabilities: grants }) },
+    );
+    const answerIn = async (afterMs) =>
+      (await testWorkflow(file, { grants, fakes: { http: () => ({ afterMs }) } })).value;
+    expect([await answerIn(110_000), await answerIn(130_000)]).toEqual([200, 'AbortError']);
+  });
 });
 
 describe('a crash', () => {
