@@ -94,6 +94,14 @@ const REPLACEMENTS: Readonly<Record<string, string>> = {
   // This package takes its classes from `self`, which the sandbox lacks.
   'abort-controller': 'events.js',
 };
+/** The files with the parts of other modules that work. Their remaining members throw. */
+const PARTIAL: Readonly<Record<string, string>> = {
+  async_hooks: 'node-async-hooks',
+  crypto: 'node-crypto',
+  http: 'node-http',
+  https: 'node-http',
+  os: 'node-os',
+};
 /** Aliases of supported modules. */
 const ALIASES: Readonly<Record<string, string>> = {
   'assert/strict': 'assert',
@@ -122,10 +130,14 @@ const PACKAGES = `${sep}node_modules${sep}`;
 export const platformBuild = (): BuildOptions => ({
   entryPoints: {
     ...Object.fromEntries(
-      [...Object.keys(GLOBALS), 'node-url', 'node-process', 'node-stream-web'].map((name) => [
-        name,
-        join(FOLDER, `${name}.ts`),
-      ]),
+      [
+        ...Object.keys(GLOBALS),
+        'node-url',
+        'node-process',
+        'node-stream-web',
+        'web-socket',
+        ...Object.values(PARTIAL),
+      ].map((name) => [name, join(FOLDER, `${name}.ts`)]),
     ),
     ...Object.fromEntries(PURE.map((name) => [`node-${name}`, `@jspm/core/nodelibs/${name}`])),
   },
@@ -288,7 +300,7 @@ export const platform: Plugin = {
       if (!isBuiltin(path)) return undefined;
       // A skill's own import fails the build. Packages get a placeholder, because they often
       // import more than they use.
-      return importer.includes(PACKAGES)
+      return importer.includes(PACKAGES) || name === 'async_hooks'
         ? { path: name, namespace: STUB_NAMESPACE, sideEffects: false }
         : undefined;
     });
@@ -300,7 +312,7 @@ export const platform: Plugin = {
       }
       if (path.startsWith(INDIRECT)) {
         const wanted = path.slice(INDIRECT.length).split(',');
-        const module = lazyGlobals(PROPERTY_NAMES.filter((name) => wanted.includes(name)));
+        const module = lazyGlobals(INDIRECT_NAMES.filter((name) => wanted.includes(name)));
         return { contents: `${module.replace('export ', '')} defineGlobals();` };
       }
       if (path === 'lazy-globals') return { contents: lazyGlobals(PROPERTY_NAMES) };
@@ -341,6 +353,9 @@ export default { ${GLOBALS.timers} };`;
 
 /** Only npm packages need `process`, whose empty `env` would hide a mistake in other code. */
 const PROPERTY_NAMES = [...fileOf.keys()].filter((name) => name !== 'process');
+/** `WebSocket` only throws. It is not injected, so that `skein skills pack` still warns of its use. */
+const INDIRECT_FILES = new Map([...fileOf, ['WebSocket', 'web-socket']]);
+const INDIRECT_NAMES = [...PROPERTY_NAMES, 'WebSocket'];
 
 /**
  * Returns a module whose `defineGlobals` makes these globals real properties of the global object.
@@ -355,7 +370,7 @@ function define(name, load) {
   Object.defineProperty(globalThis, name, { get, set, configurable: true });
 }
 export function defineGlobals() {
-${names.map((name) => `define('${name}', () => require('./${fileOf.get(name)}.js'));`).join('\n')}
+${names.map((name) => `define('${name}', () => require('./${INDIRECT_FILES.get(name)}.js'));`).join('\n')}
 }`;
 
 /**
@@ -369,7 +384,7 @@ export async function withIndirectGlobals<Built extends BuildResult>(
   const built = await build(options);
   if (!options.plugins?.includes(platform)) return built;
   const bundle = built.outputFiles?.find(({ path }) => path.endsWith('.js'))?.text ?? '';
-  const names = indirectGlobalsIn(bundle, PROPERTY_NAMES);
+  const names = indirectGlobalsIn(bundle, INDIRECT_NAMES);
   if (names.length === 0) return built;
   return build({
     ...options,
@@ -386,4 +401,5 @@ const isAsked = (key) => typeof key === 'symbol' || key === '__esModule' || key 
 module.exports = Object.create(
   new Proxy({}, { get: (_, key) => (isAsked(key) ? undefined : no('${module}.' + key)) }),
 );
+${PARTIAL[module] ? `Object.assign(module.exports, require('${NAMESPACE}:${PARTIAL[module]}.js'));` : ''}
 `;

@@ -2,9 +2,11 @@
 import { Blob, isBlob, partsOf } from './blob.ts';
 import { type Bytes, isBufferSource, viewOf } from './bytes.ts';
 import { bytesContent, type Content, textContent } from './content.ts';
+import { isEarlierRun } from './context.ts';
 import type { AbortSignal } from './events.ts';
 import type { FormData } from './form-data.ts';
 import { byteStreamOf, isDisturbed, streams } from './lazy-streams.ts';
+import { urls } from './lazy-urls.ts';
 import { multipartOf } from './multipart.ts';
 import { utf8fromStringLoose } from './utf8.ts';
 import { isObject, tagOf, usvString } from './web-idl.ts';
@@ -154,6 +156,9 @@ export function extractBody(given: unknown): {
   if (isBufferSource(given)) return { payload: new BodySource(bytesContent([copyOf(given)])) };
   if (isBlob(given)) return { payload: sourceOfParts([given]), type: given.type };
   if (isForm(given)) {
+    // Earlier releases sent a form without files URL-encoded.
+    if (isEarlierRun() && !given.values().some(isBlob))
+      return extractBody(new (urls().URLSearchParams)([...given] as [string, string][]));
     const { parts, type } = multipartOf(given);
     return { payload: sourceOfParts(parts), type };
   }

@@ -18,6 +18,11 @@ export interface Run {
   readonly startFetch?: (request: HttpRequest, hint: FetchHint) => StartedFetch;
   /** The run began before network errors were TypeErrors, and its history may hold their messages. */
   readonly keepsErrors?: boolean;
+  /** The async context of a workflow. */
+  readonly stores?: {
+    get(storage: object): unknown;
+    run<Value>(storage: object, store: unknown, act: () => Value): Value;
+  };
   readonly startMs: number;
   /** The run's timers survive restarts, so they can be longer than those of Node.js. */
   readonly isDurable?: boolean;
@@ -37,3 +42,6 @@ export function runOf(wanted: string): Run {
   if (run) return run;
   throw new Error(`${wanted} is there once the skill is called, not while its module is loaded`);
 }
+
+/** Whether the run began in an earlier release. After an upgrade, it must repeat the requests that it has recorded. */
+export const isEarlierRun = (): boolean => runNow()?.keepsErrors === true;

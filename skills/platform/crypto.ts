@@ -6,15 +6,14 @@
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha1 } from '@noble/hashes/legacy.js';
 import { sha256, sha384, sha512 } from '@noble/hashes/sha2.js';
-import { latin1Text, viewOf } from './bytes.ts';
+import { viewOf } from './bytes.ts';
 import { DOMException } from './dom-exception.ts';
+import { hmacKey } from './hmac-key.ts';
 
 type Bytes = ArrayBuffer | ArrayBufferView;
 type Algorithm = string | { readonly name: string; readonly hash?: Algorithm };
 
 const HASHES = { 'SHA-1': sha1, 'SHA-256': sha256, 'SHA-384': sha384, 'SHA-512': sha512 } as const;
-
-const SECRET_PLACEHOLDER = /^\{\{secret\.[^{}]+\}\}$/;
 
 const nameOf = (algorithm: Algorithm): string =>
   (typeof algorithm === 'string' ? algorithm : algorithm.name).toUpperCase();
@@ -81,13 +80,7 @@ const subtle = {
     if (format !== 'raw' || nameOf(algorithm) !== 'HMAC' || hash === undefined)
       throw new DOMException('only raw keys for HMAC can be imported', 'NotSupportedError');
     hashOf(hash);
-    // Anyone could forge a signature that was made with the placeholder.
-    if (SECRET_PLACEHOLDER.test(latin1Text(viewOf(data))))
-      throw new DOMException(
-        'the key is only the placeholder of a secret; read its value with ctx.secret.get',
-        'DataError',
-      );
-    return new CryptoKey(viewOf(data).slice(), hash, extractable, usages);
+    return new CryptoKey(hmacKey(viewOf(data)).slice(), hash, extractable, usages);
   },
   sign: async (_algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer> =>
     copyOf(hmac(hashOf(key.algorithm.hash), key.bytes, viewOf(data))),

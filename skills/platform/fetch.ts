@@ -7,6 +7,7 @@
 import type { HttpResponse } from '../../skill.ts';
 import { BodySource } from './body-source.ts';
 import { receivedContent } from './content.ts';
+import { isEarlierRun } from './context.ts';
 import { dataResponse } from './data-url.ts';
 import { immutableHeaders, sentHeaders } from './headers.ts';
 import { type RequestInit, type RequestState, requestStateOf } from './request.ts';
@@ -21,6 +22,13 @@ const EVENT_CHUNK_BYTES = 4_096;
 const EVENT_TYPE = /event-?stream|ndjson|jsonl/i;
 /** A comma separates two cookies only before a name, and not within a date. */
 const COOKIE_SEPARATOR = /, (?=[^\s,;=]+=)/;
+
+/** What the option `cache` tells the caches on the way. */
+const CACHE_HEADERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'no-cache': { 'cache-control': 'max-age=0' },
+  'no-store': { 'cache-control': 'no-cache', pragma: 'no-cache' },
+  reload: { 'cache-control': 'no-cache', pragma: 'no-cache' },
+};
 
 const withoutFragment = (url: string): string => url.replace(/#.*/, '');
 
@@ -38,7 +46,10 @@ export async function fetch(input: unknown, init?: RequestInit): Promise<Respons
   const received = await send({
     url,
     method: request.method.toUpperCase(),
-    headers: sentHeaders(request.headers),
+    headers: {
+      ...(!isEarlierRun() && CACHE_HEADERS[request.cache]),
+      ...sentHeaders(request.headers),
+    },
     ...(content instanceof Promise ? await uploaded(content, request) : content)?.sent(),
     redirect,
     signal,

@@ -23,6 +23,7 @@ import {
 } from './arguments.ts';
 import type { Operations } from './operations.ts';
 import { runsOf } from './runs.ts';
+import { stores } from './scope.ts';
 import { PERMANENT_SHIELD } from './shields.ts';
 import { peek } from './tasks.ts';
 
@@ -116,6 +117,7 @@ export function contextOf(
     wait,
     timers,
     startFetch,
+    stores,
     keepsErrors: run.isFirstVersion,
     startMs: Date.now(),
     isDurable: true,

@@ -5,6 +5,8 @@ export interface Scope {
   readonly isShielded: boolean;
   /** Stands for the call of a message handler to which the code belongs. */
   readonly handling?: { hasContinued: boolean; readonly hasFailed?: true };
+  /** The store of each `AsyncLocalStorage`. */
+  readonly stores?: ReadonlyMap<object, unknown>;
 }
 
 export const ROOT_SCOPE: Scope = { isShielded: false };
@@ -29,3 +31,10 @@ export function inScope<T>(scope: Scope, act: () => T): T {
 }
 
 export const shielded = <T>(act: () => T): T => inScope({ ...current, isShielded: true }, act);
+
+/** Backs `AsyncLocalStorage`. */
+export const stores = {
+  get: (storage: object): unknown => current.stores?.get(storage),
+  run: <T>(storage: object, store: unknown, act: () => T): T =>
+    inScope({ ...current, stores: new Map(current.stores).set(storage, store) }, act),
+};

@@ -23,7 +23,7 @@ const VARYING = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|\d{8}T\d{6}Z|\/\d{8}\/|S
 const SHOWN_BYTES_MAX = 2_000;
 
 function linesOf({ method, url, headers }: IncomingMessage, body: Buffer): string[] {
-  const [, boundary] = /boundary=([\w-]{10,})/.exec(headers['content-type'] ?? '') ?? [];
+  const [, boundary] = /boundary=([\w.-]{10,})/.exec(headers['content-type'] ?? '') ?? [];
   const steady = (text: string): string =>
     (boundary ? text.replaceAll(boundary, 'BOUNDARY') : text).replace(
       /----formdata-undici-\d+|skein[a-z\d]{20,}/g,

@@ -1,4 +1,5 @@
-/** `@langchain/langgraph`: `interrupt` and resume */
+/** `@langchain/langgraph`: `interrupt` and resume, after `import '@langchain/core/context'` */
+import '@langchain/core/context';
 import { Annotation, Command, interrupt, MemorySaver, StateGraph } from '@langchain/langgraph';
 import { json, script } from '../script.js';
 
