@@ -11,7 +11,7 @@ import { AbortController, AbortSignal } from './events.ts';
 import { fetch, Request, Response } from './fetch.ts';
 import { FormData } from './form-data.ts';
 import { Headers } from './headers.ts';
-import { performance, reportError } from './language.ts';
+import { performance, reportError, structuredClone } from './language.ts';
 import {
   clearImmediate,
   clearInterval,
@@ -28,6 +28,7 @@ export const TEST_GLOBALS: Readonly<Record<string, unknown>> = {
   performance,
   fetch,
   reportError,
+  structuredClone,
   AbortController,
   AbortSignal,
   Blob,

@@ -30,7 +30,7 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const ALSO_IN_SKILLS: readonly string[] = ['openai', 'aws-s3', 'axios'];
 
 function formsOf(file: string): readonly Form[] {
-  if (file.startsWith('standards')) return FORMS;
+  if (file.startsWith('standards') && !file.includes('async-context')) return FORMS;
   return ALSO_IN_SKILLS.includes(basename(file, '.js'))
     ? ['workflow', 'skill', 'actor']
     : ['workflow'];

@@ -15,6 +15,7 @@ const DRILLS = [
   'workflows',
   'long-workflows',
   'workers',
+  'clients',
 ];
 
 const LONG = { timeout: 1_800_000 };

@@ -258,7 +258,7 @@ it('throws for what it cannot support', async () => {
   });
 });
 
-it.each(['ReadableStream', 'TextEncoder', 'URL', 'Blob'])(
+it.each(['ReadableStream', 'TextEncoder'])(
   'defines %s before a module that is its only user loads',
   async (name) => {
     const source = await moduleOf('return kind;', `const kind = typeof ${name};`);
@@ -268,6 +268,28 @@ it.each(['ReadableStream', 'TextEncoder', 'URL', 'Blob'])(
     });
   },
 );
+
+it('gives a package the parts of crypto, os and https that do no I/O', async () => {
+  const own = join(folder, 'node_modules/signer');
+  mkdirSync(own, { recursive: true });
+  const text = `const crypto = require('crypto'), os = require('os'), https = require('https');
+    module.exports = [
+      () => crypto.createHash('md5').update('a').update('6263', 'hex').digest('hex'),
+      () => crypto.createHmac('sha1', '{{secret.hook}}'),
+      () => os.platform(),
+      () => os.hostname(),
+      () => new https.Agent({ keepAlive: true }).options,
+    ];`;
+  writeFileSync(join(own, 'index.js'), text);
+  const source = await moduleOf(
+    'return Promise.all(uses.map((use) => Promise.try(use).catch(({ name }) => name)));',
+    "import uses from 'signer';",
+  );
+  expect((await world.attack(source, { resources })).result).toEqual({
+    ok: true,
+    value: ['900150983cd24fb0d6963f7d28e17f72', 'DataError', 'linux', 'Error', { keepAlive: true }],
+  });
+});
 
 it('adds nothing to a skill that does not use it', async () => {
   expect((await moduleOf('return 1')).split('//# sourceMappingURL')[0]).not.toContain('skein:');

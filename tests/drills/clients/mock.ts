@@ -1,7 +1,7 @@
 /** A loopback server that records requests, and gives the answers that a use has posted to `/script`. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
@@ -22,7 +22,9 @@ const IGNORED =
 const VARYING = /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}|\d{8}T\d{6}Z|\/\d{8}\/|SignedHeaders=.*/g;
 const SHOWN_BYTES_MAX = 2_000;
 
-function linesOf({ method, url, headers }: IncomingMessage, body: Buffer): string[] {
+function linesOf({ method, url, headers: sent }: IncomingMessage, body: Buffer): string[] {
+  // A client that uses `node:http` in Node.js leaves this default unsaid.
+  const headers: IncomingHttpHeaders = { accept: '*/*', ...sent };
   const [, boundary] = /boundary=([\w.-]{10,})/.exec(headers['content-type'] ?? '') ?? [];
   const steady = (text: string): string =>
     (boundary ? text.replaceAll(boundary, 'BOUNDARY') : text).replace(

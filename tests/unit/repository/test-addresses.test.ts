@@ -21,6 +21,8 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/security/waiting.test.ts',
     'tests/support/delegation-harness.ts',
     'tests/support/egress-agreement.ts',
+    'tests/drills/clients/standards/generated.js',
+    'tests/drills/clients/standards/globals.js',
     'tests/support/fuzz/fuzz-platform.ts',
     'tests/support/fuzz/host-lines.ts',
     'tests/support/fuzz/mutate-json.ts',

@@ -18,7 +18,9 @@ export default async ({ base }) => {
   const { body } = await fetch(base);
   const echo = await fetch(`${base}/echo`, { method: 'PUT', body, duplex: 'half' });
   const late = await fetch(base, { signal: AbortSignal.timeout(1_000) }).catch(({ name }) => name);
+  const zeros = await fetch(`${base}/echo`, { method: 'PUT', body: new Uint8Array(4e6) });
   return [
+    (await zeros.bytes()).length,
     [moved.url, moved.redirected, moved.statusText, moved.headers.getSetCookie()],
     empty.body,
     refused,
