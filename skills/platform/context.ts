@@ -1,5 +1,5 @@
 /** The current run, which the sandbox exposes to the platform globals. */
-import type { FetchHint } from '../../contracts/fetch-protocol.ts';
+import type { FetchHint } from '../../contracts/index.ts';
 import type { HttpRequest, HttpResponse, SkillContext } from '../../skill.ts';
 
 /** The host call of a `fetch`. */

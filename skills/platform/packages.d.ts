@@ -4,7 +4,7 @@ declare module '@jspm/core/nodelibs/punycode' {
   export default punycode;
 }
 declare module '@jspm/core/nodelibs/buffer' {
-  interface Bytes {
+  export interface Bytes {
     toString(encoding?: string, start?: number, end?: number): string;
   }
   export const Buffer: {

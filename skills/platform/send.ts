@@ -1,5 +1,5 @@
 /** Sends the request of a `fetch` as an `http.request` host call, so that the policy of `ctx.http` applies. */
-import type { FetchHint } from '../../contracts/fetch-protocol.ts';
+import type { FetchHint } from '../../contracts/index.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
 import { type Run, runOf, type StartedFetch } from './context.ts';
 import { Doubt, type HostError } from './doubt.ts';

@@ -31,7 +31,8 @@ const DIRECT_IMPORTS = new Set([
   'api/client/http-error.ts > contracts/nearest.ts',
   'api/client/http-error.ts > contracts/stringify-json.ts',
   'api/console/app/session.ts > contracts/parse-json.ts',
-  // The workflow runtime and run_code run in the sandbox, which lacks Node too.
+  // The platform, the workflow runtime and run_code run in the sandbox, which lacks Node too.
+  'skills/platform/doubt.ts > contracts/fetch-protocol.ts',
   'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
   'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
