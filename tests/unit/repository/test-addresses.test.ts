@@ -21,8 +21,6 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/security/waiting.test.ts',
     'tests/support/delegation-harness.ts',
     'tests/support/egress-agreement.ts',
-    'tests/drills/clients/standards/generated.js',
-    'tests/drills/clients/standards/globals.js',
     'tests/support/fuzz/fuzz-platform.ts',
     'tests/support/fuzz/host-lines.ts',
     'tests/support/fuzz/mutate-json.ts',
@@ -31,6 +29,8 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
   ],
   'the address is only parsed, logged, type-checked or sent as a header': [
     'tests/conformance/log-suite.ts',
+    'tests/drills/clients/standards/generated.js',
+    'tests/drills/clients/standards/globals.js',
     'tests/e2e/deploy/manifests.test.ts',
     'tests/e2e/deploy/node-http.test.ts',
     'tests/integration/api/actor-tokens.test.ts',

@@ -177,6 +177,8 @@ class Uses {
       statusText: this.sometimes(['Fine', 5, 'a\n']),
       headers: this.headers(),
     };
+    // If both the status and a header are invalid, the sandbox may report the other of the two.
+    if (response.status < 200 || response.status > 599) response.headers = undefined;
     await this.message(response, (body) => new Response(body, response));
     await this.message(
       'static',
