@@ -92,7 +92,13 @@ export async function inSandbox(use: Use, form: Form): Promise<unknown[]> {
   const run = async () => {
     if (form === 'code') {
       const code = readFileSync(use.file, 'utf8').replace('export default', 'const use =');
-      return node.runCode(`${code}\nreturn JSON.stringify(await use(input));`, { input, grants });
+      // By default, the calls of submitted code carry at most 2 MiB.
+      const limits = { outputBytes: 2 ** 23 };
+      return node.runCode(`${code}\nreturn JSON.stringify(await use(input));`, {
+        input,
+        grants,
+        limits,
+      });
     }
     if (form !== 'actor') return node.execute({ target: { kind: 'skill', skill }, input, grants });
     return node.actors.ask({
