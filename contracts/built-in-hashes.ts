@@ -23,7 +23,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
     'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
-    'c42a46a99c11d084e0bae81094aa5d7226e996537fbf25fc63141f4457510fd5',
+    '4516fba777bac19ecea45895d6f66f2e4cb0d8d540dcfe436d975155badfbe04',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b
@@ -62,7 +62,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '52468a465ee1034e851c6b23fcd962933ebc123bbfaf8776ee17103f59a9e7ab',
     'e27da4bf94741434863ce20dd09110692d9ddeb284dd769a94bd4b9d566513f5',
     '2c0b40b78d104670cd8d2f54c03e876cb911594465a329af766505e2d9c35e4e',
-    'dab3505efe78a0d6465516889ee631fb3c44310fb4c90ca8e585c7f9d44da70d',
+    'b07b693df44d4e4c5aafe7a4a7b4ddd4a9622631901b0761322255a74ec853fd',
   ],
   'notify@1.0.0': [
     '82c0f1c048b9b35fa2754c81540d97ddfed6d615af3140754f9f263f2ca07d32', // 7ea7b46b

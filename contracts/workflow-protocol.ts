@@ -162,6 +162,8 @@ export interface WorkflowStatus {
   readonly cancelling: readonly number[];
   /** The open commands that the code itself has aborted. */
   readonly aborted?: readonly number[];
+  /** The unshielded calls that were open when the code returned. */
+  readonly leftBehind?: readonly number[] | undefined;
   /** The latest things that have happened which the author may not have meant. */
   readonly warnings?: readonly string[];
   /** The patch markers that it has passed beyond those of its start. */

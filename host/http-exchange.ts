@@ -130,7 +130,9 @@ async function sendOn(
       socket.destroy();
       resolve(switched);
     };
-    httpRequest(options, resolve).on('upgrade', onUpgrade).on('error', reject).end(body);
+    // With a string, Node would write the headers in UTF-8 too, instead of in Latin-1.
+    const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+    httpRequest(options, resolve).on('upgrade', onUpgrade).on('error', reject).end(bytes);
   });
   if (forwarder && response.statusCode === 407) throw refusal(forwarder, hostHeader, 407);
   // Node frees the socket when both messages are complete, and the server has agreed to keep it open.

@@ -365,6 +365,10 @@ const INDIRECT_NAMES = [...PROPERTY_NAMES, 'WebSocket'];
 const lazyGlobals = (names: readonly string[]): string => `
 function define(name, load) {
   if (name in globalThis) return;
+  if (name === 'fetch') {
+    const set = (value) => load().replaceFetch(value);
+    return Object.defineProperty(globalThis, name, { get: () => load().fetch, set, configurable: true });
+  }
   const set = (value) => Object.defineProperty(globalThis, name, { value, writable: true });
   const get = () => set(load()[name])[name];
   Object.defineProperty(globalThis, name, { get, set, configurable: true });

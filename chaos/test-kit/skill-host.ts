@@ -187,6 +187,7 @@ class SkillHost {
       // The run also waits for calls that the skill did not await.
       if (ended && calls.owed === 0) settle(ended);
       if (ending || this.#isOver) break;
+      if (ended) this.#hosted.receive({ kind: 'abort', run: RUN, seq: 0 }, 0);
       const answer = this.#answers.shift();
       if (answer) this.#deliver(answer, calls);
       else if (!(await this.#isBlocked())) continue;

@@ -25,6 +25,8 @@ export const CODE_RUNNER = 'run_code';
 /** The limit on the tools of one run. */
 export const CODE_TOOLS_MAX = 999;
 const PACKAGES_MAX = 100;
+/** The output of an activation holds the bodies of its requests. */
+const HTTP_RESOURCES = { cpuMs: LIMITS.fetchCpuMs, outputBytes: 2 * LIMITS.fetchBytes };
 
 /** Code that has been compiled. `node.runCode` builds this target. */
 export interface CodeTarget {
@@ -116,7 +118,7 @@ async function runnerFor(
   const given = Object.entries(limits).filter(([, limit]) => limit !== undefined);
   const resources = {
     ...runner.value.manifest.resources,
-    ...(http && { cpuMs: LIMITS.fetchCpuMs }),
+    ...(http && HTTP_RESOURCES),
     ...Object.fromEntries(given),
   };
   const manifest = checkManifest({ ...runner.value.manifest, capabilities, resources });

@@ -67,6 +67,7 @@ export class CommandSteps {
   /** The steps that have not been started in this incarnation. */
   readonly #queued = new Set<OpenStep>();
   readonly #inFlight = new Set<OpenStep>();
+  readonly #retriedFetches = new Set<OpenStep>();
   readonly #timers = new TimerQueue<OpenStep>();
   /** Tells for each cancelled command whether the code has aborted its signal. */
   readonly #cancelled = new Map<number, boolean>();
@@ -95,7 +96,14 @@ export class CommandSteps {
 
   /** The deadline of the next timer. */
   get nextTimerMs(): number | undefined {
-    return this.#timers.next?.untilMs;
+    return this.#nextTimer?.untilMs;
+  }
+
+  /** Timers wait for a retried `fetch`, whose timeout would otherwise abort it as soon as it is sent. */
+  get #nextTimer(): TimerQueue<OpenStep>['next'] {
+    for (const { live } of this.#retriedFetches)
+      if (this.#run.recordOf(live.step.id, 0)?.state !== 'waiting') return undefined;
+    return this.#timers.next;
   }
 
   /** Records a new command as a step. Fails with SKILL_OUTPUT_INVALID. */
@@ -169,17 +177,13 @@ export class CommandSteps {
   #enqueue(id: string, command: Command): void {
     const { seq = 0, via = 'skill' } = this.#history.commands.get(id) ?? {};
     const options = optionsOf(command, via === 'workflow');
-    const {
-      detached: _,
-      withoutInput: __,
-      fetch: ___,
-      ...settings
-    } = options.ok ? options.value : {};
+    const { detached: _, withoutInput: __, fetch, ...settings } = options.ok ? options.value : {};
     const step = { id, skill: command.target, ...settings };
     const live = new LiveStep(step, NO_SKILLS, { input: null, steps: {} }, this.#run.system.clock);
     const open = { seq, via, command, options, live };
     if (this.#cancelled.has(seq)) this.#markCancelled(open);
     this.#open.set(seq, open);
+    if (fetch && this.#http.isRetried(id)) this.#retriedFetches.add(open);
     if (via === 'timer') this.#addTimer(open);
     else this.#queued.add(open);
     if (via === 'workflow' && options.ok) this.#applyChildOptions(open, options.value);
@@ -234,17 +238,23 @@ export class CommandSteps {
     }
   }
 
+  /** Bounds the wait for the requests that the code has not awaited, such as the loser of a race. */
+  leaveBehind(seqs: readonly number[]): void {
+    for (const seq of seqs) {
+      const step = this.#open.get(seq);
+      if (step?.options.ok && step.options.value.fetch) this.#http.limit(step.live.step.id);
+    }
+  }
+
   #markCancelled({ live, command, seq }: OpenStep): void {
     live.cancellation = CANCELLED;
     if (isHttpRequest(command))
       this.#http.abandon(live.step.id, command, this.#cancelled.get(seq) === true);
   }
 
-  /** Aborts the requests of an incarnation that has ended. */
   release(): void {
-    for (const { live, command } of this.#inFlight)
-      if (isHttpRequest(command)) this.#http.abandon(live.step.id, command, true);
-    this.#http.release();
+    const requests = [...this.#inFlight].filter(({ command }) => isHttpRequest(command));
+    this.#http.release(requests.map(({ live }) => live.step.id));
   }
 
   /** With `aborts`, the signals of the tools that are executing are aborted too. */
@@ -255,7 +265,7 @@ export class CommandSteps {
   /** Fires the timers that are due, and starts as many calls as may be in flight. */
   advance(): void {
     const run = this.#run;
-    for (let due = this.#timers.next; due && due.untilMs <= run.nowMs; due = this.#timers.next)
+    for (let due = this.#nextTimer; due && due.untilMs <= run.nowMs; due = this.#nextTimer)
       this.#expire(due.step);
     for (const step of this.#queued) {
       if (run.isResting || this.#inFlight.size >= LIMITS.workflowCallsInFlight) return;
@@ -273,6 +283,7 @@ export class CommandSteps {
     if (!step) return;
     this.#open.delete(step.seq);
     this.#inFlight.delete(step);
+    this.#retriedFetches.delete(step);
     this.#timers.remove(step);
     const isCut = this.#http.end(id, given);
     const result = this.#targets.deliverable(step, isCut ? { ok: false, error: CANCELLED } : given);

@@ -76,6 +76,7 @@ const checkStatus = checker(
     cancelling: Type.Array(count),
     refused: Type.Optional(count),
     aborted: Type.Optional(Type.Array(count)),
+    leftBehind: Type.Optional(Type.Array(count)),
     warnings: Type.Optional(
       Type.Array(Type.String({ maxLength: WARNING_LENGTH_MAX }), { maxItems: WARNINGS_MAX }),
     ),

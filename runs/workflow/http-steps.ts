@@ -18,6 +18,7 @@ import { warn } from './warnings.ts';
 
 /** After a cancellation, a request that changes something may still finish, so that clean-up knows its result. */
 const GRACE_MS = LIMITS.skillWallMs;
+const CHECK_MS = 1_000;
 
 export const isHttpRequest = ({ kind, target }: Command): boolean =>
   kind === 'host' && target === 'http.request';
@@ -41,13 +42,12 @@ export class HttpSteps {
     { fetch }: CommandOptions,
     given: CallTarget,
   ): Result<CallTarget> {
-    const { args, record } = this.#run;
+    const { args } = this.#run;
     const target = { ...given, isAborted: () => this.#aborted.has(step) };
     if (!fetch) return success(target);
     const { repeats } = fetch;
     // An operator who retries the run has checked the effect.
-    const isChecked = (record.retriedAtMs ?? 0) > (record.steps.get(step)?.startedAtMs ?? 0);
-    if (!repeats || isChecked) return success({ ...target, fetch: {} });
+    if (!repeats || this.isRetried(step)) return success({ ...target, fetch: {} });
     const verdict = judgeRepetition(codeOf(args), requestOf(command), repeats);
     warn(this.#run, verdict.warning);
     const first = step.replace(/\d+$/, String(repeats.seq));
@@ -55,15 +55,39 @@ export class HttpSteps {
     return verdict.refusal ?? success({ ...target, fetch: { key } });
   }
 
+  /** Returns whether the run has been retried since it issued this step. */
+  isRetried(step: string): boolean {
+    const { retriedAtMs = 0, steps } = this.#run.record;
+    return retriedAtMs > (steps.get(step)?.startedAtMs ?? 0);
+  }
+
   /** Ends a request whose result is no longer wanted. `isAborted`: the code has aborted its signal. */
   abandon(step: string, command: Command, isAborted: boolean): void {
-    const { system, args } = this.#run;
-    const abort = (): void => {
-      this.#aborted.add(step);
-      system.tell(args.pool as RefOf<typeof skillPoolActor>, 'giveUp', `${args.runId}/${step}`);
+    if (isAborted && this.#run.recordOf(step, 0)?.state === 'waiting')
+      warn(
+        this.#run,
+        'a request was aborted while it awaited approval; give its client a timeout that leaves time to approve',
+      );
+    if (isAborted || isSafeMethod(requestOf(command)?.method)) this.#abort(step);
+    else this.limit(step);
+  }
+
+  /** Aborts a request after a grace period, which starts again while it is queued or awaits approval. */
+  limit(step: string): void {
+    if (this.#graceTimers.has(step)) return;
+    const isSending = (): boolean => this.#run.recordOf(step, 0)?.state === 'running';
+    const check = (sentForMs: number): void => {
+      if (sentForMs > GRACE_MS) return this.#abort(step);
+      const next = (): void => check(isSending() ? sentForMs + CHECK_MS : 0);
+      this.#graceTimers.set(step, this.#run.system.timers.after(CHECK_MS, next));
     };
-    if (isAborted || isSafeMethod(requestOf(command)?.method)) abort();
-    else this.#graceTimers.set(step, system.timers.after(GRACE_MS, abort));
+    check(0);
+  }
+
+  #abort(step: string): void {
+    const { system, args } = this.#run;
+    this.#aborted.add(step);
+    system.tell(args.pool as RefOf<typeof skillPoolActor>, 'giveUp', `${args.runId}/${step}`);
   }
 
   /** Forgets a step that has ended. Returns whether it failed because its grace period had passed. */
@@ -73,7 +97,9 @@ export class HttpSteps {
     return hadGrace && wasAborted && !result.ok && result.error.code === 'EGRESS_FAILED';
   }
 
-  release(): void {
+  /** Aborts the requests of an incarnation that has ended. */
+  release(open: readonly string[]): void {
+    for (const step of open) this.#abort(step);
     for (const timer of this.#graceTimers.values()) timer.cancel();
   }
 }

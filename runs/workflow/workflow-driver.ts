@@ -338,6 +338,7 @@ export class WorkflowDriver implements RunDriver {
     const unwanted = [...status.cancelling, ...(status.aborted ?? [])];
     this.#steps.cancel(status.cancelling);
     this.#steps.cancel(status.aborted ?? [], { bySignal: true });
+    this.#steps.leaveBehind(status.leftBehind ?? []);
     this.#awaited = status.signals;
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
     if (status.signals.length > 0 && unwanted.length === 0) this.suspend();

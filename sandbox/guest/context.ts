@@ -96,7 +96,7 @@ const call = (capability, name, args) => new PromiseClass((resolve, reject) => {
   pending[seq] = waiting;
 });
 /* Timers. One that is still pending when the skill returns does not delay the result. */
-let waits = 0;
+let waits = 0, hasFetched = false;
 const wait = (ms) => {
   const over = () => { waits--; };
   const waiting = call('timer', '${WAIT}', [ms]);
@@ -216,7 +216,7 @@ return {
   status: () => {
     if (!settled && ended !== null && issued === answered + waits) ended.finish(ended.value);
     if (settled) { issued = answered = argumentUnits = 0; return 'settled'; }
-    if (issued === answered) return 'stuck';
+    if (issued === answered) return 'stuck'; if (ended !== null && hasFetched) { hasFetched = false; post('abort', '0'); }
     return limitTouched ? 'waits here' : 'waits';
   },
   /* Starts the next run in a resident realm, which has no host call pending and touched no limit. Skill code has already

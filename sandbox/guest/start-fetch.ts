@@ -3,6 +3,7 @@
  * prelude, and comes last, so that it moves no line that a recorded stack trace can show.
  */
 export const GUEST_START_FETCH = `function startFetch(request, hint) {
+  hasFetched = true;
   const before = issued;
   const response = call('http', 'http.request', [request, hint]);
   const seq = issued > before ? issued : 0;

@@ -108,6 +108,6 @@ export function frameBudget(limits: CallLimits): FrameBudget {
       depth: Math.max(outputDepth, call.depth),
       nodes: Math.max(outputNodes, call.nodes),
     },
-    frames: 3 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
+    frames: 4 * hostCalls + Math.ceil(logBytes / LOG_LINE_BYTES) + 3,
   };
 }

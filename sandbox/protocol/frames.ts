@@ -209,7 +209,7 @@ const HostFrameSchema = Type.Union([
     },
     closed,
   ),
-  /** The signal of a `fetch` has aborted. The call still gets an answer. */
+  /** The signal of a `fetch` has aborted or, with a `seq` of 0, the code has returned. Each call still gets an answer. */
   Type.Object({ kind: Type.Literal('abort'), run: count, seq: count }, closed),
   /** The run is idle until its next answer. `answered` counts the answers that it has received. */
   Type.Object({ kind: Type.Literal('waits'), run: count, answered: count }, closed),

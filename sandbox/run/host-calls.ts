@@ -13,6 +13,7 @@ import {
   type Mismatch,
   type Result,
   success,
+  type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
@@ -32,6 +33,9 @@ import type { RunRequest } from './run-request.ts';
 /** Longer than any run can last. */
 const WAIT_MS_MAX = 3_600_000;
 
+/** A result waits this long for a `fetch` that the code has left behind, such as the loser of a race. */
+const LEFT_BEHIND_MS = 10_000;
+
 /** `JSON.stringify` escapes only the surrogates that have no partner. */
 const ESCAPED_SURROGATE = /\\ud[89a-f]/;
 
@@ -47,6 +51,7 @@ export class HostCalls {
   /** The calls that `fetch` has made, by sequence number. */
   readonly #fetches = new Map<number, { readonly abort: AbortController; readonly key?: string }>();
   readonly #keyOf: ReturnType<typeof callKeysOf>;
+  #grace: TimerHandle | undefined;
   #mayCall: Promise<Result<null>> | undefined;
 
   constructor(
@@ -70,10 +75,16 @@ export class HostCalls {
 
   abort(): void {
     this.#abort.abort();
+    this.#grace?.cancel();
   }
 
+  /** Aborts one `fetch` now, or with 0 all of them after a grace period. */
   abortFetch(seq: number): void {
-    this.#fetches.get(seq)?.abort.abort();
+    if (seq > 0) return this.#fetches.get(seq)?.abort.abort();
+    this.#grace ??= this.#ports.timers.after(LEFT_BEHIND_MS, () => {
+      this.#grace = undefined;
+      for (const { abort } of this.#fetches.values()) abort.abort();
+    });
   }
 
   /** With `recorded`, the call is performed only once that has succeeded. */

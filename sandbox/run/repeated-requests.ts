@@ -48,7 +48,7 @@ export interface RepetitionVerdict {
 export function judgeRepetition(
   code: SkillPackage,
   request: Json | undefined,
-  { callers }: Repetition,
+  { callers, seq }: Repetition,
 ): RepetitionVerdict {
   const { method, url } = (request ?? {}) as Readonly<Record<string, Json>>;
   const words = [method, url].filter((word) => typeof word === 'string');
@@ -57,7 +57,7 @@ export function judgeRepetition(
   if (isAuthorsCall(code, callers)) return { warning: repeated };
   if ((code.manifest.effects ?? 'once') !== 'once')
     return { warning: `${repeated}; both requests have the same Idempotency-Key`, keepsKey: true };
-  const reason = `${subject} may have taken effect, so a package's retry of it was not sent; to allow retries, set an Idempotency-Key header, or declare effects: 'idempotent' in a workflow or skill`;
+  const reason = `${subject} may have taken effect in call ${seq}, so a package's retry of it was not sent; to allow retries, set an Idempotency-Key header, or declare effects: 'idempotent' in a workflow or skill`;
   const { error } = failure('EFFECT_UNKNOWN', { skill: 'http.request', reason, isRepeat: true });
   return { warning: reason, refusal: { ok: false, error: { ...error, message: reason } } };
 }

@@ -35,9 +35,16 @@ const entryFor = (map: BrowserMap | undefined, file: string): unknown =>
   map?.files.get(file.replace(/\.\w+$/, '')) ??
   map?.files.get(file.replace(/[/\\]index\.js$/, ''));
 
+/** Resolving from a plugin reads the directories again, so a relative import that no entry can match is left to esbuild. */
+function mayList(map: BrowserMap | undefined, { resolveDir, path }: OnResolveArgs): boolean {
+  const stem = join(resolveDir, path).replace(/(?:[/\\](?:index)?)?(?:\.\w+)?$/, '');
+  return map?.files.keys().some((file) => file.startsWith(stem)) ?? false;
+}
+
 class BrowserMaps {
   readonly #project: ProjectFiles;
   readonly #build: PluginBuild;
+  readonly #resolved = new Map<string, ReturnType<PluginBuild['resolve']>>();
 
   constructor(project: ProjectFiles, build: PluginBuild) {
     this.#project = project;
@@ -48,7 +55,8 @@ class BrowserMaps {
     const own = await this.#mapAround(args.resolveDir);
     const isRelative = args.path.startsWith('.');
     const ofModule = isRelative ? undefined : own?.modules.get(args.path);
-    if (isRelative ? !own : ofModule === undefined && isBuiltin(args.path)) return undefined;
+    if (isRelative ? !mayList(own, args) : ofModule === undefined && isBuiltin(args.path))
+      return undefined;
     const original = await this.#unmapped(args.path, args);
     if (original.namespace === 'skein') return undefined;
     const file = original.namespace === 'file' ? original.path : '';
@@ -86,13 +94,18 @@ class BrowserMaps {
   }
 
   #unmapped(path: string, { importer, namespace, resolveDir, kind }: OnResolveArgs) {
-    return this.#build.resolve(path, {
-      importer,
-      namespace,
-      resolveDir,
-      kind,
-      pluginData: UNMAPPED,
-    });
+    const key = JSON.stringify([resolveDir, kind, path]);
+    const found =
+      this.#resolved.get(key) ??
+      this.#build.resolve(path, {
+        importer,
+        namespace,
+        resolveDir,
+        kind,
+        pluginData: UNMAPPED,
+      });
+    this.#resolved.set(key, found);
+    return found;
   }
 
   readonly #mapAround: (directory: string) => Promise<BrowserMap | undefined> = memoized(

@@ -32,6 +32,7 @@ import type { BuildOrigin } from './build-origins.ts';
 import { type Built, moduleOf, outputOf } from './bundle-output.ts';
 import { callLinesOf } from './call-lines.ts';
 import { confinedFiles, confinedMessages, type LoadedFiles } from './confined-files.ts';
+import { fetchPackages } from './fetch-packages.ts';
 import type { ImportBoundary } from './import-boundary.ts';
 import { mapComment, withoutParents } from './inline-map.ts';
 import { inputHashOf } from './input-hash.ts';
@@ -101,7 +102,7 @@ export async function bundleSkill(
     const options = optionsOf(job, {
       // An optional `import()` of a missing package then rejects, as an optional `require` throws.
       platform: { ...PLATFORM, supported: { 'dynamic-import': false } },
-      beforePlatform: browserMaps(project),
+      beforePlatform: [fetchPackages, browserMaps(project)],
       files: [tsconfigPaths(configs), confinedFiles(boundary, loaded, configs)],
     });
     const built = await withIndirectGlobals(options, buildModule);
@@ -156,7 +157,7 @@ interface Job {
 /** What differs between a current build and a legacy build. */
 interface Toolchain {
   readonly platform: BuildOptions;
-  readonly beforePlatform: Plugin;
+  readonly beforePlatform: readonly Plugin[];
   /** The plugins that find and load the project's files. */
   readonly files: readonly Plugin[];
 }
@@ -193,7 +194,7 @@ function optionsOf({ folder, entry, manifest, generated }: Job, tools: Toolchain
     },
     plugins: [
       ...(manifest.workflow ? [workflowTimers] : []),
-      tools.beforePlatform,
+      ...tools.beforePlatform,
       platform,
       ...plugins,
       rejectNodeModules(isDefinition ? TOOLS_HINT : ''),
@@ -209,7 +210,7 @@ function legacyBuilder(job: Job): BuildOrigin['legacyBuild'] {
     const loaded: LoadedFiles = { ownCode: new Map(), hashes: new Map() };
     const options = optionsOf(job, {
       platform: LEGACY_PLATFORM,
-      beforePlatform: legacyGlobals,
+      beforePlatform: [legacyGlobals],
       files: [confinedFiles(job.boundary, loaded)],
     });
     const { text, map } = outputOf(await buildModule(options), job.folder, linesOf(job, loaded));

@@ -22,6 +22,7 @@ interface Place {
   /** The text of the module. */
   readonly text: string;
   readonly isAuthors: boolean;
+  readonly hasPackages: boolean;
 }
 
 export const TASK = '__skein_own';
@@ -38,11 +39,14 @@ export const around = (
 
 /** Returns the wrappers of a node, outermost first. */
 export function hooksAt(place: Place): Wrapper[] {
-  const { node, parent, owner, isAuthors } = place;
+  const { node, parent, owner, isAuthors, hasPackages } = place;
   const call = (callee: string, first = ''): Wrapper => around(node, ` ${callee}(${first}(`, '))');
   const wrappers: Wrapper[] = [];
   if (owner.async && !owner.generator && isWaitedFor(node, parent))
     wrappers.push(call(`${TASK}.awaits`));
+  if (hasPackages && isAuthors && owner.async && isCall(node) && isWaitedFor(node, parent))
+    wrappers.push(call(`${HOOKS}.leaveSite`, `${HOOKS}.enterSite((act) => act()), `));
+  if (!isAuthors && parent.type === 'ThrowStatement') wrappers.push(call(`${HOOKS}.thrownAtSite`));
   if (isExecutor(node, parent)) wrappers.push(call(`${HOOKS}.executor`, 'Promise, '));
   const dropping = isAuthors && dropHookOf(place);
   if (dropping) wrappers.push(call(`${HOOKS}.${dropping}`));

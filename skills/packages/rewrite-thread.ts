@@ -45,6 +45,7 @@ function originOfFile(source: string): Origin {
 export default function rewrite(task: RewriteTask): MappedModule {
   const { text, names, sources } = task;
   const origins = sources.map(originOfFile);
+  const hasPackages = origins.includes('package');
   const segments = decode(task.mappings);
   const edits: Edit[] = [];
   const statements: Edit[] = [];
@@ -70,7 +71,7 @@ export default function rewrite(task: RewriteTask): MappedModule {
     const origin = owner && originOf(owner);
     const wrappers =
       owner && origin !== 'platform'
-        ? hooksAt({ node, parent, owner, text, isAuthors: origin === 'author' })
+        ? hooksAt({ node, parent, owner, text, hasPackages, isAuthors: origin === 'author' })
         : [];
     // `fetch` leaves such a promise pending, which would count as a wait of the code for ever.
     if (origin === 'platform' && text.slice(node.start, node.end) === 'Promise.withResolvers()')

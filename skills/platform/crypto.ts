@@ -80,10 +80,10 @@ const subtle = {
     if (format !== 'raw' || nameOf(algorithm) !== 'HMAC' || hash === undefined)
       throw new DOMException('only raw keys for HMAC can be imported', 'NotSupportedError');
     hashOf(hash);
-    return new CryptoKey(hmacKey(viewOf(data)).slice(), hash, extractable, usages);
+    return new CryptoKey(viewOf(data).slice(), hash, extractable, usages);
   },
   sign: async (_algorithm: Algorithm, key: CryptoKey, data: Bytes): Promise<ArrayBuffer> =>
-    copyOf(hmac(hashOf(key.algorithm.hash), key.bytes, viewOf(data))),
+    copyOf(hmac(hashOf(key.algorithm.hash), hmacKey(key.bytes, viewOf(data)), viewOf(data))),
   verify: async (
     _algorithm: Algorithm,
     key: CryptoKey,
@@ -91,7 +91,7 @@ const subtle = {
     data: Bytes,
   ): Promise<boolean> => {
     const [right, given] = [
-      hmac(hashOf(key.algorithm.hash), key.bytes, viewOf(data)),
+      hmac(hashOf(key.algorithm.hash), hmacKey(key.bytes, viewOf(data)), viewOf(data)),
       viewOf(signature),
     ];
     let different = right.length ^ given.length;

@@ -32,7 +32,14 @@ const CACHE_HEADERS: Readonly<Record<string, Readonly<Record<string, string>>>> 
 
 const withoutFragment = (url: string): string => url.replace(/#.*/, '');
 
-export async function fetch(input: unknown, init?: RequestInit): Promise<Response> {
+/** The bundler has replaced each use of the global by this variable, which therefore follows an assignment to the global. */
+export let fetch: typeof ownFetch = ownFetch;
+
+export function replaceFetch(replacement: typeof fetch): void {
+  fetch = replacement;
+}
+
+async function ownFetch(input: unknown, init?: RequestInit): Promise<Response> {
   const request = requestStateOf(input, init);
   const { url, redirect, signal } = request;
   signal?.throwIfAborted();
@@ -43,17 +50,22 @@ export async function fetch(input: unknown, init?: RequestInit): Promise<Respons
   if (url.startsWith('data:')) return responseTo(request, dataResponse(withoutFragment(url)));
   // Only a stream is awaited, so that requests are recorded in the order of the calls.
   const content = request.payload?.readUntil(signal);
-  const received = await send({
-    url,
-    method: request.method.toUpperCase(),
-    headers: {
-      ...(!isEarlierRun() && CACHE_HEADERS[request.cache]),
-      ...sentHeaders(request.headers),
-    },
-    ...(content instanceof Promise ? await uploaded(content, request) : content)?.sent(),
-    redirect,
-    signal,
-  });
+  const sendWith = (body: Awaited<typeof content>) =>
+    send({
+      url,
+      method: request.method.toUpperCase(),
+      headers: {
+        ...(!isEarlierRun() && CACHE_HEADERS[request.cache]),
+        ...sentHeaders(request.headers),
+      },
+      ...body?.sent(),
+      redirect,
+      signal,
+    });
+  // In a workflow, only `then` restores the caller's scope here, such as that of a shielded block.
+  const received = await (content instanceof Promise
+    ? uploaded(content, request).then(sendWith)
+    : sendWith(content));
   if (redirect === 'error' && REDIRECT_STATUSES.includes(received.status))
     throw new TypeError('fetch failed', { cause: new Error('unexpected redirect') });
   return responseTo(request, received);

@@ -4,10 +4,13 @@ import { DOMException } from './dom-exception.ts';
 
 const SECRET_PLACEHOLDER = /^\{\{secret\.[^{}]+\}\}$/;
 
-export function hmacKey(bytes: Uint8Array): Uint8Array {
-  if (!SECRET_PLACEHOLDER.test(latin1Text(bytes))) return bytes;
+const isPlaceholder = (bytes: Uint8Array): boolean => SECRET_PLACEHOLDER.test(latin1Text(bytes));
+
+/** The AWS SDK signs its key ID to name a cache entry, so one placeholder may sign another. */
+export function hmacKey(key: Uint8Array, data: Uint8Array): Uint8Array {
+  if (!isPlaceholder(key) || isPlaceholder(data)) return key;
   throw new DOMException(
-    'the key is only the placeholder of a secret; read its value with ctx.secret.get',
+    'the key is only the placeholder of a secret; sign in a tool, or in a skill that reads the value with ctx.secret.get',
     'DataError',
   );
 }

@@ -34,8 +34,16 @@ const digester = (state: { update(bytes: Uint8Array): unknown; digest(): Uint8Ar
 });
 
 export const createHash = (name: string) => digester(hashOf(name).create());
-export const createHmac = (name: string, key: unknown) =>
-  digester(hmac.create(hashOf(name), hmacKey(bytesOf(key))));
+
+export function createHmac(name: string, given: unknown) {
+  const key = bytesOf(given);
+  const state = hmac.create(hashOf(name), key);
+  const update = (bytes: Uint8Array): void => {
+    hmacKey(key, bytes);
+    state.update(bytes);
+  };
+  return digester({ update, digest: () => state.digest() });
+}
 
 export function timingSafeEqual(first: unknown, second: unknown): boolean {
   const [left, right] = [viewOf(first), viewOf(second)];

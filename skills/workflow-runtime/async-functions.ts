@@ -1,5 +1,6 @@
 /** Supports the code that the bundler has rewritten (`skills/packages/rewrite-thread.ts`). */
 import { intercept, replace } from './built-ins.ts';
+import { enterSite, leaveSite, thrownAtSite } from './call-sites.ts';
 import { watchedExecutor } from './own-promises.ts';
 import { currentScope, shielded } from './scope.ts';
 import { drop, quietly, Task } from './tasks.ts';
@@ -17,6 +18,9 @@ const hooks = {
   task: () => new Task(),
   executor: watchedExecutor,
   quietly,
+  enterSite,
+  leaveSite,
+  thrownAtSite,
   /** A callback that a shielded block makes stays shielded, whichever branch of a queue calls it. */
   scoped: (callback: () => unknown) =>
     currentScope().isShielded

@@ -33,6 +33,7 @@ export class Commands {
   readonly #seqs = new WeakMap<Promise<unknown>, number>();
   readonly #cancelling = new Set<number>();
   readonly #aborted = new Set<number>();
+  #leftBehind: number[] | undefined;
   #issued = 0;
 
   constructor(host: WorkflowHost) {
@@ -40,8 +41,12 @@ export class Commands {
   }
 
   /** The commands whose results the code no longer wants. */
-  get unwanted(): Pick<WorkflowStatus, 'cancelling' | 'aborted'> {
-    return { cancelling: [...this.#cancelling], aborted: [...this.#aborted] };
+  get unwanted(): Pick<WorkflowStatus, 'cancelling' | 'aborted' | 'leftBehind'> {
+    return {
+      cancelling: [...this.#cancelling],
+      aborted: [...this.#aborted],
+      leftBehind: this.#leftBehind,
+    };
   }
 
   /** Whether the engine will answer a command without waiting for a timer. */
@@ -141,6 +146,9 @@ export class Commands {
       if (deadlineMs !== undefined) continue;
       if (!shield && (hasFailed || isChild || !task.isWanted)) this.#cancelling.add(seq);
       command.isOwed = !hasFailed && !this.#cancelling.has(seq);
+      if (shield || !command.isOwed) continue;
+      this.#leftBehind ??= [];
+      this.#leftBehind.push(seq);
     }
   }
 }

@@ -21,6 +21,7 @@ import {
   signalOf,
   waitOptionsOf,
 } from './arguments.ts';
+import { atSite } from './call-sites.ts';
 import type { Operations } from './operations.ts';
 import { runsOf } from './runs.ts';
 import { stores } from './scope.ts';
@@ -108,7 +109,7 @@ export function contextOf(
     run.commands.issue('sleep', 'sleep', Date.now() + ms, { shield: PERMANENT_SHIELD });
   const timers = run.isFirstVersion ? undefined : run.timers;
   const startFetch = (request: unknown, fetch: FetchHint) => {
-    const response = run.issue('host', 'http.request', [request], { fetch });
+    const response = atSite(() => run.issue('host', 'http.request', [request], { fetch }));
     const seq = run.commands.seqOf(response) ?? 0;
     return { seq, response, abort: () => run.commands.abort(response) };
   };

@@ -2,6 +2,7 @@
 import type { SkeinError, WorkflowEnding, WorkflowHost } from '../../contracts/index.ts';
 import { encodeThrown, thrownBySkill } from '../../contracts/thrown-values.ts';
 import { CallError, CancelledError, decodeValue, UnsupportedValueError } from '../../workflow.ts';
+import { siteFrameOf } from './call-sites.ts';
 
 /** A command, with an error whose stack has the position of the call in the code. */
 interface Origin {
@@ -63,7 +64,9 @@ export function endingOf(
   if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
   const own = ownEndingOf(thrown, isCancelled);
   if (own) return own;
-  return { kind: 'threw', ...host.describe(thrown), thrown: encodeThrown(thrown) };
+  const described = host.describe(thrown);
+  const stack = described.stack && text(described.stack + siteFrameOf(thrown));
+  return { kind: 'threw', ...described, stack, thrown: encodeThrown(thrown) };
 }
 
 /** An SDK wraps the refusal of its retry in an error of its own, but the operator must learn that an effect is unknown. */

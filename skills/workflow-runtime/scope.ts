@@ -1,10 +1,15 @@
 /** The async context of the code, which follows it across `await`, `then` and timers. */
 
+/** A function that the bundler has put beside a call, so that its stack frame has that position. */
+export type CallSite = <T>(act: () => T) => T;
+
 export interface Scope {
   /** The code was called by `ctx.shield`. */
   readonly isShielded: boolean;
   /** Stands for the call of a message handler to which the code belongs. */
   readonly handling?: { hasContinued: boolean; readonly hasFailed?: true };
+  /** The innermost call that the author's code awaits. */
+  readonly site?: CallSite;
   /** The store of each `AsyncLocalStorage`. */
   readonly stores?: ReadonlyMap<object, unknown>;
 }

@@ -241,12 +241,23 @@ it('provides Node’s pure modules, and names the alternative for those that do 
   ).rejects.toThrow(/is not available in the sandbox: use ctx.fs/);
 });
 
+it('lets code wrap the global fetch, and restore it', async () => {
+  const source = await moduleOf(`
+    const original = globalThis.fetch;
+    globalThis.fetch = async (url) => original(url + 'b');
+    const wrapped = await (await fetch('data:,a')).text();
+    globalThis.fetch = original;
+    return [wrapped, await (await fetch('data:,a')).text()];`);
+  expect((await world.attack(source)).result).toEqual({ ok: true, value: ['ab', 'a'] });
+});
+
 it('throws for what it cannot support', async () => {
   const source = await moduleOf(`
-    const key = (text) => crypto.subtle.importKey('raw', Buffer.from(text), { name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+    const key = (text, data = 'a') => crypto.subtle.importKey('raw', Buffer.from(text), { name: 'HMAC', hash: 'SHA-256' }, false, ['sign'])
+      .then((made) => crypto.subtle.sign('HMAC', made, Buffer.from(data)));
     const uses = [
       () => key('{{secret.hook}}'),
-      () => key('AWS4{{secret.aws}}'),
+      () => Promise.all([key('AWS4{{secret.aws}}'), key('{{secret.aws}}', '{{secret.aws}}')]),
       () => crypto.subtle.encrypt(),
       () => new CompressionStream('brotli'),
       () => fetch('data:,', { integrity: 'sha256-a' }),
@@ -275,7 +286,7 @@ it('gives a package the parts of crypto, os and https that do no I/O', async () 
   const text = `const crypto = require('crypto'), os = require('os'), https = require('https');
     module.exports = [
       () => crypto.createHash('md5').update('a').update('6263', 'hex').digest('hex'),
-      () => crypto.createHmac('sha1', '{{secret.hook}}'),
+      () => crypto.createHmac('sha1', '{{secret.hook}}').update('a'),
       () => os.platform(),
       () => os.hostname(),
       () => new https.Agent({ keepAlive: true }).options,

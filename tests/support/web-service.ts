@@ -16,6 +16,7 @@ export async function webService() {
     const isFirst = at(url).length === 1;
     if (action === 'hold' || (action === 'hold-once' && isFirst)) return;
     if (action === 'reset-once' && isFirst) return socket.destroy();
+    if (action === 'denied') response.statusCode = 401;
     if (action === 'bytes') return response.end(Buffer.alloc(Number(first), Number(second)));
     if (action === 'hops' && first > 0) response.writeHead(307, { location: `/hops/${first - 1}` });
     else if (action === 'to') response.writeHead(307, { location: `http://${first}/echo` });

@@ -39,18 +39,17 @@ export async function inNode(use: Use): Promise<unknown[]> {
   return JSON.parse(stdout.slice(stdout.lastIndexOf('\n')));
 }
 
-/** Writes the package that calls the use, and returns its path. A workflow has the default limits. */
+/** Writes the package that calls the use, and returns its path. It has the default limits. */
 function writePackage(name: string, file: string, form: Exclude<Form, 'code'>): string {
   const folder = resolve('built', name);
   mkdirSync(folder, { recursive: true });
-  const capabilities = { http: { hosts: ['*'], methods: METHODS } };
-  const limits = { cpuMs: 5_000 };
+  const capabilities = { http: { hosts: ['*'], methods: METHODS }, secret: { names: ['aws'] } };
   const call = 'JSON.stringify(await use(input))';
   const modules = {
     workflow: `import { workflow } from 'skein/workflow';
       export default workflow('${name}', async (ctx, input) => ${call}, ${JSON.stringify({ capabilities })});`,
     actor: `import { defineDurableActor } from 'skein/actor';
-      export default defineDurableActor({ ...${JSON.stringify({ kind: name, capabilities, limits })},
+      export default defineDurableActor({ ...${JSON.stringify({ kind: name, capabilities })},
         state: () => ({}), methods: { use: async (state, input) => ${call} } });`,
     skill: `export default async (input) => ${call};`,
   };
@@ -65,7 +64,6 @@ function writePackage(name: string, file: string, form: Exclude<Form, 'code'>): 
     output: true,
     effects: 'once',
     capabilities,
-    resources: limits,
   };
   writeFileSync(join(folder, 'skill.json'), JSON.stringify(manifest));
   return folder;
@@ -76,15 +74,20 @@ export async function inSandbox(use: Use, form: Form): Promise<unknown[]> {
   const input = inputOf(use);
   const grants = {
     http: { hosts: [`127.0.0.1:${use.port}`], methods: [...METHODS], privateAddresses: true },
+    secret: { names: ['aws'] },
   };
   const name = `${basename(use.file, '.js').replaceAll('-', '_')}_${form}`;
   const log = { level: 'silent', format: 'json' } as const;
   const skill = form === 'code' ? '' : writePackage(name, use.file, form);
+  const secretsFile = resolve(`secrets-${name}.json`);
+  const aws = { value: 'aws:test-id:test-secret', hosts: grants.http.hosts, plain: true };
+  writeFileSync(secretsFile, JSON.stringify({ aws }), { mode: 0o600 });
   const node = valueIn(
     await startNode({
       dataDir: 'memory',
       threads: 1,
       log,
+      effects: { secretsFile },
       actorGrants: grants,
       skillFolders: form === 'actor' ? [skill] : [],
     }),
@@ -92,12 +95,9 @@ export async function inSandbox(use: Use, form: Form): Promise<unknown[]> {
   const run = async () => {
     if (form === 'code') {
       const code = readFileSync(use.file, 'utf8').replace('export default', 'const use =');
-      // By default, the calls of submitted code carry at most 2 MiB.
-      const limits = { outputBytes: 2 ** 23 };
       return node.runCode(`${code}\nreturn JSON.stringify(await use(input));`, {
         input,
         grants,
-        limits,
       });
     }
     if (form !== 'actor') return node.execute({ target: { kind: 'skill', skill }, input, grants });

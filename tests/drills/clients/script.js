@@ -77,5 +77,9 @@ export const awsOptions = (endpoint) => ({
   endpoint,
   region: 'us-east-1',
   defaultsMode: 'standard',
-  credentials: { accessKeyId: 'test-id', secretAccessKey: apiKey },
+  // In the sandbox, the node signs with its secret.
+  credentials:
+    navigator.userAgent === 'Skein'
+      ? { accessKeyId: '{{secret.aws}}', secretAccessKey: '{{secret.aws}}' }
+      : { accessKeyId: 'test-id', secretAccessKey: apiKey },
 });

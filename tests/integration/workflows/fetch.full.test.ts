@@ -52,6 +52,8 @@ const uses = {
     const body = await (await fetch(url)).arrayBuffer();
     return (await (await post(new URL('/echo', url), { body })).json()).sha256;
   },
+  race: (url) => Promise.race([fetch(url), new Promise((resolve) => setTimeout(resolve, 100, 'late'))]),
+  hasty: async (url) => (await post(url, { signal: AbortSignal.timeout(5_000) })).status,
   twice: async (url) => [await status(post(url)), await status(post(url))],
   sdk: async (url, options) => (await client(url).post('/chat', { body: { n: 1 }, ...options })).headers.authorization,
   keyed: (url) => uses.sdk(url, { headers: { 'idempotency-key': 'order-1' } }),
@@ -171,9 +173,10 @@ describe.each(KINDS)('%s', (kind) => {
   });
 });
 
-it('waits for slow answers, but gives a cancelled request only 30 s', async () => {
+it('waits for slow answers, but gives a request that is cancelled or has lost a race only 30 s', async () => {
   const slow = KINDS.map((kind) => run(kind, 'sdk', `/hold/slow-${kind}`));
   const held = await arrived('/hold/slow', 3);
+  const races = KINDS.map((kind) => run(kind, 'race', '/hold/race'));
   const cancelled = [
     await start('workflow', 'post', '/hold/late-1'),
     await start('repeatable', 'post', '/hold/late-2'),
@@ -186,6 +189,7 @@ it('waits for slow answers, but gives a cancelled request only 30 s', async () =
     response.setHeader('content-type', 'application/json').end('{"headers":{"authorization":1}}');
   expect((await Promise.all(slow)).map(valueIn)).toEqual([1, 1, 1]);
   expect(service.at('/hold/slow')).toHaveLength(3);
+  expect((await Promise.all(races)).map(valueIn)).toEqual(['late', 'late', 'late']);
 });
 
 describe('a workflow', () => {
@@ -206,12 +210,30 @@ describe('a workflow', () => {
     expect((await run('workflow', 'post', `/to/${refusing}`)).error.code).toBe('EFFECT_UNKNOWN');
   });
 
+  it.each(['/reset-once/line', '/denied'])(
+    'names its own line if an SDK fails at %s',
+    async (path) => {
+      const lines = fs.readFileSync(join(files.folder, 'uses.ts'), 'utf8').split('\n');
+      const at = `uses.ts:${lines.findIndex((line) => line.startsWith('  sdk:')) + 1}:`;
+      expect((await run('workflow', 'sdk', path)).error.message).toContain(at);
+    },
+  );
+
   it('reports the refused retry of an SDK, which an operator can then allow', async () => {
     const { runId, error } = await run('workflow', 'sdk', '/reset-once/retried');
     expect(error).toMatchObject({ code: 'EFFECT_UNKNOWN', details: { isRepeat: true } });
     valueIn(await node.runs.retry(runId, { by: 'ada' }));
     await untilState(node, runId, 'succeeded');
     expect(service.at('/reset-once/retried')).toHaveLength(2);
+  });
+
+  it('gets the response to a request that is retried after its timeout has passed', async () => {
+    const { runId, error } = await run('workflow', 'hasty', '/reset-once/hasty');
+    expect(error.code).toBe('EFFECT_UNKNOWN');
+    const passedAtMs = Date.now() + 5_000;
+    await until('the timeout has passed', () => Date.now() > passedAtMs);
+    valueIn(await node.runs.retry(runId, { by: 'ada' }));
+    await untilState(node, runId, 'succeeded');
   });
 
   it('lets an SDK retry with the same key and a warning if it is idempotent', async () => {

@@ -76,11 +76,11 @@ describe('replaySkill', () => {
   it('reproduces a failed call, a thrown error and a wall-time limit', async () => {
     const url = 'https://api.example.com/';
     const denied = (_input: unknown, ctx: SkillContext) =>
-      ctx.http.request({ url, timeoutMs: 60_000 });
+      ctx.http.request({ url, timeoutMs: 600_000 });
     const threw = () => {
       throw new RangeError('no tea');
     };
-    const fakes = { http: () => ({ afterMs: 40_000 }) };
+    const fakes = { http: () => ({ afterMs: 595_000 }) };
     for (const test of [{ skill: denied }, { skill: threw }, { skill: denied, grants: GRANTS }]) {
       const { recording, result } = await testSkill({ ...test, fakes });
       expect(result.ok).toBe(false);
