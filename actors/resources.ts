@@ -22,7 +22,11 @@ import {
   type Withheld,
 } from '../sandbox/index.ts';
 
-const HTTP_DEFAULTS = { cpuMs: LIMITS.fetchCpuMs, wallMs: LIMITS.fetchWallMs };
+const HTTP_DEFAULTS = {
+  cpuMs: LIMITS.fetchCpuMs,
+  wallMs: LIMITS.fetchWallMs,
+  memoryMiB: LIMITS.fetchMemoryMiB,
+};
 /** A body exists as bytes, as text and as JSON, inside the isolate and outside. */
 const BODY_COPIES = 12;
 

@@ -118,6 +118,8 @@ export const LIMITS = {
   fetchCpuMs: 10_000,
   /** The default `wallMs` of such code. It ends before its attempt does, whose error is less informative. */
   fetchWallMs: 590_000,
+  /** Its default `memoryMiB`. Passing on a body of the default size takes about half of this. */
+  fetchMemoryMiB: 128,
   /**
    * Limits on a run's workspace: bytes per read, total bytes, and the number of files and folders.
    */

@@ -5,22 +5,13 @@
  * it followed.
  */
 import { hash } from 'node:crypto';
-import {
-  type Failure,
-  failure,
-  isSafeMethod,
-  type Json,
-  LIMITS,
-  type Result,
-  success,
-} from '../../contracts/index.ts';
+import { failure, isSafeMethod, type Json, LIMITS, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
-import type { HttpClient, HttpReply } from '../../host/index.ts';
+import type { HttpClient } from '../../host/index.ts';
 import { isWrappedBase64 } from '../base64.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
-import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
 import { signedForAws } from '../secrets/aws-signature.ts';
-import { type Redact, redactor } from '../secrets/redact.ts';
+import { redactor } from '../secrets/redact.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { HostEffects } from './backends.ts';
 import {
@@ -30,11 +21,10 @@ import {
   RESOURCE_ID_MAX,
   resourceId,
 } from './capability.ts';
-import { bodyBytesOf, encodedBytesOf, timeoutMsOf } from './http-limits.ts';
-import { bodyOf, FETCH_REDIRECTS_MAX, type GuestRequest, isGuestRequest } from './http-request.ts';
-import { guestCookies, guestResponse } from './http-response.ts';
+import { bodyBytesOf, timeoutMsOf } from './http-limits.ts';
+import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
+import { failureOf, markUnsent, resultOf } from './http-result.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
-import { nextRequest, withFinalUrl } from './redirects.ts';
 
 /** The default of `ctx.http`. That of `fetch` is the limit of the grant. */
 const TIMEOUT_MS = 10_000;
@@ -164,67 +154,6 @@ async function serveHttp(
     return failure('RUN_CANCELLED', { reason: 'the request was aborted' });
   const failed = failureOf(reply, { url: target.href, ...limits }, redact);
   return isUnsent ? markUnsent(failed, request) : failed;
-}
-
-interface Sent {
-  readonly request: GuestRequest;
-  readonly target: URL;
-  readonly grant: HttpGrant;
-  readonly redact: Redact;
-  readonly isFetch: boolean;
-  readonly nowMs: number | undefined;
-}
-
-function resultOf(
-  reply: Extract<HttpReply, { kind: 'answered' }>,
-  { request, target, grant, redact, isFetch, nowMs }: Sent,
-): Result<Json> {
-  const response = guestResponse(reply, redact, encodedBytesOf(grant));
-  const { status, headers } = response;
-  const delayMs = retryAfterMs(headers, nowMs);
-  // For most APIs a conflict is a result that the skill handles, unless the server asks for a retry.
-  const isTemporary = status === 409 ? delayMs !== undefined : isRetryableStatus(status);
-  if (request.failWhenUnwell && isTemporary) {
-    const retryAfter = delayMs === undefined ? {} : { retryAfterMs: delayMs };
-    return failure('HTTP_STATUS', { url: target.href, status, ...retryAfter });
-  }
-  const next = nextRequest(request, target, response, isFetch ? FETCH_REDIRECTS_MAX : undefined);
-  if (!next.ok) return next;
-  const listsCookies = request.listCookies || (isFetch && reply.cookies);
-  return success({
-    ...response,
-    headers: withFinalUrl(headers, request),
-    ...(isFetch && reply.statusText && { statusText: redact(reply.statusText) }),
-    ...(listsCookies && { cookies: guestCookies(reply, redact) }),
-    ...(next.value ? { next: { ...next.value } } : {}),
-  });
-}
-
-function failureOf(
-  reply: Exclude<HttpReply, { kind: 'answered' }>,
-  { url, timeoutMs, maxBytes }: { url: string; timeoutMs: number; maxBytes: number },
-  redact: Redact,
-): Failure {
-  switch (reply.kind) {
-    case 'refused':
-      return { ok: false, error: reply.error };
-    case 'timeout':
-      return failure('EGRESS_TIMEOUT', { url, timeoutMs });
-    case 'too-large':
-      return failure('EGRESS_TOO_LARGE', { url: url.slice(0, 200), maxBytes });
-    case 'failed':
-      return failure('EGRESS_FAILED', { url, reason: redact(reply.reason) });
-  }
-}
-
-/** After a redirect, a server has received the request, whatever became of the next one. */
-function markUnsent(failed: Failure, { hops }: GuestRequest): Failure {
-  const { error } = failed;
-  if (hops || error.code === 'EGRESS_REFUSED') return failed;
-  return {
-    ok: false,
-    error: { ...error, details: { ...error.details, isUnsent: true } },
-  } as Failure;
 }
 
 const headersOf = ({ headers = {} }: GuestRequest, isFetch: boolean): typeof headers =>

@@ -9,6 +9,7 @@
  */
 import { keepNewest, LIMITS } from '../../contracts/index.ts';
 import { awsCredentialsIn } from './secret.ts';
+import { wordsIn } from './word-search.ts';
 
 export const REDACTED = '[secret]';
 
@@ -30,12 +31,12 @@ export function redactor(values: readonly string[]): Redact {
     .flatMap(withSessionToken)
     .flatMap(formsOf)
     .sort((a, b) => b.length - a.length);
+  const anchors = forms.map(({ anchor }) => anchor);
   return (text) => {
     if (forms.length === 0) return text;
-    const lower = text.toLowerCase();
+    const found = wordsIn(text.toLowerCase(), anchors);
     return forms.reduce(
-      (rest, { anchor, pattern }) =>
-        lower.includes(anchor) ? rest.replace(pattern(), REDACTED) : rest,
+      (rest, { anchor, pattern }) => (found.has(anchor) ? rest.replace(pattern(), REDACTED) : rest),
       text,
     );
   };

@@ -70,6 +70,7 @@ export const DESCRIBED_LIMITS: Readonly<
     fetchMs: ['Duration of an HTTP request', 'EGRESS_TIMEOUT', '`http.timeoutMs` in the grant'],
     fetchMsMax: ['The largest `http.timeoutMs`', 'PLAN_INVALID'],
     fetchCpuMs: ['CPU time of code that requests `http`', 'SKILL_CPU_EXCEEDED', '`cpuMs`'],
+    fetchMemoryMiB: ['Memory of code that requests `http`', 'SKILL_HEAP_EXCEEDED', '`memoryMiB`'],
     fetchWallMs: [
       'Time that a skill or a turn that requests `http` waits for host calls',
       'SKILL_WALL_EXCEEDED',

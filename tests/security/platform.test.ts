@@ -6,6 +6,7 @@ import { afterAll, expect, it } from 'vitest';
 import { type HttpClient, withWorkingDir } from '../../host/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-platform-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -192,26 +193,30 @@ it('leaves secret headers for the node to fill in, however a library copies them
   });
 });
 
-it('supports common library patterns: streamed bodies, shadowed globals and optional packages', async () => {
-  const own = join(folder, 'node_modules/modest');
-  mkdirSync(own, { recursive: true });
-  const text = `let fast; try { fast = require('not-there'); } catch { fast = 'slow'; } module.exports = fast;`;
-  writeFileSync(join(own, 'index.js'), text);
-  const source = await moduleOf(
-    `
+it(
+  'supports common library patterns: streamed bodies, shadowed globals and optional packages',
+  FULL,
+  async () => {
+    const own = join(folder, 'node_modules/modest');
+    mkdirSync(own, { recursive: true });
+    const text = `let fast; try { fast = require('not-there'); } catch { fast = 'slow'; } module.exports = fast;`;
+    writeFileSync(join(own, 'index.js'), text);
+    const source = await moduleOf(
+      `
     const { fetch = globalThis.fetch.bind(globalThis) } = {};
     const parts = [];
     for await (const part of new Response('one').body) parts.push(new TextDecoder().decode(part));
     const reader = new Response('two').body.getReader();
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) parts.push(piece.value.length);
     return [typeof fetch, parts, new Response().body, modest];`,
-    "import modest from 'modest';",
-  );
-  expect((await world.attack(source, { resources })).result).toEqual({
-    ok: true,
-    value: ['function', ['one', 3], null, 'slow'],
-  });
-});
+      "import modest from 'modest';",
+    );
+    expect((await world.attack(source, { resources })).result).toEqual({
+      ok: true,
+      value: ['function', ['one', 3], null, 'slow'],
+    });
+  },
+);
 
 it('replays timers, randomness and time identically, without waiting', async () => {
   const source = await moduleOf(`
@@ -241,7 +246,7 @@ it('provides Node’s pure modules, and names the alternative for those that do 
   ).rejects.toThrow(/is not available in the sandbox: use ctx.fs/);
 });
 
-it('lets code wrap the global fetch, and restore it', async () => {
+it('lets code wrap the global fetch, and restore it', FULL, async () => {
   const source = await moduleOf(`
     const original = globalThis.fetch;
     globalThis.fetch = async (url) => original(url + 'b');
@@ -280,7 +285,7 @@ it.each(['ReadableStream', 'TextEncoder'])(
   },
 );
 
-it('gives a package the parts of crypto, os and https that do no I/O', async () => {
+it('gives a package the parts of crypto, os and https that do no I/O', FULL, async () => {
   const own = join(folder, 'node_modules/signer');
   mkdirSync(own, { recursive: true });
   const text = `const crypto = require('crypto'), os = require('os'), https = require('https');

@@ -47,3 +47,10 @@ it('other text is left unchanged', () => {
   expect(redactor([])('anything')).toBe('anything');
   expect(redactor(['abcdefgh', 'abcdefghij'])('abcdefghij')).toBe(REDACTED);
 });
+
+it('redacts some of many secrets anywhere in a large text', () => {
+  const values = [...Array.from({ length: 100 }, (_, at) => `Token${at}Value`), 'a-b-c-d-e'];
+  const filler = ' é€'.repeat(100_000);
+  const parts = [values[0], Buffer.from(values[7]).toString('hex'), values[100], values[99]];
+  expect(redactor(values)(parts.join(filler)).split(filler)).toEqual(Array(4).fill('[secret]'));
+});
