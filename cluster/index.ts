@@ -48,6 +48,7 @@ export {
 export { MembershipCheck } from './join/membership-check.ts';
 export { followReport, type MembershipReport } from './join/membership-report.ts';
 export { joinWithSecret, unlock, WRONG_SECRET } from './join/secret-join.ts';
+export { reserveStorage, type StorageSizes } from './join/storage-settings.ts';
 export type { TrustedKeysOptions } from './join/trusted-keys.ts';
 export { listTrustedKeys } from './join/trusted-keys.ts';
 export {

@@ -242,9 +242,16 @@ export {
   type StateEntry,
   type StateWrite,
 } from './shared-state.ts';
-export { formatSize } from './size.ts';
+export { formatSize, MIB } from './size.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
 export { sharedStateOver, type WriteRequest } from './state-requests.ts';
+export {
+  defaultStreamBytes,
+  STREAM_BYTES,
+  STREAM_KEYS,
+  type StreamKey,
+  streamKeyOf,
+} from './stream-sizes.ts';
 export { mapSubschemas, type SchemaObject } from './subschemas.ts';
 export {
   type Directive,

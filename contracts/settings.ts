@@ -6,6 +6,7 @@
 import { resolve } from 'node:path';
 import { LIMITS } from './limits.ts';
 import { formatSize, MIB, parseSize, SIZE_UNITS } from './size.ts';
+import { STREAM_KEYS } from './stream-sizes.ts';
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 /** The minimum severity of the log lines that are written. */
@@ -202,6 +203,29 @@ const labels: Kind<Readonly<Record<string, string>>> = {
     const pairs = text.split(',');
     const isValid = pairs.every((pair) => new RegExp(`^${LABEL}=${LABEL}$`).test(pair));
     return isValid ? Object.fromEntries(pairs.map((pair) => pair.split('='))) : undefined;
+  },
+  write: (value) => Object.entries(value).map((pair) => pair.join('=')),
+  both: (before, after) => ({ ...before, ...after }),
+};
+
+const SIZED_STREAMS: readonly string[] = [...STREAM_KEYS, 'blobs'];
+const streamSize = sizeInMiB(1, 16_777_216, 'MiB');
+const streamSizes: Kind<Readonly<Record<string, number>>> = {
+  takes: `stream=size, such as nodes=4GiB, with a whole number of MiB and one of ${SIZED_STREAMS.join(', ')}`,
+  schema: {
+    type: 'object',
+    propertyNames: { enum: SIZED_STREAMS },
+    additionalProperties: streamSize.schema,
+  },
+  read: (text) => {
+    const sizes: Record<string, number> = {};
+    for (const pair of text.split(',')) {
+      const [, name = '', value = ''] = /^(\w+)=(.+)$/.exec(pair.trim()) ?? [];
+      const size = streamSize.read(value);
+      if (size === undefined || !SIZED_STREAMS.includes(name.toLowerCase())) return undefined;
+      sizes[name.toLowerCase()] = size;
+    }
+    return sizes;
   },
   write: (value) => Object.entries(value).map((pair) => pair.join('=')),
   both: (before, after) => ({ ...before, ...after }),
@@ -482,6 +506,12 @@ const SETTINGS = {
     sizeInMiB(16, 16_777_216, 'MiB'),
     'size limit of the cluster’s retained runs in JetStream, which can be raised but not lowered; default 10GiB, or less if NATS cannot reserve that',
   ),
+  streamStorageMiB: setting(
+    'cluster',
+    '--stream-storage <stream=size>',
+    streamSizes,
+    'size limit of one of the cluster’s streams, such as nodes=4GiB for the audit log, which can be raised but not lowered; repeatable; default: a share of what NATS offers',
+  ),
   join: setting(
     'cluster',
     '--join <invitation>',
@@ -600,9 +630,11 @@ export const settingsIn = (values: object, folder: string, ...scopes: readonly S
   Object.fromEntries(
     settingNames(...scopes).flatMap((name) => {
       const value = (values as Record<string, unknown>)[name];
-      const { read } = settingOf(name).kind;
+      const { read, write } = settingOf(name).kind;
       if (value === undefined) return [];
       if (Array.isArray(value)) return [[name, value.flatMap((text) => read(text, folder))]];
+      if (typeof value === 'object' && value !== null)
+        return [[name, read(write(value).join(','), folder) ?? value]];
       // A value that passes the schema but does not parse is kept, so that the node rejects it
       // instead of ignoring it.
       return [[name, typeof value === 'string' ? (read(value, folder) ?? value) : value]];

@@ -70,6 +70,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     natsCaFile: true,
     replicas: true,
     storageMiB: true,
+    streamStorageMiB: true,
     directHost: true,
     trustedKeys: true,
     memberKeysFile: true,

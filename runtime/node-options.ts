@@ -63,6 +63,11 @@ export interface ClusterMembership {
    */
   readonly storageMiB?: number;
   /**
+   * The size limits of single streams, such as `{ nodes: 4096 }` for the audit log. They are raised
+   * and never lowered. Default: a share of what NATS offers.
+   */
+  readonly streamStorageMiB?: Readonly<Record<string, number>>;
+  /**
    * The address on which nodes of other machines may connect directly. Default: local nodes only.
    */
   readonly directHost?: string;

@@ -10,6 +10,8 @@ export { copyStreams } from './backup/copy-streams.ts';
 export type { StreamSource } from './backup/restore-stream.ts';
 export { type RestoreStreamsOptions, restoreStreams } from './backup/restore-streams.ts';
 export type { StreamMessage } from './backup/stream-messages.ts';
+export type { StreamLimits } from './budget/divide-storage.ts';
+export { applyStorageBudget } from './budget/storage-budget.ts';
 export type { BlobStore, Content } from './content/blob-store.ts';
 export {
   Contents,

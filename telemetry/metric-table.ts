@@ -212,6 +212,11 @@ export const METRICS = {
     'Copies of the least replicated JetStream stream of the cluster, by state: configured, or current (in sync).',
     'state',
   ),
+  skein_stream_bytes: clusterGauge('Size of each JetStream stream of the cluster.', 'stream'),
+  skein_stream_limit_bytes: clusterGauge(
+    'Size limit of each stream, which `--stream-storage` raises.',
+    'stream',
+  ),
   skein_partitions_owned: gauge('Partitions that the node holds. Reported only in a cluster.'),
   skein_partitions_unowned: clusterGauge(
     'Partitions that no node serves, as far as this node knows.',

@@ -1,8 +1,6 @@
 /** Opens the JetStream streams that hold a cluster's partitions, their data and the nodes' logs. */
 import {
   type ClusterLogs,
-  formatSize,
-  LIMITS,
   LOG_STREAMS,
   type Log,
   type LogStore,
@@ -10,37 +8,29 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { activeFaults, breakableLogs, faultHit } from '../../host/index.ts';
-import { type JetStreamLogOptions, openJetStreamLog, SealedValues } from '../../store/index.ts';
+import {
+  applyStorageBudget,
+  type JetStreamLogOptions,
+  openJetStreamLog,
+  SealedValues,
+} from '../../store/index.ts';
 import { natsAccessOf } from '../../supervisor/index.ts';
 import { dialNats, nodeKeyOf } from '../../transport/index.ts';
 import type { ClusterStateOptions } from './cluster-state.ts';
+import { chosenLimits, type StorageSizes, warnIfNotApplied } from './storage-settings.ts';
 
 type Stores = Record<keyof typeof LOG_STREAMS, LogStore>;
 
-interface StorageSetting {
-  /** The size limit of the retained runs. */
-  readonly storageMiB?: number | undefined;
-}
-
-const MIB = 1_048_576;
-
-/**
- * Opens the three streams, creating them if necessary. `storageMiB` applies to the data stream. Fails
- * with NATS_FAILED.
- */
-export async function openLogStreams({
-  storageMiB,
-  ...shared
-}: Omit<JetStreamLogOptions, 'name' | 'defaultBytes' | 'maxBytes'> & StorageSetting): Promise<
-  Result<Stores>
-> {
-  const open = (name: keyof Stores, defaultBytes: number, limit?: number) =>
-    openJetStreamLog({ ...shared, name: LOG_STREAMS[name], defaultBytes, maxBytes: limit });
-  const partitions = await open('partitions', LIMITS.stateBytes);
+/** Opens the three streams, creating them if necessary. Fails with NATS_FAILED. */
+export async function openLogStreams(
+  shared: Omit<JetStreamLogOptions, 'name' | 'defaultBytes'>,
+): Promise<Result<Stores>> {
+  const open = (name: keyof Stores) => openJetStreamLog({ ...shared, name: LOG_STREAMS[name] });
+  const partitions = await open('partitions');
   if (!partitions.ok) return partitions;
-  const nodes = await open('nodes', LIMITS.largeStateBytes);
+  const nodes = await open('nodes');
   if (!nodes.ok) return nodes;
-  const data = await open('data', LIMITS.clusterStorageBytes, storageMiB && storageMiB * MIB);
+  const data = await open('data');
   if (!data.ok) return data;
   return success({ partitions: partitions.value, data: data.value, nodes: nodes.value });
 }
@@ -50,7 +40,8 @@ export async function openLogStreams({
  * secret. Fails with NATS_FAILED or NATS_CREDENTIALS_UNUSABLE.
  */
 export async function openClusterLogs(
-  { cluster, secret, replicas, ports, refused, storageMiB }: ClusterStateOptions & StorageSetting,
+  { cluster, secret, replicas, ports, refused }: ClusterStateOptions,
+  sizes: StorageSizes,
   log: Log,
 ): Promise<Result<ClusterLogs>> {
   const name = `${nodeKeyOf(cluster.keySeed).id}/logs`;
@@ -58,18 +49,18 @@ export async function openClusterLogs(
   if (!nats.ok) return nats;
   const onForeign = (subject: string): void => refused.count('forged', subject);
   const values = new SealedValues({ secret, random: ports.random, onForeign });
-  const stores = await openLogStreams({
-    nats: nats.value,
-    cluster: cluster.name,
-    replicas,
-    values,
-    storageMiB,
-  });
+  const place = { nats: nats.value, cluster: cluster.name, replicas };
+  const budget = { ...place, chosen: chosenLimits(sizes) };
+  const first = await applyStorageBudget(budget);
+  const stores = await openLogStreams({ ...place, values });
   if (!stores.ok) {
     await nats.value.close();
     return stores;
   }
-  if (storageMiB !== undefined) await warnIfNotApplied(stores.value.data, storageMiB * MIB, log);
+  // Opening the streams has waited for any election that made the first attempt fail.
+  const limits = first.ok ? first : await applyStorageBudget(budget);
+  if (limits.ok) warnIfNotApplied(sizes, limits.value, log);
+  else log.warn('the storage settings were not applied', { error: limits.error });
   const faults = { timers: ports.timers, hit: faultHit, isCut: () => activeFaults().isStateCut };
   return success({
     partitions: breakableLogs(stores.value.partitions, faults),
@@ -77,20 +68,5 @@ export async function openClusterLogs(
     nodes: breakableLogs(stores.value.nodes, faults),
     isConnected: () => nats.value.isConnected(),
     close: () => nats.value.close(),
-  });
-}
-
-async function warnIfNotApplied(data: LogStore, wanted: number, log: Log): Promise<void> {
-  const usage = await data.usage();
-  if (!usage.ok || usage.value.maxBytes === wanted) return;
-  const { maxBytes } = usage.value;
-  // A stream without a limit reports -1.
-  const isLarger = maxBytes < 0 || maxBytes > wanted;
-  log.warn('--cluster-storage was not applied', {
-    wanted: formatSize(wanted),
-    limit: maxBytes < 0 ? 'none' : formatSize(maxBytes),
-    reason: isLarger
-      ? 'the limit of an existing cluster is never lowered'
-      : 'NATS cannot reserve that much, or this node may not change its streams',
   });
 }

@@ -7,7 +7,7 @@ import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../contracts/index.ts';
 import { findProgram, readGreeting, realPorts, realProcesses } from '../../host/index.ts';
-import { openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
+import { applyStorageBudget, openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
 import {
   adminSeedOf,
   dialNats,
@@ -16,9 +16,15 @@ import {
   startNatsServer,
 } from '../../transport/index.ts';
 import { openLogStreams } from './cluster-logs.ts';
+import { chosenLimits, type StorageSizes } from './storage-settings.ts';
 
 const ENSURE_INTERVAL_MS = 10_000;
 const FREE_BYTES_MIN = 1024 * 1024;
+
+/** The settings of the managed server. */
+export interface EmbeddedNatsOptions extends StorageSizes {
+  readonly dependents?: (() => readonly number[]) | undefined;
+}
 
 /**
  * Starts a server that admits only the members in `access`, and creates the shared buckets, which
@@ -28,8 +34,7 @@ export async function startEmbeddedNats(
   dataDir: string,
   access: ServerAccess,
   log: Log,
-  storageMiB?: number,
-  dependents?: () => readonly number[],
+  options: EmbeddedNatsOptions = {},
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
@@ -48,7 +53,7 @@ export async function startEmbeddedNats(
     access,
     log,
     isAlive,
-    dependents,
+    dependents: options.dependents,
   });
   if (!server.ok) return server;
   let isClosed = false;
@@ -59,7 +64,7 @@ export async function startEmbeddedNats(
    * a way to delete a bucket.
    */
   const ensureBuckets = async (): Promise<void> => {
-    const made = await createBuckets(server.value.url, access, log, storageMiB);
+    const made = await createBuckets(server.value.url, access, log, options);
     hasSucceeded ||= made.ok;
     failures = made.ok ? 0 : failures + 1;
     if (!made.ok && failures === 1 && !isClosed)
@@ -92,7 +97,7 @@ async function createBuckets(
   url: string,
   access: ServerAccess,
   log: Log,
-  storageMiB: number | undefined,
+  sizes: StorageSizes,
 ): Promise<Result<unknown>> {
   const { cluster } = access;
   const keySeed = adminSeedOf(access);
@@ -100,12 +105,12 @@ async function createBuckets(
   if (!nats.ok) return nats;
   const { timers } = realPorts;
   const opening = { nats: nats.value, timers, log, cluster };
+  const budget = await applyStorageBudget({ ...opening, chosen: chosenLimits(sizes) });
   const made: Result<unknown>[] = await Promise.all([
     ...Object.values(BUCKETS).map((name) => openJetStreamState({ ...opening, name })),
     openJetStreamObjects({ ...opening, name: PACKAGES_BUCKET }),
+    openLogStreams(opening),
   ]);
-  // The log streams come last, because they adapt to the storage that is left.
-  made.push(await openLogStreams({ nats: nats.value, cluster, storageMiB }));
   await nats.value.close();
-  return made.find(({ ok }) => !ok) ?? success(undefined);
+  return made.find(({ ok }) => !ok) ?? budget;
 }

@@ -136,6 +136,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         awaitedMs,
         changedMsAgo,
         storage,
+        streams: cluster?.replication?.streams,
         unowned,
         replicaWarnings,
         unsafeNats,

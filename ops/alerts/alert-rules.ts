@@ -1,7 +1,7 @@
 /** The conditions of the built-in alerts. Pure functions of a node's observations. */
 
 import type { Distrust } from '../../actors/index.ts';
-import { counted, NATS_UPGRADE_ADVICE, type NodeId } from '../../contracts/index.ts';
+import { counted, NATS_UPGRADE_ADVICE, type NodeId, streamKeyOf } from '../../contracts/index.ts';
 import type { BusyActor } from '../../kernel/index.ts';
 import {
   DIFFERENCE_ADVICE,
@@ -30,6 +30,11 @@ import {
 export interface MissingTool {
   readonly runs: readonly string[];
   readonly reason: string | null;
+}
+
+interface StreamUsage {
+  readonly stream: string;
+  readonly usage?: StorageUsage;
 }
 
 /** The observations from which alerts are derived. */
@@ -78,6 +83,7 @@ export interface AlertFacts {
         /** The age of the latest event of each running run. */
         readonly changedMsAgo: readonly number[];
         readonly storage?: StorageUsage | null | undefined;
+        readonly streams?: readonly StreamUsage[] | undefined;
         /** The number of partitions that no node serves. */
         readonly unowned?: number | undefined;
         /** The faults that cost the cluster's data a copy. */
@@ -279,6 +285,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     ...(replicaWarnings.length > 0 ? [replicas] : []),
     ...(cluster.unowned ? [unowned] : []),
     ...storageAlerts(cluster.storage),
+    ...(cluster.streams ?? []).flatMap(streamAlert),
     ...(isBurning || isAcute ? [failing] : []),
     ...schedules,
     ...(cluster.missingTool ? [missingToolAlert(cluster.missingTool)] : []),
@@ -314,6 +321,19 @@ function storageAlerts(usage: StorageUsage | null | undefined): readonly Alert[]
     advice: STORAGE_ADVICE,
   };
   return level === 'full' ? [full, filling] : [filling];
+}
+
+/** The stream of the retained runs has the alerts above. */
+function streamAlert({ stream, usage }: StreamUsage): readonly Alert[] {
+  const key = streamKeyOf(stream);
+  if (!usage || key === 'data' || storageLevelOf(usage) === 'ok') return [];
+  return [
+    {
+      name: `stream ${key} is filling up`,
+      summary: `the stream ${stream} is filling up (${describeUsage(usage)}): it rejects writes when it is full`,
+      advice: `Raise its limit with --stream-storage ${key}=SIZE`,
+    },
+  ];
 }
 
 function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {

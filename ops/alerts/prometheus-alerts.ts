@@ -161,6 +161,18 @@ export const ALERTS: readonly Rule[] = [
     ["The cluster's storage is full, so new runs are refused", `${STORAGE_ADVICE}.`],
   ),
   alert(
+    'SkeinStreamFillingUp',
+    'ticket',
+    [
+      `max by (stream) (skein_stream_bytes{stream!="data"} / skein_stream_limit_bytes) >= ${STORAGE_RATIOS.warning}`,
+      '10m',
+    ],
+    [
+      'The stream {{ $labels.stream }} is filling up',
+      'Raise its limit with --stream-storage {{ $labels.stream }}=SIZE.',
+    ],
+  ),
+  alert(
     'SkeinPartitionsUnowned',
     'page',
     ['max(skein_partitions_unowned) > 0', '2m'],

@@ -284,6 +284,7 @@ function starterOf({
     replicas: settings.replicas,
     separateReplicas: settings.separateReplicas,
     clusterStorageMiB: settings.clusterStorageMiB,
+    streamStorageMiB: settings.streamStorageMiB,
   };
   const recovers = recoversOnce(settings.recoverJournal === true);
   return (node) => {

@@ -21,6 +21,8 @@ import {
   readCredentials,
   readInvitation,
   readJoinSecret,
+  reserveStorage,
+  type StorageSizes,
   startEmbeddedNats,
   ticketOf,
   writeClusterJson,
@@ -58,7 +60,7 @@ import { checkReplicas, tryReplicas } from './check-replicas.ts';
 import { type Contact, foundCluster, presentJoinSecret } from './first-contact.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
-export interface JoinOptions extends JoinSecretSource {
+export interface JoinOptions extends JoinSecretSource, StorageSizes {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /**
@@ -75,8 +77,6 @@ export interface JoinOptions extends JoinSecretSource {
   readonly natsCredsFile?: string;
   readonly natsCaFile?: string;
   readonly replicas?: number;
-  /** The size limit of the retained runs, which only the administrator of an embedded server may set. */
-  readonly storageMiB?: number;
   /** Public keys of the only other nodes that are members. */
   readonly trustedKeys?: readonly string[] | undefined;
   /** Allows sending salted hashes of this machine and its network to the inviting node. */
@@ -276,6 +276,8 @@ async function carryOut(
     recovers: options.recovers ?? false,
   };
   if (!isMigrating) await checkMembership();
+  if (external && (!stored || isMigrating))
+    await reserveStorage(migration.access, cluster, options);
   if (!stored) valueIn(await checkClusterFormat(migration));
   attempt.hasEntered = true;
   if (invitation) await applyReplicas();
@@ -314,12 +316,13 @@ async function obtainClusterSecret(
 }
 
 async function startServer(
-  { dataDir, keySeed, storageMiB, dependents, log }: JoinOptions,
+  options: JoinOptions,
   cluster: string,
   members: ClusterMembers,
 ): Promise<NatsServer> {
+  const { dataDir, keySeed, log } = options;
   const access = { cluster, keySeed, members: members.allowed() };
-  const server = valueIn(await startEmbeddedNats(dataDir, access, log, storageMiB, dependents));
+  const server = valueIn(await startEmbeddedNats(dataDir, access, log, options));
   members.onChange((allowed) => {
     const admitted = server.admit(allowed);
     if (!admitted.ok)

@@ -9,6 +9,7 @@ import type {
   MembershipReport,
   PeerHealthReport,
   ReadJoinGuard,
+  StorageSizes,
 } from '../../cluster/index.ts';
 import {
   ensureClusterJson,
@@ -27,7 +28,6 @@ import {
   PACKAGES_BUCKET,
   type Result,
   type SharedState,
-  settingOf,
   success,
 } from '../../contracts/index.ts';
 import { type NodeSecret, writeNodeKey } from '../../data-directory/index.ts';
@@ -67,6 +67,7 @@ import {
 } from '../../transport/index.ts';
 import type { ClusterMembership, NodeOptions } from '../node-options.ts';
 import { tokenKeyFrom } from '../services/gateway-support.ts';
+import { checkStorageSizes } from './check-storage-sizes.ts';
 import { joinOrCreateCluster, memberEntryOf } from './join-cluster.ts';
 import type { DelegationStatus } from './node-delegation.ts';
 import { labelProblem } from './node-labels.ts';
@@ -172,14 +173,9 @@ export async function openCluster(
   const { natsCredsFile, natsCaFile, directHost, whileAway, memberKeysFile } = cluster;
   const label = labelProblem(cluster.labels ?? {});
   if (label) return failure('ARGUMENT_INVALID', { argument: 'labels', ...label });
-  const { storageMiB } = cluster;
-  const { takes, read } = settingOf('clusterStorageMiB').kind;
-  if (storageMiB !== undefined && read(String(storageMiB)) !== storageMiB)
-    return failure('ARGUMENT_INVALID', {
-      argument: 'storageMiB',
-      found: String(storageMiB),
-      expected: takes,
-    });
+  const sizes = { storageMiB: cluster.storageMiB, streamStorageMiB: cluster.streamStorageMiB };
+  const checked = checkStorageSizes(sizes);
+  if (!checked.ok) return checked;
   const nats = {
     natsCredsFile: natsCredsFile && resolve(natsCredsFile),
     natsCaFile: natsCaFile && resolve(natsCaFile),
@@ -191,7 +187,7 @@ export async function openCluster(
   const replicas = cluster.replicas ?? (isDefault ? undefined : virtual?.replicas);
   const reliesOnReplicas = virtual?.terms?.isStateForgetful === false;
   const openShared = (options: ClusterOptions): Promise<Result<Shared>> =>
-    openAsNextIncarnation(options, dataDir, { replicas, storageMiB, reliesOnReplicas }, log);
+    openAsNextIncarnation(options, dataDir, { replicas, sizes, reliesOnReplicas }, log);
   if (memberKeysFile !== undefined) {
     const { name = 'default', natsUrl = '' } = cluster;
     const shared = await openShared({
@@ -225,7 +221,7 @@ export async function openCluster(
     joinSecret: cluster.joinSecret,
     joinSecretFile: cluster.joinSecretFile,
     replicas,
-    storageMiB,
+    ...sizes,
     log,
     trustedKeys: cluster.trustedKeys,
     readGuard,
@@ -264,7 +260,8 @@ export async function openCluster(
 
 type Shared = Omit<Cluster, 'slowConsumers' | 'invite'>;
 
-interface StorageSettings extends Pick<ClusterMembership, 'replicas' | 'storageMiB'> {
+interface StorageSettings extends Pick<ClusterMembership, 'replicas'> {
+  readonly sizes: StorageSizes;
   readonly reliesOnReplicas: boolean;
 }
 
@@ -306,7 +303,7 @@ async function openAsNextIncarnation(
 function openSharedParts(
   options: ClusterOptions,
   dataDir: string,
-  { replicas, storageMiB, reliesOnReplicas }: StorageSettings,
+  { replicas, sizes, reliesOnReplicas }: StorageSettings,
   log: Log,
 ): Result<Omit<Shared, 'close'>> {
   const { name, memberKeysFile } = options;
@@ -331,7 +328,7 @@ function openSharedParts(
     nameOf: (node) => members.nameOf(node),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState,
-    openLogs: async (by) => guard.logs(await openClusterLogs({ ...shared, storageMiB }, by)),
+    openLogs: async (by) => guard.logs(await openClusterLogs(shared, sizes, by)),
     openPackages: async (by, store) => {
       const state = await openState('skills', by);
       if (!state.ok) return state;

@@ -79,6 +79,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   natsCaFile: settings.natsCa,
   replicas: settings.replicas,
   storageMiB: settings.clusterStorageMiB,
+  streamStorageMiB: settings.streamStorageMiB,
   directHost: settings.directHost,
   trustedKeys: settings.trustedKeys,
   memberKeysFile: settings.memberKeys,

@@ -6,6 +6,7 @@
 import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
 import type { HostsStatus } from '../../actors/index.ts';
+import { streamKeyOf } from '../../contracts/index.ts';
 import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
@@ -147,6 +148,14 @@ async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<r
     ...(['configured', 'current'] as const).flatMap((state): readonly Reading[] => {
       const copies = replication?.[state] ?? null;
       return copies === null ? [] : [['skein_stream_replicas', copies, { state }]];
+    }),
+    ...(replication?.streams ?? []).flatMap(({ stream, usage }): readonly Reading[] => {
+      if (!usage) return [];
+      const labels = { stream: streamKeyOf(stream) };
+      const size: Reading = ['skein_stream_bytes', usage.bytes, labels];
+      return usage.maxBytes > 0
+        ? [size, ['skein_stream_limit_bytes', usage.maxBytes, labels]]
+        : [size];
     }),
     ...(['alive', 'suspect'] as const).map((status): Reading => {
       const count = members.filter((each) => each.status === status).length;

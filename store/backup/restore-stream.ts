@@ -8,7 +8,7 @@ import { headers, type NatsConnection } from '@nats-io/transport-node';
 import { formatSize } from '../../contracts/index.ts';
 import { payloadBytesOf } from '../../transport/index.ts';
 import { SEQUENCE_HEADER } from '../jetstream/renumbering.ts';
-import { ensureStream, isApiError, NO_STORAGE, untilSubscribed } from '../jetstream/streams.ts';
+import { ensureStream, isNoStorage, untilSubscribed } from '../jetstream/streams.ts';
 import type { CopiedStream } from './stream-copy.ts';
 import { readMessages, type StreamMessage } from './stream-messages.ts';
 
@@ -99,7 +99,7 @@ async function createStream(
     try {
       await ensureStream(jsm, { ...portable, ...WHILE_RESTORING, max_bytes }, replicas);
     } catch (thrown) {
-      if (isApiError(thrown, ...NO_STORAGE) && limit / 4 > needed) continue;
+      if (isNoStorage(thrown) && limit / 4 > needed) continue;
       throw thrown;
     }
     if (limit !== config.max_bytes)

@@ -12,6 +12,7 @@ import {
 } from '@nats-io/jetstream';
 import {
   BUCKETS,
+  defaultStreamBytes,
   failure,
   isSafeName,
   LIMITS,
@@ -20,7 +21,8 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { changesSubject } from '../../transport/index.ts';
-import { ensureStream, isApiError, ReplicasRefused, STORAGE_EXCEEDED } from './streams.ts';
+import { newStreamLimits } from '../budget/new-stream-limits.ts';
+import { ensureStream, ReplicasRefused } from './streams.ts';
 
 export interface BucketOptions {
   readonly cluster: string;
@@ -38,6 +40,7 @@ export interface BucketOptions {
 
 export interface Bucket {
   readonly stream: string;
+  readonly maxBytes: number;
   /** The prefix of a key's subject. */
   readonly subjectPrefix: string;
   /** The prefix of the subjects on which the server republishes writes. */
@@ -50,21 +53,21 @@ export interface Bucket {
 }
 
 export interface BucketSize {
-  readonly valueBytes: number;
-  readonly bytes: number;
+  readonly valueBytes?: number;
+  /** The size limit of a new bucket that the cluster's budget does not cover. */
+  readonly bytes?: number;
 }
 
-const LARGE: ReadonlySet<string> = new Set([BUCKETS.memories, BUCKETS.runs, BUCKETS.values]);
 const HEAD_BYTES = 1_024;
 
 /** Opens the bucket, creating it if necessary. Fails with ARGUMENT_INVALID or NATS_FAILED. */
 export async function openBucket(
   jsm: JetStreamManager,
   options: BucketOptions,
-  size: BucketSize = {
-    valueBytes: LIMITS.stateValueBytes,
-    bytes: LARGE.has(options.name) ? LIMITS.largeStateBytes : LIMITS.stateBytes,
-  },
+  {
+    valueBytes = LIMITS.stateValueBytes,
+    bytes = defaultStreamBytes(options.name),
+  }: BucketSize = {},
 ): Promise<Result<Bucket>> {
   const { cluster, name, replicas } = options;
   if (!isSafeName(cluster) || cluster.includes('.'))
@@ -79,13 +82,16 @@ export async function openBucket(
   const changesPrefix = `${changesSubject(cluster)}.${name}.`;
   const republish = { src: `${subjectPrefix}>`, dest: `${changesPrefix}>` };
   try {
-    const { config } = await ensureStream(jsm, { ...configOf(bucket, size), republish }, replicas);
-    const { mirror, sources, max_msgs_per_subject: history, storage } = config;
+    const wanted = { ...configOf(bucket, valueBytes), republish };
+    const limits = () => newStreamLimits(jsm, cluster, stream, bytes);
+    const { config } = await ensureStream(jsm, wanted, replicas, limits);
+    const { mirror, sources, max_msgs_per_subject: history, storage, max_bytes: maxBytes } = config;
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
     const isOurs = history === 1 && storage === StorageType.File && isPlain;
     const removesDeleteMarkers = name === BUCKETS.values;
-    if (isOurs) return success({ stream, subjectPrefix, changesPrefix, removesDeleteMarkers });
+    if (isOurs)
+      return success({ stream, maxBytes, subjectPrefix, changesPrefix, removesDeleteMarkers });
     return failure('NATS_FAILED', {
       reason: `bucket ${bucket} exists with a configuration that Skein did not create: expected history 1, file storage, republishing to ${republish.dest}, and no mirror or sources`,
     });
@@ -95,18 +101,14 @@ export async function openBucket(
         reason: `bucket ${bucket}: ${thrown.message}`,
         ...(thrown.isSingleServer && { layer: 'replicas' }),
       });
-    const mib = Math.ceil(size.bytes / 1_048_576);
-    const why = isApiError(thrown, STORAGE_EXCEEDED)
-      ? `the bucket needs up to ${mib} MiB, but nats-server has less storage available. Raise max_file_store in its jetstream block, or free disk space`
-      : reasonOf(thrown);
-    return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${why}` });
+    return failure('NATS_FAILED', { reason: `bucket ${bucket}: ${reasonOf(thrown)}` });
   }
 }
 
 /** Direct reads are disabled because a follower replica may answer them with stale values. */
 const configOf = (
   bucket: string,
-  { valueBytes, bytes }: BucketSize,
+  valueBytes: number,
 ): Partial<StreamConfig> & { name: string } => ({
   name: `KV_${bucket}`,
   subjects: [`$KV.${bucket}.>`],
@@ -114,7 +116,6 @@ const configOf = (
   storage: StorageType.File,
   max_msgs_per_subject: 1,
   max_msg_size: valueBytes + HEAD_BYTES,
-  max_bytes: bytes,
   discard: DiscardPolicy.New,
   // One message with a rollup header could empty the whole bucket.
   allow_rollup_hdrs: false,

@@ -25,6 +25,8 @@ export interface StreamCopies {
   readonly lagging: readonly string[];
   /** The names of the servers that the stream's leader does not hear from. */
   readonly offline: readonly string[];
+  /** The stream's size, and its limit or -1. Absent if the stream does not answer. */
+  readonly usage?: { readonly bytes: number; readonly maxBytes: number };
 }
 
 /** The copies of a cluster's data in JetStream. */
@@ -69,7 +71,7 @@ export async function readReplication(nats: Nats, cluster: string): Promise<Repl
   const jsm = await managerOf(nats);
   const asked = streamNamesOf(cluster).map((stream) =>
     findStream(jsm, stream).then(
-      (info): StreamCopies[] => (info ? [copiesOf(info)] : []),
+      (info): StreamCopies[] => (info ? [{ ...copiesOf(info), usage: usageOf(info) }] : []),
       (): StreamCopies[] => [{ stream, configured: null, current: 0, lagging: [], offline: [] }],
     ),
   );
@@ -80,6 +82,11 @@ export async function readReplication(nats: Nats, cluster: string): Promise<Repl
   const unsafe = isReplicated ? await describeUnsafeServers(nats) : undefined;
   return unsafe === undefined ? replication : { ...replication, unsafe };
 }
+
+const usageOf = ({ state, config }: StreamInfo) => ({
+  bytes: state.bytes,
+  maxBytes: config.max_bytes,
+});
 
 /** Counts the copies of a stream as its leader reports them. */
 export function copiesOf({

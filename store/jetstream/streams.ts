@@ -10,26 +10,39 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream';
 import { delay, errors, type NatsConnection } from '@nats-io/transport-node';
-import { reasonOf } from '../../contracts/index.ts';
+import { formatSize, reasonOf } from '../../contracts/index.ts';
 
 type NamedConfig = Partial<StreamConfig> & { name: string };
 
 /** The number of replicas without a setting, if the NATS cluster can hold them. */
 export const DEFAULT_REPLICAS = 3;
 
+const ACCOUNT_EXCEEDED = 10_002;
 const NO_PEERS = 10_005;
 const NO_LEADER = 10_008;
 const INSUFFICIENT_RESOURCES = 10_023;
 /** The server has less storage available than the stream may use. */
-export const STORAGE_EXCEEDED = 10_047;
+const STORAGE_EXCEEDED = 10_047;
 const NAME_TAKEN = 10_058;
 const NOT_FOUND = 10_059;
 const OTHER_STREAM = 10_060;
 const NOT_CLUSTERED = 10_074;
 const STREAM_OFFLINE = 10_118;
+const STREAM_TOO_LARGE = 10_122;
 
-/** The server, or every server of a NATS cluster, cannot reserve a stream's size limit. */
-export const NO_STORAGE: readonly number[] = [STORAGE_EXCEEDED, INSUFFICIENT_RESOURCES, NO_PEERS];
+/** The next step when NATS cannot reserve a stream's size limit. */
+export const MORE_STORAGE =
+  'Raise max_file_store in the jetstream block of each nats-server, or the storage limit of the NATS account';
+
+/** Returns whether the account or the servers cannot reserve a stream's size limit. */
+export const isNoStorage = (thrown: unknown): boolean =>
+  isApiError(
+    thrown,
+    STORAGE_EXCEEDED,
+    INSUFFICIENT_RESOURCES,
+    ACCOUNT_EXCEEDED,
+    STREAM_TOO_LARGE,
+  ) || reasonOf(thrown).includes('insufficient storage');
 
 /** An election takes up to 9 s, and a split vote repeats it. */
 const ELECTION_ATTEMPTS = 20;
@@ -60,19 +73,21 @@ export class ReplicasRefused extends Error {
  *
  * With `replicas`, the stream gets exactly that many. Without, it gets three if NATS can place
  * them and otherwise one, and it never loses any. It waits for a leader election and for a busy server.
+ * A new stream gets the first of `limits` that NATS can reserve.
  * @throws ReplicasRefused if NATS cannot hold `replicas`, or the error of the NATS client.
  */
 export async function ensureStream(
   jsm: JetStreamManager,
   config: NamedConfig,
   replicas: number | undefined,
+  limits?: () => Promise<readonly number[]>,
 ): Promise<StreamInfo> {
   for (let attempt = 1; ; attempt++) {
     try {
       const found = await findStream(jsm, config.name);
       const stream = found
         ? await scaleStream(jsm, await raiseLimits(jsm, found, config), replicas)
-        : await createStream(jsm, config, replicas);
+        : await createWithin(jsm, config, replicas, (await limits?.()) ?? []);
       // A stream that has just gained replicas accepts no writes until they have elected a leader.
       const isElecting = stream.cluster?.name && !stream.cluster.leader;
       if (!isElecting || attempt >= ELECTION_ATTEMPTS) return stream;
@@ -96,6 +111,25 @@ export async function findStream(
   } catch (thrown) {
     if (isApiError(thrown, NOT_FOUND)) return undefined;
     throw thrown;
+  }
+}
+
+async function createWithin(
+  jsm: JetStreamManager,
+  config: NamedConfig,
+  replicas: number | undefined,
+  [max_bytes, ...smaller]: readonly number[],
+): Promise<StreamInfo> {
+  if (max_bytes === undefined) return createStream(jsm, config, replicas);
+  try {
+    return await createStream(jsm, { ...config, max_bytes }, replicas);
+  } catch (thrown) {
+    if (!isNoStorage(thrown)) throw thrown;
+    if (smaller.length > 0) return createWithin(jsm, config, replicas, smaller);
+    // The storage may have gone to this very stream, if another node has just created it.
+    const found = await findStream(jsm, config.name);
+    if (found) return found;
+    throw new Error(`NATS has insufficient storage for ${formatSize(max_bytes)}. ${MORE_STORAGE}`);
   }
 }
 
@@ -183,6 +217,8 @@ const isUnplaceable = (thrown: unknown): boolean =>
 
 /** During an election, servers either report that they have no leader or do not answer. */
 function attemptsFor(thrown: unknown, jsm: JetStreamManager): number {
+  // Another node may be measuring the storage, which reserves it for a moment.
+  if (isNoStorage(thrown) && !(thrown instanceof JetStreamApiError)) return PLACEMENT_ATTEMPTS;
   if (!isOnNatsCluster(jsm))
     return thrown instanceof errors.TimeoutError ? BUSY_SERVER_ATTEMPTS : 1;
   if (thrown instanceof ReplicasRefused || isUnplaceable(thrown)) return PLACEMENT_ATTEMPTS;

@@ -35,5 +35,7 @@ export function isWriteRefused(thrown: unknown): boolean {
 /** Describes the error of a request to a stream. */
 export function streamReasonOf(thrown: unknown): string {
   if (isWriteInFlight(thrown)) return WRITE_IN_FLIGHT;
-  return isStreamFull(thrown) ? `its stream is full: ${reasonOf(thrown)}` : reasonOf(thrown);
+  return isStreamFull(thrown)
+    ? `its stream is full: ${reasonOf(thrown)}; raise its limit with --stream-storage`
+    : reasonOf(thrown);
 }

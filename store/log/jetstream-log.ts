@@ -11,6 +11,7 @@ import {
   type StoredMsg,
 } from '@nats-io/jetstream';
 import {
+  defaultStreamBytes,
   failure,
   LIMITS,
   type LogRecord,
@@ -20,10 +21,11 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts';
+import { newStreamLimits } from '../budget/new-stream-limits.ts';
 import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
 import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
 import { managerOf } from '../jetstream/replication.ts';
-import { ensureStream, findStream, isApiError, NO_STORAGE } from '../jetstream/streams.ts';
+import { ensureStream } from '../jetstream/streams.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import type { SealedValues } from '../state/sealed-values.ts';
 
@@ -34,17 +36,14 @@ export interface JetStreamLogOptions {
   readonly cluster: string;
   readonly name: string;
   readonly replicas?: number | undefined;
-  /** Replaces `defaultBytes`, and raises the limit of an existing stream if the server allows it. */
-  readonly maxBytes?: number | undefined;
-  /** The size limit of a new stream, which is lowered until the server can reserve it. */
-  readonly defaultBytes: number;
+  /** The size limit of a new stream that the cluster's budget does not cover. */
+  readonly defaultBytes?: number;
   /** Encrypts the records. */
   readonly values?: SealedValues | undefined;
 }
 
 /** Room for the headers and the encryption envelope of a record. */
 const OVERHEAD_BYTES = 4_096;
-const STREAM_BYTES_MIN = 16 * 1024 * 1024;
 
 /** Opens the stream `SKEIN_<cluster>_<name>`, creating it if necessary. Fails with NATS_FAILED. */
 export async function openJetStreamLog(options: JetStreamLogOptions): Promise<Result<LogStore>> {
@@ -59,35 +58,23 @@ export async function openJetStreamLog(options: JetStreamLogOptions): Promise<Re
 }
 
 async function ensureLogStream(jsm: JetStreamManager, options: JetStreamLogOptions): Promise<void> {
-  const { cluster, name, replicas, maxBytes, defaultBytes } = options;
+  const { cluster, name, replicas, defaultBytes = defaultStreamBytes(name) } = options;
   const { stream, subjectPrefix } = logStreamOf(cluster, name);
-  // `ensureStream` waits for an election in progress, and keeps the larger of the two limits.
-  const existing = await findStream(jsm, stream).catch(() => undefined);
-  for (
-    let bytes = maxBytes ?? existing?.config.max_bytes ?? defaultBytes;
-    ;
-    bytes = Math.floor(bytes / 4)
-  ) {
-    const config = {
-      name: stream,
-      subjects: [`${subjectPrefix}>`],
-      retention: RetentionPolicy.Limits,
-      storage: StorageType.File,
-      max_msg_size: LIMITS.logRecordBytes + OVERHEAD_BYTES,
-      max_bytes: bytes,
-      // A full stream must reject new records instead of dropping old ones.
-      discard: DiscardPolicy.New,
-      allow_rollup_hdrs: false,
-      // A follower may answer a direct read with stale data.
-      allow_direct: false,
-    };
-    try {
-      return void (await ensureStream(jsm, config, replicas));
-    } catch (thrown) {
-      const isTooLarge = isApiError(thrown, ...NO_STORAGE);
-      if (!isTooLarge || existing || bytes <= STREAM_BYTES_MIN) throw thrown;
-    }
-  }
+  const config = {
+    name: stream,
+    subjects: [`${subjectPrefix}>`],
+    retention: RetentionPolicy.Limits,
+    storage: StorageType.File,
+    max_msg_size: LIMITS.logRecordBytes + OVERHEAD_BYTES,
+    // A full stream must reject new records instead of dropping old ones.
+    discard: DiscardPolicy.New,
+    allow_rollup_hdrs: false,
+    // A follower may answer a direct read with stale data.
+    allow_direct: false,
+  };
+  await ensureStream(jsm, config, replicas, () =>
+    newStreamLimits(jsm, cluster, stream, defaultBytes),
+  );
 }
 
 function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogStore {

@@ -16,7 +16,8 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import { managerOf, streamNamesOf } from '../jetstream/replication.ts';
 import { inspectStream } from './inspect-stream.ts';
-import { changeStorageRecord, readStorageRecord, type StorageRecord } from './storage-record.ts';
+import { readStorageRecord, type StorageRecord } from './read-storage-record.ts';
+import { changeStorageRecord } from './storage-record.ts';
 import { type Mark, type Marks, type MarksFile, NO_MARKS } from './stream-marks.ts';
 
 /** What a loss monitor depends on. */

@@ -3,26 +3,14 @@
  * not encrypted, because a restore writes it without the cluster secret. Anyone who could forge it
  * could delete the data too. Functions throw the errors of the NATS client.
  */
-import { JetStreamApiCodes, type JetStreamManager } from '@nats-io/jetstream';
-import Type, { type Static } from 'typebox';
-import { BUCKETS, checker, valueIn } from '../../contracts/index.ts';
+import type { JetStreamManager } from '@nats-io/jetstream';
+import { BUCKETS, valueIn } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { openBucket } from '../jetstream/bucket.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { managerOf } from '../jetstream/replication.ts';
-import { isApiError, untilSubscribed } from '../jetstream/streams.ts';
-
-const RecordSchema = Type.Object({
-  /** Increases when an operator restores a backup or accepts a loss, which voids all earlier marks. */
-  generation: Type.Integer({ minimum: 0 }),
-  /** The streams that have had data. This tells a node with an empty disk what to expect. */
-  used: Type.Array(Type.String()),
-  /** What a node has found missing. No node serves the streams while it is set. */
-  loss: Type.Optional(Type.String({ maxLength: 1_000 })),
-});
-/** What the cluster has recorded about its streams. */
-export type StorageRecord = Static<typeof RecordSchema>;
-const check = checker(RecordSchema);
+import { untilSubscribed } from '../jetstream/streams.ts';
+import { readStorageRecord, type StorageRecord, subjectOf } from './read-storage-record.ts';
 
 /** Names the cluster whose record is meant. */
 export interface RecordPlace {
@@ -33,30 +21,6 @@ export interface RecordPlace {
 
 /** The loss that a restore records until it has verified every stream. */
 export const RESTORE_UNFINISHED = 'a restore from a backup has not finished';
-
-const NO_RECORD: StorageRecord = { generation: 0, used: [] };
-
-const bucketOf = (cluster: string): string => `SKEIN_${cluster}_${BUCKETS.members}`;
-const subjectOf = (cluster: string): string => `$KV.${bucketOf(cluster)}.storage`;
-
-/** Returns the record and its revision. A cluster without a readable one is in generation 0. */
-export async function readStorageRecord({
-  jsm,
-  cluster,
-}: RecordPlace): Promise<{ readonly record: StorageRecord; readonly revision: number }> {
-  const stored = await jsm.streams
-    .getMessage(`KV_${bucketOf(cluster)}`, { last_by_subj: subjectOf(cluster) })
-    .catch((thrown: unknown) =>
-      isApiError(thrown, JetStreamApiCodes.StreamNotFound) ? null : Promise.reject(thrown),
-    );
-  if (!stored) return { record: NO_RECORD, revision: 0 };
-  try {
-    const checked = check(stored.json());
-    return { record: checked.ok ? checked.value : NO_RECORD, revision: stored.seq };
-  } catch {
-    return { record: NO_RECORD, revision: stored.seq };
-  }
-}
 
 /** Applies `change` by compare-and-set. Nothing is written if it returns undefined. */
 export async function changeStorageRecord(
@@ -94,7 +58,7 @@ export const acceptLoss = (place: RecordPlace, nowMs: number): Promise<void> =>
 /** Returns the loss that the nodes have recorded, if any. */
 export async function readLoss(nats: Nats, cluster: string): Promise<string | undefined> {
   const jsm = await managerOf(nats);
-  return (await readStorageRecord({ jsm, cluster, replicas: undefined })).record.loss;
+  return (await readStorageRecord({ jsm, cluster })).record.loss;
 }
 
 /** Lets all nodes use the streams as they are, including the nodes that start later. */

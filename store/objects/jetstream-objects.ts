@@ -35,8 +35,7 @@ export async function openJetStreamObjects(
     const connection = retryingDuringReloads(nats.connection);
     const js = jetstream(connection, { timeout: timeoutMs });
     const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
-    const size = { valueBytes: CHUNK_BYTES, bytes: LIMITS.objectBytes };
-    const bucket = await openBucket(jsm, options, size);
+    const bucket = await openBucket(jsm, options, { valueBytes: CHUNK_BYTES });
     if (!bucket.ok) return bucket;
     const { stream, subjectPrefix } = bucket.value;
     const read = async (subject: string): Promise<Uint8Array | undefined> =>

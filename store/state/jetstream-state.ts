@@ -62,7 +62,7 @@ export async function openJetStreamState(
     const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     const bucket = await openBucket(jsm, options);
     if (!bucket.ok) return bucket;
-    const reopen = () => openBucket(jsm, options);
+    const reopen = () => openBucket(jsm, options, { bytes: bucket.value.maxBytes });
     const feed = new BucketFeed({ nats, jsm, bucket: bucket.value, timers });
     const entries = new SequencedStream(jsm, bucket.value.stream);
     const parts = { nats, js, jsm, entries, feed, timers, log, values, reopen };

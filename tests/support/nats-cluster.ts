@@ -48,6 +48,8 @@ const ELECTIONS_MS = 20_000;
 export interface NatsClusterOptions {
   /** Added to each server's configuration. */
   readonly config?: string;
+  /** Returns the `max_file_store` of a server that starts. */
+  readonly storage?: () => string;
   /** Sends the routes through this process, which `isolate` needs. */
   readonly isPartitionable?: boolean;
 }
@@ -55,7 +57,7 @@ export interface NatsClusterOptions {
 /** Resolves when the servers have elected a leader. */
 export async function startNatsCluster(
   servers = SERVERS,
-  { config: added = '', isPartitionable = false }: NatsClusterOptions = {},
+  { config: added = '', isPartitionable = false, storage }: NatsClusterOptions = {},
 ): Promise<NatsCluster> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) throw new Error(found.error.message);
@@ -79,7 +81,8 @@ export async function startNatsCluster(
       `server_name: s${at}`,
       `host: "127.0.0.1"`,
       `port: ${ports[at]}`,
-      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))} }`,
+      `jetstream { store_dir: ${JSON.stringify(join(folder, `s${at}`))}`,
+      storage ? `max_file_store: ${storage()} }` : '}',
       `http: "127.0.0.1:${monitorPorts[at]}"`,
       servers > 1 ? clusterBlock(at) : '',
       added,

@@ -37,8 +37,8 @@ export function serverConfig({ dataDir, port, access }: ServerConfig): string {
     ...(access ? accountsConfig(access) : []),
     'jetstream {',
     // The default limit is the free space at startup, so a group that started on a full disk could
-    // never store state.
-    '  max_file_store: 64GB',
+    // never store state. Each stream has its own limit, and this one is above any sum of them.
+    '  max_file_store: 256TB',
     `  store_dir: ${JSON.stringify(join(dataDir, 'jetstream'))}`,
     '}',
   ];

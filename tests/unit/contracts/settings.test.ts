@@ -44,6 +44,7 @@ const ALL: Required<Settings> = {
   natsCa: '/ca.pem',
   replicas: 3,
   separateReplicas: true,
+  streamStorageMiB: { nodes: 4_096, values: 8 },
   join: 'skein-invitation',
   joinSecretFile: '/join-secret',
   joinSecret: 'a hidden join secret',
