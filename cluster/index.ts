@@ -22,7 +22,7 @@ export {
   urlToDial,
   writeClusterJson,
 } from './join/cluster-state.ts';
-export { startEmbeddedNats } from './join/embedded-nats.ts';
+export { type EmbeddedNatsOptions, startEmbeddedNats } from './join/embedded-nats.ts';
 export { Incarnation } from './join/incarnation.ts';
 export type { Invitation } from './join/invitation.ts';
 export {

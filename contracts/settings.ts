@@ -488,6 +488,12 @@ const SETTINGS = {
     file,
     'PEM file of the certificate authorities that verify the NATS server; makes TLS mandatory',
   ),
+  natsSync: setting(
+    'cluster',
+    '--nats-sync <when>',
+    oneOf('always', 'periodic'),
+    'when the nats-server that Skein starts syncs to disk: always, before it acknowledges a write (the default), or periodic, every two minutes',
+  ),
   replicas: setting(
     'cluster',
     '--replicas <n>',

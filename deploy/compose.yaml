@@ -37,8 +37,9 @@ x-node: &node
 services:
   nats:
     image: docker.io/library/nats:2.11.17-alpine
-    command: [--jetstream, --store_dir, /data, --http_port, "8222"]
-    volumes: [nats:/data]
+    command: [--config, /etc/nats/skein.conf, --jetstream, --store_dir, /data, --http_port, "8222"]
+    # nats.conf sets max_file_store, the storage that the cluster divides among its streams.
+    volumes: [nats:/data, ./nats.conf:/etc/nats/skein.conf:ro]
     mem_limit: ${NATS_MEMORY_LIMIT:-2g}
     restart: unless-stopped
     healthcheck:

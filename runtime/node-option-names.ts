@@ -69,6 +69,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     natsCredsFile: true,
     natsCaFile: true,
     replicas: true,
+    natsSync: true,
     storageMiB: true,
     streamStorageMiB: true,
     directHost: true,

@@ -52,6 +52,8 @@ export interface ClusterMembership {
   readonly natsCredsFile?: string;
   /** A PEM file of the certificate authorities that are trusted for the NATS server. */
   readonly natsCaFile?: string;
+  /** When the nats-server that Skein starts syncs to disk. Default: `always`, before it acknowledges. */
+  readonly natsSync?: 'always' | 'periodic';
   /**
    * The number of copies of the cluster's data in JetStream, from 1 to 5. It is also applied to
    * existing streams. Default: 3 if NATS has three JetStream servers, otherwise 1.

@@ -1,7 +1,7 @@
 /** Decides whether a node is ready for work, and why not. A pure function. */
 import type { MembershipReport } from '../cluster/index.ts';
 import { counted } from '../contracts/index.ts';
-import { describeLoss, STATE_LOST } from '../store/index.ts';
+import { describeLoss, NOT_LOADED, STATE_LOST } from '../store/index.ts';
 
 export interface ReadinessFacts {
   readonly work: 'ready' | 'draining' | 'drained';
@@ -87,6 +87,7 @@ export const isOutOfService = (reason: string): boolean =>
     NOT_A_MEMBER,
     SUPERSEDED,
     STATE_LOST,
+    NOT_LOADED,
     STATE_UNAVAILABLE,
     ISOLATED,
   ].some((start) => reason.startsWith(start));

@@ -2,6 +2,7 @@
  * Implements `SkeinNode`. `node-parts.ts` wires the parts, `node-lifecycle.ts` starts and stops
  * them, and `node-status.ts` reports on them.
  */
+
 import { contractOf } from '../actors/index.ts';
 import type { VirtualActors } from '../cluster/index.ts';
 import {
@@ -15,6 +16,7 @@ import { bindContext, inEmptyContext } from '../host/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
 import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
 import { loadPackageIn } from '../skills/index.ts';
+import { isDataLost } from '../store/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
 import { bindFollowers, executeForCaller } from './caller-context.ts';
 import { graceMsIn } from './close-options.ts';
@@ -319,7 +321,7 @@ export class RunningNode implements SkeinNode {
       dataDir: this.#options.dataDir,
       stores,
       failedStarts,
-      isStateLost: () => cluster?.lossMonitor?.loss !== undefined,
+      isStateLost: () => isDataLost(cluster?.lossMonitor?.loss),
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),
       schedules: () => parts.schedules,

@@ -199,7 +199,11 @@ async function openNode(
   const store =
     options.store === undefined
       ? undefined
-      : standaloneHook(features, 'openBlobStore')(options.store, { timers: ports.timers, log });
+      : standaloneHook(features, 'openBlobStore')(
+          options.store,
+          { timers: ports.timers, log },
+          options.cluster?.streamStorageMiB?.blobs,
+        );
   const skills = await NodeSkills.open(options, ports, log);
   if (!skills.ok) return failed(skills);
   opened.push(() => skills.value.close());

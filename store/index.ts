@@ -42,7 +42,7 @@ export {
   type StreamExports,
   streamExports,
 } from './jetstream/stream-export.ts';
-export { DEFAULT_REPLICAS } from './jetstream/streams.ts';
+export { DEFAULT_REPLICAS, findStream, isNoStorage } from './jetstream/streams.ts';
 export { describeUnsafeServers } from './jetstream/unsafe-servers.ts';
 export { WRITE_IN_FLIGHT } from './jetstream/write-errors.ts';
 export type { Damage } from './journal/chain-verifier.ts';
@@ -72,6 +72,7 @@ export { describeLoss, gatedLogs, gatedState, STATE_LOST } from './loss/loss-gat
 export { LossMonitor } from './loss/loss-monitor.ts';
 export { acceptStreams, RESTORE_UNFINISHED, readLoss } from './loss/storage-record.ts';
 export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
+export { isDataLost, NOT_LOADED } from './loss/verdict.ts';
 export { merkleNode, sha256 } from './merkle.ts';
 export { streamHead } from './node-log/batches.ts';
 export type { NodeRecords } from './node-log/log-cache.ts';

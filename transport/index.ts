@@ -49,9 +49,10 @@ export {
   type NatsOptions,
   payloadBytesOf,
 } from './nats/connection.ts';
+export { natsVersionOf } from './nats/downgrade.ts';
 export { mayHaveServerOlderThan, serversOlderThan } from './nats/old-servers.ts';
 export { type NatsServer, startNatsServer } from './nats/server.ts';
-export { CONFIG_FILE, CONFIG_FIRST_LINE } from './nats/server-config.ts';
+export { CONFIG_FILE, CONFIG_FIRST_LINE, SYNCING_SERVER } from './nats/server-config.ts';
 export { type NatsServerInfo, natsInfoIn, PAYLOAD_BYTES_MIN } from './nats/server-info.ts';
 export {
   checkServerUrls,

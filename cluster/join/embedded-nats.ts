@@ -5,13 +5,23 @@
 
 import { statfs } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { BUCKETS, type Log, PACKAGES_BUCKET, type Result, success } from '../../contracts/index.ts';
+import {
+  BUCKETS,
+  failure,
+  type Log,
+  NATS_VERSIONS,
+  PACKAGES_BUCKET,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { findProgram, readGreeting, realPorts, realProcesses } from '../../host/index.ts';
 import { applyStorageBudget, openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
 import {
   adminSeedOf,
   dialNats,
+  isNatsOlder,
   type NatsServer,
+  natsVersionOf,
   type ServerAccess,
   startNatsServer,
 } from '../../transport/index.ts';
@@ -23,6 +33,7 @@ const FREE_BYTES_MIN = 1024 * 1024;
 
 /** The settings of the managed server. */
 export interface EmbeddedNatsOptions extends StorageSizes {
+  readonly natsSync?: 'always' | 'periodic' | undefined;
   readonly dependents?: (() => readonly number[]) | undefined;
 }
 
@@ -38,6 +49,8 @@ export async function startEmbeddedNats(
 ): Promise<Result<NatsServer>> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) return found;
+  const syncsAlways = await canSync(found.value, options, log);
+  if (!syncsAlways.ok) return syncsAlways;
   const isAlive = async (host: string, port: number): Promise<boolean> => {
     const greeting = await readGreeting({ host, port });
     return greeting.ok && greeting.value.line !== undefined;
@@ -53,6 +66,7 @@ export async function startEmbeddedNats(
     access,
     log,
     isAlive,
+    syncsAlways: syncsAlways.value,
     dependents: options.dependents,
   });
   if (!server.ok) return server;
@@ -86,6 +100,21 @@ export async function startEmbeddedNats(
       return server.value.close();
     },
   });
+}
+
+/** A server that is too old is refused only if the operator has asked for syncing. */
+async function canSync(
+  program: string,
+  { natsSync }: EmbeddedNatsOptions,
+  log: Log,
+): Promise<Result<boolean>> {
+  if (natsSync === 'periodic') return success(false);
+  const version = await natsVersionOf(program);
+  if (!isNatsOlder(version, NATS_VERSIONS.syncInterval)) return success(true);
+  const reason = `nats-server ${version} cannot sync before it acknowledges, so a power loss can lose 2 minutes of writes. Install ${NATS_VERSIONS.supported} or newer, or accept that with --nats-sync periodic`;
+  if (natsSync === 'always') return failure('NATS_FAILED', { reason });
+  log.warn(reason);
+  return success(false);
 }
 
 const hasFreeSpace = async (folder: string): Promise<boolean> => {

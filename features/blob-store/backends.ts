@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import fs from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
-import { type Log, lacksStoreCredentials, valueIn } from '../../contracts/index.ts';
+import { type Log, lacksStoreCredentials, reasonOf, valueIn } from '../../contracts/index.ts';
 import { callKubo, S3Client } from '../../host/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 
@@ -27,11 +27,11 @@ export interface Backend {
 }
 
 /** `address` is the value of the `store` setting. Nothing is opened before the first call. */
-export function backendAt(address: string, log: Log): Backend {
+export function backendAt(address: string, log: Log, bucketBytes?: number): Backend {
   if (lacksStoreCredentials(address)) return withoutCredentials();
   if (address.startsWith('s3+')) return new S3Client(address);
   if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
-  return address.includes('://') ? objectStore(address, log) : folder(address);
+  return address.includes('://') ? objectStore(address, log, bucketBytes) : folder(address);
 }
 
 function withoutCredentials(): Backend {
@@ -107,7 +107,7 @@ function folder(root: string): Backend {
  * Creates the bucket if needed. A call that fails or is aborted closes the connection, and the next
  * call reconnects.
  */
-function objectStore(address: string, log: Log): Backend {
+function objectStore(address: string, log: Log, bucketBytes: number | undefined): Backend {
   const cut = address.lastIndexOf('/');
   const [url, bucket] = [address.slice(0, cut), address.slice(cut + 1)];
   let nats: Nats | undefined;
@@ -118,14 +118,14 @@ function objectStore(address: string, log: Log): Backend {
     await before?.close();
   };
   const open = async (signal: AbortSignal): Promise<ObjectStore> => {
-    const { Objm } = await import('@nats-io/obj');
+    const { openObjectBucket } = await import('./nats-bucket.ts');
     const dialled = valueIn(
       await dialNats({ url, name: 'skein store', log, isSecond: true, isForeign: true }),
     );
     if (signal.aborted) await dialled.close();
     signal.throwIfAborted();
     nats = dialled;
-    objects = await new Objm(dialled.connection).create(bucket);
+    objects = await openObjectBucket(dialled, bucket, bucketBytes);
     return objects;
   };
   const call = async <T>(signal: AbortSignal, run: (of: ObjectStore) => Promise<T>): Promise<T> => {
@@ -136,6 +136,8 @@ function objectStore(address: string, log: Log): Backend {
       return await Promise.race([Promise.resolve(objects ?? open(signal)).then(run), aborted]);
     } catch (thrown) {
       await close();
+      if (reasonOf(thrown).includes('maximum bytes exceeded'))
+        throw new Error('its bucket is full; raise the limit with --stream-storage blobs=SIZE');
       throw thrown;
     }
   };

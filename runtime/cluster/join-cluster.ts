@@ -9,6 +9,7 @@ import {
   CLUSTER_JSON,
   type ClusterJson,
   ClusterMembers,
+  type EmbeddedNatsOptions,
   ensureClusterJson,
   hasJoinSecret,
   type Invitation,
@@ -22,7 +23,6 @@ import {
   readInvitation,
   readJoinSecret,
   reserveStorage,
-  type StorageSizes,
   startEmbeddedNats,
   ticketOf,
   writeClusterJson,
@@ -60,7 +60,7 @@ import { checkReplicas, tryReplicas } from './check-replicas.ts';
 import { type Contact, foundCluster, presentJoinSecret } from './first-contact.ts';
 import { agreeOnSecret } from './trusted-secret.ts';
 
-export interface JoinOptions extends JoinSecretSource, StorageSizes {
+export interface JoinOptions extends JoinSecretSource, EmbeddedNatsOptions {
   readonly readGuard: ReadJoinGuard;
   readonly dataDir: string;
   /**
@@ -174,6 +174,14 @@ function planJoin(options: JoinOptions): Result<JoinPlan> {
       argument: 'nodeName',
       found: preview(nodeName),
       expected: settingOf('nodeName').kind.takes,
+    });
+  const { natsSync } = options;
+  const { read, takes } = settingOf('natsSync').kind;
+  if (natsSync !== undefined && read(natsSync) === undefined)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'natsSync',
+      found: preview(natsSync),
+      expected: takes,
     });
   const joinSecret = readJoinSecret(options);
   if (!joinSecret.ok) return joinSecret;

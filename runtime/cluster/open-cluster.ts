@@ -222,6 +222,7 @@ export async function openCluster(
     joinSecretFile: cluster.joinSecretFile,
     replicas,
     ...sizes,
+    natsSync: cluster.natsSync,
     log,
     trustedKeys: cluster.trustedKeys,
     readGuard,

@@ -77,6 +77,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   natsUrl: settings.nats,
   natsCredsFile: settings.natsCreds,
   natsCaFile: settings.natsCa,
+  natsSync: settings.natsSync,
   replicas: settings.replicas,
   storageMiB: settings.clusterStorageMiB,
   streamStorageMiB: settings.streamStorageMiB,

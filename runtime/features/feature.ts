@@ -42,6 +42,8 @@ export interface StandaloneHooks {
   readonly openBlobStore: (
     address: string,
     ports: { readonly timers: Timers; readonly log: Log },
+    /** The size limit of a bucket in NATS. */
+    bucketMiB?: number,
   ) => BlobStore;
   readonly readJoinGuard: ReadJoinGuard;
   /** Creates agent memories for the test kit, from the facts that each agent starts with. */

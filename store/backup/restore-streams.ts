@@ -36,7 +36,11 @@ export async function restoreStreams(options: RestoreStreamsOptions): Promise<vo
     throw new Error(`NATS at ${nats.url} already has streams of it (${existing.join(', ')})`);
   const place = { jsm, cluster, replicas };
   const markUnfinished = () =>
-    changeStorageRecord(place, (record) => ({ ...record, loss: RESTORE_UNFINISHED }));
+    changeStorageRecord(place, (record) => ({
+      ...record,
+      awaited: undefined,
+      loss: RESTORE_UNFINISHED,
+    }));
   const hasMark = (stream: string): boolean => shortNameOf(stream, cluster) === BUCKETS.members;
   if (existing.length > 0) {
     // Nothing is deleted unless NATS can hold the replicas.

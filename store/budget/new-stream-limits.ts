@@ -16,9 +16,11 @@ export async function newStreamLimits(
   stream: string,
   defaultBytes: number,
 ): Promise<readonly number[]> {
-  const { record } = await readStorageRecord({ jsm, cluster });
+  const { record, revision } = await readStorageRecord({ jsm, cluster });
   const recorded = record.limits?.[stream];
-  if (recorded !== undefined || record.used.includes(stream)) return [recorded ?? defaultBytes];
+  // Without a record, the bucket that holds it may not have been loaded either.
+  if (recorded !== undefined || revision === 0 || record.used.includes(stream))
+    return [recorded ?? defaultBytes];
   const limits = [defaultBytes];
   for (let bytes = defaultBytes / 4; bytes >= BYTES_MIN; bytes /= 4) limits.push(Math.floor(bytes));
   return limits;

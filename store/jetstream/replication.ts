@@ -8,7 +8,7 @@ import {
   NATS_VERSIONS,
   PACKAGES_BUCKET,
 } from '../../contracts/index.ts';
-import { isNatsOlder, type Nats } from '../../transport/index.ts';
+import { isNatsOlder, type Nats, SYNCING_SERVER } from '../../transport/index.ts';
 import { watchingElections } from './elections.ts';
 import { retryingDuringReloads } from './reloads.ts';
 import { findStream } from './streams.ts';
@@ -78,6 +78,8 @@ export async function readReplication(nats: Nats, cluster: string): Promise<Repl
   const streams = (await Promise.all(asked)).flat();
   if (streams.length === 0) return null;
   const replication = replicationOf(streams, nats.connection.info?.version ?? 'unknown');
+  if (nats.connection.info?.server_name === SYNCING_SERVER)
+    return { ...replication, powerLoss: 'every write is synced to disk before it is acknowledged' };
   const isReplicated = streams.some(({ configured }) => configured !== 1);
   const unsafe = isReplicated ? await describeUnsafeServers(nats) : undefined;
   return unsafe === undefined ? replication : { ...replication, unsafe };

@@ -12,7 +12,13 @@ export interface Expectation {
 }
 
 export type Finding =
-  | { readonly kind: 'intact'; readonly mark: Mark | undefined }
+  | {
+      readonly kind: 'intact';
+      readonly mark: Mark | undefined;
+      readonly maxBytes: number | undefined;
+    }
+  /** The server does not know the stream, but may still have its files. */
+  | { readonly kind: 'absent'; readonly sequence: number }
   | { readonly kind: 'lost'; readonly what: string }
   | { readonly kind: 'unanswered' };
 
@@ -26,6 +32,7 @@ export async function inspectStream(
     const info = await findStream(jsm, stream);
     // Without a leader, any replica may answer with an outdated state.
     if (info?.cluster?.name && !info.cluster.leader) return { kind: 'unanswered' };
+    if (!info && sequence > 0) return { kind: 'absent', sequence };
     const last = info?.state.last_seq ?? 0;
     if (last === 0 && sequence > 0) return { kind: 'lost', what: `${stream} is missing or empty` };
     if (last < sequence)
@@ -38,7 +45,7 @@ export async function inspectStream(
     // A server that has restarted may not know the time of a last message that was deleted.
     const storedAtMs = Date.parse(info?.state.last_ts ?? '');
     const mark = storedAtMs > 0 ? { sequence: last, storedAtMs } : { sequence: last };
-    return { kind: 'intact', mark: last > 0 ? mark : undefined };
+    return { kind: 'intact', mark: last > 0 ? mark : undefined, maxBytes: info?.config.max_bytes };
   } catch {
     return { kind: 'unanswered' };
   }

@@ -13,6 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { LossMonitor } from './loss-monitor.ts';
 import { RESTORE_UNFINISHED } from './storage-record.ts';
+import { isDataLost } from './verdict.ts';
 
 /** One stream, and the monitor that decides whether it may be used. */
 export interface LossGate {
@@ -27,10 +28,16 @@ export interface LossGate {
 export const STATE_LOST = 'the cluster state in JetStream is missing or was rolled back';
 
 /** Returns the reason why a node refuses to use its cluster's streams, with the next step. */
-export const describeLoss = (loss: string): string =>
-  loss === RESTORE_UNFINISHED
-    ? `${STATE_LOST}: ${loss}. If it was interrupted, stop the nodes and repeat it with --replace`
-    : `${STATE_LOST}: ${loss}. Run skein restore, or skein accept-loss to continue with what is left`;
+export function describeLoss(loss: string): string {
+  if (loss === RESTORE_UNFINISHED)
+    return `${STATE_LOST}: ${loss}. If it was interrupted, stop the nodes and repeat it with --replace`;
+  if (!isDataLost(loss))
+    return `${loss}. Check the server's log, raise its max_file_store and restart it, and the cluster resumes. Only if they were deleted, see skein restore or skein accept-loss`;
+  const hint = loss.includes('is missing')
+    ? ' First check store_dir and max_file_store of NATS.'
+    : '';
+  return `${STATE_LOST}: ${loss}.${hint} Run skein restore, or skein accept-loss to continue with what is left`;
+}
 
 /** Makes a request if the stream is intact. After a reconnection it first waits for the check. */
 async function pass<T>(

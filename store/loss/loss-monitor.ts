@@ -2,8 +2,9 @@
  * Notices when the streams of a cluster are missing or have been rolled back. It compares them with
  * what this node has seen before: at startup, after each reconnection, and periodically. A loss is
  * written to the cluster's storage record, where it stays until an operator restores a backup or
- * accepts it.
+ * accepts it. A stream that is merely absent is awaited instead.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { JetStreamManager } from '@nats-io/jetstream';
 import {
   type Clock,
@@ -19,6 +20,14 @@ import { inspectStream } from './inspect-stream.ts';
 import { readStorageRecord, type StorageRecord } from './read-storage-record.ts';
 import { changeStorageRecord } from './storage-record.ts';
 import { type Mark, type Marks, type MarksFile, NO_MARKS } from './stream-marks.ts';
+import {
+  type Findings,
+  healthyRecord,
+  isDataLost,
+  isFinal,
+  type Verdict,
+  verdictOn,
+} from './verdict.ts';
 
 /** What a loss monitor depends on. */
 export interface LossMonitorParts {
@@ -38,7 +47,6 @@ const RETRY_MS = 500;
 /** A new stream leader can be behind for a moment, so a NATS cluster must show a loss for this long. */
 const CONFIRM_MS = 10_000;
 const CLOSE_MS = 1_000;
-const NAMED_MAX = 3;
 
 /** Tells a node whether it may use the streams of its cluster. */
 export class LossMonitor {
@@ -148,28 +156,34 @@ export class LossMonitor {
       this.#marks = { generation: record.generation, streams: {} };
       this.#written.clear();
     }
-    const lost = record.loss === undefined ? await this.#compare(jsm, record, checked) : [];
-    const more = lost.length > NAMED_MAX ? [`${lost.length - NAMED_MAX} more streams`] : [];
-    const found = [...lost.slice(0, NAMED_MAX), ...more].join(', ') || undefined;
-    if (record.loss !== undefined) checked.clear();
-    this.#report(record.loss ?? found);
+    if (record.loss !== undefined) {
+      checked.clear();
+      this.#report(record.loss);
+    }
+    if (isFinal(record)) {
+      this.#suspectedAtMs = undefined;
+      return;
+    }
+    const findings = await this.#compare(jsm, record, checked);
+    const verdict = verdictOn(findings, record);
+    this.#report(record.loss ?? verdict.loss);
     if (!read) return;
-    const change = this.#changeOf(record, found);
-    if (!change) return;
-    // If the operator has accepted the loss meanwhile, the finding is outdated.
+    const changed = this.#recordAfter(record, verdict, findings);
+    if (isDeepStrictEqual(changed, record)) return;
+    // If the operator or another node has changed the record meanwhile, the findings are outdated.
     await changeStorageRecord(place, (now) =>
-      now.generation === record.generation ? { ...now, ...change } : undefined,
+      isDeepStrictEqual(now, record) ? changed : undefined,
     ).catch((thrown: unknown) =>
       log.debug('the storage record was not updated', { reason: reasonOf(thrown) }),
     );
   }
 
-  /** Returns what is lost, and advances the marks of the other streams. */
+  /** Inspects every stream, and advances the marks if none is missing anything. */
   async #compare(
     jsm: JetStreamManager,
-    { used }: StorageRecord,
+    { used, awaited }: StorageRecord,
     checked: Set<string>,
-  ): Promise<readonly string[]> {
+  ): Promise<Findings> {
     const { generation, streams: before } = this.#marks;
     const findings = await Promise.all(
       this.#streams.map(async (stream) => {
@@ -178,6 +192,7 @@ export class LossMonitor {
           mark?.sequence ?? 0,
           this.#written.get(stream) ?? 0,
           used.includes(stream) ? 1 : 0,
+          awaited?.[stream] ?? 0,
         );
         const witness = checked.has(stream) ? undefined : mark;
         const finding = await inspectStream(jsm, stream, { sequence, witness });
@@ -189,37 +204,40 @@ export class LossMonitor {
         return [stream, finding] as const;
       }),
     );
-    const lost: string[] = [];
+    let isWhole = true;
     const streams: Record<string, Mark> = { ...before };
     for (const [stream, finding] of findings) {
-      if (finding.kind === 'lost') {
-        lost.push(finding.what);
+      if (finding.kind === 'lost' || finding.kind === 'absent') {
+        isWhole = false;
         checked.delete(stream);
       } else if (finding.kind === 'intact' && finding.mark) streams[stream] = finding.mark;
     }
     // The marks must not describe a server that is later replaced by the right one.
-    if (lost.length === 0) this.#marks = { generation, streams };
-    return lost;
+    if (isWhole) this.#marks = { generation, streams };
+    return new Map(findings);
   }
 
   /** Returns what the other nodes need to know: a confirmed loss, or streams that are newly in use. */
-  #changeOf(record: StorageRecord, found: string | undefined): Partial<StorageRecord> | undefined {
-    const { generation, streams } = this.#marks;
-    if (found === undefined) {
+  #recordAfter(record: StorageRecord, verdict: Verdict, findings: Findings): StorageRecord {
+    const isStillAwaited = record.awaited !== undefined && verdict.awaited === record.awaited;
+    if (verdict.loss === undefined || isStillAwaited) {
       this.#suspectedAtMs = undefined;
-      const used = [...new Set([...record.used, ...Object.keys(streams)])];
-      return record.loss === undefined && used.length > record.used.length ? { used } : undefined;
+      return verdict.loss === undefined ? healthyRecord(record, findings) : record;
     }
     const nowMs = this.#parts.clock.monotonicMs();
     this.#suspectedAtMs ??= nowMs;
     const confirmMs = this.#nats?.connection.info?.cluster ? CONFIRM_MS : 0;
-    return nowMs - this.#suspectedAtMs >= confirmMs ? { generation, loss: found } : undefined;
+    if (nowMs - this.#suspectedAtMs < confirmMs) return record;
+    const { awaited: _awaited, ...rest } = record;
+    return { ...rest, ...verdict, generation: this.#marks.generation };
   }
 
   #report(loss: string | undefined): void {
     const { log } = this.#parts;
-    if (loss !== undefined && this.loss === undefined)
+    if (isDataLost(loss) && !isDataLost(this.loss))
       log.error('NATS has lost shared state, so the node refuses to use it', { missing: loss });
+    else if (loss !== undefined && this.loss === undefined)
+      log.error('the node waits for streams; check max_file_store of NATS', { reason: loss });
     if (loss === undefined && this.loss !== undefined) log.warn('the shared state is usable again');
     this.loss = loss;
     for (const listener of [...this.#listeners]) listener();

@@ -11,6 +11,8 @@ const RecordSchema = Type.Object({
   used: Type.Array(Type.String()),
   /** What a node has found missing. No node serves the streams while it is set. */
   loss: Type.Optional(Type.String({ maxLength: 1_000 })),
+  /** Set if `loss` is only about absent streams. It ends when they are back with these sequences. */
+  awaited: Type.Optional(Type.Record(Type.String(), Type.Number())),
   /** The size limit of each stream, with which it is created if it is missing. */
   limits: Type.Optional(Type.Record(Type.String(), Type.Number())),
 });

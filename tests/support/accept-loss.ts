@@ -1,7 +1,7 @@
 /** What an operator does after a test has deleted data in NATS. */
 import { valueIn } from '../../contracts/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import { acceptStreams, STATE_LOST } from '../../store/index.ts';
+import { acceptStreams, NOT_LOADED, STATE_LOST } from '../../store/index.ts';
 import { dialNats } from '../../transport/index.ts';
 import { recordingLog } from './systems.ts';
 import { until } from './until.ts';
@@ -13,7 +13,9 @@ export async function acceptLossAt(
   cluster = 'default',
 ): Promise<void> {
   const isRefusing = (node: SkeinNode): boolean =>
-    node.facts().troubles.some((trouble) => trouble.startsWith(STATE_LOST));
+    node
+      .facts()
+      .troubles.some((trouble) => trouble.startsWith(STATE_LOST) || trouble.startsWith(NOT_LOADED));
   await until('the nodes refuse to serve', () => nodes.every(isRefusing), 60_000);
   const nats = valueIn(await dialNats({ url, name: 'operator', log: recordingLog().log }));
   await acceptStreams(nats, cluster, Date.now()).finally(nats.close);

@@ -9,6 +9,12 @@ import { isNatsOlder } from './versions.ts';
 const NEWER_STORAGE = 'jetstream/jetstream/*/streams/*/msgs/index.db';
 const VERSION_MS = 10_000;
 
+/** Returns the version of a nats-server executable, or an empty string if it does not tell. */
+export async function natsVersionOf(program: string): Promise<string> {
+  const run = { file: program, args: ['--version'], cwd: '.', timeoutMs: VERSION_MS };
+  return /\d+\.\d+\.\d+/.exec((await runProgram(run)).output)?.[0] ?? '';
+}
+
 /**
  * Returns NATS_FAILED if `program` is too old for the files in `dataDir`. That happens unnoticed
  * when another `PATH` finds another server.
@@ -18,8 +24,7 @@ export async function refuseDowngrade(
   dataDir: string,
 ): Promise<Failure | undefined> {
   if (fs.globSync(NEWER_STORAGE, { cwd: dataDir }).length === 0) return undefined;
-  const run = { file: program, args: ['--version'], cwd: '.', timeoutMs: VERSION_MS };
-  const [version = ''] = /\d+\.\d+\.\d+/.exec((await runProgram(run)).output) ?? [];
+  const version = await natsVersionOf(program);
   if (!isNatsOlder(version, NATS_VERSIONS.readsNewerStorage)) return undefined;
   const reason = `${program} is version ${version}, which would corrupt the data that a newer nats-server has written to ${dataDir}; put that server first on the PATH`;
   return failure('NATS_FAILED', { reason });

@@ -19,15 +19,19 @@ export const USERS_FILE = 'users.conf';
 export const CONFIG_FIRST_LINE =
   '# Written by Skein at each start of its nats-server. Change this line, and Skein uses the file as it is.';
 
+/** The name of a managed server that syncs every write. Clients cannot see that setting, but see the name. */
+export const SYNCING_SERVER = 'skein-sync-always';
+
 export interface ServerConfig {
   readonly dataDir: string;
   /** The client port, or -1 for any free port. */
   readonly port: number;
   /** Without it, any client that can reach the port has full access. */
   readonly access: ServerAccess | undefined;
+  readonly syncsAlways?: boolean | undefined;
 }
 
-export function serverConfig({ dataDir, port, access }: ServerConfig): string {
+export function serverConfig({ dataDir, port, access, syncsAlways }: ServerConfig): string {
   const lines = [
     CONFIG_FIRST_LINE,
     `host: "127.0.0.1"`,
@@ -35,7 +39,9 @@ export function serverConfig({ dataDir, port, access }: ServerConfig): string {
     'max_payload: 1MB',
     'max_pending: 64MB',
     ...(access ? accountsConfig(access) : []),
+    ...(syncsAlways ? [`server_name: ${SYNCING_SERVER} # Remove this with sync_interval.`] : []),
     'jetstream {',
+    ...(syncsAlways ? ['  sync_interval: always'] : []),
     // The default limit is the free space at startup, so a group that started on a full disk could
     // never store state. Each stream has its own limit, and this one is above any sum of them.
     '  max_file_store: 256TB',

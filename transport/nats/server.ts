@@ -43,6 +43,8 @@ export interface NatsServerOptions {
    * The clients to admit, each with a member's permissions. Without it, any client has full access.
    */
   readonly access?: ServerAccess;
+  /** Syncs each write to disk before it is acknowledged, which takes nats-server 2.10. */
+  readonly syncsAlways?: boolean;
   readonly processes: Processes;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -98,14 +100,15 @@ const ANY_ADDRESS = ['0.0.0.0', '::', '[::]', ''];
 
 /** Starts the server and supervises it. Fails with NATS_FAILED or FILE_UNWRITABLE. */
 export async function startNatsServer(options: NatsServerOptions): Promise<Result<NatsServer>> {
-  const { dataDir, access, clock, log } = options;
+  const { dataDir, access, syncsAlways, clock, log } = options;
+  const configure = (port: number) => writeServerConfig({ dataDir, port, access, syncsAlways });
   try {
     makeFolder(dataDir);
     const tooOld = await refuseDowngrade(options.program, dataDir);
     if (tooOld) return tooOld;
     if (access) writeUsers(dataDir, access);
     const last = options.port ?? (await lastPort(dataDir));
-    const { file, isKept } = await writeServerConfig({ dataDir, port: last ?? -1, access });
+    const { file, isKept } = await configure(last ?? -1);
     if (isKept) log.info('nats-server is using an operator-maintained configuration', { file });
     const slow = new SlowConsumers(clock, log);
     // The previous server may have outlived its parent, and two must not share JetStream's files.
@@ -120,13 +123,13 @@ export async function startNatsServer(options: NatsServerOptions): Promise<Resul
     }
     if (isMovable && !first.ok && !(access && hasOtherGroups(access))) {
       log.warn('previous nats-server port is unavailable; using another', { port: last });
-      await writeServerConfig({ dataDir, port: -1, access });
+      await configure(-1);
       first = await startOnce(options, ['-c', file], slow);
     }
     if (!first.ok) return first;
     // Restarts use this port, whatever the configuration file says.
     const { port: found } = first.value;
-    if (!isKept) await writeServerConfig({ dataDir, port: found, access });
+    if (!isKept) await configure(found);
     const args = ['-c', file, '-p', String(found)];
     return success(supervise(options, args, first.value, slow));
   } catch (thrown) {

@@ -14,8 +14,10 @@ image:
 cluster: default
 
 nats:
-  # Required, unless urlsSecret is set. The servers need JetStream.
+  # Required, unless urlsSecret is set. The servers need JetStream, with a max_file_store of 2GB or more.
   urls: []
+  # The size limits of streams, such as { data: 50GiB, nodes: 4GiB }. By default they share what NATS offers.
+  storage: {}
   # A Secret with the URLs, separated by commas, for URLs that contain a password. It replaces urls.
   urlsSecret: { secretName: "", key: nats-urls }
   # A Secret with a .creds file or an nkey seed.

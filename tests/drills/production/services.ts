@@ -33,7 +33,7 @@ function natsLaunch(machine: Machine): Launch {
   const routes = [1, 2, 3].map((at) => `nats://nats-${at}:6222`).join(', ');
   const config = [
     `server_name: ${machine.name}`,
-    'jetstream { store_dir: "/var/lib/nats" }',
+    'jetstream { store_dir: "/var/lib/nats", max_file_store: 20GB }',
     `cluster { name: shop, port: 6222, routes: [${routes}] }`,
   ];
   writeFileSync(file, machine.mapped(`${config.join('\n')}\n`));

@@ -24,8 +24,9 @@ withNats.describe('the loss monitor', () => {
   const root = dataDir();
   const { log } = recordingLog();
   let server: NatsCluster;
+  let storage = '64GB';
   beforeAll(async () => {
-    server = await startNatsCluster(1);
+    server = await startNatsCluster(1, { storage: () => storage });
   });
   afterAll(() => server.close().finally(root.remove));
   const dial = () => dialNats({ url: server.urls.join(), name: 'test', log });
@@ -58,7 +59,7 @@ withNats.describe('the loss monitor', () => {
       await fill(count);
     };
     await (await monitor()).close();
-    return { nats, stream, file, state, monitor, recreate };
+    return { nats, stream, file, state, monitor, recreate, fill };
   }
 
   it('notices a rollback that other writers have covered up, and tells the nodes that cannot', async () => {
@@ -103,6 +104,33 @@ withNats.describe('the loss monitor', () => {
     await other.close();
     writeFileSync(file, JSON.stringify({ ...marks, savedAtMs: 0, isStopped: false }));
     expect((await monitor()).loss).toBeUndefined();
+  });
+
+  it('waits for a stream that the server has not loaded, and does not recreate it smaller', async () => {
+    const { nats, stream, state, monitor } = await clusterNamed('unloaded', 3);
+    const running = await monitor();
+    storage = '900MB';
+    await server.restart(0);
+    await until('it is recorded', () => readLoss(nats, 'unloaded').catch(() => false));
+    expect((await monitor(false)).loss).toBe(`NATS has not loaded some streams: ${stream}`);
+    const bucket = { nats, cluster: 'unloaded', name: 'VALUES', timers: realTimers, log };
+    expect(await openJetStreamState(bucket)).toMatchObject({
+      error: { message: expect.stringContaining('max_file_store') },
+    });
+    storage = '64GB';
+    await server.restart(0);
+    await until('it is back', () => running.isIntact(stream) && nats.isConnected());
+    expect(await readLoss(nats, 'unloaded')).toBeUndefined();
+    expect(valueIn(await state.keys(''))).toHaveLength(3);
+  }, 30_000);
+
+  it('takes an absent stream that returns with less data for a loss, even without marks', async () => {
+    const { nats, stream, monitor, fill } = await clusterNamed('shorter', 3);
+    await (await jetstreamManager(nats.connection)).streams.delete(stream);
+    await (await monitor()).close();
+    await fill(2);
+    const fresh = await monitor(false);
+    await expect.poll(() => fresh.loss, { timeout: 10_000 }).toContain('rolled back from 3 to 2');
   });
 
   it('does not take a crash of the server for a loss, even if all keys were deleted', async () => {

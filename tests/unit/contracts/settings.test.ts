@@ -42,6 +42,7 @@ const ALL: Required<Settings> = {
   nats: 'nats://u:hidden@h:4222',
   natsCreds: '/c.creds',
   natsCa: '/ca.pem',
+  natsSync: 'periodic',
   replicas: 3,
   separateReplicas: true,
   streamStorageMiB: { nodes: 4_096, values: 8 },

@@ -103,6 +103,12 @@ https://{{ first .Values.http.names }}
   {{- else }}
   value: {{ join "," .Values.nats.urls | quote }}
   {{- end }}
+{{- with .Values.nats.storage }}
+{{- $sizes := list }}
+{{- range $stream, $size := . }}{{ $sizes = append $sizes (printf "%s=%s" $stream $size) }}{{ end }}
+- name: SKEIN_STREAM_STORAGE
+  value: {{ join "," $sizes | quote }}
+{{- end }}
 - name: SKEIN_JOIN_SECRET_FILE
   value: /etc/skein/secrets/join-secret
 {{- if .Values.nats.credentials.secretName }}
