@@ -93,6 +93,7 @@ export type { Partition } from './partitions/partition.ts';
 export { partitionOf, runIdInPartition } from './partitions/partition-keys.ts';
 export { Partitions, type PartitionWork } from './partitions/partitions.ts';
 export type { NodeLease } from './partitions/run-lease.ts';
+export { LEASE_PREFIX } from './partitions/run-lease.ts';
 export type { IndexRow } from './partitions/segments.ts';
 export type { KeyWrite } from './partitions/tail.ts';
 export { isTransfer, receiveText, sendText, type Transfer } from './transfers.ts';

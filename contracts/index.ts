@@ -33,6 +33,7 @@ export {
 } from './canonical-json.ts';
 export type { CapabilityGrants, Ceiling, ResourceLimits } from './ceiling.ts';
 export { type Checked, checker, closed, fits, type Mismatch, preview } from './check.ts';
+export { cleanupIntervalOf } from './cleanup-interval.ts';
 export type { CodeProblem } from './code-errors.ts';
 export type { CodeBudget, CodeLimits } from './code-limits.ts';
 export {
@@ -92,8 +93,11 @@ export { assertNever, invariant } from './invariant.ts';
 export {
   type AppendReceipt,
   AUDIT_STREAM,
+  AUDIT_TRIMMED,
+  type AuditTrim,
   DATA_FORMAT,
   type Durability,
+  isTrimmable,
   type Journal,
   type JournalEvent,
   type JournalPage,
@@ -101,6 +105,7 @@ export {
   type KeyValueEntry,
   type PutOptions,
   type RecordedEvent,
+  type TrimmableStream,
 } from './journal.ts';
 export { keepNewest } from './keep-newest.ts';
 export {

@@ -57,16 +57,21 @@ export interface Journal {
    * says. Concurrent appends share one commit. With `expectedStreamSequence` the stream must end at
    * that sequence (0 for a new stream). Fails with JOURNAL_CONFLICT, JOURNAL_UNAVAILABLE, or
    * ARGUMENT_INVALID for an oversized event or a bad stream name. `atMs` replaces the current time as
-   * the timestamp of the events.
+   * the timestamp of the events. With `startAfter`, a trimmable stream that is empty starts after that
+   * sequence.
    */
   readonly append: (
     stream: string,
     events: readonly JournalEvent[],
-    options?: { readonly expectedStreamSequence?: number; readonly atMs?: number },
+    options?: {
+      readonly expectedStreamSequence?: number;
+      readonly atMs?: number;
+      readonly startAfter?: number;
+    },
   ) => Promise<Result<AppendReceipt>>;
   /**
    * Reads and verifies up to `limit` (default 1,000) events of a stream after `afterStreamSequence`
-   * (default 0).
+   * (default 0), or from the first event that a trim has left.
    */
   readonly read: (
     stream: string,
@@ -93,6 +98,11 @@ export interface Journal {
    * journal in bytes.
    */
   readonly forget: (streams: readonly string[]) => Promise<Result<{ readonly bytes: number }>>;
+  /**
+   * Deletes the events of a trimmable stream up to a stream sequence, but never its last one. The
+   * others keep their sequences and hashes.
+   */
+  readonly trim: (stream: TrimmableStream, upTo: number) => Promise<Result<void>>;
   /**
    * Verifies the whole hash chain, pausing every few milliseconds. Returns the last sequence, or
    * fails with JOURNAL_CORRUPT at the first bad event. With `older`, it may stop at the last event that
@@ -139,8 +149,37 @@ export interface KeyValue {
     space: string,
     options?: { readonly prefix?: string; readonly limit?: number },
   ) => Promise<Result<readonly { readonly key: string; readonly value: Json }[]>>;
+  /** Frees the space of expired keys. Otherwise they stay stored until their namespace is full. */
+  readonly deleteExpired?: (() => Promise<Result<void>>) | undefined;
   readonly close: () => Promise<void>;
 }
 
 /** The journal stream that holds a node's audit log. */
 export const AUDIT_STREAM = 'audit';
+
+/** The streams whose oldest events may be deleted. In any other, a missing start is damage. */
+const TRIMMABLE_STREAMS = [AUDIT_STREAM, 'approvals', 'node-log'] as const;
+
+/** The name of a stream whose oldest events may be deleted. */
+export type TrimmableStream = (typeof TRIMMABLE_STREAMS)[number];
+
+/** Returns whether the oldest events of a stream may be deleted. */
+export const isTrimmable = (stream: string): stream is TrimmableStream =>
+  TRIMMABLE_STREAMS.includes(stream as TrimmableStream);
+
+/** The type of the audit record that accounts for deleted ones. Its body is an `AuditTrim`. */
+export const AUDIT_TRIMMED = 'audit.trimmed';
+
+/** Describes consecutive audit records that retention has deleted. */
+export type AuditTrim = {
+  /** The node that wrote the records. It is missing for those of the log that holds this one. */
+  readonly node?: string;
+  readonly from: number;
+  readonly upTo: number;
+  /** The time and the chain hash of the last of them. Both are missing if a restore found them deleted. */
+  readonly untilMs?: number;
+  readonly hash?: string;
+  /** The file of the audit archive that has them, and its SHA-256. */
+  readonly file?: string;
+  readonly sha256?: string;
+};

@@ -49,8 +49,8 @@ export interface LogStore {
   /** Returns the first record after a sequence, or undefined if there is none. */
   readonly next: (log: string, after: number) => Promise<Result<LogRecord | undefined>>;
   /**
-   * Deletes the records before a sequence, although restored ones may stay until the next trim. The
-   * cost grows with the size of the store.
+   * Deletes the records before a sequence, although restored ones that were never read may stay.
+   * The cost grows with the size of the store.
    */
   readonly trim: (log: string, before: number) => Promise<Result<void>>;
   /** Deletes one record that this store has read or appended. */

@@ -153,6 +153,14 @@ const store: Kind<string> = {
   write: (value) => [value],
 };
 
+/** The address appears in errors and stored settings, so it holds no credentials. */
+const archive: Kind<string> = {
+  takes: 'a folder, or s3+https://HOST/BUCKET/PREFIX with the credentials in the AWS_* variables',
+  schema: { type: 'string', pattern: '^(s3\\+https?://[^@]+|[^:]+)$', maxLength: 4_096 },
+  read: (text, folder) => (/^(s3\+[^@]+|[^:]+)$/.test(text) ? store.read(text, folder) : undefined),
+  write: (value) => [value],
+};
+
 /** Returns the address of a blob store without its credentials. */
 export const shownStore = (address: string): string => address.replace(/(?<=:\/\/).*@/, '');
 
@@ -418,6 +426,18 @@ const SETTINGS = {
     timeSpan,
     'retention period of runs that failed, during which they can be retried; default 90d',
   ),
+  keepAudit: setting(
+    'node',
+    '--keep-audit <time>',
+    timeSpan,
+    'retention period of audit records and approvals; by default they are never deleted',
+  ),
+  auditArchive: setting(
+    'node',
+    '--audit-archive <address>',
+    archive,
+    'folder or s3+https://HOST/BUCKET/PREFIX that receives audit records before --keep-audit deletes them',
+  ),
   journalMiB: setting(
     'node',
     '--journal-size <size>',
@@ -524,6 +544,12 @@ const SETTINGS = {
     anyText,
     'join a cluster with an invitation from `skein invite`, which includes the cluster’s name and NATS URL',
     { isSecret: true },
+  ),
+  keepMembers: setting(
+    'cluster',
+    '--keep-members <time>',
+    timeSpan,
+    'how long a member that joined with the secret may be stopped before it is removed; default 30d',
   ),
   joinSecretFile: setting(
     'cluster',

@@ -68,7 +68,7 @@ export {
   UpgradeChecker,
 } from './history/replay-workflow.ts';
 export type { KeepSettings } from './history/retention.ts';
-export { Retention } from './history/retention.ts';
+export { periodsOf, Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';
 export type { CallRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
@@ -93,6 +93,8 @@ export type { RunTable } from './history/run-table.ts';
 export { MIDWAY_MARK } from './history/run-table.ts';
 export {
   describeUsage,
+  JOURNAL_ADVICE,
+  JOURNAL_RATIOS,
   STORAGE_ADVICE,
   STORAGE_RATIOS,
   type StorageUsage,

@@ -73,6 +73,7 @@ export class NodeLifecycle {
     parts.faultRelay.open((server) => place?.openFaultChannel(server));
     return this.#resumeRuns().finally(() => {
       parts.hasResumedRuns = true;
+      parts.cleanup.start();
       return parts.features.ready();
     });
   }
@@ -117,6 +118,7 @@ export class NodeLifecycle {
     parts.retention.close();
     parts.localIndex.close();
     await closeStores(stores);
+    parts.cleanup.close();
   }
 
   #openVirtual(): Result<NodeVirtual> {

@@ -27,7 +27,13 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   schedules: true,
   schedulesFile: true,
   ownConfig: true,
-  keep: knownOptions<Nested<'keep'>>({ succeededMs: true, failedMs: true, journalMiB: true }),
+  keep: knownOptions<Nested<'keep'>>({
+    succeededMs: true,
+    failedMs: true,
+    journalMiB: true,
+    auditMs: true,
+    auditArchive: true,
+  }),
   store: true,
   resumesRuns: true,
   skillFolders: true,
@@ -64,6 +70,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     join: true,
     joinSecret: true,
     joinSecretFile: true,
+    keepMembersMs: true,
     sharesDevice: true,
     natsUrl: true,
     natsCredsFile: true,
@@ -171,4 +178,5 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   withoutCancelled: true,
   withoutExperiments: true,
   withOutput: true,
+  withTrims: true,
 });

@@ -33,6 +33,8 @@ export interface ClusterMembership {
   readonly joinSecret?: string;
   /** A file that holds the join secret, instead of `joinSecret`. */
   readonly joinSecretFile?: string;
+  /** How long a member that joined with the secret may be stopped before it is removed. Default: 30 days. */
+  readonly keepMembersMs?: number;
   /** The name by which commands and the console show the node. Default with a join secret: the host name. */
   readonly nodeName?: string;
   /**
@@ -195,8 +197,8 @@ export interface NodeOptions {
    */
   readonly ownConfig?: boolean | undefined;
   /**
-   * Retention of finished runs, and the journal's size limit. Default: 30 days for succeeded runs,
-   * 90 for failed ones, 10 GiB.
+   * Retention of finished runs and audit records, and the journal's size limit. Default: 30 days for
+   * succeeded runs, 90 for failed ones, no end for audit records, 10 GiB.
    */
   readonly keep?: KeepSettings;
   /**

@@ -61,6 +61,7 @@ import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
 import { NodeFaults } from './services/fault-injection.ts';
 import { FaultRelay } from './services/fault-relay.ts';
+import { NodeCleanup } from './services/node-cleanup.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
 import { type NodeActors, termsOfActors } from './services/package-actors.ts';
 import { abandonCalls } from './services/sandbox-managers.ts';
@@ -99,6 +100,7 @@ export class NodeParts {
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
+  readonly cleanup: NodeCleanup;
   readonly names: NameRegistry;
   readonly partitioned: PartitionedRuns | undefined;
   /** These four are set during startup. */
@@ -218,6 +220,7 @@ export class NodeParts {
     base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
     this.names = openNodeNames(system, opened.cluster, this.membership);
     this.retention = this.#openRetention();
+    this.cleanup = this.#openCleanup();
   }
 
   readonly members = (): readonly MemberReport[] => this.membership?.members() ?? [];
@@ -465,6 +468,13 @@ export class NodeParts {
       findOnNode: this.partitioned?.findOnNode,
       durability: this.partitioned ? 'replicated' : this.durability,
     });
+  }
+
+  #openCleanup(): NodeCleanup {
+    const { options, ports, opened, main } = this.base;
+    const { isGuest } = this.config;
+    const others = () => this.partitioned?.runningNodes();
+    return new NodeCleanup({ options, opened, ports, log: main.system.log, isGuest, others });
   }
 
   #openRetention(): Retention {

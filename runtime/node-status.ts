@@ -22,6 +22,7 @@ export function readinessOf({
   admission: gate,
   membership: place,
   retention,
+  cleanup,
   partitioned,
 }: NodeParts): Readiness {
   const { system, tree, names } = base.main;
@@ -44,6 +45,7 @@ export function readinessOf({
     haltedBy: haltedBy ?? undefined,
     journalProblem: base.opened.stores.journalProblem(),
     nodeLogProblem: base.opened.nodeLog?.problem,
+    cleanupProblem: cleanup.problem,
     storeProblem: retention.storeProblem,
     policy: services.rules.status,
   });
@@ -53,9 +55,11 @@ export function readinessOf({
 export const degradedBy = ({
   base,
   retention,
+  cleanup,
   partitioned,
 }: NodeParts): Readonly<Record<string, boolean>> => ({
   blob_store: Boolean(retention.storeProblem),
+  cleanup: Boolean(cleanup.problem),
   node_log: Boolean(base.opened.nodeLog?.problem),
   join_secret: Boolean(base.opened.cluster?.membership?.()?.warning),
   storage_full: Boolean(partitioned?.isFull),
@@ -119,6 +123,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     quarantined: pool?.quarantined ?? [],
     supervision,
     tree: tree.report(),
+    ...(parts.retention.usage && { journal: parts.retention.usage }),
     processors: cpus().length,
     faults: parts.faults.warnings(),
     cluster: cluster ?? null,

@@ -37,6 +37,8 @@ export interface ReadinessFacts {
   readonly storeProblem?: string | undefined;
   /** Why the node's audit log, approvals and accounts are not replicated, or soon will not be. */
   readonly nodeLogProblem?: string | undefined;
+  /** Why expired data is not being deleted. */
+  readonly cleanupProblem?: string | undefined;
   readonly policy?: { readonly decidedBy: string; readonly problem: string | null };
 }
 
@@ -122,6 +124,7 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const problems = [
     facts.isStorageFull && STORAGE_FULL,
     facts.nodeLogProblem,
+    facts.cleanupProblem,
     storeProblem,
     warning,
   ]

@@ -325,6 +325,7 @@ export class RunningNode implements SkeinNode {
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),
       schedules: () => parts.schedules,
+      journalUsage: () => parts.retention.usage,
       degradedBy: () => degradedBy(parts),
       index: parts.index,
       queuedRuns: () => parts.runs.queued,

@@ -83,6 +83,8 @@ export interface NodeStatus {
   /** Every actor of the node itself, with its state and restarts. */
   readonly tree: TreeReport;
   readonly processors: number;
+  /** The size of the journal, and its limit. It is first measured ten seconds after the start. */
+  readonly journal?: { readonly bytes: number; readonly maxBytes: number };
   /** Descriptions of the injected faults. */
   readonly faults: readonly string[];
   readonly cluster: ClusterStatus | null;

@@ -73,6 +73,8 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
     if (options[name] !== undefined && read(String(options[name])) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found, expected: takes });
   }
+  const retention = invalidRetention(options);
+  if (retention) return retention;
   const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
   if (trustedKeys && (join ?? memberKeysFile) !== undefined)
     return failure('ARGUMENT_INVALID', {
@@ -91,6 +93,29 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
     ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })
+    : undefined;
+}
+
+function invalidRetention({ keep, cluster }: NodeOptions): Result<never> | undefined {
+  const refuse = (argument: string, found: string, expected: string): Result<never> =>
+    failure('ARGUMENT_INVALID', { argument, found, expected });
+  const periods = {
+    'keep.auditMs': keep?.auditMs,
+    'cluster.keepMembersMs': cluster?.keepMembersMs,
+  };
+  for (const [name, period] of Object.entries(periods))
+    if (period !== undefined && !(typeof period === 'number' && period > 0))
+      return refuse(name, String(period), 'a positive number of milliseconds');
+  if (keep?.auditArchive === undefined) return undefined;
+  const { takes, read } = settingOf('auditArchive').kind;
+  if (typeof keep.auditArchive !== 'string' || read(keep.auditArchive) === undefined)
+    return refuse('keep.auditArchive', 'an invalid address', takes);
+  return keep.auditMs === undefined
+    ? refuse(
+        '--audit-archive',
+        'no retention period',
+        '--keep-audit or keep.auditMs too, because only expired records are archived',
+      )
     : undefined;
 }
 

@@ -74,11 +74,15 @@ export { acceptStreams, RESTORE_UNFINISHED, readLoss } from './loss/storage-reco
 export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
 export { isDataLost, NOT_LOADED } from './loss/verdict.ts';
 export { merkleNode, sha256 } from './merkle.ts';
+export { AuditArchive } from './node-log/audit-archive.ts';
+export { AuditRetention } from './node-log/audit-retention.ts';
 export { streamHead } from './node-log/batches.ts';
 export type { NodeRecords } from './node-log/log-cache.ts';
 export { NodeLog, type NodeLogParts } from './node-log/node-log.ts';
+export { APPROVAL_STREAM, BILL_DAYS } from './node-log/node-streams.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
 export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
+export { Compactor } from './sqlite/compactor.ts';
 export { copyDatabase } from './sqlite/copy-database.ts';
 export { syncFolder, writeFileDurably } from './sqlite/database-file.ts';
 export { unavailable } from './sqlite/errors.ts';

@@ -4,7 +4,7 @@ export { CALLER_TRACE, inCallerTrace, isSampledByCaller } from './caller-trace.t
 export { type ExportConfig, exportConfigFrom, ignoredSettings } from './export-config.ts';
 export { counterOf, gaugeOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
-export { LOG_FOLDER, type LogCursor, linesAfter } from './log-files.ts';
+export { LOG_FOLDER, type LogCursor, linesAfter, removeLogsBefore } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export { isVisibleTo, type LogFilter, pageOfLines, readLogs } from './log-search.ts';
 export type { MetricName } from './metric-table.ts';

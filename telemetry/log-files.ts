@@ -73,6 +73,16 @@ export const filesIn = (folder: string): readonly string[] =>
         .sort()
     : [];
 
+/**
+ * Deletes the files whose lines are all older than a time.
+ * @throws file system errors
+ */
+export function removeLogsBefore(folder: string, beforeMs: number): void {
+  const kept = fileAt(Math.max(0, beforeMs));
+  for (const name of filesIn(folder))
+    if (name < kept) fs.rmSync(join(folder, name), { force: true });
+}
+
 function removeOldest(folder: string): void {
   let bytes = 0;
   for (const name of filesIn(folder).toReversed()) {

@@ -42,7 +42,7 @@ export const METRICS = {
     'Whether the node works despite a problem, such as an unreachable blob store (1), or not (0).',
   ),
   skein_degraded_by: gauge(
-    'Whether the node is degraded (1) or not (0), by cause: blob_store, node_log, join_secret or storage_full.',
+    'Whether the node is degraded (1) or not (0), by cause: blob_store, cleanup, node_log, join_secret or storage_full.',
     'cause',
   ),
   skein_failed_starts_total: total(
@@ -240,6 +240,10 @@ export const METRICS = {
   skein_refused_packets_total: total('Packets from NATS that were rejected, by reason.', 'reason'),
 
   skein_journal_writable: gauge('Whether the journal is writable (1) or not (0).'),
+  skein_journal_bytes: gauge('Size of the events in the node’s journal.'),
+  skein_journal_limit_bytes: gauge(
+    'Journal size above which finished runs are deleted early, or in a cluster their cached copies.',
+  ),
   skein_disk_free_bytes: gauge('Free space on the disk that holds the data directory.'),
   skein_resident_bytes: gauge(
     'Resident memory of the node’s process, excluding sandbox processes.',

@@ -96,7 +96,7 @@ async function readValue(): Promise<Result<string>> {
       expected: 'the value from a file or a pipe: skein secrets set NAME < FILE',
     });
   const text = await readStdin();
-  return text.ok ? success(text.value.replace(/\r?\n$/, '')) : text;
+  return text.ok ? success(text.value.trim()) : text;
 }
 
 async function change(name: string, text: string | null, options: SecretOptions): Promise<number> {

@@ -26,6 +26,7 @@ export interface AuditOptions extends GlobalOptions {
   readonly here?: boolean;
   readonly limit: number;
   readonly report?: boolean;
+  readonly archive?: string;
 }
 
 export async function auditCommand(options: AuditOptions): Promise<number> {
@@ -41,7 +42,14 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
     ...(denied ? { denied } : {}),
     ...(options.here ? { isHere: true } : {}),
   };
-  const found = await askJournals(options.data, query);
+  const found =
+    options.archive === undefined
+      ? await askJournals(options.data, query)
+      : await (await import('./audit-archive.ts')).archivedEntries(
+          options.data,
+          options.archive,
+          query,
+        );
   if (!found.ok) return reportError(found.error, options.json);
   if (options.json) for (const entry of found.value) printJson(entry);
   else if (found.value.length === 0) printLine('No matching audit log entries.');
@@ -125,6 +133,7 @@ const LONG: readonly string[] = [
   'decision',
   'signed',
   'receipt',
+  'sha256',
 ];
 const shortly = (name: string, value: unknown): unknown =>
   LONG.includes(name) || value === null ? undefined : value;

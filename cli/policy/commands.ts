@@ -55,6 +55,14 @@ function addPolicy(program: CliCommand): void {
     .option('--tenant <name>', 'filter by tenant', oneValue)
     .option('--denied', 'only denials')
     .option('--here', "only this data directory's nodes; works without NATS")
+    .addOption(
+      new Option(
+        '--archive <address>',
+        'verify and show the expired entries in this --audit-archive instead',
+      )
+        .argParser(oneValue)
+        .conflicts('report'),
+    )
     .option('--report', 'write a summary to the data directory, as Markdown and JSON')
     .addOption(
       new Option('--limit <n>', 'maximum number of entries, counted from the newest')

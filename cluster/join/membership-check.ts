@@ -1,5 +1,7 @@
 /** Checks, at startup and from then on, that a data directory belongs to the cluster on its NATS. */
 import {
+  BUCKETS,
+  cleanupIntervalOf,
   type Ports,
   type Result,
   resultOf,
@@ -9,14 +11,16 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
+import { keyText } from '../../transport/index.ts';
 import { fetchList } from '../member-lists.ts';
-import { Admission } from './admission.ts';
+import { Admission, admissionKeyOf } from './admission.ts';
 import { type Credentials, writeCredentials } from './admission-file.ts';
-import { type BucketAccess, connectToBucket } from './bucket-connection.ts';
+import { type BucketAccess, connectToBucket, connectToExisting } from './bucket-connection.ts';
 import { claimCluster, notAMember, OTHER_CLUSTER } from './cluster-record.ts';
 import { memberListsOf } from './invitation.ts';
 import { type JoinSecretSource, type JoinSecrets, readJoinSecret, SlotKey } from './join-secret.ts';
 import type { MembershipReport } from './membership-report.ts';
+import { removeStoppedMembers } from './stopped-members.ts';
 
 export interface MembershipCheckParts {
   readonly dataDir: string;
@@ -31,11 +35,14 @@ export interface MembershipCheckParts {
   readonly ownsServer: boolean;
   /** When it redeemed an invitation, if it did. */
   readonly invited: 'now' | 'earlier' | undefined;
+  /** How long other members may be stopped before they are removed. Default: 30 days. */
+  readonly keepMembersMs?: number | undefined;
   readonly ports: Ports;
   readonly onReport: (report: MembershipReport) => void;
 }
 
 const CHECK_MS = 2_000;
+const KEEP_MEMBERS_MS = 30 * 86_400_000;
 /** A member starts without JetStream after this long, and is checked once that is back. */
 const START_MS = 5_000;
 const REMOVED =
@@ -54,6 +61,8 @@ export class MembershipCheck {
   #derived: { readonly from: string; readonly key: SlotKey } | undefined;
   /** An inviter publishes its list only some time after it has admitted a guest. */
   #wasListed: boolean;
+  #stopped: ReadonlySet<string> = new Set();
+  #cleanedAtMs: number;
   #lastReport = '{}';
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -61,6 +70,7 @@ export class MembershipCheck {
   constructor(parts: MembershipCheckParts) {
     this.#parts = parts;
     this.#credentials = parts.credentials;
+    this.#cleanedAtMs = parts.ports.clock.monotonicMs();
     this.#wasListed = parts.invited === 'earlier';
   }
 
@@ -126,7 +136,21 @@ export class MembershipCheck {
       if (!written.ok) bucket.log.error('roster could not be saved', { error: written.error });
     }
     if (!roster.some(({ key }) => key === self)) return { refusal: REMOVED };
+    await this.#removeStopped(state, admission, keyText(admissionKeyOf(keys).publicKey));
     return { warning: await this.#secretProblem(secrets) };
+  }
+
+  async #removeStopped(members: SharedState, admission: Admission, roster: string): Promise<void> {
+    const { bucket, self, ports, keepMembersMs: keepMs = KEEP_MEMBERS_MS } = this.#parts;
+    if (ports.clock.monotonicMs() - this.#cleanedAtMs < cleanupIntervalOf(keepMs)) return;
+    this.#cleanedAtMs = ports.clock.monotonicMs();
+    const { cluster, log } = bucket;
+    const runs = valueIn(await connectToExisting(bucket, BUCKETS.runs));
+    const parts = { cluster, log, ownKeys: [self, roster], members, runs, admission, keepMs };
+    this.#stopped = await removeStoppedMembers(
+      { ...parts, nowMs: ports.clock.wallMs() },
+      this.#stopped,
+    ).finally(runs.close);
   }
 
   /** Reads the file each time, because an orchestrator updates a mounted secret in place. */

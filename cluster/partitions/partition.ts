@@ -227,6 +227,14 @@ export class Partition {
     if (nowMs >= this.#notBeforeMs && (isLong || nowMs >= this.#snapshotAtMs)) void this.snapshot();
   }
 
+  /** Makes the next periodic snapshot due within a time, if it is not already. */
+  snapshotWithin(delayMs: number): void {
+    this.#snapshotAtMs = Math.min(
+      this.#snapshotAtMs,
+      this.#parts.ports.clock.monotonicMs() + delayMs,
+    );
+  }
+
   /** Takes a snapshot, or joins the one in progress. A failure is logged, and retried later. */
   snapshot(): Promise<void> {
     this.#snapshotting ??= this.#takeSnapshot().finally(() => {

@@ -200,6 +200,13 @@ export class Partitions {
     return [...new Set(this.#holders.values())];
   }
 
+  /** Returns the other nodes that have a lease, or undefined while this node cannot know them. */
+  runningNodes(): readonly NodeId[] | undefined {
+    return this.#isSettled && this.#leases.isValid()
+      ? this.#others.map(([node]) => node)
+      : undefined;
+  }
+
   /** Returns whether another node would take this node's partitions. */
   hasSuccessor(): boolean {
     return this.#others.some(([, { state }]) => state === 'ready');

@@ -22,11 +22,14 @@ const check = checker(NodeLeaseSchema);
 const EXPIRE_MS = 4_000;
 const EXPIRE_ALIVE_MS = 8_000;
 
+/** The key of a node's lease is this, followed by its ID. */
+export const LEASE_PREFIX = 'lease.';
+
 /** `isAlive` returns whether gossip considers a node alive. */
 export const runLeases = (
   isAlive: (node: NodeId) => boolean,
 ): Pick<NodeLeasesParts<NodeLease>, 'prefix' | 'timing' | 'parse' | 'isAlive'> => ({
-  prefix: 'lease.',
+  prefix: LEASE_PREFIX,
   isAlive,
   timing: {
     renewMs: 1_000,

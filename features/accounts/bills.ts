@@ -3,13 +3,12 @@
  * can name a price, so the number of bills and their retention are limited.
  */
 import { type Clock, type Journal, type Result, success } from '../../contracts/index.ts';
+import { BILL_DAYS } from '../../store/index.ts';
 import type { Claim } from './ledger/claims.ts';
 
 /** The amount that a node has billed for a job. */
 export type Bill = Pick<Claim, 'keeper' | 'job' | 'node' | 'cost' | 'atMs'>;
 
-/** The retention of bills, in days. */
-export const BILL_DAYS = 45;
 const BILLS_A_DAY = 100_000;
 const DAY_MS = 86_400_000;
 

@@ -80,6 +80,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         .statistics()
         .flatMap(({ kind, overloaded: actor }) => (actor ? { kind, actor } : [])),
       waitingCalls,
+      journal: status.journal && { ...status.journal, isCache: partitions !== null },
       drift: node.config.view().drift,
       forgedPackets: forgedIn(forged),
       quarantined: quarantined.map(({ skill }) => skill),

@@ -7,6 +7,8 @@ import {
   DIFFERENCE_ADVICE,
   describeDifferences,
   describeUsage,
+  JOURNAL_ADVICE,
+  JOURNAL_RATIOS,
   type RuleDifference,
   STORAGE_ADVICE,
   STORAGE_RATIOS,
@@ -44,6 +46,7 @@ export interface AlertFacts {
   readonly troubles: readonly string[];
   /** Describes what the node is operating without. */
   readonly degraded?: string | undefined;
+  readonly journal?: (StorageUsage & { readonly isCache: boolean }) | undefined;
   /** The node's busy actors, longest mailbox first. */
   readonly busy: readonly BusyActor[];
   /** The actor types of which an actor has refused a message in the last minute, with its address. */
@@ -178,6 +181,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   return [
     ...(facts.brokenRules === undefined ? [] : [broken]),
     ...(facts.degraded === undefined ? [] : [degradedAlert]),
+    ...journalAlert(facts),
     ...driftAlert(facts),
     ...differenceAlert(facts),
     ...downAlerts,
@@ -331,9 +335,19 @@ function streamAlert({ stream, usage }: StreamUsage): readonly Alert[] {
     {
       name: `stream ${key} is filling up`,
       summary: `the stream ${stream} is filling up (${describeUsage(usage)}): it rejects writes when it is full`,
-      advice: `Raise its limit with --stream-storage ${key}=SIZE`,
+      advice: `Raise its limit with --stream-storage ${key}=SIZE${key === 'nodes' ? ', or set or shorten --keep-audit' : ''}`,
     },
   ];
+}
+
+function journalAlert({ node, journal }: AlertFacts): readonly Alert[] {
+  const ratio = JOURNAL_RATIOS[journal?.isCache ? 'clustered' : 'standalone'];
+  if (!journal || journal.bytes < journal.maxBytes * ratio) return [];
+  const effect = journal.isCache
+    ? 'it has no room to cache runs'
+    : 'finished runs are deleted early when it is full';
+  const summary = `the journal of ${node} is filling up (${describeUsage(journal)}): ${effect}`;
+  return [{ name: `the journal of ${node} is filling up`, summary, advice: JOURNAL_ADVICE }];
 }
 
 function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {

@@ -1,7 +1,12 @@
 /** The Prometheus alerts that do not depend on an objective. */
 
 import { NATS_UPGRADE_ADVICE } from '../../contracts/index.ts';
-import { STORAGE_ADVICE, STORAGE_RATIOS } from '../../runs/index.ts';
+import {
+  JOURNAL_ADVICE,
+  JOURNAL_RATIOS,
+  STORAGE_ADVICE,
+  STORAGE_RATIOS,
+} from '../../runs/index.ts';
 
 export interface Rule {
   readonly alert: string;
@@ -26,6 +31,9 @@ export const alert = (
 
 const storageAbove = (ratio: number): string =>
   `max(skein_cluster_storage_bytes / skein_cluster_storage_limit_bytes) >= ${ratio}`;
+
+const journalAbove = (ratio: number): string =>
+  `skein_journal_bytes / skein_journal_limit_bytes >= ${ratio}`;
 
 /**
  * The range bridges the seconds in which a restarted node does not know of the death yet. To a node
@@ -121,6 +129,15 @@ export const ALERTS: readonly Rule[] = [
     ],
   ),
   alert(
+    'SkeinCleanupFailing',
+    'ticket',
+    ['skein_degraded_by{cause="cleanup"} == 1', '10m'],
+    [
+      'Expired data is piling up on {{ $labels.instance }}',
+      'skein status shows the reason, such as an audit archive that cannot be written.',
+    ],
+  ),
+  alert(
     'SkeinJoinSecretInvalid',
     'ticket',
     ['skein_degraded_by{cause="join_secret"} == 1', '10m'],
@@ -169,8 +186,17 @@ export const ALERTS: readonly Rule[] = [
     ],
     [
       'The stream {{ $labels.stream }} is filling up',
-      'Raise its limit with --stream-storage {{ $labels.stream }}=SIZE.',
+      'Raise its limit with --stream-storage {{ $labels.stream }}=SIZE. The stream nodes also shrinks with --keep-audit.',
     ],
+  ),
+  alert(
+    'SkeinJournalFillingUp',
+    'ticket',
+    [
+      `(${journalAbove(JOURNAL_RATIOS.standalone)} unless on (instance) skein_members) or ${journalAbove(JOURNAL_RATIOS.clustered)}`,
+      '10m',
+    ],
+    ['The journal of {{ $labels.instance }} is filling up', `${JOURNAL_ADVICE}.`],
   ),
   alert(
     'SkeinPartitionsUnowned',

@@ -4,6 +4,7 @@ import {
   changeList,
   connectToExisting,
   fetchList,
+  LEASE_PREFIX,
   machineName,
   memberListsOf,
   OWN_LIST,
@@ -39,7 +40,6 @@ export interface Removal {
 
 const BY_SECRET = 'join secret';
 const LOCAL = 'this directory';
-const LEASE_PREFIX = 'lease.';
 
 const idOf = (key: string): string => nodeIdOf(Buffer.from(key, 'base64url'));
 

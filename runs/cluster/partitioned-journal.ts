@@ -6,6 +6,7 @@
 import type { Partition } from '../../cluster/index.ts';
 import {
   type AppendReceipt,
+  type CorrelationId,
   failure,
   type Journal,
   type JournalEvent,
@@ -18,6 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import { acceptAppend, Contents, type LogObjects } from '../../store/index.ts';
 import { runStream } from '../history/run-log.ts';
+import { traceStream } from '../history/stored-traces.ts';
 import { type CatalogRow, encodeRow, rowAfter } from './catalog-row.ts';
 import { fillCache, incompleteHistory, isCached, isPrefix, ownHistory } from './history-cache.ts';
 import { type EncodedItem, HistoryItems } from './history-items.ts';
@@ -176,12 +178,13 @@ export class PartitionedJournal {
     });
   }
 
-  /** Deletes the cached copy of a run whose partition is on another node, and returns whether it did. */
-  evict(run: string): Promise<boolean> {
+  /** Deletes the cached copy of a run whose partition is on another node, with its trace, and returns whether it did. */
+  evict(run: string, trace: CorrelationId): Promise<boolean> {
     return this.#locks.take(
       run,
       async () =>
-        !this.#parts.partitionOf(run).ok && (await this.journal.forget([runStream(run)])).ok,
+        !this.#parts.partitionOf(run).ok &&
+        (await this.journal.forget([runStream(run), traceStream(trace)])).ok,
     );
   }
 

@@ -326,6 +326,11 @@ export class PartitionedRuns {
     return usage && skeinError('CLUSTER_STORAGE_FULL', { usage: describeUsage(usage) });
   }
 
+  /** Returns the other running nodes, or undefined while they are not known. */
+  runningNodes(): readonly NodeId[] | undefined {
+    return this.#partitions?.runningNodes();
+  }
+
   /** Whether the cluster's storage is too full for new runs. */
   get isFull(): boolean {
     return this.#storage?.isFull === true;

@@ -1,6 +1,6 @@
 /** What happens to runs when their partition arrives on a node or leaves it, and their retention while it is there. */
 import type { Partitions } from '../../cluster/index.ts';
-import { type Clock, isRunId, type RunId } from '../../contracts/index.ts';
+import { type Clock, cleanupIntervalOf, isRunId, type RunId } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from '../../sandbox/index.ts';
 import { type NodeApprovals, runOf } from '../engine/approvals.ts';
@@ -108,6 +108,8 @@ export class RunOwnership {
       isMore = results.length > 0 && results.every(({ ok }) => ok);
     }
     if (deleted > 0) system.log.info('finished runs deleted from the cluster', { runs: deleted });
+    const delayMs = cleanupIntervalOf(Math.min(periods.succeededMs, periods.failedMs));
+    for (const partition of changed) partitions.held(partition)?.snapshotWithin(delayMs);
     // Each snapshot needs free space until it is committed, so they are taken one at a time.
     if (isShortOfSpace)
       for (const partition of changed) await partitions.held(partition)?.snapshot();

@@ -116,8 +116,11 @@ export class RunRestorer {
     const { timers, history, index, partitions } = this.#parts;
     const foreign = runs.filter((run) => !partitions.held(partitions.of(run)));
     const evict = async (): Promise<void> => {
-      for (const run of foreign)
-        if (!this.#isClosed && !this.#working && (await history.evict(run))) index.drop([run]);
+      for (const run of foreign) {
+        const found = this.#isClosed ? undefined : await index.find(run);
+        if (!found?.ok || !found.value || this.#working) continue;
+        if (await history.evict(run, found.value.correlationId)) index.drop([run]);
+      }
     };
     if (foreign.length > 0) this.#eviction = timers.after(UNSYNCED_MS, () => void evict());
   }

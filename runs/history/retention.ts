@@ -19,12 +19,13 @@ import type { RunIndex } from './run-index.ts';
 import { runStream } from './run-log.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RetentionPeriods } from './run-table.ts';
+import type { StorageUsage } from './storage-usage.ts';
 import { traceStream } from './stored-traces.ts';
 import type { ValueMover } from './value-mover.ts';
 
 const DAY_MS = 86_400_000;
 const MIB = 1_048_576;
-/** The retention periods for finished runs, and the size limit of the journal. */
+/** The retention periods for finished runs and audit records, and the size limit of the journal. */
 export interface KeepSettings {
   /** How long succeeded runs are kept. Default: 30 days. */
   readonly succeededMs?: number | undefined;
@@ -32,6 +33,10 @@ export interface KeepSettings {
   readonly failedMs?: number | undefined;
   /** Above this size, the oldest finished runs are deleted early. Default: 10,240. */
   readonly journalMiB?: number | undefined;
+  /** How long audit records and approvals are kept. By default they are never deleted. */
+  readonly auditMs?: number | undefined;
+  /** A folder or `s3+https://HOST/BUCKET/PREFIX` that receives audit records before they are deleted. */
+  readonly auditArchive?: string | undefined;
 }
 
 /**
@@ -53,7 +58,7 @@ const NO_RETENTION: RetentionPeriods = { succeededMs: 0, failedMs: 0 };
 
 export interface RetentionParts {
   readonly journal: Journal;
-  readonly contents: Pick<Contents, 'forget'>;
+  readonly contents: Pick<Contents, 'forget' | 'release'>;
   /** Without it, all values stay in the journal. */
   readonly mover?: ValueMover | undefined;
   readonly clock: Clock;
@@ -73,6 +78,8 @@ export class Retention {
   #isChecked = false;
   #isClosed = false;
   #isFull = false;
+  /** The journal's size and limit, as of the last pass. */
+  usage: StorageUsage | undefined;
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
@@ -122,6 +129,7 @@ export class Retention {
       const gone = await this.#delete(over);
       if (!gone) break;
       forgotten += over.length;
+      this.usage = { bytes: gone.bytes, maxBytes: journalMiB * MIB };
       const wasTooLarge = isTooLarge;
       isTooLarge = gone.bytes > journalMiB * MIB;
       if (gone.count > 0 || (isTooLarge && !wasTooLarge)) continue;
@@ -146,6 +154,7 @@ export class Retention {
     const { journal, index, contents } = this.#parts;
     const runs = over.map(({ runId }) => runId);
     const traces = over.map(({ correlationId }) => traceStream(correlationId));
+    contents.release(runs);
     const forgotten = await journal.forget([...runs.map(runStream), ...traces]);
     // If the node stops before it updates the index, the next incarnation finds these runs again.
     if (!forgotten.ok || this.#isClosed) return undefined;

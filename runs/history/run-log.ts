@@ -68,10 +68,10 @@ export class RunLog {
    * mutated.
    */
   store(value: Json, isFixed = false): StoredValue {
-    const { contents } = this.#parts;
+    const { contents, runId } = this.#parts;
     const { stored, written } = isFixed
       ? contents.storeImmutable(value as object)
-      : contents.store(value);
+      : contents.store(value, runId);
     const again = async () => (await contents.store(value).written) ?? success(null);
     const keep = async (result: Result<unknown>) => {
       const kept = result.ok ? result : await this.#retryWrite(again, result);

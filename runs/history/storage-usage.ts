@@ -16,6 +16,12 @@ export const STORAGE_RATIOS = { warning: 0.75, full: 0.9 } as const;
 export const STORAGE_ADVICE =
   'Raise --cluster-storage, or shorten --keep-runs and --keep-failed-runs';
 
+/** The shares of a journal's limit at which the operator is warned. In a cluster it is a cache, which may well be full. */
+export const JOURNAL_RATIOS = { standalone: STORAGE_RATIOS.warning, clustered: 1.1 } as const;
+
+/** The next step for a journal that is filling up. */
+export const JOURNAL_ADVICE = 'Raise --journal-size, or shorten --keep-audit and --keep-runs';
+
 /** Returns the highest of `STORAGE_RATIOS` that the storage has reached. An unknown usage is `ok`. */
 export function storageLevelOf(usage: StorageUsage | null | undefined): 'ok' | 'warning' | 'full' {
   const ratio = usage ? usage.bytes / usage.maxBytes : 0;

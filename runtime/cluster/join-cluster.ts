@@ -79,6 +79,7 @@ export interface JoinOptions extends JoinSecretSource, EmbeddedNatsOptions {
   readonly replicas?: number;
   /** Public keys of the only other nodes that are members. */
   readonly trustedKeys?: readonly string[] | undefined;
+  readonly keepMembersMs?: number | undefined;
   /** Allows sending salted hashes of this machine and its network to the inviting node. */
   readonly sharesDevice?: boolean;
   /** The private key seed of the group or of the single node. */
@@ -266,6 +267,7 @@ async function carryOut(
       clusterSecret: place.secret,
       credentials,
       source: { joinSecret: options.joinSecret, joinSecretFile: options.joinSecretFile },
+      keepMembersMs: options.keepMembersMs,
       ownsServer: !external,
       invited: place.invitation === undefined ? undefined : isNewlyInvited ? 'now' : 'earlier',
       ports: realPorts,

@@ -219,6 +219,7 @@ export async function openCluster(
     natsUrl,
     join: invitation,
     joinSecret: cluster.joinSecret,
+    keepMembersMs: cluster.keepMembersMs,
     joinSecretFile: cluster.joinSecretFile,
     replicas,
     ...sizes,

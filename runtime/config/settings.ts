@@ -61,6 +61,8 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     keep: {
       succeededMs: settings.keepRuns,
       failedMs: settings.keepFailedRuns,
+      auditMs: settings.keepAudit,
+      auditArchive: settings.auditArchive,
       journalMiB: settings.journalMiB,
     },
   });
@@ -72,6 +74,7 @@ export const membershipOf = (settings: Settings): ClusterMembership => ({
   nodeName: settings.nodeName,
   join: settings.join,
   joinSecret: settings.joinSecret,
+  keepMembersMs: settings.keepMembers,
   joinSecretFile: settings.joinSecretFile,
   sharesDevice: settings.shareDevice,
   natsUrl: settings.nats,

@@ -102,7 +102,7 @@ export class NodeConfig implements ConfigControl {
     this.#secrets = new ClusterSecrets({
       ...parts.secrets,
       isProvider: this.#isProvider,
-      isGuest: this.#role === 'guest',
+      isGuest: this.isGuest,
       items: () => this.#reconciler.items,
     });
     this.#inputs = new LocalInputs(options, () => this.#secrets.ownItems());
@@ -194,6 +194,11 @@ export class NodeConfig implements ConfigControl {
   /** A node that merely lacks a schedule may be behind the cluster. */
   isScheduleRemoved(name: string): boolean {
     return !this.#cluster || this.#reconciler.items.get(`schedules/${name}`)?.entry.hash === null;
+  }
+
+  /** Whether the node joined its cluster by invitation. */
+  get isGuest(): boolean {
+    return this.#role === 'guest';
   }
 
   /** Whether this node gives the changes of its registry to a cluster. */

@@ -10,7 +10,7 @@ import { streamKeyOf } from '../../contracts/index.ts';
 import type { FailedStarts, Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
-import type { PartitionStatus, RunTable, ScheduledRuns } from '../../runs/index.ts';
+import type { PartitionStatus, RunTable, ScheduledRuns, StorageUsage } from '../../runs/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -40,6 +40,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       workReadings(parts),
       clusterReadings(parts),
       startReadings(parts.failedStarts),
+      journalReadings(parts.journalUsage()),
       machine(),
       partitionReadings(parts),
       virtualReadings(parts),
@@ -133,6 +134,14 @@ function startReadings(starts: FailedStarts | undefined): readonly Reading[] {
   const last: Reading = ['skein_last_failed_start_timestamp_seconds', Math.floor(lastAtMs / 1_000)];
   return [['skein_failed_starts_total', count], ...(count > 0 ? [last] : [])];
 }
+
+const journalReadings = (usage: StorageUsage | undefined): readonly Reading[] =>
+  usage
+    ? [
+        ['skein_journal_bytes', usage.bytes],
+        ['skein_journal_limit_bytes', usage.maxBytes],
+      ]
+    : [];
 
 /** Reads the cluster metrics. A node in no cluster has none. */
 async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<readonly Reading[]> {
@@ -230,6 +239,7 @@ export interface ObservedParts {
   readonly supervisor: Parameters<typeof supervisorReportOf>[1];
   readonly tree: NodeTree;
   readonly readiness: () => Readiness;
+  readonly journalUsage: () => StorageUsage | undefined;
   readonly degradedBy: () => Readonly<Record<string, boolean>>;
   /** Returns undefined until the node has started. */
   readonly schedules: () => ScheduledRuns | undefined;

@@ -38,6 +38,7 @@ import {
   withGaps,
 } from '../../telemetry/index.ts';
 import { type AuditCursor, auditRecordsAfter } from './audit-export.ts';
+import { AUDIT_CURSOR, CURSOR_SPACE } from './export-cursors.ts';
 
 interface ExportParts {
   /** Whether the audit log is sent with the logs. */
@@ -62,7 +63,6 @@ interface Source<P, T> {
   ) => Promise<{ readonly items: readonly T[]; readonly place: P } | undefined>;
 }
 
-const SPACE = 'telemetry';
 const POLL_INTERVAL_MS = 1_000;
 const BACKOFF_MS = { min: 1_000, max: 30_000 };
 /** The longest `Retry-After` that is honoured, so that a wrong one cannot stop the export. */
@@ -153,7 +153,7 @@ class ExportLoop<P, T> {
     const { keyValue } = this.#parts;
     const { name, start, next } = this.#source;
     if (!this.#cursor) {
-      const kept = await keyValue.get(SPACE, name);
+      const kept = await keyValue.get(CURSOR_SPACE, name);
       this.#cursor = kept.ok && kept.value ? (kept.value.value as P) : start;
     }
     const before = this.#cursor;
@@ -173,7 +173,7 @@ class ExportLoop<P, T> {
       this.#cursor = place;
       this.#unsent = undefined;
     }
-    if (this.#cursor !== before) await keyValue.put(SPACE, name, this.#cursor as Json);
+    if (this.#cursor !== before) await keyValue.put(CURSOR_SPACE, name, this.#cursor as Json);
     return isDelivered;
   }
 
@@ -220,7 +220,7 @@ function logsOf(dataDir: string, { clock }: ExportParts): Source<LogCursor, LogL
 
 /** Reads the audit log from its first record, so that the collector gets the whole hash chain. */
 const auditOf = (node: NodeId, { journal }: ExportParts): Source<AuditCursor, LogLine> => ({
-  name: 'audit records',
+  name: AUDIT_CURSOR,
   start: { sequence: 0 },
   next: (place) => auditRecordsAfter(journal, node, place),
 });

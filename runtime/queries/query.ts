@@ -121,7 +121,11 @@ export type Query =
   /** Returns the audit log, oldest first. */
   | ({ readonly kind: 'audit' } & AuditFilter & AuditScope)
   /** Summarises the audit log. */
-  | ({ readonly kind: 'audit-summary' } & Pick<AuditFilter, 'sinceMs' | 'untilMs'> & AuditScope)
+  | ({ readonly kind: 'audit-summary'; readonly withTrims?: boolean } & Pick<
+      AuditFilter,
+      'sinceMs' | 'untilMs'
+    > &
+      AuditScope)
   /** Explains a policy decision. */
   | ({ readonly kind: 'explain' } & ExplainQuery & ClusterScope)
   /** Forecasts a run without executing it. */

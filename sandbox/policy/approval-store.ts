@@ -14,6 +14,7 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { APPROVAL_STREAM } from '../../store/index.ts';
 import {
   type Approval,
   type ApprovalEvent,
@@ -34,8 +35,6 @@ import {
 } from './approval.ts';
 import { listedApprovals, PER_NODE_MAX, whyTooMany } from './approval-limits.ts';
 import type { ActionFacts } from './policy-check.ts';
-
-export const APPROVAL_STREAM = 'approvals';
 
 export interface ApprovalStoreParts {
   /**
@@ -119,7 +118,10 @@ export class ApprovalStore {
       return written.ok ? this.#view(vote.approval, terms) : written;
     });
     if (!voted.ok) return voted;
-    const confirmed = await this.#parts.replication?.confirm({ timeoutMs: CONFIRM_MS });
+    const confirmed = await this.#parts.replication?.confirm({
+      timeoutMs: CONFIRM_MS,
+      unlessFull: true,
+    });
     return confirmed?.ok === false ? confirmed : voted;
   }
 

@@ -3,9 +3,16 @@
  * approvals.
  */
 
-import { AUDIT_STREAM, type Result, success } from '../../contracts/index.ts';
-import type { JournalReader } from '../../store/index.ts';
-import { type AuditEntry, type AuditFilter, decisionIn, type Pause } from './read-audit-log.ts';
+import { type AuditTrim, type Result, success } from '../../contracts/index.ts';
+import {
+  type AuditEntry,
+  type AuditFilter,
+  type AuditSource,
+  decisionIn,
+  type Pause,
+  scanAudit,
+  trimIn,
+} from './read-audit-log.ts';
 
 export interface SkillAudit {
   readonly skill: string;
@@ -39,6 +46,8 @@ export interface AuditSummary {
   readonly skills: readonly SkillAudit[];
   /** Denials during a flood that have no record of their own and cannot be attributed. */
   readonly uncounted: number;
+  /** What retention has deleted and where it is archived, if the query asked for that with `withTrims`. */
+  readonly trims?: readonly AuditTrim[];
 }
 
 const SKILLS_MAX = 1_000;
@@ -46,22 +55,23 @@ const POLICIES_MAX = 100;
 
 /** Summarizes the audit log. Fails with a journal error, including JOURNAL_CORRUPT. */
 export async function summariseAudit(
-  journal: Pick<JournalReader, 'read'>,
-  { sinceMs = 0, untilMs = Infinity }: Pick<AuditFilter, 'sinceMs' | 'untilMs'> = {},
+  journal: AuditSource,
+  {
+    sinceMs = 0,
+    untilMs = Infinity,
+    withTrims,
+  }: Pick<AuditFilter, 'sinceMs' | 'untilMs'> & { readonly withTrims?: boolean } = {},
   pause: Pause = async () => undefined,
 ): Promise<Result<AuditSummary>> {
   const tally = new Tally();
-  for (let after = 0; ; ) {
-    const page = await journal.read(AUDIT_STREAM, { afterStreamSequence: after });
-    if (!page.ok) return page;
-    for (const { streamSequence: sequence, atMs, type, body, hash } of page.value) {
-      after = sequence;
-      tally.lastHash = hash;
-      if (atMs >= sinceMs && atMs < untilMs) tally.add({ sequence, atMs, type, body, hash });
-    }
-    if (page.value.length === 0) return success(tally.summary());
-    await pause();
-  }
+  const trims: AuditTrim[] = [];
+  const scanned = await scanAudit(journal, pause, (entry) => {
+    tally.lastHash = entry.hash;
+    if (entry.atMs >= sinceMs && entry.atMs < untilMs) tally.add(entry);
+    const trim = withTrims && trimIn(entry);
+    if (trim) trims.push(trim);
+  });
+  return scanned.ok ? success({ ...tally.summary(), ...(withTrims && { trims }) }) : scanned;
 }
 
 /** Combines the summaries of several nodes, keeping each node's last hash. */
@@ -108,6 +118,7 @@ export function addSummaries(all: readonly AuditSummary[]): AuditSummary {
     others: counts((each) => each.others),
     skills: [...skills.values()].sort((a, b) => b.denied - a.denied),
     uncounted: sum((each) => each.uncounted),
+    ...(all.some(({ trims }) => trims) && { trims: all.flatMap(({ trims }) => trims ?? []) }),
   };
 }
 

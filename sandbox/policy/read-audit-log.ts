@@ -3,7 +3,15 @@
  * the way.
  */
 
-import { AUDIT_STREAM, failure, type Json, type Result, success } from '../../contracts/index.ts';
+import {
+  AUDIT_STREAM,
+  AUDIT_TRIMMED,
+  type AuditTrim,
+  failure,
+  type Json,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { DecisionRecord } from './audit-window.ts';
 import type { PolicyRequest } from './policy-request.ts';
@@ -27,7 +35,7 @@ export interface AuditFilter {
 
 /** One record of the audit log. */
 export interface AuditEntry {
-  /** The position in the log, starting at 1, without gaps. */
+  /** The position in the log, starting at 1, without gaps. Retention does not change it. */
   readonly sequence: number;
   readonly atMs: number;
   readonly type: string;
@@ -41,14 +49,47 @@ export interface AuditEntry {
 /** Yields between pages so that reading a long log does not block the node. */
 export type Pause = () => Promise<void>;
 
+/** A node's journal, or with `node` the replicated log of another node. */
+export type AuditSource = Pick<JournalReader, 'read'> & { readonly node?: string };
+
 const LIMIT_MAX = 1_000;
+
+/** Visits every record. Fails with JOURNAL_CORRUPT if a journal lacks records that retention did not delete. */
+export async function scanAudit(
+  source: AuditSource,
+  pause: Pause,
+  visit: (entry: AuditEntry) => void,
+): Promise<Result<void>> {
+  let [after, missingTo, trimmedTo, position] = [0, 0, 0, 0];
+  for (; ; await pause()) {
+    const page = await source.read(AUDIT_STREAM, { afterStreamSequence: after });
+    if (!page.ok) return page;
+    if (page.value.length === 0) break;
+    for (const event of page.value) {
+      const { streamSequence: sequence, atMs, type, body, hash } = event;
+      if (sequence > after + 1) [missingTo, position] = [sequence - 1, event.sequence];
+      after = sequence;
+      const trim = trimIn(event);
+      if (trim && trim.node === undefined) trimmedTo = Math.max(trimmedTo, trim.upTo);
+      visit({ sequence, atMs, type, body, hash });
+    }
+  }
+  // The log of a node that is gone is accounted for by the node that has trimmed it.
+  if (missingTo <= trimmedTo || source.node !== undefined) return success(undefined);
+  const reason = `audit records ${trimmedTo + 1} to ${missingTo} are missing, and retention did not delete them`;
+  return failure('JOURNAL_CORRUPT', { file: 'journal', sequence: position, reason });
+}
+
+/** Returns the deletion that an audit entry records, or undefined for other entry types. */
+export const trimIn = ({ type, body }: Pick<AuditEntry, 'type' | 'body'>): AuditTrim | undefined =>
+  type === AUDIT_TRIMMED ? (body as AuditTrim) : undefined;
 
 /**
  * Returns matching records, oldest first. Fails with ARGUMENT_INVALID or a journal error, including
  * JOURNAL_CORRUPT.
  */
 export async function readAudit(
-  journal: Pick<JournalReader, 'read'>,
+  journal: AuditSource,
   filter: AuditFilter,
   pause: Pause = async () => undefined,
 ): Promise<Result<readonly AuditEntry[]>> {
@@ -58,18 +99,10 @@ export async function readAudit(
     return failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected });
   }
   const found: AuditEntry[] = [];
-  for (let after = 0; ; ) {
-    const page = await journal.read(AUDIT_STREAM, { afterStreamSequence: after });
-    if (!page.ok) return page;
-    for (const { streamSequence: sequence, atMs, type, body, hash } of page.value) {
-      after = sequence;
-      if (!isWanted({ type, body, atMs }, filter)) continue;
-      found.push({ sequence, atMs, type, body, hash });
-      if (found.length > limit) found.shift();
-    }
-    if (page.value.length === 0) return success(found);
-    await pause();
-  }
+  const scanned = await scanAudit(journal, pause, (entry) => {
+    if (isWanted(entry, filter) && found.push(entry) > limit) found.shift();
+  });
+  return scanned.ok ? success(found) : scanned;
 }
 
 /** Merges the records of several nodes by time, and keeps the latest. */
@@ -95,7 +128,7 @@ const DENIALS: readonly string[] = [
   'work.refused',
 ];
 
-function isWanted(
+export function isWanted(
   entry: Pick<AuditEntry, 'type' | 'body' | 'atMs'>,
   { sinceMs = 0, untilMs = Infinity, skill, tenant, denied = false, decision }: AuditFilter,
 ): boolean {

@@ -102,6 +102,8 @@ export const hashesIn = (body: Json): readonly string[] => valuesIn(body).map(({
 interface Written {
   readonly done: Promise<Result<unknown>>;
   readonly atMs: number;
+  /** The run that stored the value, unless anything else has stored it too. */
+  readonly run: string | undefined;
 }
 
 /** Writes and deletes content-addressed values. A journal must have only one instance. */
@@ -122,7 +124,10 @@ export class Contents {
    * Returns the form to put in an event. `written` settles once the journal has committed the
    * value.
    */
-  store(value: Json): {
+  store(
+    value: Json,
+    run?: string,
+  ): {
     readonly stored: StoredValue;
     readonly written: Promise<Result<unknown>> | undefined;
   } {
@@ -130,7 +135,7 @@ export class Contents {
     if (text.length <= INLINE_LENGTH) return { stored: { value }, written: undefined };
     const stored = { hash: hash('sha256', text), bytes: Buffer.byteLength(text) };
     const done = this.#written.get(stored.hash)?.done ?? this.#write(stored.hash, text);
-    this.#remember(stored.hash, done);
+    this.#remember(stored.hash, done, run);
     return { stored, written: done };
   }
 
@@ -174,10 +179,21 @@ export class Contents {
     return forgotten.ok ? success(old) : forgotten;
   }
 
-  #remember(contentHash: string, done: Written['done']): void {
+  /** Ends the protection of recently written values that only these deleted runs have stored. */
+  release(runs: readonly string[]): void {
+    const deleted = new Set<string | undefined>(runs);
+    for (const [each, { run }] of this.#written) if (deleted.has(run)) this.#written.delete(each);
+  }
+
+  #remember(contentHash: string, done: Written['done'], run?: string): void {
+    const before = this.#written.get(contentHash);
     const atMs = this.#clock.monotonicMs();
     this.#written.delete(contentHash);
-    this.#written.set(contentHash, { done, atMs });
+    this.#written.set(contentHash, {
+      done,
+      atMs,
+      run: before && before.run !== run ? undefined : run,
+    });
     for (const [oldest, { atMs: sinceMs }] of this.#written) {
       if (this.#written.size <= RECENT_WRITES_MAX || sinceMs > atMs - FRESH_MS) return;
       this.#written.delete(oldest);

@@ -68,6 +68,14 @@ export class SequencedStream {
       : { isStored: false, current };
   }
 
+  /** Returns the position before which a subject's messages are before a sequence, as far as this object has read them. */
+  async positionOf(subject: string, sequence: number): Promise<number> {
+    if (sequence > this.#renumberedUpTo) return sequence;
+    const last = await this.last(subject);
+    if (last && sequenceOf(last) < sequence) return last.seq + 1;
+    return (await this.next(subject, sequence - 1))?.seq ?? sequence;
+  }
+
   /** Deletes a message that this object has read or written. */
   async remove(subject: string, sequence: number): Promise<void> {
     let position = sequence;

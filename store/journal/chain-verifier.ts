@@ -4,6 +4,7 @@
  */
 import {
   failure,
+  isTrimmable,
   type JournalPage,
   type RecordedEvent,
   type Result,
@@ -46,11 +47,13 @@ export interface ChainVerifier {
  * @param index receives each accepted event and supplies the last sequence of its stream
  * @param knownHeads heads that the chain must reach, each with its recorded hash
  * @param start the head to continue from; the index must cover the events before it
+ * @param hasDeleted tells whether events have been deleted since the verifier read its first row
  */
 export function chainVerifier(
   index: StreamIndex,
   knownHeads: readonly ChainHead[],
   start = GENESIS,
+  hasDeleted: () => boolean = () => false,
 ): ChainVerifier {
   let head = start;
   const refuse = (reason: string): Damage => ({ sequence: head.count + 1, reason });
@@ -63,7 +66,7 @@ export function chainVerifier(
       const from = tombstoneStart(row.event) ?? Number.POSITIVE_INFINITY;
       // One tombstone row replaces a range of deleted events, and the start position may lie inside
       // that range.
-      const follows = from === sequence || (head === start && from < sequence);
+      const follows = from === sequence || (from < sequence && (head === start || hasDeleted()));
       if (follows && Number(row.sequence) >= sequence) {
         if (contradicts(row.sequence, row.hash)) return refuse(HEAD_MISMATCH);
         head = { count: Number(row.sequence), hash: String(row.hash) };
@@ -72,6 +75,9 @@ export function chainVerifier(
       if (row.sequence !== sequence) return refuse(`found sequence ${row.sequence} instead`);
       const event = verifyRow(row, head.hash);
       if (typeof event === 'string') return refuse(event);
+      // The audit log's own records account for its trimmed start, which its readers check.
+      if (isTrimmable(event.stream) && (index.lastOf(event.stream) === 0 || hasDeleted()))
+        index.startAfter(event.stream, event.streamSequence - 1);
       if (!isStreamName(event.stream) || event.streamSequence !== index.lastOf(event.stream) + 1)
         return refuse("the event's stream sequence is a duplicate or leaves a gap");
       if (contradicts(sequence, event.hash)) return refuse(HEAD_MISMATCH);

@@ -13,7 +13,7 @@ import {
 import { eventText } from './event-codec.ts';
 import type { AcceptedAppend } from './event-limits.ts';
 import { type ChainHead, link } from './hash-chain.ts';
-import type { StreamIndex } from './stream-index.ts';
+import type { Segment, StreamIndex } from './stream-index.ts';
 
 export type StoreRow = (sequence: number, text: string, hash: string) => void;
 
@@ -28,6 +28,11 @@ export interface ChainWriter {
    * commit.
    */
   readonly forget: (stream: string) => boolean;
+  /**
+   * Stages the deletion of at most `limit` of a stream's first events, but not of its last. Returns their
+   * global sequences, and the stream sequence after which the stream then starts.
+   */
+  readonly trim: (stream: string, upTo: number, limit?: number) => Segment;
   /** Returns the head of the chain, including staged events. */
   readonly stagedHead: () => ChainHead;
   /** Returns the head of the chain as of the last commit. */
@@ -53,20 +58,24 @@ export function chainWriter(options: {
   const stagedStreams: string[] = [];
   const stagedLast = new Map<string, number>();
   const deletedStreams: string[] = [];
+  /** The sequences after which streams now start. */
+  const starts = new Map<string, number>();
 
   const unstage = (): void => {
     deletedStreams.length = 0;
     stagedStreams.length = 0;
     stagedLast.clear();
+    starts.clear();
   };
 
   return {
-    append: ({ stream, events, expectedStreamSequence: expected }, atMs) => {
+    append: ({ stream, events, expectedStreamSequence: expected, startAfter }, atMs) => {
       const current = stagedLast.get(stream) ?? index.lastOf(stream);
       if (expected !== undefined && expected !== current)
         return failure('JOURNAL_CONFLICT', { stream, expected, current });
       const firstSequence = count + 1;
-      let streamSequence = current;
+      let streamSequence = current || startAfter;
+      if (streamSequence !== current) starts.set(stream, startAfter);
       for (const event of events) {
         count += 1;
         streamSequence += 1;
@@ -80,15 +89,24 @@ export function chainWriter(options: {
       return success({ firstSequence, lastStreamSequence: streamSequence, durability });
     },
     forget: (stream) => {
-      if (stagedLast.has(stream)) return false;
+      if (stagedLast.has(stream) || starts.has(stream)) return false;
       stagedLast.set(stream, 0);
       deletedStreams.push(stream);
       return true;
+    },
+    trim: (stream, upTo, limit = Infinity) => {
+      const start = starts.get(stream) ?? index.startOf(stream);
+      const after = Math.min(upTo, index.lastOf(stream) - 1, start + limit);
+      if (after <= start || deletedStreams.includes(stream)) return { after: start, sequences: [] };
+      starts.set(stream, after);
+      const range = { afterStreamSequence: start, limit: after - start };
+      return { after, sequences: index.slice(stream, range) };
     },
     stagedHead: () => ({ count, hash }),
     head: () => head,
     commit: () => {
       for (const stream of deletedStreams) index.forget(stream);
+      for (const [stream, after] of starts) index.startAfter(stream, after);
       let sequence = head.count;
       for (const stream of stagedStreams) index.add(stream, ++sequence);
       head = { count, hash };

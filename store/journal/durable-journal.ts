@@ -16,7 +16,7 @@ import { chainVerifier, followVerified, readVerified, type StoredRow } from './c
 import { chainWriter } from './chain-writer.ts';
 import { acceptAppend, acceptFollow, acceptRead } from './event-limits.ts';
 import type { EventStore } from './event-store.ts';
-import type { ChainHead } from './hash-chain.ts';
+import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { scanEvents } from './integrity-check.ts';
 import { PageCache } from './page-cache.ts';
 import { StreamIndex, type StreamLookup } from './stream-index.ts';
@@ -33,6 +33,8 @@ export interface DurableJournalOptions {
 }
 
 const RECENT_EVENTS = 5_000;
+/** Deleting this many events blocks the node for about 5 ms. */
+const TRIMMED_AT_ONCE = 250;
 
 /**
  * Creates the journal. The store must have just passed the integrity check and have no other
@@ -44,6 +46,7 @@ export function durableJournal(
 ): Journal {
   const { file, persistedIndex } = store;
   let isDeleting = false;
+  let deletions = 0;
   let persistsIndex = false;
   /**
    * Readers do not see events that are committed but not yet fsynced, because a power failure could
@@ -83,6 +86,19 @@ export function durableJournal(
       writer.rollback();
     },
   });
+  const erase = (sequences: readonly number[]): void => {
+    isDeleting = true;
+    deletions++;
+    pages.clear();
+    store.forget(sequences);
+  };
+  const trimSome = (stream: string, upTo: number): Result<number> => {
+    const { after, sequences } = writer.trim(stream, upTo, TRIMMED_AT_ONCE);
+    if (sequences.length === 0) return success(0);
+    persistedIndex?.trim(stream, after);
+    erase(sequences);
+    return success(sequences.length);
+  };
   return {
     append: (stream, events, appendOptions) => {
       const accepted = acceptAppend(stream, events, appendOptions);
@@ -92,23 +108,29 @@ export function durableJournal(
     },
     forget: (streams) =>
       commits.submit(0, () => {
-        isDeleting = true;
-        pages.clear();
         for (const stream of streams) {
           const all = { afterStreamSequence: 0, limit: index.lastOf(stream) };
           const sequences = index.slice(stream, all);
           if (!writer.forget(stream)) continue;
           persistedIndex?.forget(stream);
-          store.forget(sequences);
+          erase(sequences);
         }
         return success({ bytes: store.bytes() });
       }),
+    trim: async (stream, upTo) => {
+      for (;;) {
+        const trimmed = await commits.submit(0, () => trimSome(stream, upTo));
+        if (!trimmed.ok) return trimmed;
+        if (trimmed.value < TRIMMED_AT_ONCE) return success(undefined);
+      }
+    },
     ...reader,
     read: pages.read,
     verify: async (pauseMs, scope = 'all') => {
       if (!store.isOpen()) return unavailable('the journal is closed');
       const known = scope === 'older' ? head : writer.head();
-      const verifier = chainVerifier(new StreamIndex(), [known]);
+      const before = deletions;
+      const verifier = chainVerifier(new StreamIndex(), [known], GENESIS, () => deletions > before);
       try {
         const scanDamage = await scanEvents(store, verifier, timers, {
           countMax: known.count,
@@ -159,7 +181,7 @@ export function journalReader(
           sequences: index
             .slice(stream, range.value)
             .filter((sequence) => sequence <= readableTo()),
-          afterStreamSequence: range.value.afterStreamSequence,
+          afterStreamSequence: Math.max(range.value.afterStreamSequence, index.startOf(stream)),
           rowAt: (sequence) => {
             currentSequence = sequence;
             return rowAt(sequence);

@@ -5,6 +5,8 @@
 import {
   checkedJson,
   failure,
+  isTrimmable,
+  type Journal,
   type JournalEvent,
   LIMITS,
   type Result,
@@ -47,6 +49,7 @@ export interface AcceptedAppend {
   readonly stream: string;
   readonly events: readonly EncodedEvent[];
   readonly expectedStreamSequence: number | undefined;
+  readonly startAfter: number;
   readonly bytes: number;
 }
 
@@ -66,9 +69,11 @@ export function invalid(argument: string, found: unknown, expected: string): Res
 export function acceptAppend(
   stream: string,
   events: readonly JournalEvent[],
-  options: { readonly expectedStreamSequence?: number; readonly atMs?: number } = {},
+  options: Parameters<Journal['append']>[2] = {},
 ): Result<AcceptedAppend> {
-  const { expectedStreamSequence, atMs } = options;
+  const { expectedStreamSequence, atMs, startAfter = 0 } = options;
+  if (startAfter !== 0 && !(isCount(startAfter) && isTrimmable(stream)))
+    return invalid('startAfter', startAfter, 'a sequence of a trimmable stream');
   if (atMs !== undefined && !Number.isFinite(atMs)) return invalid('atMs', atMs, 'a finite number');
   const badStream = checkStream(stream);
   if (badStream) return badStream;
@@ -88,7 +93,7 @@ export function acceptAppend(
   }
   if (bytes > JOURNAL_BOUNDS.pendingBytes)
     return invalid('events', bytes, `at most ${JOURNAL_BOUNDS.pendingBytes} bytes in total`);
-  return success({ stream, events: encoded, expectedStreamSequence, bytes });
+  return success({ stream, events: encoded, expectedStreamSequence, startAfter, bytes });
 }
 
 function acceptEvent(event: JournalEvent): Result<EncodedEvent> {

@@ -97,6 +97,12 @@ export function memoryJournal(options: MemoryJournalOptions): Journal {
       }
       return success({ ...sum });
     },
+    trim: async (stream, upTo) => {
+      if (closed) return unavailable('the journal is closed');
+      for (const sequence of writer.trim(stream, upTo).sequences) forget(sequence);
+      writer.commit();
+      return success(undefined);
+    },
     verify: async () => {
       if (closed) return unavailable('the journal is closed');
       const verifier = chainVerifier(new StreamIndex(), [writer.head()]);

@@ -17,12 +17,16 @@ export const INDEX_TABLES = {
   kept: 'CREATE TABLE kept (one INTEGER PRIMARY KEY CHECK (one = 1), count INTEGER NOT NULL, hash TEXT NOT NULL) STRICT',
 } as const;
 
+const INSERT = 'INSERT INTO places VALUES (?, ?, ?)';
+
 /** A stream index that survives restarts. Every method throws SQLite errors. */
 export interface PersistedIndex extends StreamLookup {
   /** Returns the last indexed event, or undefined if the index is empty. */
   readonly head: () => ChainHead | undefined;
   readonly save: (recent: ReadonlyMap<string, Segment>, head: ChainHead) => void;
   readonly forget: (stream: string) => void;
+  /** Drops a stream's events up to a stream sequence. */
+  readonly trim: (stream: string, upTo: number) => void;
   /** Discards the index after it has proved wrong. */
   readonly clear: () => void;
 }
@@ -48,6 +52,7 @@ function persistedIndex(database: DatabaseSync): PersistedIndex {
     `SELECT after, sequences FROM places WHERE stream = ?1 AND after >=
        (SELECT coalesce(max(after), 0) FROM places WHERE stream = ?1 AND after <= ?2) ORDER BY after`,
   );
+  const start = database.prepare('SELECT min(after) AS after FROM places WHERE stream = ?');
   const kept = database.prepare('SELECT count, hash FROM kept');
   const read = (row: unknown): Segment => {
     const { after, sequences } = row as { readonly after: number; readonly sequences: string };
@@ -60,6 +65,7 @@ function persistedIndex(database: DatabaseSync): PersistedIndex {
       const { after, sequences } = read(row);
       return after + sequences.length;
     },
+    startOf: (stream) => Number(start.get(stream)?.after ?? 0),
     slice: (stream, { afterStreamSequence, limit }) => {
       const found: number[] = [];
       for (const row of from.iterate(stream, afterStreamSequence)) {
@@ -76,12 +82,19 @@ function persistedIndex(database: DatabaseSync): PersistedIndex {
       return count === undefined ? undefined : { count: Number(count), hash: String(hash) };
     },
     save: (recent, { count, hash }) => {
-      const insert = database.prepare('INSERT INTO places VALUES (?, ?, ?)');
+      const insert = database.prepare(INSERT);
       for (const [stream, { after, sequences }] of recent)
         insert.run(stream, after, JSON.stringify(sequences));
       database.prepare('INSERT OR REPLACE INTO kept VALUES (1, ?, ?)').run(count, hash);
     },
     forget: (stream) => void database.prepare('DELETE FROM places WHERE stream = ?').run(stream),
+    trim: (stream, upTo) => {
+      const remove = 'DELETE FROM places WHERE stream = ? AND after < ? RETURNING after, sequences';
+      for (const { after, sequences } of database.prepare(remove).all(stream, upTo).map(read)) {
+        const rest = sequences.slice(upTo - after);
+        if (rest.length > 0) database.prepare(INSERT).run(stream, upTo, JSON.stringify(rest));
+      }
+    },
     clear: () => database.exec('DELETE FROM places; DELETE FROM kept'),
   };
 }

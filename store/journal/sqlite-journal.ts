@@ -24,6 +24,7 @@ import {
 } from '../../contracts/index.ts';
 import { openForWriting } from '../sqlite/database-file.ts';
 import { openFailure } from '../sqlite/errors.ts';
+import { sizeOf } from '../sqlite/open-databases.ts';
 import { finishReplacement, type Recovered } from '../sqlite/quarantine.ts';
 import { sqliteTransactions } from '../sqlite/transactions.ts';
 import { writeAheadLog } from '../sqlite/write-ahead-log.ts';
@@ -158,12 +159,7 @@ function sqliteEventStore(database: DatabaseSync, file: string, headFile: HeadFi
     headRow: () => readHeadRow(database),
     persistedIndex: openPersistedIndex(database),
     forget: rowEraser(database),
-    bytes: () => {
-      const [pages = 0, free = 0, size = 0] = ['page_count', 'freelist_count', 'page_size'].map(
-        (pragma) => Number(Object.values(database.prepare(`PRAGMA ${pragma}`).get() ?? {})[0]),
-      );
-      return (pages - free) * size;
-    },
+    bytes: () => sizeOf(database).used,
     noteHead: headFile.write,
     close: () => {
       database.close();

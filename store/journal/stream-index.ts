@@ -2,7 +2,7 @@
  * Maps streams to their events. Recent events are indexed in memory and older ones on disk, so
  * neither memory use nor the time to open grows with the journal.
  */
-import { invariant } from '../../contracts/index.ts';
+import { invariant, isTrimmable } from '../../contracts/index.ts';
 
 export interface Range {
   readonly afterStreamSequence: number;
@@ -13,6 +13,8 @@ export interface Range {
 export interface StreamLookup {
   /** Returns the stream sequence of the last event, or 0 if the stream does not exist. */
   readonly lastOf: (stream: string) => number;
+  /** Returns the stream sequence before the first event, which is 0 unless the stream was trimmed. */
+  readonly startOf: (stream: string) => number;
   /** Returns the global sequences of at most `limit` events after `afterStreamSequence`. */
   readonly slice: (stream: string, range: Range) => readonly number[];
 }
@@ -52,6 +54,21 @@ export class StreamIndex implements StreamLookup {
     const recent = this.#recent.get(stream);
     if (recent) return recent.after + recent.sequences.length;
     return this.#older?.lastOf(stream) ?? 0;
+  }
+
+  startOf(stream: string): number {
+    if (!isTrimmable(stream)) return 0;
+    if (this.#older?.lastOf(stream)) return this.#older.startOf(stream);
+    return this.#recent.get(stream)?.after ?? 0;
+  }
+
+  /** Drops a stream's events up to a sequence, or sets where an empty one starts. */
+  startAfter(stream: string, after: number): void {
+    const recent = this.#recent.get(stream) ?? { after: this.lastOf(stream), sequences: [] };
+    if (recent.after >= after) return;
+    const sequences = recent.sequences.slice(after - recent.after);
+    this.#events -= recent.sequences.length - sequences.length;
+    this.#recent.set(stream, { after, sequences });
   }
 
   slice(stream: string, range: Range): readonly number[] {

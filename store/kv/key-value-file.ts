@@ -16,9 +16,9 @@ import {
   rejectNewerSchema,
   structuralDefect,
   syncFolder,
-  writerOf,
 } from '../sqlite/database-file.ts';
 import { indicatesCorruption } from '../sqlite/errors.ts';
+import { writerOf } from '../sqlite/open-databases.ts';
 import {
   newFileOf,
   type Recovered,

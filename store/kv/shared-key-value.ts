@@ -151,6 +151,17 @@ export class SharedKeyValue implements KeyValue {
     );
   }
 
+  /** Reads every value, because only that tells when it expires. */
+  readonly deleteExpired = async (): Promise<Result<void>> => {
+    if (this.#isClosed) return success(undefined);
+    const state = await this.#open();
+    if (!state.ok) return state;
+    const keys = await state.value.keys('');
+    if (!keys.ok) return keys;
+    await inBatches(keys.value, (key) => deleteIfExpired(state.value, key, this.#options.clock));
+    return success(undefined);
+  };
+
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#pending.values());
@@ -237,21 +248,21 @@ class SpaceQuota {
     if (!found.ok) return found;
     const isCrowded = found.value.length >= LIMITS.kvKeysPerTenant;
     const gone = isCrowded
-      ? await inBatches(found.value, (key) => this.#deleteExpired(state, key))
+      ? await inBatches(found.value, (key) => deleteIfExpired(state, key, this.#clock))
       : [];
     const count = this.#counts.get(space);
     if (count) count.keys += found.value.length - gone.filter(Boolean).length;
     return success(undefined);
   }
+}
 
-  async #deleteExpired(state: SharedState, key: string): Promise<boolean> {
-    const found = await state.get(key);
-    if (!found.ok) return false;
-    // The listing may include a deleted key, which takes no slot either.
-    if (!found.value) return true;
-    if (foundIn(found.value, this.#clock.wallMs()).record) return false;
-    return (await state.delete(key, found.value.revision)).ok;
-  }
+async function deleteIfExpired(state: SharedState, key: string, clock: Clock): Promise<boolean> {
+  const found = await state.get(key);
+  if (!found.ok) return false;
+  // The listing may include a deleted key, which takes no slot either.
+  if (!found.value) return true;
+  if (foundIn(found.value, clock.wallMs()).record) return false;
+  return (await state.delete(key, found.value.revision)).ok;
 }
 
 interface Count {

@@ -122,7 +122,7 @@ function storeOver(
         throw thrown;
       }
     });
-  const { write, makeRoom: evictExpired } = writesOver(rows, clock);
+  const { write, evictExpired } = writesOver(rows, clock);
 
   const store: SqliteKeyValue = {
     get: async (space, key) => {
@@ -146,7 +146,7 @@ function storeOver(
       const text = acceptPut({ space, key }, value, options);
       if (!text.ok) return text;
       return submit(text.value.length + key.length, () => {
-        evictExpired(space);
+        if (isFull(rows.counters(space))) evictExpired(space);
         const entry = rows.entry({ space, key });
         const state = { entry, counters: rows.counters(space), nowMs: clock.wallMs() };
         const decided = decidePut({ space, key }, text.value, state, options);
@@ -186,6 +186,17 @@ function storeOver(
       if (!database.isOpen) return;
       await commits.close();
       if (database.isOpen) database.close();
+    },
+    deleteExpired: async () => {
+      const spaces = await submit(0, () =>
+        success(database.prepare('SELECT space FROM spaces').all()),
+      );
+      if (!spaces.ok) return spaces;
+      for (const { space } of spaces.value) {
+        const evicted = await submit(0, () => success(evictExpired(String(space))));
+        if (!evicted.ok) return evicted;
+      }
+      return success(undefined);
     },
     hasAny: (prefix) => rows.some(prefix).length > 0,
     moveTo: (...given) => moveAll({ store, rows, clock }, ...given),
@@ -236,7 +247,7 @@ async function keepDisplaced(
   return kept.ok ? success('displaced') : kept;
 }
 
-/** Stores accepted writes, and evicts the expired keys of a full space. */
+/** Stores accepted writes, and evicts the expired keys of a space. */
 function writesOver(rows: Rows, clock: Clock) {
   const write = ({ space, key }: SpaceKey, { entry, counters }: KeyWrite): void => {
     rows.writeEntry({ space, key }, entry);
@@ -246,7 +257,6 @@ function writesOver(rows: Rows, clock: Clock) {
     );
   };
   const evictExpired = (space: string): void => {
-    if (!isFull(rows.counters(space))) return;
     const nowMs = clock.wallMs();
     for (const [key, expiresAtMs] of rows.expiries(space)) {
       if (expiresAtMs > nowMs) continue;
@@ -254,7 +264,7 @@ function writesOver(rows: Rows, clock: Clock) {
       if (decided) write({ space, key }, decided);
     }
   };
-  return { write, makeRoom: evictExpired };
+  return { write, evictExpired };
 }
 
 class DamagedRow extends Error {}

@@ -124,8 +124,9 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
     last: (log) => call('read', log, async (subject) => recordOf(await records.last(subject))),
     next: (log, after) =>
       call('read', log, async (subject) => recordOf(await records.next(subject, after))),
-    trim: (log, before) =>
+    trim: (log, sequence) =>
       call('trim', log, async (filter) => {
+        const before = await records.positionOf(filter, sequence);
         // The server reads a sequence of 0 or 1 as "all records".
         if (before <= 1) return success(undefined);
         if (await isPurgeSafe(nats.connection))

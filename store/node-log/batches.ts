@@ -16,7 +16,7 @@ import {
 import { isSignedBy, type NodeKey, nodeIdOf } from '../../transport/index.ts';
 import { LogObjects } from '../log/log-objects.ts';
 import { sha256 } from '../merkle.ts';
-import { CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
+import { CHECKPOINT_STREAM, kindOf, type Section } from './node-streams.ts';
 
 /** Identifies an event of the journal, and through its hash all events before it. */
 export type Anchor = Pick<RecordedEvent, 'sequence' | 'stream' | 'streamSequence' | 'hash'>;
@@ -33,6 +33,8 @@ export interface Batch {
   readonly anchor: Anchor;
   /** The node's public key. */
   readonly key: Uint8Array;
+  /** The batch as the node signed it. */
+  readonly signed: Buffer;
 }
 
 /** The first byte of a record: the batch follows, or the name of the object that holds it. */
@@ -41,7 +43,7 @@ const KEY_END = 32;
 const SIGNATURE_END = KEY_END + 64;
 
 /** Returns the name of a node's log. */
-export const logOf = (node: string): string => `node.${node}`;
+export const logOf = (node: string, section: Section = 'node'): string => `${section}.${node}`;
 
 /** Returns the bytes that a node signs to state that a stream ends with an event. */
 export const streamHead = (stream: string, length: number, lastBody: Json): Buffer =>
@@ -60,37 +62,50 @@ function withSignedHeads(events: readonly RecordedEvent[], key: NodeKey): Replic
   });
 }
 
-/** Appends a batch to the log of the key's node. Fails like `LogStore.append`. */
-export async function appendBatch(
-  store: LogStore,
+/** Encodes a batch of the key's node. */
+export function signBatch(
   key: NodeKey,
-  { events, anchor: { sequence, stream, streamSequence, hash } }: Omit<Batch, 'key'>,
-  expected: number,
-): Promise<Result<number>> {
+  { events, anchor: { sequence, stream, streamSequence, hash } }: Pick<Batch, 'events' | 'anchor'>,
+): Buffer {
   const kept = events.filter((event) => event.stream !== CHECKPOINT_STREAM);
   const anchor = { sequence, stream, streamSequence, hash };
   const text = JSON.stringify({ anchor, events: withSignedHeads(kept, key) });
   const payload = deflateRawSync(text, { level: 1 });
-  const signed = Buffer.concat([key.publicKey, key.sign(signedBytes(payload)), payload]);
+  return Buffer.concat([key.publicKey, key.sign(signedBytes(payload)), payload]);
+}
+
+/** Appends a signed batch to a log. Fails like `LogStore.append`. */
+export async function appendBatch(
+  store: LogStore,
+  log: string,
+  signed: Buffer,
+  expected: number,
+): Promise<Result<number>> {
   const append = (form: number, bytes: Uint8Array) =>
-    store.append(logOf(key.id), Buffer.concat([Buffer.of(form), bytes]), expected);
+    store.append(log, Buffer.concat([Buffer.of(form), bytes]), expected);
   if (signed.byteLength < recordBytesOf(store)) return append(INLINE, signed);
-  const digest = sha256(signed);
+  // Each record has an object of its own, which is deleted with it.
+  const digest = sha256(Buffer.concat([Buffer.from(`${log} ${expected}`), signed]));
   const stored = await new LogObjects(store).put(objectOf(digest), signed);
   return stored.ok ? append(OBJECT, digest) : stored;
 }
 
 const objectOf = (digest: Buffer): string => `batch.${digest.subarray(0, 32).toString('hex')}`;
 
+/** Returns the name of the object that holds a record's batch, unless the record holds it. */
+export const objectIn = ({ bytes }: LogRecord): string | undefined =>
+  bytes?.[0] === OBJECT ? objectOf(Buffer.from(bytes.subarray(1))) : undefined;
+
 /** Returns undefined for a record that the node did not sign. Fails with STATE_UNAVAILABLE. */
 export async function readBatch(
   store: LogStore,
   node: string,
-  { bytes = new Uint8Array() }: LogRecord,
+  record: LogRecord,
 ): Promise<Result<Batch | undefined>> {
-  const rest = Buffer.from(bytes.subarray(1));
-  const found =
-    bytes[0] === OBJECT ? await new LogObjects(store).get(objectOf(rest)) : success(rest);
+  const object = objectIn(record);
+  const found = object
+    ? await new LogObjects(store).get(object)
+    : success(Buffer.from(record.bytes?.subarray(1) ?? []));
   if (!found.ok) return found;
   const signed = found.value;
   if (!signed || signed.byteLength <= SIGNATURE_END) return success(undefined);
@@ -100,7 +115,7 @@ export async function readBatch(
     return success(undefined);
   try {
     const { anchor, events } = JSON.parse(inflateRawSync(payload).toString()) as Batch;
-    return success({ anchor, events: [...events], key });
+    return success({ anchor, events: [...events], key, signed });
   } catch {
     return success(undefined);
   }

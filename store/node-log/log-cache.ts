@@ -2,6 +2,7 @@
  * A local copy of nodes' logs, indexed by stream. It is filled on demand, and each refresh fetches
  * only the records that are new. It keeps events that the store has lost, until others replace them.
  */
+import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import {
   canonicalJson,
@@ -21,6 +22,7 @@ import { sha256 } from '../merkle.ts';
 import { unavailable } from '../sqlite/errors.ts';
 import { openView } from '../sqlite/view-file.ts';
 import { type Batch, logOf, type ReplicatedEvent, readBatch } from './batches.ts';
+import { closedAtMs, SECTIONS, type Section, sectionOf } from './node-streams.ts';
 
 /** The replicated streams of one node. */
 export interface NodeRecords {
@@ -36,11 +38,14 @@ export interface NodeRecords {
 }
 
 const VIEW = {
-  version: 1,
+  version: 2,
   schema: `
-    CREATE TABLE events (node TEXT, stream TEXT, position INTEGER, event TEXT NOT NULL, PRIMARY KEY (node, stream, position)) STRICT;
-    CREATE TABLE cursors (node TEXT PRIMARY KEY, sequence INTEGER NOT NULL, digest TEXT NOT NULL, key BLOB) STRICT`,
+    CREATE TABLE events (node TEXT, stream TEXT, position INTEGER, event TEXT NOT NULL, closed REAL NOT NULL, PRIMARY KEY (node, stream, position)) STRICT;
+    CREATE INDEX expiry ON events (closed);
+    CREATE TABLE cursors (node TEXT, section TEXT, sequence INTEGER NOT NULL, digest TEXT NOT NULL, key BLOB, PRIMARY KEY (node, section)) STRICT`,
 };
+
+const EXPIRED_AT_ONCE = 500;
 
 /** What stays the same when an event is restored into another journal. */
 export const contentOf = ({ atMs, type, body }: JournalEvent & { readonly atMs: number }): string =>
@@ -74,11 +79,13 @@ export class LogCache {
   refresh(store: LogStore, node: string): Promise<Result<NodeRecords>> {
     return this.#refreshes.take(node, () =>
       caught(async () => {
-        await this.#fetch(store, node);
-        const { key, digest } = this.#cursorOf(node);
+        // In this order, an event that moves to another section meanwhile is not missed.
+        for (const section of SECTIONS) await this.#fetch(store, node, section);
+        const cursors = SECTIONS.map((section) => this.#cursorOf(node, section));
+        const key = cursors.find((cursor) => cursor.key)?.key;
         const read: NodeRecords['read'] = (stream, { afterStreamSequence = 0, limit } = {}) =>
           caught(async () => this.#read(node, stream, afterStreamSequence, limit));
-        return { node, key, version: digest, read };
+        return { node, key, version: cursors.map(({ digest }) => digest).join(), read };
       }),
     );
   }
@@ -95,6 +102,22 @@ export class LogCache {
       this.#database.prepare(`DELETE FROM ${table} WHERE node = ?`).run(node);
   }
 
+  /**
+   * Deletes some of the events whose retention period started before a time, and returns whether there
+   * may be more. Those of `self` are here only while they are restored.
+   * @throws SQLite errors
+   */
+  expire(beforeMs: number, self: string): boolean {
+    if (!this.#opened && !(this.#file && existsSync(this.#file))) return false;
+    const expired = 'SELECT rowid FROM events WHERE closed < ? AND node <> ? LIMIT ?';
+    const remove = this.#database.prepare(`DELETE FROM events WHERE rowid IN (${expired})`);
+    if (remove.run(beforeMs, self, EXPIRED_AT_ONCE).changes === EXPIRED_AT_ONCE) return true;
+    this.#database.exec(
+      'DELETE FROM cursors WHERE NOT EXISTS (SELECT 1 FROM events WHERE node = cursors.node)',
+    );
+    return false;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#opened?.close();
@@ -107,16 +130,18 @@ export class LogCache {
     return this.#opened;
   }
 
-  #cursorOf(node: string) {
-    const row = this.#database.prepare('SELECT * FROM cursors WHERE node = ?').get(node);
+  #cursorOf(node: string, section: Section) {
+    const row = this.#database
+      .prepare('SELECT * FROM cursors WHERE node = ? AND section = ?')
+      .get(node, section);
     const key = (row?.key ?? undefined) as Uint8Array | undefined;
     return { sequence: Number(row?.sequence ?? 0), digest: String(row?.digest ?? ''), key };
   }
 
-  async #fetch(store: LogStore, node: string): Promise<void> {
-    const log = logOf(node);
+  async #fetch(store: LogStore, node: string, section: Section): Promise<void> {
+    const log = logOf(node, section);
     const last = valueIn(await store.last(log));
-    const { sequence, digest } = this.#cursorOf(node);
+    const { sequence, digest } = this.#cursorOf(node, section);
     if (!last || digestOf(last) === digest) return;
     // After lost writes or in a recreated stream, the cursor's sequence belongs to another record.
     const isIntact =
@@ -124,30 +149,33 @@ export class LogCache {
     for (let after = isIntact ? sequence : 0; after < last.sequence; ) {
       const record = valueIn(await store.next(log, after));
       if (!record) return;
-      this.#apply(node, record, valueIn(await readBatch(store, node, record)));
+      this.#apply(node, section, record, valueIn(await readBatch(store, node, record)));
       after = record.sequence;
     }
   }
 
-  #apply(node: string, record: LogRecord, batch: Batch | undefined): void {
+  #apply(node: string, section: Section, record: LogRecord, batch: Batch | undefined): void {
     const database = this.#database;
-    const put = database.prepare('INSERT OR REPLACE INTO events VALUES (?, ?, ?, ?)');
+    const put = database.prepare('INSERT OR REPLACE INTO events VALUES (?, ?, ?, ?, ?)');
     database.exec('BEGIN');
     try {
       for (const event of batch?.events ?? []) {
         const { stream, streamSequence: position } = event;
-        const [known] = this.#read(node, stream, position - 1, 1);
+        if (section !== 'node' && section !== sectionOf(stream)) continue;
+        const [next] = this.#read(node, stream, position - 1, 1);
+        const known = next?.streamSequence === position ? next : undefined;
         const isSame = known && contentOf(known) === contentOf(event);
         if (known && !isSame)
           database
             .prepare('DELETE FROM events WHERE node = ? AND stream = ? AND position > ?')
             .run(node, stream, position);
-        if (!isSame || event.signature) put.run(node, stream, position, JSON.stringify(event));
+        if (!isSame || event.signature)
+          put.run(node, stream, position, JSON.stringify(event), closedAtMs(event));
       }
-      const key = batch?.key ?? this.#cursorOf(node).key ?? null;
+      const key = batch?.key ?? this.#cursorOf(node, section).key ?? null;
       database
-        .prepare('INSERT OR REPLACE INTO cursors VALUES (?, ?, ?, ?)')
-        .run(node, record.sequence, digestOf(record), key);
+        .prepare('INSERT OR REPLACE INTO cursors VALUES (?, ?, ?, ?, ?)')
+        .run(node, section, record.sequence, digestOf(record), key);
       database.exec('COMMIT');
     } finally {
       if (database.isTransaction) database.exec('ROLLBACK');

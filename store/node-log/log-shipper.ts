@@ -11,9 +11,9 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
-import { type Anchor, appendBatch, logOf, readBatch } from './batches.ts';
+import { type Anchor, appendBatch, logOf, readBatch, signBatch } from './batches.ts';
 import type { LogCache } from './log-cache.ts';
-import { registerNode } from './node-directory.ts';
+import { hasRecords, registerNode } from './node-directory.ts';
 import { NODE_STREAM_PREFIXES } from './node-streams.ts';
 import { restoreStream } from './restore.ts';
 
@@ -53,8 +53,10 @@ export class LogShipper {
     const last = valueIn(await store.last(logOf(key.id)));
     this.#expected = last?.sequence ?? 0;
     const batch = last && valueIn(await readBatch(store, key.id, last));
-    if (batch && (await this.#isInJournal(batch.anchor))) this.shippedTo = batch.anchor.sequence;
-    else if (last) await exclusively(() => this.#restore(store));
+    const position = batch && (await this.#positionOf(batch.anchor));
+    if (position !== undefined) this.shippedTo = position;
+    else if (last || (await hasRecords(store, key.id)))
+      await exclusively(() => this.#restore(store));
   }
 
   /** Lists the node in the directory, through which other nodes find its log. */
@@ -90,12 +92,22 @@ export class LogShipper {
       ({ stream, streamSequence }) => streamSequence > (this.#restored.get(stream) ?? 0),
     );
     const { key } = this.#parts;
-    this.#expected = valueIn(await appendBatch(store, key, { events, anchor }, this.#expected));
+    const signed = signBatch(key, { events, anchor });
+    this.#expected = valueIn(await appendBatch(store, logOf(key.id), signed, this.#expected));
   }
 
-  async #isInJournal({ stream, streamSequence, hash }: Anchor): Promise<boolean> {
+  /** Returns the journal sequence from which to continue, or undefined if the journal never had the event. */
+  async #positionOf({
+    sequence,
+    stream,
+    streamSequence,
+    hash,
+  }: Anchor): Promise<number | undefined> {
     const range = { afterStreamSequence: streamSequence - 1, limit: 1 };
-    return valueIn(await this.#parts.journal.read(stream, range))[0]?.hash === hash;
+    const [found] = valueIn(await this.#parts.journal.read(stream, range));
+    const isTrimmed = found && found.streamSequence > streamSequence;
+    if (isTrimmed) return Math.min(sequence, found.sequence - 1);
+    return found?.hash === hash ? sequence : undefined;
   }
 
   async #restore(store: LogStore): Promise<void> {

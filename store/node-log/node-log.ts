@@ -24,7 +24,7 @@ import { unavailable } from '../sqlite/errors.ts';
 import { caught, LogCache, type NodeRecords } from './log-cache.ts';
 import { LogShipper } from './log-shipper.ts';
 import { listNodes } from './node-directory.ts';
-import { CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
+import { APPROVAL_STREAM, CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
 
 type Connection = Pick<ClusterLogs, 'nodes' | 'isConnected' | 'close'>;
 
@@ -55,7 +55,8 @@ const WARN_FAILURES = 3;
 const WARN_RATIO = 0.8;
 const CHECKPOINT_EVENTS = 50_000;
 
-const FULL = "the cluster's NODES stream is full; raise its max_bytes in JetStream";
+const ADVICE = 'set or shorten --keep-audit, or raise --stream-storage nodes=SIZE';
+const FULL = `the cluster's NODES stream is full; ${ADVICE}`;
 
 const isFull = ({ message }: SkeinError): boolean => message.includes('maximum bytes exceeded');
 
@@ -114,7 +115,7 @@ export class NodeLog implements Replication {
     if (this.#failures >= WARN_FAILURES) return `${what}: ${this.#error?.message}`;
     if (this.#usedRatio < WARN_RATIO) return undefined;
     const percent = Math.floor(this.#usedRatio * 100);
-    return `the cluster's NODES stream is ${percent}% full; raise its max_bytes in JetStream`;
+    return `the cluster's NODES stream is ${percent}% full; ${ADVICE}`;
   }
 
   readonly confirm: Replication['confirm'] = async ({ timeoutMs, unlessFull = false }) => {
@@ -140,6 +141,12 @@ export class NodeLog implements Replication {
     return this.#read((store) => this.#cache.refresh(store, node));
   }
 
+  /** What retention works on. It is undefined while the journal may still lack events of the log. */
+  get storage(): { readonly store: LogStore; readonly cache: LogCache } | undefined {
+    const store = this.#connection?.nodes;
+    return store && this.#isRestored ? { store, cache: this.#cache } : undefined;
+  }
+
   /** Ships what it can in a moment. The rest follows at the next start. */
   async close(): Promise<void> {
     if (this.#failures === 0) await this.confirm({ timeoutMs: STOP_MS });
@@ -158,8 +165,10 @@ export class NodeLog implements Replication {
     const { journal } = this.#parts;
     const kind = kindOf(stream);
     if (kind === undefined) return this.#afterOther(journal.append(stream, events, options));
-    if (kind === 'state' && (!this.#isRestored || this.#isFull)) {
-      const reason = this.#isFull ? FULL : "the node's replicated log has not been read yet";
+    // Approvals go on while the store is full, because the history of a run replicates them too.
+    const lacksRoom = this.#isFull && stream !== APPROVAL_STREAM;
+    if (kind === 'state' && (!this.#isRestored || lacksRoom)) {
+      const reason = lacksRoom ? FULL : "the node's replicated log has not been read yet";
       return Promise.resolve(unavailable(`${stream} cannot be changed, because ${reason}`));
     }
     const write = () => journal.append(stream, events, options);
@@ -184,7 +193,9 @@ export class NodeLog implements Replication {
       if (!appended.ok || this.#appending.size > 0 || !this.#isRestored) return;
       if (appended.value.firstSequence - this.#writtenTo < CHECKPOINT_EVENTS) return;
       const events = [{ type: 'node-log.checkpoint', body: null }];
-      void this.#track(this.#parts.journal.append(CHECKPOINT_STREAM, events), 1);
+      const { journal } = this.#parts;
+      void this.#track(journal.append(CHECKPOINT_STREAM, events), 1);
+      void journal.trim(CHECKPOINT_STREAM, Number.MAX_SAFE_INTEGER);
     });
     return pending;
   }

@@ -1,5 +1,5 @@
 /** The journal streams that belong to a node rather than to a run, and are replicated in its log. */
-import { AUDIT_STREAM } from '../../contracts/index.ts';
+import { AUDIT_STREAM, type RecordedEvent } from '../../contracts/index.ts';
 
 /**
  * - `records`: independent facts. They may always be written, and two histories can be merged.
@@ -8,10 +8,16 @@ import { AUDIT_STREAM } from '../../contracts/index.ts';
  */
 export type StreamKind = 'records' | 'state' | 'immutable';
 
+/** The journal stream of a node's approvals. */
+export const APPROVAL_STREAM = 'approvals';
+
+/** The retention of bills, in days. */
+export const BILL_DAYS = 45;
+
 /** The accounts feature writes the last four. Like event types, their names stay in the core. */
 const KINDS: readonly (readonly [prefix: string, StreamKind])[] = [
   [AUDIT_STREAM, 'records'],
-  ['approvals', 'state'],
+  [APPROVAL_STREAM, 'state'],
   ['ledger', 'state'],
   ['bills/', 'records'],
   ['dispute/', 'immutable'],
@@ -29,3 +35,31 @@ export const NODE_STREAM_PREFIXES: readonly string[] = [
 /** Returns undefined for a stream that is not replicated in the node's log. */
 export const kindOf = (stream: string): StreamKind | undefined =>
   KINDS.find(([prefix]) => stream.startsWith(prefix))?.[1];
+
+/**
+ * A node appends to the log of its `node` section. A log can only be trimmed from its start, so the
+ * events that may outlast audit records first move to the logs of the other sections.
+ */
+export const SECTIONS = ['node', 'approvals', 'bills', 'accounts'] as const;
+export type Section = (typeof SECTIONS)[number];
+
+/** Returns the section in which the events of a stream stay until they expire. */
+export function sectionOf(stream: string): Section {
+  if (stream === AUDIT_STREAM) return 'node';
+  if (stream === APPROVAL_STREAM) return 'approvals';
+  return stream.startsWith('bills/') ? 'bills' : 'accounts';
+}
+
+/** Returns when an event's retention period starts, which is infinite for one that never expires. */
+export function closedAtMs({ stream, atMs, body }: RecordedEvent): number {
+  switch (sectionOf(stream)) {
+    case 'node':
+      return atMs;
+    case 'approvals':
+      return (body as { readonly expiresAtMs?: number } | null)?.expiresAtMs ?? atMs;
+    case 'bills':
+      return atMs + BILL_DAYS * 86_400_000;
+    case 'accounts':
+      return Number.POSITIVE_INFINITY;
+  }
+}

@@ -3,14 +3,22 @@
  * node wrote before it could restore, the log comes first: it holds what was acknowledged. Every
  * step can be repeated after a crash.
  */
-import { type Journal, type RecordedEvent, valueIn } from '../../contracts/index.ts';
+import {
+  AUDIT_STREAM,
+  AUDIT_TRIMMED,
+  type AuditTrim,
+  isTrimmable,
+  type Journal,
+  type RecordedEvent,
+  valueIn,
+} from '../../contracts/index.ts';
 import { contentOf, type NodeRecords } from './log-cache.ts';
 import { kindOf } from './node-streams.ts';
 
 export interface RestoredStream {
-  /** How many events the log has. The journal's stream now starts with them. */
+  /** The sequence of the log's last event. The journal's stream now agrees with the log up to it. */
   readonly length: number;
-  /** How many of those the journal lacked. */
+  /** How many events the journal lacked. */
   readonly restored: number;
   /** How many local events contradict the log, and are now in the stream `displaced/<name>`. */
   readonly displaced: number;
@@ -23,6 +31,13 @@ type Source = Pick<Journal, 'read'>;
 const PAGE_EVENTS = 1_000;
 /** Well within the journal's limit on pending appends. */
 const PENDING_BYTES = 8 * 1024 * 1024;
+
+/** Returns the sequence before a stream's first event. */
+async function startOf(source: Source, stream: string): Promise<number> {
+  if (!isTrimmable(stream)) return 0;
+  const [first] = valueIn(await source.read(stream, { limit: 1 }));
+  return first ? first.streamSequence - 1 : 0;
+}
 
 /** Ends at a gap, which a log has if records were deleted from the store. */
 async function* eventsOf(source: Source, stream: string, after = 0): AsyncGenerator<RecordedEvent> {
@@ -37,12 +52,18 @@ async function* eventsOf(source: Source, stream: string, after = 0): AsyncGenera
   }
 }
 
+interface CopyOptions {
+  readonly isWanted?: (event: RecordedEvent) => boolean;
+  /** Where the stream starts if it is empty. */
+  readonly startAfter?: number;
+}
+
 /** Appends events with their original times, and returns their number. */
 async function copy(
   journal: Journal,
   stream: string,
   events: AsyncIterable<RecordedEvent>,
-  isWanted: (event: RecordedEvent) => boolean = () => true,
+  { isWanted = () => true, startAfter = 0 }: CopyOptions,
 ): Promise<number> {
   const pending: ReturnType<Journal['append']>[] = [];
   const settle = async () => (await Promise.all(pending.splice(0))).map(valueIn);
@@ -50,7 +71,7 @@ async function copy(
   for await (const event of events) {
     if (!isWanted(event)) continue;
     const { type, body, atMs } = event;
-    pending.push(journal.append(stream, [{ type, body }], { atMs }));
+    pending.push(journal.append(stream, [{ type, body }], { atMs, startAfter }));
     count++;
     bytes += JSON.stringify(body).length;
     if (pending.length < PAGE_EVENTS && bytes < PENDING_BYTES) continue;
@@ -70,7 +91,32 @@ async function copyOnce(
   const present = new Set<string>();
   for await (const event of eventsOf(journal, ...to)) present.add(contentOf(event));
   const isNew = (event: RecordedEvent): boolean => !present.has(contentOf(event));
-  return copy(journal, to[0], eventsOf(journal, ...from), isNew);
+  return copy(journal, to[0], eventsOf(journal, ...from), { isWanted: isNew });
+}
+
+/** Finds the log's last sequence, the last that the journal shares, and where the journal departs from the log. */
+async function compare(journal: Journal, log: Source, stream: string, logStart: number) {
+  const ownStart = await startOf(journal, stream);
+  const from = Math.max(ownStart, logStart);
+  const local = eventsOf(journal, stream, from);
+  let [length, common] = [from, from];
+  for await (const event of eventsOf(log, stream, from)) {
+    if (common < length++) continue;
+    const { value: own } = await local.next();
+    if (own && contentOf(own) === contentOf(event)) common++;
+  }
+  // Without a shared event, nothing shows that the journal's earlier ones precede those of the log.
+  const after = common > from ? common : ownStart;
+  const rest = valueIn(await journal.read(stream, { afterStreamSequence: after, limit: 1 }));
+  return { length, common, divergedAfter: common < length && rest.length > 0 ? after : undefined };
+}
+
+/** Accounts for the audit log's missing start. If another node has trimmed it, only that node's log says so. */
+async function recordStart(journal: Journal, upTo: number, after: number): Promise<void> {
+  for await (const { type, body } of eventsOf(journal, AUDIT_STREAM, after))
+    if (type === AUDIT_TRIMMED && (body as AuditTrim).upTo === upTo) return;
+  const body: AuditTrim = { from: 1, upTo };
+  valueIn(await journal.append(AUDIT_STREAM, [{ type: AUDIT_TRIMMED, body }]));
 }
 
 /** @throws SkeinException with a journal error */
@@ -80,17 +126,14 @@ export async function restoreStream(
   stream: string,
 ): Promise<RestoredStream> {
   const aside = `displaced/${stream}`;
-  const local = eventsOf(journal, stream);
-  let [length, common, hasDiverged] = [0, 0, false];
-  for await (const event of eventsOf(log, stream)) {
-    if (common < length++) continue;
-    const { value: own } = await local.next();
-    if (own && contentOf(own) === contentOf(event)) common++;
-    else hasDiverged = own !== undefined;
-  }
-  const moved = hasDiverged ? await copyOnce(journal, [stream, common], [aside, 0]) : 0;
+  const startAfter = await startOf(log, stream);
+  const { length, common, divergedAfter } = await compare(journal, log, stream, startAfter);
+  const hasDiverged = divergedAfter !== undefined;
+  const moved = hasDiverged ? await copyOnce(journal, [stream, divergedAfter], [aside, 0]) : 0;
   if (hasDiverged) valueIn(await journal.forget([stream]));
-  await copy(journal, stream, eventsOf(log, stream, hasDiverged ? 0 : common));
+  const missing = eventsOf(log, stream, hasDiverged ? startAfter : common);
+  await copy(journal, stream, missing, { startAfter });
+  if (stream === AUDIT_STREAM && startAfter > 0) await recordStart(journal, startAfter, length);
   const isMerged = kindOf(stream) === 'records';
   if (isMerged && valueIn(await journal.read(aside, { limit: 1 })).length > 0) {
     await copyOnce(journal, [aside, 0], [stream, length]);

@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import { backup } from 'node:sqlite';
 import { createHeadFile, headFileOf } from '../journal/head-file.ts';
 import { readHeadRow } from '../journal/journal-file.ts';
-import { openReadOnly, writerOf } from './database-file.ts';
+import { openReadOnly } from './database-file.ts';
+import { writerOf } from './open-databases.ts';
 
 /**
  * Copies `file` to `to`, which must not exist.

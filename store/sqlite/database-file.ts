@@ -13,6 +13,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
 import { SkeinException, skeinError } from '../../contracts/index.ts';
+import { addWriter, INCREMENTAL_VACUUM, pragmaValue } from './open-databases.ts';
 
 /**
  * The exact schema that a file must have. `tables` maps each table name to its CREATE statement.
@@ -45,6 +46,7 @@ export function createDatabase(
   fs.closeSync(fs.openSync(file, 'wx', OWNER_ONLY));
   using database = new DatabaseSync(file);
   database.exec('PRAGMA synchronous = FULL');
+  database.exec(INCREMENTAL_VACUUM);
   database.exec('BEGIN IMMEDIATE');
   for (const statement of Object.values(schema.tables)) database.exec(statement);
   database.exec(`PRAGMA application_id = ${schema.applicationId}`);
@@ -90,15 +92,7 @@ export function journalModeIn(file: string): string {
 }
 const FORMAT_VERSIONS_AT = 18;
 const WAL_FORMAT = 2;
-
-/** This process's write connections, by path. Their exclusive locks keep all other readers out. */
-const writers = new Map<string, DatabaseSync>();
-
-/** Returns this process's open write connection to a file, if it has one. */
-export function writerOf(file: string): DatabaseSync | undefined {
-  const writer = writers.get(path.resolve(file));
-  return writer?.isOpen ? writer : undefined;
-}
+const FULL_VACUUM = 1;
 
 /**
  * Opens a database for writing and takes the exclusive lock.
@@ -117,7 +111,7 @@ export function openForWriting(file: string): DatabaseSync {
     // The integrity check leaves this index file behind. A connection with an exclusive lock keeps
     // the index in memory instead.
     fs.rmSync(`${file}-shm`, { force: true });
-    writers.set(path.resolve(file), database);
+    addWriter(file, database);
     return database;
   } catch (thrown) {
     database.close();
@@ -141,13 +135,14 @@ export function structuralDefect(
     application_id: schema.applicationId,
     user_version: schema.version,
     encoding: 'UTF-8',
-    auto_vacuum: 0,
   };
   if (journalMode !== 'wal') return `the database's journal_mode is ${journalMode}, expected wal`;
   for (const [pragma, value] of Object.entries(expected)) {
     const found = pragmaValue(database, pragma);
     if (found !== value) return `the database's ${pragma} is ${found}, expected ${value}`;
   }
+  if (pragmaValue(database, 'auto_vacuum') === FULL_VACUUM)
+    return "the database's auto_vacuum is full, expected incremental or none";
   if (!hasTables(database, schema)) return 'the database does not have the expected tables';
   const bytes =
     Number(pragmaValue(database, 'page_count')) * Number(pragmaValue(database, 'page_size'));
@@ -174,10 +169,6 @@ export function rejectNewerSchema(database: DatabaseSync, schema: DatabaseSchema
   if (version <= schema.version || hasTables(database, schema)) return;
   const facts = { file: database.location() ?? 'it', format: version, known: schema.version };
   throw new SkeinException(skeinError('DATA_TOO_NEW', facts));
-}
-
-function pragmaValue(database: DatabaseSync, pragma: string): unknown {
-  return Object.values(database.prepare(`PRAGMA ${pragma}`).get() ?? {})[0];
 }
 
 /** Fsyncs the directory that contains `file`, which makes its creation or renaming durable. */

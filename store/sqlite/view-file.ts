@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
+import { addWriter, INCREMENTAL_VACUUM, pragmaValue } from './open-databases.ts';
 
 const OWNER_ONLY = 0o600;
 /** Opening a larger file skips the page check. */
@@ -23,6 +24,7 @@ export function openView(
     if (file !== undefined) fs.closeSync(fs.openSync(file, 'a', OWNER_ONLY));
     const database = new DatabaseSync(file ?? ':memory:');
     try {
+      if (pragmaValue(database, 'page_count') === 0) database.exec(INCREMENTAL_VACUUM);
       database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL');
       const { user_version: found } = database.prepare('PRAGMA user_version').get() ?? {};
       if (found === 0) database.exec(`${schema}; PRAGMA user_version = ${version}`);
@@ -30,6 +32,7 @@ export function openView(
       const { size = 0 } = (file && fs.statSync(file)) || {};
       const check = size < CHECKED_BYTES && database.prepare('PRAGMA quick_check(1)').get();
       if (check && check.quick_check !== 'ok') throw new Error('the view is damaged');
+      if (file !== undefined) addWriter(file, database);
       return database;
     } catch (thrown) {
       database.close();

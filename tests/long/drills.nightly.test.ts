@@ -32,6 +32,10 @@ withNats.it.for(DRILLS)('the drill %s passes', LONG, (name, { signal }) =>
   expectPass(name, signal),
 );
 
+withNats.it('the drill soak passes', { timeout: 3_600_000 }, ({ signal }) =>
+  expectPass('soak', signal),
+);
+
 withNats.it('the drill production passes', LONG, async ({ signal, skip }) => {
   skip(!hasNamespaces, 'it needs root and iproute2, for network namespaces');
   await expectPass('production', signal);

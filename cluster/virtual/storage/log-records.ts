@@ -19,6 +19,8 @@ export interface Segment {
   readonly rows: number;
   /** The number of its tombstones, which come first. The first segment of a snapshot has none. */
   readonly deleted: number;
+  /** When it was written. Earlier releases did not record that. */
+  readonly atMs?: number;
 }
 
 /** The positions between a claim and the record before it. A node that has such a position has lost records. */

@@ -258,6 +258,7 @@ export class ReplicatedStorage implements PartitionStorage {
       name: this.#newName(),
       before: isRestoring ? [] : before.segments,
       upTo: place.upTo,
+      nowMs: this.#parts.ports.clock.wallMs(),
       isThorough: this.#parts.ports.clock.monotonicMs() >= this.#snapshotAtMs,
       onPart: (name) => {
         this.#checkOpen();

@@ -14,6 +14,7 @@ export interface SegmentInput {
   /** The segments of the previous snapshot. */
   readonly before: readonly Segment[];
   readonly upTo: number;
+  readonly nowMs: number;
   /** Measures the waste even if few rows were deleted. That reads the size of every row. */
   readonly isThorough: boolean;
   /** Called with the name of each object before it is written. Throws to abandon the segment. */
@@ -26,6 +27,9 @@ const SMALL_BYTES = 16 * 1024;
 const SIZE_RATIO = 2;
 /** Everything is rewritten once this share of the snapshot is deleted or overwritten, which frees its space. */
 const WASTE_SHARE = 0.25;
+/** Less waste is removed too, because deleted state must leave the backups. A larger snapshot waits longer. */
+const OVERDUE_MS_PER_BYTE = 0.5;
+const OVERDUE_MS_MAX = 86_400_000;
 
 /**
  * Returns the segments of the new snapshot. Turns continue meanwhile, so it may lack rows that they
@@ -37,9 +41,11 @@ export async function writeSegment(input: SegmentInput): Promise<readonly Segmen
   const from = before.at(-1)?.upTo ?? upTo;
   const [added, deleted] = [rows.sizeAfter('rows', from), rows.sizeAfter('tombstones', from)];
   const bytes = added.bytes + deleted.bytes;
-  if (before.length > 0 && bytes === 0) return before;
-  const kept = isWasteful(input, deleted.count, bytes) ? [] : segmentsToKeep(before, bytes);
-  const segment = { name, upTo, parts: 0, bytes: 0, rows: 0, deleted: 0 };
+  const isRewritten = isOverdue(input, bytes);
+  if (before.length > 0 && bytes === 0 && !isRewritten) return before;
+  const kept =
+    isRewritten || isWasteful(input, deleted.count, bytes) ? [] : segmentsToKeep(before, bytes);
+  const segment = { name, upTo, parts: 0, bytes: 0, rows: 0, deleted: 0, atMs: input.nowMs };
   for (const what of kept.length > 0 ? (['tombstones', 'rows'] as const) : (['rows'] as const))
     for (const page of rows.writtenBetween(what, kept.at(-1)?.upTo ?? 0, upTo, PART_BYTES)) {
       const part = `${name}.${segment.parts++}`;
@@ -50,6 +56,13 @@ export async function writeSegment(input: SegmentInput): Promise<readonly Segmen
       valueIn(await objects.put(part, packRows(JSON.stringify(page))));
     }
   return [...kept, segment];
+}
+
+function isOverdue({ before, isThorough, nowMs }: SegmentInput, addedBytes: number): boolean {
+  const [base, ...later] = before;
+  if (!base || (later.length === 0 && addedBytes === 0)) return false;
+  const ageMs = nowMs - (base.atMs ?? 0);
+  return ageMs >= OVERDUE_MS_MAX || (isThorough && ageMs >= base.bytes * OVERDUE_MS_PER_BYTE);
 }
 
 function isWasteful(

@@ -26,7 +26,8 @@ import {
   valueIn,
 } from '../../../contracts/index.ts';
 import { linesOf, makeFolder, realPorts } from '../../../host/index.ts';
-import { BILL_DAYS, type Bill } from '../bills.ts';
+import { BILL_DAYS } from '../../../store/index.ts';
+import type { Bill } from '../bills.ts';
 import type { Entry } from '../ledger/postings.ts';
 import { type AnySeal, type Settlement, verifyLedgerExport } from '../ledger/settlement.ts';
 import { describeOrder, showBalances } from './balances.ts';

@@ -209,12 +209,27 @@ it.each<[string, Series, Expected]>([
   ...Object.entries({
     SkeinBlobStoreUnavailable: 'blob_store',
     SkeinNodeLogAtRisk: 'node_log',
+    SkeinCleanupFailing: 'cleanup',
     SkeinJoinSecretInvalid: 'join_secret',
   }).map(([alert, cause]): [string, Series, Expected] => [
     alert,
     { skein_degraded: '1x15', [`skein_degraded_by{cause="${cause}"}`]: '1x15' },
     { 5: [], 12: [alert] },
   ]),
+  [
+    'SkeinJournalFillingUp',
+    { skein_journal_bytes: '70x14 80x14', skein_journal_limit_bytes: '100x29' },
+    { 13: [], 28: ['SkeinJournalFillingUp'] },
+  ],
+  [
+    'SkeinJournalFillingUp in a cluster',
+    {
+      skein_journal_bytes: '100x14 120x14',
+      skein_journal_limit_bytes: '100x29',
+      'skein_members{status="alive"}': '3x29',
+    },
+    { 13: [], 28: ['SkeinJournalFillingUp'] },
+  ],
   ['SkeinNatsUnsafe', { skein_nats_unsafe: '0x5 1x5' }, { 4: [], 8: ['SkeinNatsUnsafe'] }],
   ['SkeinNoNodeReports', { skein_ready: '1x5 stale' }, { 8: [], 12: ['SkeinNoNodeReports'] }],
   [

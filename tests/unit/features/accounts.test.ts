@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
-import { BILL_DAYS, Bills } from '../../../features/accounts/bills.ts';
+import { Bills } from '../../../features/accounts/bills.ts';
 import { Refusals } from '../../../features/accounts/refusals.ts';
 import { fingerprintOf } from '../../../host/index.ts';
-import { memoryJournal } from '../../../store/index.ts';
+import { BILL_DAYS, memoryJournal } from '../../../store/index.ts';
 import { claimBy } from '../../support/ledger-harness.ts';
 
 it('a flood of refusals is fully counted in few audit log entries', async () => {

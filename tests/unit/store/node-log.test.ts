@@ -1,65 +1,10 @@
 /** A node's replicated log, over an in-memory log store on virtual time. */
 import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { simulatedTime } from '../../../chaos/environment/index.ts';
-import {
-  failure,
-  type Journal,
-  type Json,
-  sleep,
-  success,
-  valueIn,
-} from '../../../contracts/index.ts';
-import {
-  LogStream,
-  type LogTransport,
-  memoryJournal,
-  memoryLogStore,
-  NodeLog,
-} from '../../../store/index.ts';
-import { silentLog } from '../../../telemetry/index.ts';
-import { nodeKeyOf } from '../../../transport/index.ts';
+import { sleep, success, valueIn } from '../../../contracts/index.ts';
+import { LogStream, memoryJournal } from '../../../store/index.ts';
+import { ALPHA, bodiesIn, cluster, keyOf, WAIT } from '../../support/node-logs.ts';
 import { runOn } from '../../support/virtual-run.ts';
-
-const keyOf = (name: string) => nodeKeyOf(hash('sha256', name, 'buffer'));
-const ALPHA = keyOf('alpha').id;
-const WAIT = { timeoutMs: 2_000 };
-
-function cluster() {
-  const time = simulatedTime();
-  const server = { stream: new LogStream(), isDown: false, losesReplies: 0, reads: 0, appends: 0 };
-  const send: LogTransport = async (operation, key, serve) => {
-    const away = { operation, key, reason: 'away', mayHaveHappened: true };
-    if (server.isDown) return failure('STATE_UNAVAILABLE', away);
-    server[operation === 'append' ? 'appends' : 'reads']++;
-    const answer = serve();
-    const isLost = operation === 'append' && server.losesReplies-- > 0;
-    return isLost ? failure('STATE_UNAVAILABLE', away) : answer;
-  };
-  const current = new Proxy({} as LogStream, {
-    get: (_, name) => server.stream[name].bind?.(server.stream) ?? server.stream[name],
-  });
-  const nodes = memoryLogStore(current, send);
-  const start = async (name: string, journal: Journal = memoryJournal(time)) => {
-    const open = async () => success({ nodes, isConnected: () => true, close: async () => {} });
-    const parts = { journal, key: keyOf(name), open, log: silentLog(time.clock) };
-    const log = new NodeLog({ ...parts, clock: time.clock, timers: time.timers });
-    await runOn(time, log.start());
-    const write = (stream: string, body: Json) => log.journal.append(stream, [{ type: 't', body }]);
-    return { log, journal, write, confirm: () => runOn(time, log.confirm(WAIT)) };
-  };
-  /** Reads alpha's stream as a node without a cache does. */
-  const replicated = async (stream: string) => {
-    const { log } = await start('reader');
-    const bodies = await bodiesIn(valueIn(await log.recordsOf(ALPHA)), stream);
-    await runOn(time, log.close());
-    return bodies;
-  };
-  return { time, server, start, replicated };
-}
-
-const bodiesIn = async (source: Pick<Journal, 'read'>, stream: string) =>
-  valueIn(await source.read(stream)).map(({ body }) => body);
 
 it("ships the existing history and later events in batches, and only the node's own streams", async () => {
   const { time, server, start, replicated } = cluster();
@@ -140,7 +85,8 @@ it('a reader fetches only new records', async () => {
     valueIn(await beta.log.recordsOf(ALPHA));
     return server.reads - before;
   };
-  expect([await readsAfter(20), await readsAfter(0), await readsAfter(1)]).toEqual([21, 1, 3]);
+  // Four of the reads ask for the end of each section.
+  expect([await readsAfter(20), await readsAfter(0), await readsAfter(1)]).toEqual([24, 4, 6]);
 });
 
 it.each([0, 1])('restores a journal that kept %i of 3 events, with their times', async (kept) => {
@@ -210,9 +156,11 @@ it('warns before the store is full, and loses nothing when it is', async () => {
   });
   expect(await alpha.log.confirm({ ...WAIT, unlessFull: true })).toEqual(success(undefined));
   expect(await alpha.write('ledger', 1)).toMatchObject({ error: { code: 'JOURNAL_UNAVAILABLE' } });
+  valueIn(await alpha.write('approvals', 'requested'));
   expect(alpha.log.problem).toContain('is full');
   server.stream.maxBytes *= 100;
   await runOn(time, sleep(time.timers, 1_000));
   expect(alpha.log.problem).toBeUndefined();
+  expect(await replicated('approvals')).toEqual(['requested']);
   expect(await replicated('audit')).toEqual([1, 2]);
 });

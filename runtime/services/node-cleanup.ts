@@ -1,0 +1,144 @@
+/** Deletes what has expired outside runs, and compacts the node's databases. `Retention` deletes runs. */
+import { join } from 'node:path';
+import {
+  cleanupIntervalOf,
+  type KeyValue,
+  type Log,
+  type NodeId,
+  type Ports,
+  reasonOf,
+  type TimerHandle,
+  valueIn,
+} from '../../contracts/index.ts';
+import { periodsOf } from '../../runs/index.ts';
+import { AuditArchive, AuditRetention, Compactor } from '../../store/index.ts';
+import { LOG_FOLDER, removeLogsBefore } from '../../telemetry/index.ts';
+import type { NodeOptions } from '../node-options.ts';
+import { auditExportedTo } from '../observability/export-cursors.ts';
+import type { OpenedNode } from '../opened-node.ts';
+
+export interface NodeCleanupParts {
+  readonly options: NodeOptions;
+  readonly opened: OpenedNode;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly log: Log;
+  readonly isGuest: boolean;
+  /** Returns the other running nodes of the cluster, or undefined while they are not known. */
+  readonly others: () => readonly NodeId[] | undefined;
+}
+
+/** The interval of compaction, the delay of every first pass, and that after a failed one. */
+const SOON_MS = 5_000;
+/** Fewer failures in a row, as in a leader election, are not worth a warning. */
+const WARN_FAILURES = 3;
+
+export class NodeCleanup {
+  readonly #parts: NodeCleanupParts;
+  readonly #compactor: Compactor;
+  readonly #timers = new Map<string, TimerHandle>();
+  readonly #problems = new Map<string, string>();
+  #isClosed = false;
+
+  constructor(parts: NodeCleanupParts) {
+    this.#parts = parts;
+    this.#compactor = new Compactor(parts.options.dataDir, this.#pause);
+  }
+
+  /** Why expired data is piling up. */
+  get problem(): string | undefined {
+    return [...this.#problems.values()].join('; ') || undefined;
+  }
+
+  /** Call this once the node has started, because an earlier release cannot open a compacted file. */
+  start(): void {
+    const { options, opened, ports } = this.#parts;
+    const { keep, dataDir, resumesRuns } = options;
+    if (resumesRuns === false) return;
+    const { succeededMs, failedMs } = periodsOf(keep);
+    const everyMs = cleanupIntervalOf(succeededMs);
+    if (dataDir !== 'memory') {
+      this.#repeat('the databases are not compacted', SOON_MS, () => this.#compactor.compact());
+      // Log lines quote the errors of runs, and whatever their code has logged.
+      this.#repeat('expired log files are not deleted', everyMs, async () =>
+        removeLogsBefore(
+          join(dataDir, LOG_FOLDER),
+          ports.clock.wallMs() - Math.max(succeededMs, failedMs),
+        ),
+      );
+    }
+    this.#repeat('expired ctx.kv values are not deleted', everyMs, async () => {
+      await deleteExpired(opened.stores.keyValue);
+      if (opened.cluster && this.#isLeader()) await deleteExpired(opened.values);
+    });
+    const periodMs = keep?.auditMs;
+    if (periodMs === undefined) return;
+    const audit = this.#auditRetention();
+    this.#repeat('expired audit records are not deleted', cleanupIntervalOf(periodMs), () =>
+      audit.trim(ports.clock.wallMs() - periodMs),
+    );
+  }
+
+  /** Call this right after the stores have been closed. */
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#timers.values()) timer.cancel();
+    this.#compactor.close();
+  }
+
+  readonly #pause = (): Promise<void> =>
+    new Promise((resolve) => void this.#parts.ports.timers.immediate(resolve));
+
+  #auditRetention(): AuditRetention {
+    const { options, opened, others } = this.#parts;
+    const { journal, keyValue } = opened.stores;
+    const address = options.keep?.auditArchive;
+    return new AuditRetention({
+      journal,
+      key: opened.secret.key,
+      nodeLog: opened.nodeLog,
+      archive: address === undefined ? undefined : new AuditArchive(address),
+      exportedTo: options.exportAudit ? () => auditExportedTo(keyValue) : undefined,
+      trimsFor: (node) => this.#isLeader() && others()?.includes(node as NodeId) === false,
+      pause: this.#pause,
+    });
+  }
+
+  /** One node cleans up for the cluster. If two do so for a moment, they only repeat each other's work. */
+  #isLeader(): boolean {
+    const { opened, others, isGuest } = this.#parts;
+    const self = opened.secret.key.id;
+    const operatorOf = (node: NodeId) => opened.cluster?.operatorOf(node);
+    const precedes = (node: NodeId): boolean =>
+      node < self && operatorOf(node) === operatorOf(self);
+    return !isGuest && others()?.some(precedes) === false;
+  }
+
+  #repeat(problem: string, everyMs: number, work: () => Promise<void>): void {
+    const { ports, log } = this.#parts;
+    let failures = 0;
+    const schedule = (delayMs: number): void => {
+      if (!this.#isClosed)
+        this.#timers.set(
+          problem,
+          ports.timers.after(delayMs, () => void pass()),
+        );
+    };
+    const pass = async (): Promise<void> => {
+      try {
+        await work();
+        failures = 0;
+        this.#problems.delete(problem);
+      } catch (thrown) {
+        const reason = reasonOf(thrown);
+        if (++failures === WARN_FAILURES) log.warn(problem, { reason });
+        if (failures >= WARN_FAILURES) this.#problems.set(problem, `${problem}: ${reason}`);
+      }
+      schedule(failures > 0 ? Math.min(everyMs, failures * SOON_MS) : everyMs);
+    };
+    schedule(SOON_MS);
+  }
+}
+
+async function deleteExpired(store: KeyValue): Promise<void> {
+  if (store.deleteExpired) valueIn(await store.deleteExpired());
+}
