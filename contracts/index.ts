@@ -236,6 +236,7 @@ export {
   settingsOf,
   shownStore,
   timeSpan,
+  timeSpanOrNone,
   variableOf,
   wholeNumber,
 } from './settings.ts';

@@ -1,5 +1,6 @@
 /** Parses and formats sizes with units, such as `512MiB` and `2GB`, without ever rounding. */
 
+/** The bytes in a mebibyte. */
 export const MIB = 1_048_576;
 
 const UNIT_BYTES: Readonly<Record<string, bigint>> = {

@@ -85,7 +85,7 @@ export const STATE_ERRORS = {
   ),
   BACKUP_UNUSABLE: journal<{ source: string; reason: string }>(
     (d) => `the backup ${d.source} cannot be used: ${d.reason}`,
-    'If the backup is incomplete or damaged, use another one. If it cannot be read, check the address and its credentials.',
+    'If the backup is incomplete or damaged, use another one. If it cannot be read, check the address, its credentials and the encryption key.',
   ),
   RESTORE_FAILED: journal<{ cluster: string; reason: string }>(
     (d) => `cluster ${d.cluster} was not restored: ${d.reason}`,

@@ -80,7 +80,7 @@ export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
 export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
 export { moduleBeside } from './module-beside.ts';
-export { S3Client, S3Error } from './s3-client.ts';
+export { S3Client } from './s3-client.ts';
 export { SharedValue } from './shared-value.ts';
 export { signalProcess } from './signal-process.ts';
 export { contained, isContained, uncontained } from './stray-errors.ts';

@@ -7,9 +7,13 @@ export { openActorTable } from './actors/actor-file.ts';
 export type { ActorTable } from './actors/actor-table.ts';
 export type { DueRow, FieldRange, PartitionRows, Row, RowCursor } from './actors/partition-rows.ts';
 export { copyStreams } from './backup/copy-streams.ts';
+export { FREEZE_MS, freezeDatabases, thawDatabases } from './backup/frozen-databases.ts';
+export { type LastBackup, readLastBackup, writeLastBackup } from './backup/last-backup.ts';
+export { livePagesOf } from './backup/live-pages.ts';
 export type { StreamSource } from './backup/restore-stream.ts';
 export { type RestoreStreamsOptions, restoreStreams } from './backup/restore-streams.ts';
 export type { StreamMessage } from './backup/stream-messages.ts';
+export { StreamReader } from './backup/stream-reader.ts';
 export type { StreamLimits } from './budget/divide-storage.ts';
 export { applyStorageBudget } from './budget/storage-budget.ts';
 export type { BlobStore, Content } from './content/blob-store.ts';
@@ -70,7 +74,13 @@ export { LogStream, type LogTransport, memoryLogStore } from './log/memory-logs.
 export { stateLogStore } from './log/state-log.ts';
 export { describeLoss, gatedLogs, gatedState, STATE_LOST } from './loss/loss-gate.ts';
 export { LossMonitor } from './loss/loss-monitor.ts';
-export { acceptStreams, RESTORE_UNFINISHED, readLoss } from './loss/storage-record.ts';
+export { readStorageRecord } from './loss/read-storage-record.ts';
+export {
+  acceptStreams,
+  RESTORE_UNFINISHED,
+  readLoss,
+  recordBackup,
+} from './loss/storage-record.ts';
 export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
 export { isDataLost, NOT_LOADED } from './loss/verdict.ts';
 export { merkleNode, sha256 } from './merkle.ts';
@@ -83,7 +93,7 @@ export { APPROVAL_STREAM, BILL_DAYS } from './node-log/node-streams.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
 export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
 export { Compactor } from './sqlite/compactor.ts';
-export { copyDatabase } from './sqlite/copy-database.ts';
+export { copyDatabase, headOfSnapshot } from './sqlite/copy-database.ts';
 export { syncFolder, writeFileDurably } from './sqlite/database-file.ts';
 export { unavailable } from './sqlite/errors.ts';
 export { tryLock } from './sqlite/file-lock.ts';

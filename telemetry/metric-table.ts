@@ -51,6 +51,12 @@ export const METRICS = {
   skein_last_failed_start_timestamp_seconds: gauge(
     'Unix time of the latest failed start. Reported only if there was one.',
   ),
+  skein_last_backup_timestamp_seconds: gauge(
+    'Unix time of the last backup of the node or its cluster, or 0 if there was none.',
+  ),
+  skein_backup_max_age_seconds: gauge(
+    'Age from which that backup is overdue (`skein backup --alert-after`), or 0 for never.',
+  ),
   skein_config_drift_items: gauge(
     'Configuration items in which the node or its files differ from the cluster.',
   ),

@@ -26,6 +26,7 @@ import {
   StartSignalSchema,
   TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
+import { realTimers } from '../../host/index.ts';
 import {
   CodeTargetSchema,
   type ExecuteRequest,
@@ -43,6 +44,7 @@ import {
 import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
 import { isActorFile, loadSkillPackage, PromotionSchema } from '../../skills/index.ts';
+import { freezeDatabases, thawDatabases } from '../../store/index.ts';
 import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import { isInGroup, memberOfCluster, nodesOutsideGroup } from './group-members.ts';
@@ -370,6 +372,14 @@ export const ROUTES: readonly Route[] = [
   post('/v1/backups', closed({ folder: text(4_096) }), {
     node: (node, { body }) => node.backUp(body.folder),
     group: backUpGroup,
+  }),
+  post('/v1/backups/freeze', closed({ id: text() }), {
+    node: (_node, { body }) => success({ inodes: freezeDatabases(body.id, realTimers) }),
+    group: () => success({ inodes: [] }),
+  }),
+  post('/v1/backups/thaw', closed({ id: text() }), {
+    node: (_node, { body }) => success(thawDatabases(body.id)),
+    group: () => success(undefined),
   }),
   post(
     '/v1/memories/:agent/forget',

@@ -7,7 +7,9 @@ import { silentLog } from '../../telemetry/index.ts';
 
 /** Connects at the first call. */
 export async function openBlobObjects(address: string): Promise<BlobObjects & AsyncDisposable> {
-  const backend = (await loadBlobBackends()).backendAt(address, silentLog(realClock));
+  const backend = (await loadBlobBackends()).backendAt(address, silentLog(realClock), {
+    isPatient: true,
+  });
   return {
     shown: shownStore(address),
     list: (folder, signal) => backend.list(folder, signal),

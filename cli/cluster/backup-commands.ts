@@ -1,4 +1,5 @@
 /** Declares the commands that back up a cluster and recover it. */
+import { Option } from 'commander';
 import type { SettingName } from '../../contracts/index.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings } from '../shared/flags.ts';
@@ -13,6 +14,9 @@ const OF_CLUSTER = {
   natsCreds: undefined,
   natsCa: undefined,
 };
+
+const keyOption = (help: string): Option =>
+  new Option('--encryption-key-file <file>', help).env('SKEIN_ENCRYPTION_KEY_FILE');
 
 /** Adds node settings, with other help where that of a node does not apply. */
 function addDescribed(
@@ -31,7 +35,15 @@ export function addBackupCommands(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein backup /var/backups/skein')
     .argument('<target>', `new folder, or ${S3_HELP}`)
-    .option('--with-blobs', 'also copy the objects of the blob store');
+    .option('--with-blobs', 'also copy the objects of the blob store')
+    .addOption(
+      keyOption('encrypt the backup with the key in this file, of at least 32 random bytes'),
+    )
+    .option(
+      '--alert-after <time>',
+      'alert if no other backup follows within this time; 0s for never',
+      '26h',
+    );
   const store = "address of the blob store (default: the data directory's)";
   addDescribed(backup, { ...OF_CLUSTER, store }).handle(
     async (options: BackupOptions, target: string) =>
@@ -44,6 +56,7 @@ export function addBackupCommands(program: CliCommand): void {
     .argument('<source>', `folder of the backup, or ${S3_HELP}`)
     .option('--into <dir>', 'restore the data directory to this new or empty folder')
     .option('--replace', 'first delete the streams of this cluster that NATS already has')
+    .addOption(keyOption('file with the key of an encrypted backup'))
     .option('--check', 'only verify the checksums of the backup');
   addDescribed(restore, {
     nats: 'restore the streams into the NATS at this URL',

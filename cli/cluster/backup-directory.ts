@@ -3,14 +3,35 @@ import { cp, readdir, readlink, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { failure, type Result, reasonOf } from '../../contracts/index.ts';
 import { makeFolder, realClock, realRandom } from '../../host/index.ts';
-import { backUp, refuseInside, STAGING_FOLDER, stoppedNodes } from '../../ops/index.ts';
+import {
+  backUp,
+  type NodeAccess,
+  refuseInside,
+  STAGING_FOLDER,
+  stoppedNodes,
+} from '../../ops/index.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
 
 /** A staged copy of this age was left by a command that was killed. */
 const ABANDONED_MS = 86_400_000;
 
+/** Returns the access to nodes for one backup. A node of an earlier release freezes nothing. */
+export function nodeAccess(): NodeAccess {
+  const id = Buffer.from(realRandom.bytes(8)).toString('hex');
+  return {
+    copy: copyDirectory,
+    freeze: async (data) => {
+      const answer = await clientOf(data).post<{ inodes: string[] | null }>('/v1/backups/freeze', {
+        id,
+      });
+      return answer.ok ? answer.value.inodes : [];
+    },
+    thaw: (data) => clientOf(data).post('/v1/backups/thaw', { id }),
+  };
+}
+
 /** `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as the node does. */
-export async function copyDirectory(data: string, folder: string): Promise<Result<unknown>> {
+async function copyDirectory(data: string, folder: string): Promise<Result<unknown>> {
   const client = clientOf(data);
   const running = await findRunning(data, client);
   if (!running) return backUp(data, folder, await stoppedNodes(data));

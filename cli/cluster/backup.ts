@@ -3,9 +3,21 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readClusterJson } from '../../cluster/index.ts';
-import { failure, type Settings, shownStore, valueIn } from '../../contracts/index.ts';
+import {
+  failure,
+  type Settings,
+  shownStore,
+  timeSpanOrNone,
+  valueIn,
+} from '../../contracts/index.ts';
 import { groupDirOf, readLastStart } from '../../data-directory/index.ts';
-import { archiveAt, type BackupSummary, createBackup } from '../../ops/index.ts';
+import {
+  archiveAt,
+  type BackupSummary,
+  createBackup,
+  encrypting,
+  readBackupKey,
+} from '../../ops/index.ts';
 import {
   type GlobalOptions,
   printJson,
@@ -15,17 +27,24 @@ import {
 } from '../shared/output.ts';
 import { abortOnStopSignal } from '../shared/stop-signals.ts';
 import { openBlobObjects } from './backup-blobs.ts';
-import { copyDirectory } from './backup-directory.ts';
+import { nodeAccess } from './backup-directory.ts';
+import { noteBackup } from './backup-record.ts';
 import { describeContents, progressPrinter, shellWord } from './backup-report.ts';
 import { dialCluster, type NatsFlags } from './cluster-access.ts';
 
 export interface BackupOptions extends GlobalOptions, NatsFlags, Pick<Settings, 'store'> {
   readonly withBlobs?: boolean;
+  readonly encryptionKeyFile?: string;
+  readonly alertAfter: string;
 }
 
 export async function backupCommand(target: string, options: BackupOptions): Promise<number> {
   const { data, json } = options;
-  const archive = valueIn(archiveAt(target));
+  const maxAgeMs = maxAgeOf(options.alertAfter);
+  const key = valueIn(readBackupKey(options.encryptionKeyFile));
+  const interruption = new AbortController();
+  const plain = valueIn(archiveAt(target, interruption.signal));
+  const archive = key ? encrypting(plain, key) : plain;
   const groupDir = groupDirOf(data);
   if (groupDir !== undefined)
     printNote(
@@ -51,20 +70,27 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
     );
   }
   const [stop, printProgress] = [abortOnStopSignal(), progressPrinter()];
+  await using cleanup = new AsyncDisposableStack();
+  cleanup.defer(() => source?.nats.close());
+  cleanup.defer(stop.release);
+  stop.signal.addEventListener('abort', () => interruption.abort(new Error('it was interrupted')));
+  const onProgress = (text: string): void => {
+    interruption.signal.throwIfAborted();
+    printProgress(text);
+  };
+  const dataDir = hasDirectory ? resolve(data) : undefined;
   const created = await createBackup({
     archive,
     source,
-    copyDirectory: hasDirectory ? (folder) => copyDirectory(resolve(data), folder) : undefined,
+    dataDir,
+    nodes: nodeAccess(),
     ...(store !== undefined && { blobStore: { address: shownStore(store), objects } }),
-    onProgress: (text) => {
-      if (stop.signal.aborted) throw new Error('it was interrupted');
-      printProgress(text);
-    },
-  }).finally(() => {
-    stop.release();
-    return source?.nats.close();
+    onProgress,
   });
   if (!created.ok) return reportError(created.error, json);
+  // The directory of one node is no backup of its group.
+  if (source || groupDir === undefined)
+    await noteBackup({ atMs: created.value.atMs, maxAgeMs }, { dataDir, source }, onProgress);
   if (json) printJson({ folder: archive.folder ?? null, ...created.value });
   else describe(created.value, place !== undefined);
   if (created.value.blobs === 0) printNote(`warning: the blob store ${objects?.shown} is empty`);
@@ -75,6 +101,14 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
   return 0;
 }
 
+function maxAgeOf(found: string): number {
+  const { read, takes: expected } = timeSpanOrNone;
+  return (
+    read(found) ??
+    valueIn<number>(failure('ARGUMENT_INVALID', { argument: '--alert-after', found, expected }))
+  );
+}
+
 /** A directory whose settings are damaged can still be backed up. */
 function lastStoreOf(data: string): string | undefined {
   const last = readLastStart(data);
@@ -82,9 +116,10 @@ function lastStoreOf(data: string): string | undefined {
 }
 
 function describe(summary: BackupSummary, hasSecret: boolean): void {
-  const { location, files, cluster, blobs } = summary;
+  const { location, files, cluster, blobs, isEncrypted } = summary;
   printLine(`Backed up ${describeContents(summary)}, to ${location}`);
-  if (files > 0)
+  if (isEncrypted) printLine('The backup is encrypted, and cannot be restored without its key.');
+  else if (files > 0)
     printLine(
       'The backup contains keys and secrets. Anyone who can read it can impersonate this node.',
     );
@@ -96,6 +131,7 @@ function describe(summary: BackupSummary, hasSecret: boolean): void {
     cluster !== null && '--nats URL',
     files > 0 && '--into DIR',
     blobs !== null && '--store URL',
+    isEncrypted && '--encryption-key-file FILE',
   ].filter(Boolean);
   printLine(
     `To restore, stop the original permanently and run: skein restore ${shellWord(location)} ${flags.join(' ')}`,

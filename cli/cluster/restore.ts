@@ -5,7 +5,13 @@ import { readClusterJson, writeClusterJson } from '../../cluster/index.ts';
 import { failure, type Result, type Settings, success, valueIn } from '../../contracts/index.ts';
 import { readLastStart, writeLastStart } from '../../data-directory/index.ts';
 import { realClock } from '../../host/index.ts';
-import { archiveAt, Backup, type BackupSummary, refuseUsedFolder } from '../../ops/index.ts';
+import {
+  archiveAt,
+  Backup,
+  type BackupSummary,
+  readBackupKey,
+  refuseUsedFolder,
+} from '../../ops/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, withoutUserInfo } from '../../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote } from '../shared/output.ts';
@@ -15,6 +21,7 @@ import { describeContents, progressPrinter, shellWord } from './backup-report.ts
 export interface RestoreOptions
   extends GlobalOptions,
     Pick<Settings, 'nats' | 'natsCreds' | 'natsCa' | 'replicas' | 'store'> {
+  readonly encryptionKeyFile?: string;
   readonly into?: string;
   readonly replace?: boolean;
   readonly check?: boolean;
@@ -24,7 +31,8 @@ export interface RestoreOptions
 export async function restoreCommand(source: string, options: RestoreOptions): Promise<number> {
   const { into, json, check = false } = options;
   const onProgress = progressPrinter();
-  const backup = valueIn(await Backup.open(valueIn(archiveAt(source))));
+  const key = valueIn(readBackupKey(options.encryptionKeyFile));
+  const backup = valueIn(await Backup.open(valueIn(archiveAt(source)), key));
   const chosen = check ? backup.summary : valueIn(chosenParts(backup.summary, options));
   // Nothing is changed, least of all by --replace, before the whole backup has proved readable.
   valueIn(await backup.check(onProgress));

@@ -26,10 +26,21 @@ export interface Backend {
   readonly close?: () => Promise<void>;
 }
 
+export interface BackendOptions {
+  /** The size limit of a bucket in NATS. */
+  readonly bucketBytes?: number | undefined;
+  /** Retries requests to S3 for as long as a backup does. */
+  readonly isPatient?: boolean;
+}
+
 /** `address` is the value of the `store` setting. Nothing is opened before the first call. */
-export function backendAt(address: string, log: Log, bucketBytes?: number): Backend {
+export function backendAt(
+  address: string,
+  log: Log,
+  { bucketBytes, isPatient }: BackendOptions = {},
+): Backend {
   if (lacksStoreCredentials(address)) return withoutCredentials();
-  if (address.startsWith('s3+')) return new S3Client(address);
+  if (address.startsWith('s3+')) return new S3Client(address, undefined, { isPatient });
   if (address.startsWith('ipfs+')) return ipfsFiles(new URL(address.slice('ipfs+'.length)));
   return address.includes('://') ? objectStore(address, log, bucketBytes) : folder(address);
 }

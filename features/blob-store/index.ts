@@ -10,6 +10,6 @@ export const feature: FeatureModule = {
     new ContentStore(
       address,
       { timers, log },
-      backendAt(address, log, bucketMiB && bucketMiB * MIB),
+      backendAt(address, log, { bucketBytes: bucketMiB && bucketMiB * MIB }),
     ),
 };

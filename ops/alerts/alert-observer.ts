@@ -3,6 +3,7 @@ import { groupDirOf } from '../../data-directory/index.ts';
 import { type RunSummary, rulesInForce } from '../../runs/index.ts';
 import type { Membership, SkeinNode } from '../../runtime/index.ts';
 import { readTenants, withoutStorageFull } from '../../runtime/index.ts';
+import { readLastBackup } from '../../store/index.ts';
 import type { MissingTool } from './alert-rules.ts';
 import type { AlertsParts } from './alerts.ts';
 import type { OutcomeCounts } from './service-levels.ts';
@@ -121,6 +122,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
     const failingSchedules = [...(await node.schedules.startErrors())].flatMap(([name, error]) =>
       error === null ? [] : { name, error },
     );
+    const backup = readLastBackup(dataDir, groupDirOf(dataDir));
     const storage = partitions?.storage;
     // An outage has an alert of its own.
     const unowned = partitions?.outage === null ? partitions.unowned.length : 0;
@@ -137,6 +139,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         awaitedMs,
         changedMsAgo,
         storage,
+        backup: backup && { ageMs: nowMs - backup.atMs, maxAgeMs: backup.maxAgeMs },
         streams: cluster?.replication?.streams,
         unowned,
         replicaWarnings,

@@ -34,6 +34,12 @@ export interface MissingTool {
   readonly reason: string | null;
 }
 
+interface BackupAge {
+  readonly ageMs: number;
+  /** This is 0 if the operator wants no alert. */
+  readonly maxAgeMs: number;
+}
+
 interface StreamUsage {
   readonly stream: string;
   readonly usage?: StorageUsage;
@@ -86,6 +92,7 @@ export interface AlertFacts {
         /** The age of the latest event of each running run. */
         readonly changedMsAgo: readonly number[];
         readonly storage?: StorageUsage | null | undefined;
+        readonly backup?: BackupAge | undefined;
         readonly streams?: readonly StreamUsage[] | undefined;
         /** The number of partitions that no node serves. */
         readonly unowned?: number | undefined;
@@ -290,6 +297,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     ...(cluster.unowned ? [unowned] : []),
     ...storageAlerts(cluster.storage),
     ...(cluster.streams ?? []).flatMap(streamAlert),
+    ...backupAlert(cluster.backup),
     ...(isBurning || isAcute ? [failing] : []),
     ...schedules,
     ...(cluster.missingTool ? [missingToolAlert(cluster.missingTool)] : []),
@@ -348,6 +356,17 @@ function journalAlert({ node, journal }: AlertFacts): readonly Alert[] {
     : 'finished runs are deleted early when it is full';
   const summary = `the journal of ${node} is filling up (${describeUsage(journal)}): ${effect}`;
   return [{ name: `the journal of ${node} is filling up`, summary, advice: JOURNAL_ADVICE }];
+}
+
+function backupAlert(backup: BackupAge | undefined): readonly Alert[] {
+  if (!backup?.maxAgeMs || backup.ageMs <= backup.maxAgeMs) return [];
+  return [
+    {
+      name: 'backup is overdue',
+      summary: `the last backup is ${(backup.ageMs / HOUR_MS).toFixed(1)} hours old`,
+      advice: 'Run skein backup, and check the job that should. Its --alert-after sets this limit',
+    },
+  ];
 }
 
 function stuckAlert({ address, turn, waiting }: BusyActor): readonly Alert[] {

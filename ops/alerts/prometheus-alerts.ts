@@ -199,6 +199,18 @@ export const ALERTS: readonly Rule[] = [
     ['The journal of {{ $labels.instance }} is filling up', `${JOURNAL_ADVICE}.`],
   ),
   alert(
+    'SkeinBackupOverdue',
+    'ticket',
+    [
+      'min(time() - skein_last_backup_timestamp_seconds - (skein_backup_max_age_seconds > 0)) > 0',
+      '10m',
+    ],
+    [
+      'The last backup is too old',
+      'Run skein backup, and check the job that should. Its --alert-after sets this limit.',
+    ],
+  ),
+  alert(
     'SkeinPartitionsUnowned',
     'page',
     ['max(skein_partitions_unowned) > 0', '2m'],

@@ -1,8 +1,8 @@
 /** The place that holds a backup: a folder, or a prefix in S3-compatible storage. */
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { failure, type Result, S3_URL, shownStore, sleep, success } from '../../contracts/index.ts';
-import { makeFolder, realPorts, S3Client, S3Error } from '../../host/index.ts';
+import { failure, type Result, S3_URL, shownStore, success } from '../../contracts/index.ts';
+import { makeFolder, realPorts, S3Client } from '../../host/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
 
 /** Stores the objects of one backup by their relative paths. Methods throw on failure. */
@@ -11,6 +11,7 @@ export interface Archive {
   readonly shown: string;
   /** Undefined unless the archive is a folder. */
   readonly folder: string | undefined;
+  readonly isEncrypted?: boolean;
   /** Stores an object where no concurrent backup writes, and returns its path. */
   readonly put: (name: string, bytes: Uint8Array) => Promise<string>;
   /** Stores the object that completes the backup. Returns false if another backup has done so first. */
@@ -22,14 +23,13 @@ export interface Archive {
 }
 
 const OBJECT_BYTES_MAX = 256 * 1024 * 1024;
-const REQUEST_MS = 120_000;
-const RETRY_WAITS_MS = [200, 1_000, 4_000];
+const REMOVE_MS = 10_000;
 
-/** Opens nothing yet. Fails with ARGUMENT_INVALID. */
-export function archiveAt(address: string): Result<Archive> {
+/** Opens nothing yet. `signal` cancels requests to S3. Fails with ARGUMENT_INVALID. */
+export function archiveAt(address: string, signal = new AbortController().signal): Result<Archive> {
   if (!address.includes('://')) return success(folderArchive(resolve(address)));
   if (new RegExp(`^${S3_URL}$`).test(address) && URL.canParse(address.slice('s3+'.length)))
-    return success(s3Archive(address));
+    return success(s3Archive(address, signal));
   const found = shownStore(address);
   const detail = found.startsWith('s3://')
     ? `, such as s3+https://s3.REGION.amazonaws.com/${found.slice('s3://'.length)}`
@@ -58,18 +58,18 @@ function folderArchive(folder: string): Archive {
   };
 }
 
-function s3Archive(address: string): Archive {
-  const client = new S3Client(address);
+function s3Archive(address: string, signal: AbortSignal): Archive {
+  const client = new S3Client(address, undefined, { isPatient: true });
   const own = Buffer.from(realPorts.random.bytes(8)).toString('hex');
   const written: string[] = [];
-  const get = (name: string) => withRetries((signal) => client.get(name, OBJECT_BYTES_MAX, signal));
+  const get = (name: string) => client.get(name, OBJECT_BYTES_MAX, signal);
   return {
     shown: shownStore(address),
     folder: undefined,
     put: async (name, bytes) => {
       const path = `${own}/${name}`;
       written.push(path);
-      await withRetries((signal) => client.put(path, bytes, signal));
+      await client.put(path, bytes, signal);
       return path;
     },
     commit: async (name, bytes) => {
@@ -77,7 +77,7 @@ function s3Archive(address: string): Archive {
       if (await get(name)) return false;
       // If the outcome stays unknown, the backup may be complete, and must keep its objects.
       const parts = written.splice(0);
-      await withRetries((signal) => client.create(name, bytes, signal));
+      await client.create(name, bytes, signal);
       if ((await get(name))?.equals(bytes)) return true;
       for (const path of parts) written.push(path);
       return false;
@@ -85,27 +85,10 @@ function s3Archive(address: string): Archive {
     get,
     discard: async () => {
       try {
-        for (const name of written) await client.remove(name, AbortSignal.timeout(REQUEST_MS));
+        for (const name of written) await client.remove(name, AbortSignal.timeout(REMOVE_MS));
       } catch {
         // Without a manifest, the remaining objects are never taken for a backup.
       }
     },
   };
-}
-
-/** Retries a request after a network error, a timeout, throttling, a conflict or a server error. */
-async function withRetries<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  for (const waitMs of RETRY_WAITS_MS) {
-    try {
-      return await request(AbortSignal.timeout(REQUEST_MS));
-    } catch (thrown) {
-      const isTransient =
-        thrown instanceof S3Error
-          ? thrown.status >= 500 || thrown.status === 429 || thrown.status === 409
-          : (thrown as { readonly code?: unknown }).code !== undefined;
-      if (!isTransient) throw thrown;
-    }
-    await sleep(realPorts.timers, waitMs);
-  }
-  return request(AbortSignal.timeout(REQUEST_MS));
 }

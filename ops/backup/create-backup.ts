@@ -1,14 +1,20 @@
 /** Writes a backup: a copy of a data directory, the streams of an external NATS, and the objects of a blob store. */
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { failure, type Result, success } from '../../contracts/index.ts';
+import { failure, type Result, SkeinException, success, valueIn } from '../../contracts/index.ts';
 import { makeFolder, realClock, VERSION } from '../../host/index.ts';
-import { copyStreams, readLoss } from '../../store/index.ts';
+import {
+  copyStreams,
+  describeLoss,
+  isDataLost,
+  readStorageRecord,
+  StreamReader,
+} from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import type { Archive } from './archive.ts';
 import { type BlobObjects, storeBlobs } from './blobs.ts';
+import { refuseInside } from './data-directory.ts';
+import { FileUploads } from './file-uploads.ts';
 import {
   BACKUP_FORMAT,
   type BackupSummary,
@@ -17,13 +23,16 @@ import {
   type Manifest,
   summaryOf,
 } from './manifest.ts';
-import { StreamParts, storeFiles } from './parts.ts';
+import { listFiles, StreamParts } from './parts.ts';
+import type { NodeAccess } from './upload-databases.ts';
+import { uploadDirectory } from './upload-directory.ts';
 
 /** What to back up, and where. */
 export interface BackupRequest {
   readonly archive: Archive;
-  /** Copies the data directory to a new folder, and removes that on failure. */
-  readonly copyDirectory: ((folder: string) => Promise<Result<unknown>>) | undefined;
+  /** The absolute path of the data directory, if there is one. */
+  readonly dataDir: string | undefined;
+  readonly nodes: NodeAccess;
   /** The cluster whose streams are copied. */
   readonly source: { readonly nats: Nats; readonly cluster: string } | undefined;
   /** The blob store that the nodes use, without credentials, and its objects if they are to be copied. */
@@ -34,35 +43,34 @@ export interface BackupRequest {
 
 /**
  * The directory, the streams and the blob store are copied in that order, so that each has everything
- * that the earlier ones refer to. Fails with BACKUP_FAILED, FILE_UNWRITABLE or as `copyDirectory`
+ * that the earlier ones refer to. Fails with BACKUP_FAILED, FILE_UNWRITABLE or as `nodes.copy`
  * does, and then leaves no backup.
  */
 export async function createBackup(request: BackupRequest): Promise<Result<BackupSummary>> {
-  const { archive, copyDirectory, source, blobStore, onProgress } = request;
+  const { archive, dataDir, nodes, source, blobStore, onProgress } = request;
   const startedAtMs = realClock.wallMs();
   const exists = (detail = '') =>
     failure('FILE_UNWRITABLE', {
       file: archive.shown,
       reason: `the target already exists${detail}`,
     });
-  let staging: string | undefined;
+  // An unencrypted backup in a folder is itself a data directory.
+  const copy = archive.isEncrypted ? undefined : dataDir && archive.folder;
   let isOurs = false;
   try {
-    const loss = source && (await readLoss(source.nats, source.cluster));
-    if (loss !== undefined)
-      throw new Error(`the cluster has lost data (${loss}); restore it or accept the loss first`);
+    if (dataDir && archive.folder) valueIn(refuseInside(dataDir, archive.folder));
+    if (source) await refuseLoss(source, onProgress);
     if (archive.folder === undefined) {
       if (await archive.get(MANIFEST_FILE)) return exists();
-      if (copyDirectory) staging = await mkdtemp(join(tmpdir(), 'skein-backup-'));
-    } else if (copyDirectory ? existsSync(archive.folder) : !makeFolder(archive.folder)) {
+    } else if (copy ? existsSync(archive.folder) : !makeFolder(archive.folder)) {
       const isComplete = existsSync(join(archive.folder, MANIFEST_FILE));
       return exists(isComplete ? '' : ', and is not a complete backup; name a new folder');
     }
-    const copy = archive.folder ?? join(staging ?? '', 'data');
-    const copied = await copyDirectory?.(copy);
-    if (copied?.ok === false) return copied;
+    if (dataDir && copy) valueIn(await nodes.copy(dataDir, copy));
     isOurs = true;
-    const files = copied ? await storeFiles(copy, archive, onProgress) : [];
+    const uploads = new FileUploads(archive, onProgress);
+    if (dataDir && !copy) await uploadDirectory(dataDir, uploads, nodes);
+    const files = copy ? await listFiles(copy, onProgress) : [...uploads.files.values()];
     const streams = source && (await storeStreams(source, request));
     const parts = blobStore?.objects && (await storeBlobs(blobStore.objects, archive, onProgress));
     const manifest: Manifest = {
@@ -81,10 +89,22 @@ export async function createBackup(request: BackupRequest): Promise<Result<Backu
     return success(summaryOf(manifest, archive));
   } catch (thrown) {
     if (isOurs) await archive.discard();
+    // The errors of the data directory keep their codes.
+    if (thrown instanceof SkeinException && thrown.error.code !== 'NATS_FAILED')
+      return { ok: false, error: thrown.error };
     return failure('BACKUP_FAILED', { target: archive.shown, reason: causeOf(thrown) });
-  } finally {
-    if (staging !== undefined) await rm(staging, { recursive: true, force: true });
   }
+}
+
+async function refuseLoss(
+  { nats, cluster }: NonNullable<BackupRequest['source']>,
+  onProgress: BackupRequest['onProgress'],
+): Promise<void> {
+  const reader = new StreamReader(nats.connection, realClock, onProgress);
+  const { loss } = (await reader.ask((jsm) => readStorageRecord({ jsm, cluster }))).record;
+  if (isDataLost(loss))
+    throw new Error(`the cluster has lost data (${loss}); restore it or accept the loss first`);
+  if (loss !== undefined) throw new Error(describeLoss(loss));
 }
 
 async function storeStreams(
@@ -97,6 +117,7 @@ async function storeStreams(
     nats,
     cluster,
     clock: realClock,
+    onWait: onProgress,
     write: (stream, message) => {
       const writer = writers.get(stream) ?? new StreamParts(archive, stream);
       writers.set(stream, writer);

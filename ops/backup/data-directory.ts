@@ -7,15 +7,14 @@
 
 import { constants, existsSync } from 'node:fs';
 import { copyFile, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join, relative } from 'node:path';
-import { CLUSTER_JSON, readClusterJson, writeClusterJson } from '../../cluster/index.ts';
+import { basename, dirname, join, relative } from 'node:path';
+import { CLUSTER_JSON, readClusterJson } from '../../cluster/index.ts';
 import {
   failure,
   omitStoreCredentials,
   type Result,
   reasonOf,
   success,
-  valueIn,
 } from '../../contracts/index.ts';
 import { LAST_START_FILE, refuseNewerData } from '../../data-directory/index.ts';
 import { makeFolder, pidIn, realClock, whilePaused } from '../../host/index.ts';
@@ -30,14 +29,14 @@ export interface NodeBackup {
 }
 
 /** Excludes derived files, process state, the side files of databases, and what an earlier backup added. */
-const EXCLUDED =
-  /^(nodes|logs|reports|streams|(backup|failed-starts)\.json|(migration|member-keys|api-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
+export const EXCLUDED =
+  /^(nodes|logs|reports|streams|(backup|last-backup|failed-starts)\.json|(migration|member-keys|api-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 /** A folder of the data directory, through which a node hands its copy to a command. It is excluded too. */
 export const STAGING_FOLDER = /^backup-[\w-]+\.partial$/;
 const OWNER_ONLY = 0o600;
-const DATABASE = /\.db$/;
+export const DATABASE = /\.db$/;
 /** A file of the server that is this old is copied ahead. Any later write then changes its time. */
-const SETTLED_MS = 2_000;
+export const SETTLED_MS = 2_000;
 
 /**
  * `folder` must not exist, and is removed on failure. Fails with FILE_UNWRITABLE, or as a node's
@@ -109,14 +108,8 @@ async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<
   for (const entry of entries) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     if (excluded?.test(entry.name)) continue;
-    if (entry.isFile() && excluded !== undefined && entry.name === CLUSTER_JSON)
-      parts.push(await copyOne(source, target, copyClusterJson));
-    else if (entry.isFile() && excluded !== undefined && entry.name === LAST_START_FILE)
-      parts.push(await copyOne(source, target, copyLastStart));
-    else if (entry.isFile())
-      parts.push(
-        await copyOne(source, target, DATABASE.test(source) ? copyDatabase : copyPlainFile),
-      );
+    if (entry.isFile())
+      parts.push(await copyOne(source, target, excluded ? copyOwnFile : copyPlainFile));
     if (!entry.isDirectory()) continue;
     const isServer = excluded !== undefined && entry.name === 'nats';
     parts.push(await (isServer ? copyServer(source, target) : copyFolder(source, target)));
@@ -136,12 +129,12 @@ async function copyServer(from: string, to: string): Promise<BackedUp> {
   const settledMs = realClock.wallMs() - SETTLED_MS;
   const early = new Map<string, BackedUp & { readonly changedMs: number }>();
   // The running server may delete a folder while it is listed.
-  for (const [name, changedMs] of await filesIn(from).catch(() => []))
+  for (const [name, { changedMs }] of await filesIn(from).catch(() => []))
     if (changedMs < settledMs) early.set(name, { ...(await copy(name)), changedMs });
   return whilePaused(pidIn(join(from, 'nats-server.pid')), 'nats-server', async () => {
     const now = await filesIn(from);
     for (const [name, { changedMs }] of early) {
-      if (now.get(name) === changedMs) continue;
+      if (now.get(name)?.changedMs === changedMs) continue;
       early.delete(name);
       await rm(join(to, name), { force: true });
     }
@@ -151,12 +144,14 @@ async function copyServer(from: string, to: string): Promise<BackedUp> {
   });
 }
 
-/** Returns when each file below a folder last changed, by its relative path. */
-async function filesIn(folder: string): Promise<ReadonlyMap<string, number>> {
-  const files = new Map<string, number>();
+/** Returns the size of each file below a folder and when it last changed, by its relative path. */
+export async function filesIn(folder: string) {
+  const files = new Map<string, { readonly changedMs: number; readonly bytes: number }>();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
-    if (entry.isFile()) files.set(relative(folder, path), (await stat(path)).ctimeMs);
+    if (!entry.isFile()) continue;
+    const { ctimeMs: changedMs, size: bytes } = await stat(path);
+    files.set(relative(folder, path), { changedMs, bytes });
   }
   return files;
 }
@@ -169,20 +164,27 @@ const sumOf = (parts: readonly BackedUp[]): BackedUp => ({
 const copyPlainFile = (from: string, to: string): Promise<void> =>
   copyFile(from, to, constants.COPYFILE_FICLONE | constants.COPYFILE_EXCL);
 
-/** Leaves out the NATS password that an earlier release has stored. */
-async function copyClusterJson(from: string, to: string): Promise<void> {
-  const read = readClusterJson(dirname(from));
-  const place = read.ok ? read.value : undefined;
-  if (!place?.nats?.includes('@')) return copyPlainFile(from, to);
-  valueIn(writeClusterJson(dirname(to), { ...place, nats: withoutUserInfo(place.nats) }));
+/** Copies a file at the top of a data directory. A database further down belongs to a run, and is not opened. */
+async function copyOwnFile(from: string, to: string): Promise<void> {
+  if (DATABASE.test(from)) return copyDatabase(from, to);
+  const edited = await withoutCredentials(from);
+  return edited ? writeFile(to, edited, { flag: 'wx', mode: OWNER_ONLY }) : copyPlainFile(from, to);
 }
 
-/** Leaves out the credentials of the blob store. */
-async function copyLastStart(from: string, to: string): Promise<void> {
-  const text = await readFile(from, 'utf8');
-  // It is edited as text, so that a damaged file is still copied, and still without them.
-  const copy = text.replace(/(?<="store"\s*:\s*")(?:[^"\\]|\\.)*/g, omitStoreCredentials);
-  await writeFile(to, copy, { flag: 'wx', mode: OWNER_ONLY });
+/**
+ * Leaves out the credentials of the blob store, and the NATS password that an earlier release has
+ * stored. Returns undefined for a file that is copied as it is.
+ */
+export async function withoutCredentials(file: string): Promise<Buffer | undefined> {
+  if (basename(file) === LAST_START_FILE) {
+    const text = await readFile(file, 'utf8');
+    // It is edited as text, so that a damaged file is still copied, and still without them.
+    return Buffer.from(text.replace(/(?<="store"\s*:\s*")(?:[^"\\]|\\.)*/g, omitStoreCredentials));
+  }
+  const read = basename(file) === CLUSTER_JSON ? readClusterJson(dirname(file)) : undefined;
+  if (!read?.ok || !read.value?.nats?.includes('@')) return undefined;
+  const place = { ...read.value, nats: withoutUserInfo(read.value.nats) };
+  return Buffer.from(`${JSON.stringify(place, null, 2)}\n`);
 }
 
 async function copyOne(

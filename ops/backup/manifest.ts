@@ -7,6 +7,10 @@ export const MANIFEST_FILE = 'backup.json';
 /** The folder of a backup that holds the messages of its streams, and the objects of its blob store. */
 export const STREAMS_FOLDER = 'streams';
 export const BACKUP_FORMAT = 1;
+/** The format of a file that holds an encrypted manifest. */
+export const ENCRYPTED_FORMAT = 2;
+/** A proxy can end a response early without an error, so what looks damaged is read again. */
+export const READ_ATTEMPTS = 3;
 
 const count = Type.Integer({ minimum: 0 });
 /** A relative path that cannot leave the backup or the restored directory. */
@@ -31,7 +35,7 @@ const FileSchema = Type.Object({
   mode: Type.Integer({ minimum: 0, maximum: 0o777 }),
   bytes: count,
   sha256: Type.String(),
-  /** The objects that hold the file. In a folder there are none, because the file is at its path. */
+  /** The objects that hold the file. In an unencrypted folder there are none, because the file is at its path. */
   parts: Type.Optional(Type.Array(PartSchema)),
 });
 /** One file of the data directory. */
@@ -64,15 +68,24 @@ export type Manifest = Static<typeof ManifestSchema>;
 const check = checker(ManifestSchema);
 
 /** @throws an Error that says why the backup cannot be used, or the error of the archive. */
-export async function readManifest(archive: Archive): Promise<Manifest> {
+export async function readManifestFile(
+  archive: Archive,
+  attempt = 1,
+): Promise<{ readonly bytes: Buffer; readonly parsed: unknown }> {
   const bytes = await archive.get(MANIFEST_FILE);
   if (!bytes) throw new Error(`it has no ${MANIFEST_FILE}, so it is incomplete or not a backup`);
   const parsed = parse(bytes);
-  if (typeof parsed?.format === 'number' && parsed.format > BACKUP_FORMAT)
+  if (!parsed && attempt < READ_ATTEMPTS) return readManifestFile(archive, attempt + 1);
+  if (typeof parsed?.format === 'number' && parsed.format > ENCRYPTED_FORMAT)
     throw new Error(
-      `a newer release wrote it in format ${parsed.format}, and this release reads format ${BACKUP_FORMAT}`,
+      `a newer release wrote it in format ${parsed.format}, and this release reads formats up to ${ENCRYPTED_FORMAT}`,
     );
-  const checked = check(parsed);
+  return { bytes, parsed };
+}
+
+/** @throws an Error if the manifest is damaged. */
+export function manifestIn(bytes: Buffer): Manifest {
+  const checked = check(parse(bytes));
   if (!checked.ok) throw new Error(`${MANIFEST_FILE} is damaged`);
   return checked.value;
 }
@@ -97,6 +110,7 @@ export interface BackupSummary {
   readonly location: string;
   /** Every write that was acknowledged before this time is in the backup. */
   readonly atMs: number;
+  readonly isEncrypted: boolean;
   readonly files: number;
   readonly bytes: number;
   /** Null unless the backup has the streams of an external NATS. */
@@ -120,6 +134,7 @@ export function summaryOf(manifest: Manifest, archive: Archive): BackupSummary {
   return {
     location: archive.shown,
     atMs,
+    isEncrypted: archive.isEncrypted ?? false,
     files: files.length,
     bytes: sizeOf(files) + sizeOf(partsOf(manifest)),
     cluster: jetStream?.cluster ?? null,

@@ -6,9 +6,9 @@ import { join, relative } from 'node:path';
 import { Packr } from 'msgpackr';
 import type { StreamMessage } from '../../store/index.ts';
 import type { Archive } from './archive.ts';
-import { type BackedUpFile, type Part, STREAMS_FOLDER } from './manifest.ts';
+import { type BackedUpFile, type Part, READ_ATTEMPTS, STREAMS_FOLDER } from './manifest.ts';
 
-const PART_BYTES = 8 * 1024 * 1024;
+export const PART_BYTES = 8 * 1024 * 1024;
 const packr = new Packr({ useRecords: false });
 
 export async function writePart(archive: Archive, name: string, bytes: Uint8Array): Promise<Part> {
@@ -17,10 +17,12 @@ export async function writePart(archive: Archive, name: string, bytes: Uint8Arra
 }
 
 export async function readPart(archive: Archive, { name, sha256 }: Part): Promise<Buffer> {
-  const bytes = await archive.get(name);
-  if (!bytes) throw new Error(`${name} is missing`);
-  if (hash('sha256', bytes) !== sha256) throw new Error(`${name} does not match its checksum`);
-  return bytes;
+  for (let attempt = 1; attempt <= READ_ATTEMPTS; attempt++) {
+    const bytes = await archive.get(name);
+    if (!bytes) throw new Error(`${name} is missing`);
+    if (hash('sha256', bytes) === sha256) return bytes;
+  }
+  throw new Error(`${name} does not match its checksum`);
 }
 
 /** Writes the messages of one stream as MessagePack arrays. */
@@ -60,10 +62,9 @@ export async function* messagesIn(
   for (const part of parts) yield* packr.unpack(await readPart(archive, part)) as StreamMessage[];
 }
 
-/** Lists the files of a copied data directory, and uploads them unless the copy is the archive itself. */
-export async function storeFiles(
+/** Lists the files of a copied data directory with their checksums, and syncs them. */
+export async function listFiles(
   copy: string,
-  archive: Archive,
   onProgress: (text: string) => void,
 ): Promise<BackedUpFile[]> {
   const files: BackedUpFile[] = [];
@@ -72,18 +73,14 @@ export async function storeFiles(
     const file = join(entry.parentPath, entry.name);
     const path = relative(copy, file);
     const digest = createHash('sha256');
-    const parts: Part[] = [];
     for await (const chunk of createReadStream(file, { highWaterMark: PART_BYTES })) {
       onProgress(`storing ${path}`);
       digest.update(chunk);
-      if (archive.folder === undefined)
-        parts.push(await writePart(archive, `files/${files.length}/${parts.length}`, chunk));
     }
     await using opened = await open(file);
-    if (archive.folder !== undefined) await opened.sync();
+    await opened.sync();
     const { mode, size: bytes } = await opened.stat();
-    const stored = archive.folder === undefined ? { parts } : {};
-    files.push({ path, mode: mode & 0o777, bytes, sha256: digest.digest('hex'), ...stored });
+    files.push({ path, mode: mode & 0o777, bytes, sha256: digest.digest('hex') });
   }
   return files;
 }

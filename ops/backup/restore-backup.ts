@@ -14,12 +14,12 @@ import {
 import type { Nats } from '../../transport/index.ts';
 import type { Archive } from './archive.ts';
 import { type BlobObjects, restoreBlobs } from './blobs.ts';
+import { unlock } from './encryption.ts';
 import {
   type BackupSummary,
   causeOf,
   type Manifest,
   partsOf,
-  readManifest,
   sizeOf,
   summaryOf,
 } from './manifest.ts';
@@ -36,9 +36,10 @@ export class Backup {
   readonly #manifest: Manifest;
 
   /** Fails with BACKUP_UNUSABLE. */
-  static async open(archive: Archive): Promise<Result<Backup>> {
+  static async open(archive: Archive, key?: Buffer): Promise<Result<Backup>> {
     try {
-      return success(new Backup(archive, await readManifest(archive)));
+      const unlocked = await unlock(archive, key);
+      return success(new Backup(unlocked.archive, unlocked.manifest));
     } catch (thrown) {
       return failure('BACKUP_UNUSABLE', { source: archive.shown, reason: causeOf(thrown) });
     }
@@ -68,7 +69,7 @@ export class Backup {
 
   /** Restores the streams, if there are any, and reads each back. Fails with RESTORE_FAILED. */
   async restoreStreams(
-    options: Omit<RestoreStreamsOptions, 'cluster' | 'streams' | 'nowMs'>,
+    options: Omit<RestoreStreamsOptions, 'cluster' | 'streams' | 'clock'>,
   ): Promise<Result<void>> {
     if (!this.#manifest.jetStream) return success(undefined);
     const { cluster } = this.#manifest.jetStream;
@@ -85,7 +86,7 @@ export class Backup {
         throw new Error(
           `its nodes are running on the NATS at ${options.nats.url}, which was not changed`,
         );
-      await restoreStreams({ ...options, cluster, streams, nowMs: realClock.wallMs() });
+      await restoreStreams({ ...options, cluster, streams, clock: realClock });
       return success(undefined);
     } catch (thrown) {
       return failure('RESTORE_FAILED', { cluster, reason: causeOf(thrown) });

@@ -129,6 +129,7 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   file(/^members(\.partial)?$/, 'members', ALL_HEAD, FORMER_ALL_HEAD),
   file(/^cohorts\.json(\.partial)?$/, 'cohorts'),
   file(/^last-start\.json(\.partial)?$/, 'last start'),
+  file(/^last-backup\.json(\.partial)?$/, 'last backup'),
   file(/^failed-starts\.json(\.partial)?$/, 'failed starts'),
   file(/^failure-rules\.sound\.yaml(\.partial)?$/, 'failure rules'),
   file(/^stream-marks\.json(\.partial)?$/, 'loss monitor'),

@@ -7,10 +7,19 @@ import {
   LOG_STREAMS,
   type Log,
   type Result,
+  reasonOf,
   success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import { gatedLogs, gatedState, LossMonitor, MARKS_FILE, MarksFile } from '../../store/index.ts';
+import {
+  gatedLogs,
+  gatedState,
+  LossMonitor,
+  MARKS_FILE,
+  MarksFile,
+  readLastBackup,
+  writeLastBackup,
+} from '../../store/index.ts';
 import { type ClusterOptions, natsAccessOf } from '../../supervisor/index.ts';
 import { dialNats, logStreamOf, nodeKeyOf } from '../../transport/index.ts';
 
@@ -41,6 +50,20 @@ export class StorageGuard {
       clock,
       timers,
       log,
+    });
+    if (dataDir !== 'memory') this.#followBackups(dataDir, log);
+  }
+
+  /** Metrics and alerts read the time of the last backup from the data directory, wherever it was taken. */
+  #followBackups(dataDir: string, log: Log): void {
+    this.monitor.onChecked(() => {
+      const { lastBackup } = this.monitor;
+      if (!lastBackup || lastBackup.atMs <= (readLastBackup(dataDir)?.atMs ?? 0)) return;
+      try {
+        writeLastBackup(dataDir, lastBackup);
+      } catch (thrown) {
+        log.debug('the time of the last backup was not saved', { reason: reasonOf(thrown) });
+      }
     });
   }
 

@@ -7,10 +7,11 @@ import { statfs } from 'node:fs/promises';
 import type { Attributes, Observable } from '@opentelemetry/api';
 import type { HostsStatus } from '../../actors/index.ts';
 import { streamKeyOf } from '../../contracts/index.ts';
-import type { FailedStarts, Stores } from '../../data-directory/index.ts';
+import { type FailedStarts, groupDirOf, type Stores } from '../../data-directory/index.ts';
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
 import type { PartitionStatus, RunTable, ScheduledRuns, StorageUsage } from '../../runs/index.ts';
+import { readLastBackup } from '../../store/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -41,6 +42,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       clusterReadings(parts),
       startReadings(parts.failedStarts),
       journalReadings(parts.journalUsage()),
+      backupReadings(parts),
       machine(),
       partitionReadings(parts),
       virtualReadings(parts),
@@ -142,6 +144,14 @@ const journalReadings = (usage: StorageUsage | undefined): readonly Reading[] =>
         ['skein_journal_limit_bytes', usage.maxBytes],
       ]
     : [];
+
+function backupReadings({ dataDir }: ObservedParts): readonly Reading[] {
+  const { atMs = 0, maxAgeMs = 0 } = readLastBackup(dataDir, groupDirOf(dataDir)) ?? {};
+  return [
+    ['skein_last_backup_timestamp_seconds', Math.floor(atMs / 1_000)],
+    ['skein_backup_max_age_seconds', maxAgeMs / 1_000],
+  ];
+}
 
 /** Reads the cluster metrics. A node in no cluster has none. */
 async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<readonly Reading[]> {

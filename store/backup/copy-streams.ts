@@ -9,19 +9,21 @@
  * JetStream's own snapshots are not used. They cover one stream each, and nats-server 2.9 does not
  * replace or delete messages while it takes one.
  */
-import type { JetStreamManager, StreamInfo } from '@nats-io/jetstream';
-import { jetstreamManager } from '@nats-io/jetstream';
+import type { StreamInfo } from '@nats-io/jetstream';
 import { BUCKETS, type Clock, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import { retryingDuringReloads } from '../jetstream/reloads.ts';
+import { RESERVATION } from '../budget/measure-storage.ts';
 import { type CopiedStream, StreamCopy } from './stream-copy.ts';
 import { discoverStreams, type StreamMessage, shortNameOf } from './stream-messages.ts';
+import { StreamReader } from './stream-reader.ts';
 
 /** The cluster to copy, and where its messages go. */
 export interface CopyStreamsOptions {
   readonly nats: Nats;
   readonly cluster: string;
   readonly clock: Clock;
+  /** Is called while NATS is unavailable, and may throw to cancel. */
+  readonly onWait: (text: string) => void;
   /** Receives the messages of each stream in order, one call at a time. */
   readonly write: (stream: string, message: StreamMessage) => Promise<void>;
 }
@@ -33,31 +35,27 @@ export interface CopiedStreams {
   readonly streams: readonly CopiedStream[];
 }
 
-/** The timeout of one request of a backup or a restore, which nobody is waiting for. */
-export const BULK_TIMEOUT_MS = 30_000;
 const ROUNDS_MAX = 1_000;
 
 /** @throws the error of the NATS client or of `write`, or an Error if no round is complete. */
 export async function copyStreams(options: CopyStreamsOptions): Promise<CopiedStreams> {
   const { nats, cluster, clock, write } = options;
-  const connection = retryingDuringReloads(nats.connection);
-  const jsm = await jetstreamManager(connection, { timeout: BULK_TIMEOUT_MS });
+  const reader = new StreamReader(nats.connection, clock, options.onWait);
   const copies = new Map<string, StreamCopy>();
   try {
     for (let round = 1; round <= ROUNDS_MAX; round++) {
       const atMs = clock.wallMs();
       const incomplete: StreamCopy[] = [];
-      for (const { config, state } of await readEnds(jsm, cluster)) {
+      for (const { config, state } of await readEnds(reader, cluster, copies.keys())) {
         const copy =
           copies.get(config.name) ??
-          new StreamCopy(jsm, config, (message) => write(config.name, message));
+          new StreamCopy(reader, config, (message) => write(config.name, message));
         copies.set(config.name, copy);
         if (!(await copy.advance(state))) incomplete.push(copy);
       }
       if (round > 1 && incomplete.length === 0)
         return { atMs, streams: [...copies.values()].map((copy) => copy.result()) };
       for (const copy of copies.values()) copy.listen(nats.connection);
-      await nats.connection.flush();
       // A missed message of a bucket may have deleted a key. In a log, leftovers only take space.
       const swept = round === 1 ? copies.values() : incomplete.filter((copy) => copy.isBucket);
       for (const copy of swept) await copy.sweep();
@@ -72,15 +70,21 @@ export async function copyStreams(options: CopyStreamsOptions): Promise<CopiedSt
  * Nodes write data before whatever refers to it. The log of runs and actors is therefore read first
  * and the immutable objects last, so that no reference within the ends leads beyond them.
  */
-async function readEnds(jsm: JetStreamManager, cluster: string): Promise<readonly StreamInfo[]> {
-  const stages = Object.groupBy(await discoverStreams(jsm, cluster), (stream) => {
+async function readEnds(
+  reader: StreamReader,
+  cluster: string,
+  known: Iterable<string>,
+): Promise<readonly StreamInfo[]> {
+  // A server that is starting or stopping lists only some of its streams.
+  const listed = await reader.ask((jsm) => discoverStreams(jsm, cluster));
+  const stages = Object.groupBy(new Set([...listed, ...known]), (stream) => {
     const name = shortNameOf(stream, cluster);
-    if (name === BUCKETS.probe) return 'scratch';
+    if (name === BUCKETS.probe || name === RESERVATION) return 'scratch';
     if (name === LOG_STREAMS.partitions) return 'log';
     return name === LOG_STREAMS.data || name === PACKAGES_BUCKET ? 'objects' : 'others';
   });
   const ends: StreamInfo[] = [];
   for (const streams of [stages.log, stages.others, stages.objects])
-    ends.push(...(await Promise.all((streams ?? []).map((name) => jsm.streams.info(name)))));
+    ends.push(...(await Promise.all((streams ?? []).map((name) => reader.info(name)))));
   return ends;
 }

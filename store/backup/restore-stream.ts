@@ -11,6 +11,7 @@ import { SEQUENCE_HEADER } from '../jetstream/renumbering.ts';
 import { ensureStream, isNoStorage, untilSubscribed } from '../jetstream/streams.ts';
 import type { CopiedStream } from './stream-copy.ts';
 import { readMessages, type StreamMessage } from './stream-messages.ts';
+import type { StreamReader } from './stream-reader.ts';
 
 /** A stream of a backup. */
 export interface StreamSource extends CopiedStream {
@@ -24,6 +25,7 @@ export interface StreamSource extends CopiedStream {
 export interface RestoreTarget {
   readonly connection: NatsConnection;
   readonly jsm: JetStreamManager;
+  readonly reader: StreamReader;
   readonly replicas: number | undefined;
   readonly onProgress: (text: string) => void;
   readonly onNotice: (text: string) => void;
@@ -35,9 +37,13 @@ const IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 /** The storage that the header with the original sequence adds to a message. */
 const HEADER_BYTES = 64;
 
+/** Returns the storage that the messages of a stream take once they are restored. */
+export const neededBytes = ({ bytes, messages }: StreamSource): number =>
+  bytes + messages * HEADER_BYTES;
+
 /** @throws the error of the NATS client or of the source, or an Error if the result differs from the copy. */
 export async function restoreStream(source: StreamSource, target: RestoreTarget): Promise<void> {
-  const { jsm, onProgress } = target;
+  const { jsm, reader, onProgress } = target;
   const { name, deny_delete, deny_purge, max_age } = source.config;
   const max_bytes = await createStream(source, target);
   const start = Math.max(0, source.lastSequence - source.messages);
@@ -57,14 +63,14 @@ export async function restoreStream(source: StreamSource, target: RestoreTarget)
   const limits = { deny_delete, deny_purge, max_bytes, max_age };
   await jsm.streams.update(name, limits as Partial<StreamConfig>);
 
-  const { state } = await jsm.streams.info(name);
+  const { state } = await reader.info(name);
   if (state.last_seq !== writer.sequence)
     throw new Error(`stream ${name} ends at ${state.last_seq} instead of ${writer.sequence}`);
   // Messages with a maximum age may expire while they are read back.
   if (max_age > 0) return;
   const found = createHash('sha256');
   let count = 0;
-  for await (const message of readMessages(jsm, name, start, state.last_seq)) {
+  for await (const message of readMessages(reader, name, start, state.last_seq)) {
     addTo(found, message);
     onProgress(`verifying ${name}: ${++count} of ${source.messages} messages`);
   }
@@ -88,12 +94,13 @@ function addTo(hash: Hash, { sequence, subject, headers, data }: StreamMessage):
 
 /** Returns the size limit that the stream is to have, which is lowered until the server can reserve it. */
 async function createStream(
-  { config, bytes, messages }: StreamSource,
+  source: StreamSource,
   { jsm, replicas, onNotice }: RestoreTarget,
 ): Promise<number> {
+  const { config } = source;
   // The placement and the metadata describe the servers that the backup came from.
   const { placement: _placement, metadata: _metadata, ...portable } = config;
-  const needed = bytes + messages * HEADER_BYTES;
+  const needed = neededBytes(source);
   for (let limit = config.max_bytes; ; limit = Math.floor(limit / 4)) {
     const max_bytes = limit < 0 ? limit : Math.max(limit, needed);
     try {

@@ -1,21 +1,23 @@
 /** Restores all streams of a cluster into a NATS that has none of them. */
 import { jetstreamManager } from '@nats-io/jetstream';
-import { BUCKETS, NATS_UPGRADE_ADVICE, NATS_VERSIONS } from '../../contracts/index.ts';
+import { BUCKETS, type Clock, NATS_UPGRADE_ADVICE, NATS_VERSIONS } from '../../contracts/index.ts';
 import { type Nats, serversOlderThan } from '../../transport/index.ts';
 import { ensureStream } from '../jetstream/streams.ts';
 import { acceptLoss, changeStorageRecord, RESTORE_UNFINISHED } from '../loss/storage-record.ts';
-import { BULK_TIMEOUT_MS } from './copy-streams.ts';
+import { fitStreams } from './fit-streams.ts';
 import { type RestoreTarget, restoreStream, type StreamSource } from './restore-stream.ts';
 import { discoverStreams, shortNameOf } from './stream-messages.ts';
+import { BULK_TIMEOUT_MS, StreamReader } from './stream-reader.ts';
 
 /** The streams to restore, and how. */
-export interface RestoreStreamsOptions extends Omit<RestoreTarget, 'connection' | 'jsm'> {
+export interface RestoreStreamsOptions
+  extends Omit<RestoreTarget, 'connection' | 'jsm' | 'reader'> {
   readonly nats: Nats;
   readonly cluster: string;
   readonly streams: readonly StreamSource[];
   /** Deletes the streams of this cluster that NATS already has. */
   readonly replaces: boolean;
-  readonly nowMs: number;
+  readonly clock: Clock;
 }
 
 /**
@@ -23,7 +25,7 @@ export interface RestoreStreamsOptions extends Omit<RestoreTarget, 'connection' 
  * @throws the error of the NATS client or of a source, or an Error that says why it cannot be done.
  */
 export async function restoreStreams(options: RestoreStreamsOptions): Promise<void> {
-  const { nats, cluster, streams, replicas, replaces, nowMs, onProgress, onNotice } = options;
+  const { nats, cluster, streams, replicas, replaces, clock, onProgress, onNotice } = options;
   const { connection } = nats;
   const [old] = await serversOlderThan(connection, NATS_VERSIONS.startSequence);
   if (old && connection.info?.cluster)
@@ -55,14 +57,19 @@ export async function restoreStreams(options: RestoreStreamsOptions): Promise<vo
     onNotice(`Deleted the streams that NATS had of cluster ${cluster}.`);
   }
 
-  const target = { connection, jsm, replicas, onProgress, onNotice };
+  const reader = new StreamReader(connection, clock, onProgress);
+  const target = { connection, jsm, reader, replicas, onProgress, onNotice };
   const { members = [], others = [] } = Object.groupBy(streams, ({ config }) =>
     hasMark(config.name) ? 'members' : 'others',
   );
   for (const stream of members) await restoreStream(stream, target);
   await markUnfinished();
+  const { config } = await reader.info(`KV_SKEIN_${cluster}_${BUCKETS.members}`);
+  // Servers hear late that the measuring has ended, and would place only one copy meanwhile.
+  const placed = { ...target, replicas: config.num_replicas > 1 ? config.num_replicas : replicas };
+  const fitted = await fitStreams(others, cluster, placed);
   // The largest limit comes last, because it adapts to the storage that is left.
-  for (const stream of others.toSorted((a, b) => a.config.max_bytes - b.config.max_bytes))
-    await restoreStream(stream, target);
-  await acceptLoss(place, nowMs);
+  for (const stream of fitted.toSorted((a, b) => a.config.max_bytes - b.config.max_bytes))
+    await restoreStream(stream, placed);
+  await acceptLoss(place, clock.wallMs());
 }

@@ -1,7 +1,8 @@
 /** Copies one stream incrementally while nodes write to it. Methods throw the errors of the NATS client. */
-import type { JetStreamManager, StreamConfig, StreamInfo } from '@nats-io/jetstream';
+import type { StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { readMessages, type StreamMessage, streamMessageOf } from './stream-messages.ts';
+import type { StreamReader } from './stream-reader.ts';
 
 /** What a copy of a stream consists of, apart from its messages. */
 export interface CopiedStream {
@@ -15,7 +16,7 @@ export interface CopiedStream {
 
 export class StreamCopy {
   readonly config: StreamConfig;
-  readonly #jsm: JetStreamManager;
+  readonly #reader: StreamReader;
   readonly #write: (message: StreamMessage) => Promise<void>;
   /** The sequences of the copied messages of each subject. */
   readonly #copied = new Map<string, number[]>();
@@ -27,11 +28,11 @@ export class StreamCopy {
   #count = 0;
 
   constructor(
-    jsm: JetStreamManager,
+    reader: StreamReader,
     config: StreamConfig,
     write: (message: StreamMessage) => Promise<void>,
   ) {
-    this.#jsm = jsm;
+    this.#reader = reader;
     this.config = config;
     this.#write = write;
   }
@@ -61,10 +62,9 @@ export class StreamCopy {
   async advance({ last_seq: upTo }: StreamInfo['state']): Promise<boolean> {
     const { name } = this.config;
     const [from, before] = [this.#position, this.#count];
-    if (upTo < from) throw new Error(`stream ${name} lost messages while it was copied`);
     for (let next = from + 1; next <= upTo && this.#live.has(next); next++)
       await this.#copyLive(next);
-    for await (const message of readMessages(this.#jsm, name, this.#position, upTo)) {
+    for await (const message of readMessages(this.#reader, name, this.#position, upTo)) {
       await this.#copyLive(message.sequence - 1);
       await this.#copy(message);
     }
@@ -78,11 +78,11 @@ export class StreamCopy {
   async sweep(): Promise<void> {
     if (this.#copied.size === 0) return;
     const { name } = this.config;
-    const { state } = await this.#jsm.streams.info(name, { subjects_filter: '>' });
+    const { state } = await this.#reader.info(name, { subjects_filter: '>' });
     for (const [subject, sequences] of this.#copied) {
       if (state.subjects?.[subject] !== undefined) continue;
       // The list comes in pages, and can skip a subject when others are deleted meanwhile.
-      if (await this.#jsm.streams.getMessage(name, { last_by_subj: subject })) continue;
+      if (await this.#reader.message(name, { last_by_subj: subject })) continue;
       for (const sequence of sequences) this.#obsolete.push(sequence);
       this.#copied.delete(subject);
     }

@@ -1,6 +1,7 @@
 /** Finds the streams of a cluster and reads their messages. Functions throw the errors of the NATS client. */
 import type { JetStreamManager, MsgRequest } from '@nats-io/jetstream';
 import type { MsgHdrs } from '@nats-io/transport-node';
+import type { StreamReader } from './stream-reader.ts';
 
 /** A message as a backup stores it. */
 export interface StreamMessage {
@@ -49,28 +50,27 @@ export function streamMessageOf(
  * with one request, and requests consecutive messages concurrently.
  */
 export async function* readMessages(
-  jsm: JetStreamManager,
+  reader: StreamReader,
   stream: string,
   after: number,
   upTo: number,
 ): AsyncGenerator<StreamMessage> {
   let window = 4;
   for (let next = after + 1; next <= upTo; ) {
-    const first = await jsm.streams.getMessage(stream, {
-      seq: next,
-      next_by_subj: '>',
-    } as MsgRequest);
-    if (!first || first.seq > upTo) return;
-    const count = Math.min(window - 1, upTo - first.seq);
-    const following = await Promise.all(
-      Array.from({ length: count }, (_, at) =>
-        jsm.streams.getMessage(stream, { seq: first.seq + 1 + at }),
-      ),
+    // Asking for the next message from each sequence proves a gap, which "not found" does not.
+    const starts = Array.from({ length: Math.min(window, upTo - next + 1) }, (_, at) => next + at);
+    const answers = await Promise.all(
+      starts.map((seq) => reader.message(stream, { seq, next_by_subj: '>' } as MsgRequest)),
     );
-    const found = [first, ...following].filter((each) => each !== null);
-    for (const { seq, subject, data, header } of found)
-      yield streamMessageOf(seq, subject, data, header);
-    next = first.seq + count + 1;
-    window = found.length * 2 > window ? Math.min(window * 2, WINDOW_MAX) : Math.ceil(window / 2);
+    let found = 0;
+    for (const [at, start] of starts.entries()) {
+      if (start < next) continue;
+      const message = answers[at];
+      if (!message || message.seq > upTo) return;
+      yield streamMessageOf(message.seq, message.subject, message.data, message.header);
+      next = message.seq + 1;
+      found++;
+    }
+    window = found * 2 > window ? Math.min(window * 2, WINDOW_MAX) : Math.ceil(window / 2);
   }
 }

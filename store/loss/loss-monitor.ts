@@ -78,6 +78,11 @@ export class LossMonitor {
     return this.#record?.loss;
   }
 
+  /** The last backup of the cluster's streams. */
+  get lastBackup(): StorageRecord['lastBackup'] {
+    return this.#record?.lastBackup;
+  }
+
   /** Whether the stream is known to have everything that this node has seen of it. */
   isIntact(stream: string): boolean {
     return this.loss === undefined && this.#checked.has(stream);

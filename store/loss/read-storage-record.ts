@@ -2,6 +2,7 @@
 import { JetStreamApiCodes, type JetStreamManager } from '@nats-io/jetstream';
 import Type, { type Static } from 'typebox';
 import { BUCKETS, checker } from '../../contracts/index.ts';
+import { LastBackupSchema } from '../backup/last-backup.ts';
 import { isApiError } from '../jetstream/streams.ts';
 
 const RecordSchema = Type.Object({
@@ -13,6 +14,7 @@ const RecordSchema = Type.Object({
   loss: Type.Optional(Type.String({ maxLength: 1_000 })),
   /** Set if `loss` is only about absent streams. It ends when they are back with these sequences. */
   awaited: Type.Optional(Type.Record(Type.String(), Type.Number())),
+  lastBackup: Type.Optional(LastBackupSchema),
   /** The size limit of each stream, with which it is created if it is missing. */
   limits: Type.Optional(Type.Record(Type.String(), Type.Number())),
 });

@@ -6,6 +6,7 @@
 import type { JetStreamManager } from '@nats-io/jetstream';
 import { BUCKETS, valueIn } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
+import type { LastBackup } from '../backup/last-backup.ts';
 import { openBucket } from '../jetstream/bucket.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
 import { managerOf } from '../jetstream/replication.ts';
@@ -50,7 +51,8 @@ export async function changeStorageRecord(
  * lost together with the record.
  */
 export const acceptLoss = (place: RecordPlace, nowMs: number): Promise<void> =>
-  changeStorageRecord(place, ({ generation }) => ({
+  changeStorageRecord(place, ({ generation, lastBackup }) => ({
+    lastBackup,
     generation: Math.max(generation + 1, Math.floor(nowMs)),
     used: [],
   }));
@@ -65,3 +67,15 @@ export async function readLoss(nats: Nats, cluster: string): Promise<string | un
 export async function acceptStreams(nats: Nats, cluster: string, nowMs: number): Promise<void> {
   await acceptLoss({ jsm: await managerOf(nats), cluster, replicas: undefined }, nowMs);
 }
+
+/** Tells the nodes of a cluster about a backup, unless no node has ever used its streams. */
+export const recordBackup = (
+  jsm: JetStreamManager,
+  cluster: string,
+  lastBackup: LastBackup,
+): Promise<void> =>
+  changeStorageRecord({ jsm, cluster, replicas: undefined }, (record) =>
+    record.used.length > 0 || record.limits || record.generation > 0
+      ? { ...record, lastBackup }
+      : undefined,
+  );

@@ -1,6 +1,8 @@
 /** Removes the traces of deleted rows from a folder's open databases, and returns their space to the file system. */
+
 import fs from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
+import { isFrozen } from '../backup/frozen-databases.ts';
 import { INCREMENTAL_VACUUM, pragmaValue, sizeOf, writersIn } from './open-databases.ts';
 import { PageScrubber } from './page-scrubber.ts';
 
@@ -56,7 +58,7 @@ export class Compactor {
   /** Yields, and returns whether the database can then be worked on. */
   async #turnOf(database: DatabaseSync): Promise<boolean> {
     await this.#pause();
-    return !this.#isClosed && database.isOpen && !database.isTransaction;
+    return !this.#isClosed && database.isOpen && !database.isTransaction && !isFrozen(database);
   }
 
   async #compact(file: string, database: DatabaseSync): Promise<void> {

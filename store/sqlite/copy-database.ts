@@ -1,13 +1,14 @@
 /** Takes a consistent snapshot of a database, even while this process writes to it. */
 import fs from 'node:fs';
 import { backup } from 'node:sqlite';
-import { createHeadFile, headFileOf } from '../journal/head-file.ts';
+import { livePagesOf } from '../backup/live-pages.ts';
+import { headFileOf, headRecord } from '../journal/head-file.ts';
 import { readHeadRow } from '../journal/journal-file.ts';
-import { openReadOnly } from './database-file.ts';
+import { openImmutable, openReadOnly, writeFileDurably } from './database-file.ts';
 import { writerOf } from './open-databases.ts';
 
 /**
- * Copies `file` to `to`, which must not exist.
+ * Copies `file` to `to`, which must not exist, without the remains of deleted rows.
  * @throws SQLite and file system errors; "locked" if another process is writing
  */
 export async function copyDatabase(file: string, to: string): Promise<void> {
@@ -19,10 +20,24 @@ export async function copyDatabase(file: string, to: string): Promise<void> {
   } finally {
     if (!writer) source.close();
   }
-  if (!fs.existsSync(headFileOf(file))) return;
-  // The source's head file may have advanced since the snapshot, and would make the copy look
-  // truncated.
-  using copy = openReadOnly(to);
-  const head = readHeadRow(copy);
-  if (head !== 'damaged') createHeadFile(to, head);
+  await eraseFreeSpace(to);
+  const head = headOfSnapshot(file, to);
+  if (head !== undefined) writeFileDurably(headFileOf(to), head);
+}
+
+async function eraseFreeSpace(file: string): Promise<void> {
+  await using opened = await fs.promises.open(file, 'r+');
+  await opened.writeFile(livePagesOf(opened));
+}
+
+/**
+ * Returns the head file for a snapshot of a journal, or undefined for another database. The journal's
+ * own head file may have advanced since, and would make the snapshot look truncated.
+ * @throws SQLite errors
+ */
+export function headOfSnapshot(file: string, snapshot = file): string | undefined {
+  if (!fs.existsSync(headFileOf(file))) return undefined;
+  using database = openImmutable(snapshot);
+  const head = readHeadRow(database);
+  return head === 'damaged' ? undefined : headRecord(head);
 }

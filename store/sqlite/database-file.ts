@@ -71,6 +71,14 @@ export const openReadOnly = (file: string): DatabaseSync =>
  */
 export const openInPlace = (file: string): DatabaseSync => {
   if (fs.existsSync(`${file}-wal`)) return openReadOnly(file);
+  return openImmutable(file);
+};
+
+/**
+ * Opens a database file as it is, ignoring locks and the write-ahead log.
+ * @throws SQLite errors
+ */
+export const openImmutable = (file: string): DatabaseSync => {
   const url = pathToFileURL(file);
   url.searchParams.set('immutable', '1');
   return new DatabaseSync(url, { readOnly: true });

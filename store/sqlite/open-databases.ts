@@ -20,6 +20,10 @@ export function writerOf(file: string): DatabaseSync | undefined {
   return writer?.isOpen ? writer : undefined;
 }
 
+/** Returns all open write connections, with their files. */
+export const allWriters = (): readonly (readonly [string, DatabaseSync])[] =>
+  [...writers].filter(([, { isOpen }]) => isOpen);
+
 /** Returns the write connections to the files of a folder. */
 export const writersIn = (folder: string): readonly (readonly [string, DatabaseSync])[] =>
   [...writers].filter(

@@ -14,6 +14,7 @@ import {
   type Timers,
   type WriteRequest,
 } from '../../contracts/index.ts';
+import { isFrozen } from '../backup/frozen-databases.ts';
 import { openForWriting } from '../sqlite/database-file.ts';
 import { openFailure } from '../sqlite/errors.ts';
 import { groupCommit } from '../sqlite/group-commit.ts';
@@ -96,7 +97,7 @@ function stateOver(
       const writes = batch;
       batch = [];
       // The write-ahead log still holds the old values.
-      if (secureDelete) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+      if (secureDelete && !isFrozen(database)) database.exec('PRAGMA wal_checkpoint(TRUNCATE)');
       bucket.flush(0);
       for (const write of writes) watches.notify(write);
     },

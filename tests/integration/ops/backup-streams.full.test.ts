@@ -197,7 +197,7 @@ withNats.describe('a backup of quiet streams', () => {
       [() => writeFileSync(part, 'other'), 'does not match its checksum'],
       [() => rmSync(part), 'SKEIN_shop_LOG/0 is missing'],
       [() => writeFileSync(manifest, text.replace('"files":[]', escaping)), 'is damaged'],
-      [() => writeFileSync(manifest, text.replace('"format":1', '"format":2')), 'a newer release'],
+      [() => writeFileSync(manifest, text.replace('"format":1', '"format":3')), 'a newer release'],
       [() => rmSync(manifest), 'incomplete or not a backup'],
     ] as const) {
       damage();
