@@ -242,6 +242,7 @@ export {
 } from './settings.ts';
 export {
   BUCKETS,
+  BUCKETS_WITHOUT_MARKERS,
   PACKAGES_BUCKET,
   type SharedState,
   type StateChange,

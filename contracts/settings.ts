@@ -426,6 +426,12 @@ const SETTINGS = {
     timeSpan,
     'retention period of runs that failed, during which they can be retried; default 90d',
   ),
+  keepActorKeys: setting(
+    'node',
+    '--keep-actor-keys <time>',
+    timeSpan,
+    'how long actors remember idempotency keys, with their replies; default 24h',
+  ),
   keepAudit: setting(
     'node',
     '--keep-audit <time>',

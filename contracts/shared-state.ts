@@ -27,6 +27,8 @@ export const BUCKETS = {
   /** `skein doctor` tests JetStream with this bucket. */
   probe: 'DOCTOR',
 } as const;
+/** The buckets in which a deleted key leaves no marker, because applications choose their keys. */
+export const BUCKETS_WITHOUT_MARKERS: readonly string[] = [BUCKETS.values, BUCKETS.memories];
 /** The object bucket for skill packages, which are too large for a value. */
 export const PACKAGES_BUCKET = 'PACKAGES';
 

@@ -130,6 +130,7 @@ export class NodeLifecycle {
       cluster: opened.cluster,
       settings: options.virtual ?? {},
       dataDir: options.dataDir,
+      receiptsMs: options.keep?.actorKeysMs,
       recovers: options.recoverJournal ?? false,
       halted: () =>
         parts.services.halts.whole() ??

@@ -31,6 +31,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     succeededMs: true,
     failedMs: true,
     journalMiB: true,
+    actorKeysMs: true,
     auditMs: true,
     auditArchive: true,
   }),

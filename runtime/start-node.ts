@@ -100,11 +100,12 @@ function invalidRetention({ keep, cluster }: NodeOptions): Result<never> | undef
   const refuse = (argument: string, found: string, expected: string): Result<never> =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
   const periods = {
+    'keep.actorKeysMs': keep?.actorKeysMs,
     'keep.auditMs': keep?.auditMs,
     'cluster.keepMembersMs': cluster?.keepMembersMs,
   };
   for (const [name, period] of Object.entries(periods))
-    if (period !== undefined && !(typeof period === 'number' && period > 0))
+    if (period !== undefined && !(Number.isFinite(period) && period > 0))
       return refuse(name, String(period), 'a positive number of milliseconds');
   if (keep?.auditArchive === undefined) return undefined;
   const { takes, read } = settingOf('auditArchive').kind;

@@ -139,7 +139,7 @@ export {
 export { type NamedPolicy, type PolicySource, policySource } from './policy/policy-source.ts';
 export { readAuditArchive } from './policy/read-audit-archive.ts';
 export type { AuditEntry, AuditFilter, Pause } from './policy/read-audit-log.ts';
-export { decisionIn, newestEntries, readAudit } from './policy/read-audit-log.ts';
+export { decisionIn, newestEntries, newestMatches, readAudit } from './policy/read-audit-log.ts';
 export {
   checkPolicyFile,
   isPolicyFile,

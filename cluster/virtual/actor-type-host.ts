@@ -41,6 +41,7 @@ export interface HostDependencies {
   /** Returns the error to report while the node is halted, and otherwise undefined. */
   readonly halted?: (() => SkeinError | undefined) | undefined;
   readonly onTurn?: TurnObserver | undefined;
+  readonly receiptsMs?: number | undefined;
 }
 
 const PASSIVATE_AFTER_IDLE_MS = 60_000;
@@ -74,6 +75,7 @@ export class ActorTypeHost {
       definition,
       sendDurable,
       kernelDefinition: liveDefinition(definition),
+      receiptsMs: dependencies.receiptsMs,
       counters: new ActorCounters(kind, ports.clock, onTurn),
       activations: new ActivationList(budget),
       live: new Map(),

@@ -6,6 +6,8 @@ import type { ActorCounters } from './actor-statistics.ts';
 import type { AnyVirtualDefinition } from './virtual-actor.ts';
 
 export interface HostedType {
+  /** How long idempotency keys are remembered. Defaults to 24 hours. */
+  readonly receiptsMs?: number | undefined;
   readonly system: ActorSystem;
   readonly ports: Ports;
   readonly log: Log;

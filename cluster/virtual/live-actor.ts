@@ -236,7 +236,11 @@ export class LiveActor implements LocalMailbox {
     if (turn.events.length > 0)
       for (const row of feedRows(key, view, turn.events, nowMs())) rows.push(row);
     if (turn.receipts.length > 0 || turn.wantsErasure) {
-      const ended = { nowMs: nowMs(), isErased: turn.wantsErasure };
+      const ended = {
+        nowMs: nowMs(),
+        isErased: turn.wantsErasure,
+        receiptsMs: this.#type.receiptsMs,
+      };
       rows.push(...receiptRows(key, view, turn.receipts, ended));
     }
     for (const message of turn.sends) rows.push(outgoingRow(this.#partition, message));

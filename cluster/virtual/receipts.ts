@@ -15,6 +15,12 @@ export interface NewReceipt {
   readonly isTransient: boolean;
 }
 
+interface TurnEnd {
+  readonly nowMs: number;
+  readonly isErased: boolean;
+  readonly receiptsMs?: number | undefined;
+}
+
 /** A transient receipt has the number 0. A retained one has outlived its time, and has no expiry. */
 type StoredReceipt = readonly [value: Json, number: number, expiresAtMs: number | null];
 /** The value of the field `receiptCount`. It expires after the actor has been erased. */
@@ -36,14 +42,14 @@ export function receiptRows(
   key: string,
   view: RowView,
   receipts: readonly NewReceipt[],
-  { nowMs, isErased }: { readonly nowMs: number; readonly isErased: boolean },
+  { nowMs, isErased, receiptsMs = LIMITS.actorReceiptsMs }: TurnEnd,
 ): readonly Row[] {
   const isCounted = isErased || receipts.some(({ isTransient }) => !isTransient);
   let [count] = isCounted ? countIn(view) : [0];
   const rows: Row[] = [];
   for (const { id, value, isTransient } of receipts) {
     const number = isTransient ? 0 : ++count;
-    const keepMs = isTransient ? LIMITS.actorTransientReceiptsMs : LIMITS.actorReceiptsMs;
+    const keepMs = isTransient ? LIMITS.actorTransientReceiptsMs : receiptsMs;
     const expiresAtMs = expiryAfter(nowMs, keepMs);
     rows.push([key, FIELD.receipt + id, JSON.stringify([value, number, expiresAtMs]), expiresAtMs]);
     if (number <= LIMITS.actorReceipts) continue;
@@ -54,7 +60,7 @@ export function receiptRows(
   if (count === 0) return rows;
   if (!isErased) return [...rows, [key, FIELD.receiptCount, JSON.stringify([count])]];
   // The extra step makes the count expire after every receipt that it has numbered.
-  const expiresAtMs = expiryAfter(nowMs, LIMITS.actorReceiptsMs) + STEP_MS;
+  const expiresAtMs = expiryAfter(nowMs, receiptsMs) + STEP_MS;
   return [...rows, [key, FIELD.receiptCount, JSON.stringify([count, expiresAtMs]), expiresAtMs]];
 }
 

@@ -77,6 +77,8 @@ export interface VirtualActorsOptions extends ActorStorageOptions {
   readonly halted?: () => SkeinError | undefined;
   /** Receives the duration of every turn, until its changes were durable. */
   readonly onTurn?: TurnObserver | undefined;
+  /** How long idempotency keys are remembered. Defaults to 24 hours. */
+  readonly receiptsMs?: number | undefined;
   /**
    * Delivers a durable message for a run. After a failure it is called again.
    * @internal
@@ -128,6 +130,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   terms: LEASE_TERM_OPTIONS,
   halted: true,
   onTurn: true,
+  receiptsMs: true,
   sendToRuns: true,
   patienceMs: true,
   handOverAfterMs: true,

@@ -33,6 +33,8 @@ export interface KeepSettings {
   readonly failedMs?: number | undefined;
   /** Above this size, the oldest finished runs are deleted early. Default: 10,240. */
   readonly journalMiB?: number | undefined;
+  /** How long actors remember idempotency keys, with their replies. Default: 24 hours. */
+  readonly actorKeysMs?: number | undefined;
   /** How long audit records and approvals are kept. By default they are never deleted. */
   readonly auditMs?: number | undefined;
   /** A folder or `s3+https://HOST/BUCKET/PREFIX` that receives audit records before they are deleted. */

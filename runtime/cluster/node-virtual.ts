@@ -44,6 +44,7 @@ export interface NodeVirtualParts {
   readonly dataDir: string | 'memory';
   /** Whether to quarantine a damaged state file and keep its readable part. */
   readonly recovers: boolean;
+  readonly receiptsMs: number | undefined;
   readonly halted: () => SkeinError | undefined;
   readonly snapshotBytes?: number | undefined;
   readonly onTurn?: TurnObserver | undefined;
@@ -86,6 +87,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     onTurn,
     sendToRuns: parts.sendToRuns,
     recovers,
+    receiptsMs: parts.receiptsMs,
     patienceMs: settings.patienceMs,
     handOverAfterMs: settings.handOverAfterMs,
     terms: settings.terms,

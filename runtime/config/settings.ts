@@ -61,6 +61,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     keep: {
       succeededMs: settings.keepRuns,
       failedMs: settings.keepFailedRuns,
+      actorKeysMs: settings.keepActorKeys,
       auditMs: settings.keepAudit,
       auditArchive: settings.auditArchive,
       journalMiB: settings.journalMiB,

@@ -8,6 +8,7 @@ import {
   type NodeId,
   preview,
   type Result,
+  resultOf,
   success,
 } from '../../contracts/index.ts';
 import {
@@ -16,6 +17,7 @@ import {
   type AuditSummary,
   addSummaries,
   newestEntries,
+  newestMatches,
   type Pause,
   readAudit,
   summariseAudit,
@@ -41,10 +43,15 @@ export class ClusterAudit {
 
   /** Returns matching records, oldest first. */
   async entries(query: AuditFilter & AuditScope): Promise<Result<readonly AuditEntry[]>> {
-    const lists = await this.#ofEach(query, async (log, node) => {
-      const found = await readAudit(log, query, this.#parts.pause);
-      return found.ok && node ? success(found.value.map((entry) => ({ ...entry, node }))) : found;
-    });
+    const { journal, pause } = this.#parts;
+    const lists = await this.#ofEach(
+      query,
+      () => readAudit(journal, query, pause),
+      async (nodeLog, node) => {
+        const found = await this.#entriesOf(nodeLog, node, query);
+        return found.ok ? success(found.value.map((entry) => ({ ...entry, node }))) : found;
+      },
+    );
     return lists.ok ? success(newestEntries(lists.value, query.limit)) : lists;
   }
 
@@ -58,20 +65,40 @@ export class ClusterAudit {
   }
 
   async summary(query: AuditFilter & AuditScope): Promise<Result<AuditSummary>> {
-    const all = await this.#ofEach(query, (log) => summariseAudit(log, query, this.#parts.pause));
+    const { journal, pause } = this.#parts;
+    const all = await this.#ofEach(
+      query,
+      () => summariseAudit(journal, query, pause),
+      async (nodeLog, node) => {
+        const records = await nodeLog.recordsOf(node);
+        return records.ok ? summariseAudit(records.value, query, pause) : records;
+      },
+    );
     return all.ok ? success(addSummaries(all.value)) : all;
+  }
+
+  async #entriesOf(
+    nodeLog: NodeLog,
+    node: string,
+    filter: AuditFilter,
+  ): Promise<Result<readonly AuditEntry[]>> {
+    const newest = await resultOf(() => newestMatches(nodeLog.auditTailOf(node), filter));
+    if (newest.ok && newest.value.isComplete) return success(newest.value.entries);
+    const records = await nodeLog.recordsOf(node);
+    return records.ok ? readAudit(records.value, filter, this.#parts.pause) : records;
   }
 
   async #ofEach<T>(
     { isHere = false, except = [] }: AuditScope,
-    read: (log: Pick<Journal, 'read'>, other?: string) => Promise<Result<T>>,
+    readOwn: () => Promise<Result<T>>,
+    readOther: (nodeLog: NodeLog, node: string) => Promise<Result<T>>,
   ): Promise<Result<readonly T[]>> {
-    const { node: self, journal, nodeLog } = this.#parts;
+    const { node: self, nodeLog } = this.#parts;
     if (!Array.isArray(except)) {
       const expected = 'a list of node IDs';
       return failure('ARGUMENT_INVALID', { argument: 'except', found: preview(except), expected });
     }
-    const own = except.includes(self) ? undefined : await read(journal);
+    const own = except.includes(self) ? undefined : await readOwn();
     if (own?.ok === false) return own;
     const answers = own ? [own.value] : [];
     if (isHere || !nodeLog) return success(answers);
@@ -79,8 +106,7 @@ export class ClusterAudit {
     if (!nodes.ok) return nodes;
     for (const node of nodes.value) {
       if (node === self || except.includes(node)) continue;
-      const records = await nodeLog.recordsOf(node);
-      const answer = records.ok ? await read(records.value, node) : records;
+      const answer = await readOther(nodeLog, node);
       if (!answer.ok) return answer;
       answers.push(answer.value);
     }

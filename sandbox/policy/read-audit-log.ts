@@ -9,8 +9,11 @@ import {
   type AuditTrim,
   failure,
   type Json,
+  type RecordedEvent,
   type Result,
+  resultOf,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import type { DecisionRecord } from './audit-window.ts';
@@ -53,6 +56,19 @@ export type Pause = () => Promise<void>;
 export type AuditSource = Pick<JournalReader, 'read'> & { readonly node?: string };
 
 const LIMIT_MAX = 1_000;
+const PAGE = 1_000;
+/** A longer log is read from its end, and only as far as the query needs. */
+const SCANNED_MAX = 10_000;
+/** Records are in the order of their times, unless the clock was set back. */
+const CLOCK_SLACK_MS = 60_000;
+
+const entryOf = ({ streamSequence, atMs, type, body, hash }: RecordedEvent): AuditEntry => ({
+  sequence: streamSequence,
+  atMs,
+  type,
+  body,
+  hash,
+});
 
 /** Visits every record. Fails with JOURNAL_CORRUPT if a journal lacks records that retention did not delete. */
 export async function scanAudit(
@@ -66,12 +82,12 @@ export async function scanAudit(
     if (!page.ok) return page;
     if (page.value.length === 0) break;
     for (const event of page.value) {
-      const { streamSequence: sequence, atMs, type, body, hash } = event;
+      const { streamSequence: sequence } = event;
       if (sequence > after + 1) [missingTo, position] = [sequence - 1, event.sequence];
       after = sequence;
       const trim = trimIn(event);
       if (trim && trim.node === undefined) trimmedTo = Math.max(trimmedTo, trim.upTo);
-      visit({ sequence, atMs, type, body, hash });
+      visit(entryOf(event));
     }
   }
   // The log of a node that is gone is accounted for by the node that has trimmed it.
@@ -93,16 +109,72 @@ export async function readAudit(
   filter: AuditFilter,
   pause: Pause = async () => undefined,
 ): Promise<Result<readonly AuditEntry[]>> {
-  const { limit = 100 } = filter;
-  if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) {
-    const expected = `an integer from 1 to ${LIMIT_MAX}`;
-    return failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected });
-  }
-  const found: AuditEntry[] = [];
-  const scanned = await scanAudit(journal, pause, (entry) => {
-    if (isWanted(entry, filter) && found.push(entry) > limit) found.shift();
+  return resultOf(async () => {
+    const limit = limitOf(filter);
+    const [start, end] = await extentOf(journal);
+    if (end - start > SCANNED_MAX)
+      return (await newestMatches(pagesBack(journal, [start, end], pause), filter)).entries;
+    const found: AuditEntry[] = [];
+    const keep = (entry: AuditEntry): void => {
+      if (isWanted(entry, filter) && found.push(entry) > limit) found.shift();
+    };
+    valueIn(await scanAudit(journal, pause, keep));
+    return found;
   });
-  return scanned.ok ? success(found) : scanned;
+}
+
+function limitOf({ limit = 100 }: AuditFilter): number {
+  if (Number.isInteger(limit) && limit >= 1 && limit <= LIMIT_MAX) return limit;
+  const expected = `an integer from 1 to ${LIMIT_MAX}`;
+  return valueIn(
+    failure('ARGUMENT_INVALID', { argument: 'limit', found: String(limit), expected }),
+  );
+}
+
+/**
+ * Searches pages that go back in time. `isComplete` is set if earlier pages could not change the answer.
+ * @throws SkeinException with ARGUMENT_INVALID, or what `pages` throws
+ */
+export async function newestMatches(
+  pages: AsyncIterable<readonly RecordedEvent[]>,
+  filter: AuditFilter,
+): Promise<{ readonly entries: readonly AuditEntry[]; readonly isComplete: boolean }> {
+  const limit = limitOf(filter);
+  const oldestMs = (filter.sinceMs ?? 0) - CLOCK_SLACK_MS;
+  let entries: readonly AuditEntry[] = [];
+  for await (const page of pages) {
+    const found = page.filter((event) => isWanted(event, filter)).map(entryOf);
+    entries = [...found, ...entries].slice(-limit);
+    const isPast = page.length > 0 && page.every(({ atMs }) => atMs < oldestMs);
+    if (entries.length === limit || isPast) return { entries, isComplete: true };
+  }
+  return { entries, isComplete: false };
+}
+
+/** The sequence before a log's first record, and one at most a page after its last. */
+type Extent = readonly [start: number, end: number];
+
+async function extentOf(source: AuditSource): Promise<Extent> {
+  const firstAfter = async (afterStreamSequence: number): Promise<number | undefined> =>
+    valueIn(await source.read(AUDIT_STREAM, { afterStreamSequence, limit: 1 }))[0]?.streamSequence;
+  const start = ((await firstAfter(0)) ?? 1) - 1;
+  let step = PAGE;
+  while (await firstAfter(start + step)) step *= 2;
+  let end = start + step;
+  for (step /= 2; step >= PAGE; step /= 2) if (!(await firstAfter(end - step))) end -= step;
+  return [start, end];
+}
+
+async function* pagesBack(
+  source: AuditSource,
+  [start, end]: Extent,
+  pause: Pause,
+): AsyncGenerator<readonly RecordedEvent[]> {
+  for (let upTo = end; upTo > start; upTo -= PAGE) {
+    const page = await source.read(AUDIT_STREAM, { afterStreamSequence: upTo - PAGE, limit: PAGE });
+    yield valueIn(page).filter(({ streamSequence }) => streamSequence <= upTo);
+    await pause();
+  }
 }
 
 /** Merges the records of several nodes by time, and keeps the latest. */

@@ -162,7 +162,7 @@ export const DESCRIBED_LIMITS: Readonly<
     virtualTurnMs: ['Duration of a turn, unless its package requests `http`', 'the turn fails'],
     actorEvents: ['Events kept per actor', 'the oldest expire'],
     actorEventsMs: ['Retention of events', 'the oldest expire'],
-    actorReceiptsMs: ['Retention of idempotency keys', 'the oldest expire'],
+    actorReceiptsMs: ['Retention of idempotency keys', 'the oldest expire', '`--keep-actor-keys`'],
     actorReceipts: ['Idempotency keys kept whatever their age', 'the oldest expire'],
     actorReplyBytes: ['A reply that is stored with its idempotency key', 'only the key is stored'],
     actorsPerPage: ['Actors in a page of a list', 'ARGUMENT_INVALID'],

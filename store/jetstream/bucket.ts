@@ -12,6 +12,7 @@ import {
 } from '@nats-io/jetstream';
 import {
   BUCKETS,
+  BUCKETS_WITHOUT_MARKERS,
   defaultStreamBytes,
   failure,
   isSafeName,
@@ -46,10 +47,12 @@ export interface Bucket {
   /** The prefix of the subjects on which the server republishes writes. */
   readonly changesPrefix: string;
   /**
-   * Whether delete markers are removed too. This suits buckets with ever new keys and no watchers.
-   * Their keys are listed in one request, which may include a key that was just deleted.
+   * Whether delete markers are removed too, which a bucket with ever new keys needs. JetStream never
+   * allows that in a bucket that was created with `deny_delete`.
    */
   readonly removesDeleteMarkers: boolean;
+  /** Whether its keys are listed in one request, which may include a key that was just deleted. */
+  readonly listsSubjects: boolean;
 }
 
 export interface BucketSize {
@@ -89,9 +92,11 @@ export async function openBucket(
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
     const isOurs = history === 1 && storage === StorageType.File && isPlain;
-    const removesDeleteMarkers = name === BUCKETS.values;
-    if (isOurs)
-      return success({ stream, maxBytes, subjectPrefix, changesPrefix, removesDeleteMarkers });
+    const traits = {
+      removesDeleteMarkers: !config.deny_delete && BUCKETS_WITHOUT_MARKERS.includes(name),
+      listsSubjects: name === BUCKETS.values,
+    };
+    if (isOurs) return success({ stream, maxBytes, subjectPrefix, changesPrefix, ...traits });
     return failure('NATS_FAILED', {
       reason: `bucket ${bucket} exists with a configuration that Skein did not create: expected history 1, file storage, republishing to ${republish.dest}, and no mirror or sources`,
     });
@@ -120,7 +125,7 @@ const configOf = (
   // One message with a rollup header could empty the whole bucket.
   allow_rollup_hdrs: false,
   allow_direct: false,
-  deny_delete: !bucket.endsWith(`_${BUCKETS.values}`),
+  deny_delete: !BUCKETS_WITHOUT_MARKERS.some((name) => bucket.endsWith(`_${name}`)),
   deny_purge: true,
 });
 

@@ -45,6 +45,7 @@ const VIEW = {
     CREATE TABLE cursors (node TEXT, section TEXT, sequence INTEGER NOT NULL, digest TEXT NOT NULL, key BLOB, PRIMARY KEY (node, section)) STRICT`,
 };
 
+const FAR_SEQUENCES = 500;
 const EXPIRED_AT_ONCE = 500;
 
 /** What stays the same when an event is restored into another journal. */
@@ -88,6 +89,14 @@ export class LogCache {
         return { node, key, version: cursors.map(({ digest }) => digest).join(), read };
       }),
     );
+  }
+
+  /** Returns whether a refresh may have many records to fetch. Fails like `refresh`. */
+  isFarBehind(store: LogStore, node: string): Promise<Result<boolean>> {
+    return caught(async () => {
+      const end = valueIn(await store.last(logOf(node)))?.sequence ?? 0;
+      return end - this.#cursorOf(node, 'node').sequence > FAR_SEQUENCES;
+    });
   }
 
   /** @throws SQLite errors */

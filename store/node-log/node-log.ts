@@ -23,6 +23,7 @@ import type { NodeKey } from '../../transport/index.ts';
 import { unavailable } from '../sqlite/errors.ts';
 import { caught, LogCache, type NodeRecords } from './log-cache.ts';
 import { LogShipper } from './log-shipper.ts';
+import { auditTail } from './log-tail.ts';
 import { listNodes } from './node-directory.ts';
 import { APPROVAL_STREAM, CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
 
@@ -139,6 +140,12 @@ export class NodeLog implements Replication {
   /** Returns the current records of another node. Fails with CLUSTER_UNAVAILABLE or JOURNAL_UNAVAILABLE. */
   recordsOf(node: string): Promise<Result<NodeRecords>> {
     return this.#read((store) => this.#cache.refresh(store, node));
+  }
+
+  /** Like `auditTail`, but yields nothing if `recordsOf` has little to fetch. */
+  async *auditTailOf(node: string): ReturnType<typeof auditTail> {
+    const store = this.#connection?.nodes;
+    if (store && valueIn(await this.#cache.isFarBehind(store, node))) yield* auditTail(store, node);
   }
 
   /** What retention works on. It is undefined while the journal may still lack events of the log. */

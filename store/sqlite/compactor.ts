@@ -21,6 +21,7 @@ interface FileState {
   changes?: unknown;
 }
 
+/** Compacts the databases of one data directory, a little in each pass. */
 export class Compactor {
   readonly #folder: string;
   readonly #pause: () => Promise<void>;

@@ -150,7 +150,7 @@ export async function listKeys(
   prefix: string,
 ): Promise<Result<readonly string[]>> {
   const { bucket } = watched;
-  const list = bucket.removesDeleteMarkers ? storedSubjects : liveSubjects;
+  const list = bucket.listsSubjects ? storedSubjects : liveSubjects;
   const subjects = await list(watched, subjectFilter(bucket, prefix));
   const keys = subjects.map((subject) => subject.slice(bucket.subjectPrefix.length));
   return success(keys.filter((key) => key.startsWith(prefix)).sort());

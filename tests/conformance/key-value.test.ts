@@ -71,6 +71,23 @@ withNats.describe('over a real server', () => {
     await state.close();
   });
 
+  it('expired keys and forgotten memories leave no message in their buckets', async () => {
+    const open = (name) => openTestState(nats, name, { cluster: 'gone' });
+    const [values, memories] = [await open(BUCKETS.values), await open(BUCKETS.memories)];
+    const store = new SharedKeyValue({ clock, openState: async () => success(values) });
+    await store.put('space', 'expired', 1, { expiresInMs: 10 });
+    await store.put('space', 'kept', 2, { expiresInMs: 60_000 });
+    nowMs += 20;
+    valueIn(await store.deleteExpired());
+    for (const key of ['forgotten', 'kept']) valueIn(await memories.put(key, 1));
+    valueIn(await memories.delete('forgotten'));
+    const { streams } = await jetstreamManager(nats.connection);
+    for (const name of [BUCKETS.values, BUCKETS.memories])
+      expect((await streams.info(`KV_SKEIN_gone_${name}`)).state.messages).toBe(1);
+    expect(valueIn(await store.get('space', 'kept'))).toMatchObject({ value: 2 });
+    await Promise.all([store.close(), memories.close()]);
+  });
+
   it('a deleted key leaves no message in the bucket', async () => {
     const state = await openTestState(nats, BUCKETS.values, { cluster: 'own' });
     const store = new SharedKeyValue({ clock, openState: async () => success(state) });

@@ -8,6 +8,7 @@
  *     --replace=6        how often the third node loses its disk, in turn after SIGTERM and SIGKILL
  *     --rate=3           runs per second
  *     --kinds=LIST       some kinds of orders (default: all)
+ *     --per-run          keeps everything instead, and prints how much each order adds to each store
  *     --plot=FILE        where to write the SVG chart (default: beside the logs)
  *     --source=FOLDER    an installed package to test instead of the checkout
  *
@@ -45,6 +46,7 @@ const { values } = parseArgs({
     replace: { type: 'string', default: '6' },
     rate: { type: 'string', default: '3' },
     kinds: { type: 'string', default: KINDS.join() },
+    'per-run': { type: 'boolean', default: false },
     plot: { type: 'string', default: join(folder, 'soak.svg') },
     source: { type: 'string', default: root },
   },
@@ -52,6 +54,8 @@ const { values } = parseArgs({
 const SAMPLE_MS = 7_000;
 /** Beyond the retention period, deletion waits for the copies of moved runs, which stay for three minutes. */
 const ERASE_MS = 240_000;
+/** Every partition has moved its log into segments after this long. */
+const SNAPSHOT_MS = 620_000;
 const durationMs = Number(values.seconds) * 1_000;
 const archive = join(folder, 'archive');
 const problems = [];
@@ -66,14 +70,16 @@ const nats = await startExternalNats((at) => [
   `jetstream { store_dir: "${at}", max_file_store: 2GB }`,
 ]);
 const jsm = await jetstreamManager(await connect({ servers: nats.url }));
-const flags = [
-  ...['runs', 'failed-runs', 'audit', 'members'].flatMap((kept) => [
-    `--keep-${kept}`,
-    `${values.period}s`,
-  ]),
-  ...['--audit-archive', archive, '--journal-size', '64MiB'],
-  ...['--stream-storage', 'nodes=8MiB,data=64MiB,log=64MiB,values=1MiB'],
-];
+const flags = values['per-run']
+  ? []
+  : [
+      ...['runs', 'failed-runs', 'actor-keys', 'audit', 'members'].flatMap((kept) => [
+        `--keep-${kept}`,
+        `${values.period}s`,
+      ]),
+      ...['--audit-archive', archive, '--journal-size', '64MiB'],
+      ...['--stream-storage', 'nodes=8MiB,data=64MiB,log=64MiB,values=1MiB'],
+    ];
 const cluster = new SoakCluster({ folder, source: values.source, natsUrl: nats.url, flags });
 await Promise.all([0, 1, 2].map((at) => cluster.start(at)));
 const keys = await deploy();
@@ -83,20 +89,11 @@ const startedMs = performance.now();
 const elapsed = () => (performance.now() - startedMs) / durationMs;
 const waitFor = (share) => delay(Math.max(0, share - elapsed()) * durationMs);
 const [runs, replacements, samples] = await Promise.all([placeOrders(), replaceNodes(), sample()]);
-const series = seriesOf(samples);
-for (const { name, values: sizes, before, last, isLevel } of series) {
-  print(
-    `${name.padEnd(20)} first ${shown(sizes[0])}, middle third ${shown(before)}, last third ${shown(last)}, at the end ${shown(sizes.at(-1))}`,
-  );
-  if (!isLevel) problems.push(`${name} keeps growing`);
+if (values['per-run']) await printCosts();
+else {
+  checkGrowth();
+  await checkLeftovers();
 }
-const title = `${runs.toLocaleString('en')} orders in ${Math.round(durationMs / 60_000)} minutes on three nodes, with a retention of ${values.period} s`;
-fs.writeFileSync(
-  values.plot,
-  plot({ title, series, times: samples.map(({ at }) => at), replacements }),
-);
-print(`${title}; the chart is ${values.plot}`);
-await checkLeftovers();
 await Promise.all([0, 1, 2].map((at) => cluster.stop(at, 'SIGTERM')));
 await nats.close();
 for (const problem of problems.slice(0, 30)) print(problem);
@@ -144,7 +141,7 @@ async function replaceNodes() {
     await cluster.stop(2, count % 2 ? 'SIGTERM' : 'SIGKILL');
     await cluster.start(2);
     // The query fills the cache of the other nodes' audit logs.
-    await cluster.skein('audit');
+    await cluster.skein('audit', '--denied');
     print(`replaced a node, ${count} of ${values.replace}`);
   }
   return times;
@@ -157,6 +154,27 @@ async function sample() {
     if (found.length % 10 === 0) print(`${Math.round(100 * elapsed())} % done`);
   }
   return found;
+}
+
+async function printCosts() {
+  print('waiting ten minutes for the snapshots');
+  await delay(SNAPSHOT_MS);
+  for (const [name, bytes] of Object.entries(await measure(jsm, cluster.nodes)))
+    print(`${name.padEnd(20)} ${Math.round((bytes - (samples[0].sizes[name] ?? 0)) / runs)} bytes`);
+}
+
+function checkGrowth() {
+  const series = seriesOf(samples);
+  for (const { name, before, last, isLevel } of series) {
+    print(`${name.padEnd(20)} middle third ${shown(before)}, last third ${shown(last)}`);
+    if (!isLevel) problems.push(`${name} keeps growing`);
+  }
+  const title = `${runs.toLocaleString('en')} orders in ${Math.round(durationMs / 60_000)} minutes on three nodes, with a retention of ${values.period} s`;
+  fs.writeFileSync(
+    values.plot,
+    plot({ title, series, times: samples.map(({ at }) => at), replacements }),
+  );
+  print(`${title}; the chart is ${values.plot}`);
 }
 
 async function checkLeftovers() {

@@ -7,7 +7,13 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Authenticator } from '@nats-io/transport-node';
-import { BUCKETS, invariant, LOG_STREAMS, PACKAGES_BUCKET } from '../../contracts/index.ts';
+import {
+  BUCKETS,
+  BUCKETS_WITHOUT_MARKERS,
+  invariant,
+  LOG_STREAMS,
+  PACKAGES_BUCKET,
+} from '../../contracts/index.ts';
 import type { MemberLine } from '../identity/member-keys.ts';
 import { base32, type NodeKey, nodeIdOf, nodeKeyOf, parseKeyText } from '../identity/node-key.ts';
 
@@ -133,13 +139,17 @@ function userConfig(cluster: string, { kind, key }: MemberLine): string {
 }
 
 /**
- * The subjects for writing, reading and listing values. Deleting is allowed only in the bucket of
- * skill values.
+ * The subjects for writing, reading and listing values. Deleting is allowed only in the buckets of
+ * skill values and memories.
  */
 const bucketsOf = (cluster: string): readonly string[] =>
   [...Object.values(BUCKETS), PACKAGES_BUCKET].flatMap((name) => {
     const bucket = `SKEIN_${cluster}_${name}`;
-    const verbs = ['INFO', 'MSG.GET', ...(name === BUCKETS.values ? ['MSG.DELETE'] : [])];
+    const verbs = [
+      'INFO',
+      'MSG.GET',
+      ...(BUCKETS_WITHOUT_MARKERS.includes(name) ? ['MSG.DELETE'] : []),
+    ];
     return [`$KV.${bucket}.>`, ...verbs.map((verb) => `$JS.API.STREAM.${verb}.KV_${bucket}`)];
   });
 

@@ -83,6 +83,14 @@ describe('alerts', () => {
     ]);
   });
 
+  it.each([
+    [false, 70, 80],
+    [true, 100, 120],
+  ])('fire for a journal that is filling up (a cache: %s)', (isCache, fine, high) => {
+    const at = (bytes) => names({ ...HEALTHY, journal: { bytes, maxBytes: 100, isCache } });
+    expect([at(fine), at(high)]).toEqual([[], ['the journal of n-a is filling up']]);
+  });
+
   it('fire for queued calls, and for an actor that is stuck with messages waiting', () => {
     const actor = { address: 'skein://n-a/t1/root/till', kind: 'till', waiting: 3, asked: [] };
     const at = (forMs: number) => ({ ...actor, turn: { type: 'pay', forMs } });

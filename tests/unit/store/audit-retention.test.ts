@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { ClusterAudit } from '../../../runtime/queries/cluster-audit.ts';
 import { readAudit, readAuditArchive, summariseAudit } from '../../../sandbox/index.ts';
 import { AuditArchive, AuditRetention, memoryJournal } from '../../../store/index.ts';
 import { ALPHA, bodiesIn, cluster, keyOf } from '../../support/node-logs.ts';
@@ -182,4 +183,39 @@ it('reports records that were deleted without a record of it', async () => {
   expect(await readAudit(journal, {})).toMatchObject({
     error: { code: 'JOURNAL_CORRUPT', message: expect.stringContaining('2 to 2 are missing') },
   });
+});
+
+it('answers from the end of a long log, and still finds its oldest record', async () => {
+  const journal = memoryJournal(cluster().time);
+  for (let body = 0; body < 12_345; body++)
+    await journal.append('audit', [{ type: body % 6_000 ? 't' : 'work.refused', body }], {
+      startAfter: 7,
+    });
+  let pages = 0;
+  const bodies = async (filter) =>
+    valueIn(await readAudit(journal, filter, async () => void pages++)).map(({ body }) => body);
+  expect(await bodies({ limit: 400 })).toEqual(Array.from({ length: 400 }, (_, at) => 11_945 + at));
+  expect(pages).toBe(1);
+  expect(await bodies({ denied: true })).toEqual([0, 6_000, 12_000]);
+});
+
+it('fetches only the end of the long log of another node, unless the query needs more', async () => {
+  const { start, server } = world();
+  const [alpha, beta] = [await start('alpha'), await start('beta')];
+  for (let body = 0; body < 100; body++) {
+    await alpha.write('audit', body);
+    await alpha.confirm();
+    for (let at = 0; at < 10; at++) server.stream.append(`other.${body}.${at}`, Buffer.of(), 0);
+  }
+  const audit = new ClusterAudit({
+    node: keyOf('beta').id,
+    journal: beta.journal,
+    nodeLog: beta.log,
+    pause: async () => {},
+  });
+  const bodies = async (limit) => valueIn(await audit.entries({ limit })).map(({ body }) => body);
+  server.reads = 0;
+  expect(await bodies(10)).toEqual([...Array(100).keys()].slice(-10));
+  expect(server.reads).toBeLessThan(30);
+  expect(await bodies(200)).toEqual([...Array(100).keys()]);
 });
