@@ -113,7 +113,6 @@ export { moveActors } from './virtual/move-actors.ts';
 export { RUNS_KIND } from './virtual/outbox.ts';
 export { ACTORS_FILE } from './virtual/placement/open-placement.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual/reminders.ts';
-export { NO_HOST } from './virtual/router.ts';
 export {
   type ApiUse,
   type Exposure,

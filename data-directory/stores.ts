@@ -1,5 +1,4 @@
 /** Opens the node's journal and key-value store: on disk in the data directory, or in memory. */
-import fs from 'node:fs';
 import { join } from 'node:path';
 import {
   failure,
@@ -21,6 +20,7 @@ import {
   watchJournal,
 } from '../store/index.ts';
 import { makeDataDir } from './create-directory.ts';
+import { diskProblem } from './disk-problem.ts';
 import { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 import { prepareDataDir } from './formats/migrate.ts';
 import { upcasting } from './formats/upcast.ts';
@@ -95,8 +95,7 @@ export async function openStores(
       hasAny: keyValue.value.hasAny,
       moveTo: keyValue.value.moveTo,
     },
-    // Writes to a deleted file succeed, but can never be read again.
-    journalProblem: () => problem() ?? (fs.existsSync(file) ? undefined : `${file} was removed`),
+    journalProblem: () => problem() ?? diskProblem(file),
     recovered,
   });
 }

@@ -74,6 +74,7 @@ export class NodeLifecycle {
     return this.#resumeRuns().finally(() => {
       parts.hasResumedRuns = true;
       parts.cleanup.start();
+      void parts.health.watch();
       return parts.features.ready();
     });
   }

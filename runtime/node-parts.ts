@@ -51,6 +51,7 @@ import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
 import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
+import { NodeHealth } from './node-health.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
@@ -64,7 +65,7 @@ import { FaultRelay } from './services/fault-relay.ts';
 import { NodeCleanup } from './services/node-cleanup.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
 import { type NodeActors, termsOfActors } from './services/package-actors.ts';
-import { abandonCalls } from './services/sandbox-managers.ts';
+import { abandonCalls, probeSandboxes } from './services/sandbox-managers.ts';
 import { openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
 
@@ -79,6 +80,7 @@ export class NodeParts {
   readonly durability: 'memory' | 'fsynced';
   readonly config: NodeConfig;
   readonly services: NodeServices;
+  readonly health: NodeHealth;
   readonly faults: NodeFaults;
   readonly faultRelay: FaultRelay;
   readonly admission: RunGate;
@@ -141,9 +143,11 @@ export class NodeParts {
       actors: () => this.actors,
       runs: () => this.localIndex,
       hear: (run, line) => this.runs.handles.publish(run, line),
+      onSandboxUnavailable: () => void this.health.suspectSandbox(),
       onApproval: (event) => this.runs.approvals.changed(event),
     });
     const { rules } = this.services;
+    this.health = this.#openHealth();
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
     this.faultRelay = new FaultRelay({
       self: system.node,
@@ -157,7 +161,8 @@ export class NodeParts {
       clock,
       timers,
       onWork: () => this.advertise(),
-      fullStorage: () => this.partitioned?.fullStorage(),
+      // A recovery counts at once.
+      outage: () => (this.health.fault && this.health.check()) ?? this.partitioned?.fullStorage(),
     });
     this.membership = opened.cluster && this.#openMembership(opened.cluster);
     this.localIndex = new RunIndex(journal, timers, this.#fileOf(RUNS_FILE));
@@ -246,7 +251,26 @@ export class NodeParts {
   };
 
   #takesWork(): boolean {
-    return this.admission.work === 'ready' && !this.services.halts.whole();
+    return this.admission.work === 'ready' && !this.services.halts.whole() && !this.health.fault;
+  }
+
+  #openHealth(): NodeHealth {
+    const { ports, opened, main } = this.base;
+    const { rules, keepers } = this.services;
+    return new NodeHealth({
+      timers: ports.timers,
+      log: main.system.log,
+      stopping: this.stopping.signal,
+      storageProblem: () => opened.stores.journalProblem() ?? rules.auditProblem,
+      probeSandbox: () => probeSandboxes(main.system, keepers, main.names),
+      onChange: () => {
+        this.advertise();
+        this.virtual?.actors.reconsider();
+        if (this.health.fault || !this.hasResumedRuns || this.runs.isTemporary) return;
+        this.runs.resume([]);
+        void this.runs.wakeDue();
+      },
+    });
   }
 
   #fileOf(name: string): string | undefined {
@@ -430,6 +454,8 @@ export class NodeParts {
       halted: halts.judge,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
       placement: this.partitioned?.placement,
+      // A node that was started for one command reports a fault instead of waiting.
+      fault: () => (options.resumesRuns === false ? undefined : this.health.fault),
       giveUpCalls: (run) => abandonCalls(system, keepers, names, run),
       resumes: options.resumesRuns ?? true,
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
@@ -529,8 +555,7 @@ export class NodeParts {
       keep: isTemporary ? undefined : (options.keep ?? {}),
       state: () => {
         if (this.stopping.signal.aborted) return 'stopping';
-        const isFit = !isTemporary && opened.stores.journalProblem() === undefined;
-        return isFit && this.#takesWork() ? 'ready' : 'standby';
+        return !isTemporary && this.#takesWork() ? 'ready' : 'standby';
       },
       others: () =>
         this.members().flatMap(({ node, status }) =>

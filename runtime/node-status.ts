@@ -19,6 +19,7 @@ const PEER_ANSWER_MS = 1_000;
 export function readinessOf({
   base,
   services,
+  health,
   admission: gate,
   membership: place,
   retention,
@@ -43,7 +44,7 @@ export function readinessOf({
     isIsolated: partitioned?.isIsolated,
     isStorageFull: partitioned?.isFull,
     haltedBy: haltedBy ?? undefined,
-    journalProblem: base.opened.stores.journalProblem(),
+    fault: health.check()?.message,
     nodeLogProblem: base.opened.nodeLog?.problem,
     cleanupProblem: cleanup.problem,
     storeProblem: retention.storeProblem,

@@ -31,8 +31,8 @@ export interface ReadinessFacts {
   readonly isStorageFull?: boolean | undefined;
   /** The ID of the order that halts the whole node. */
   readonly haltedBy?: string | undefined;
-  /** Why the last write to the journal failed. */
-  readonly journalProblem?: string | undefined;
+  /** Why the node cannot write its files or start a sandbox. */
+  readonly fault?: string | undefined;
   /** Why the blob store is unusable. */
   readonly storeProblem?: string | undefined;
   /** Why the node's audit log, approvals and accounts are not replicated, or soon will not be. */
@@ -62,6 +62,7 @@ export const ACTORS_DOWN = 'system actors are down: ';
 export const NATS_UNREACHABLE = 'NATS is unreachable';
 /** The prefix of the reason of a node that cannot write its journal. */
 export const JOURNAL_UNWRITABLE = 'the journal is not writable';
+const NO_SANDBOX = 'no sandbox process is available';
 const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the cluster';
 const NOT_A_MEMBER = 'the node is not a member of the cluster: ';
 const SUPERSEDED =
@@ -80,10 +81,12 @@ export function withoutStorageFull(degraded: string | undefined): string | undef
     : degraded?.replace(`${STORAGE_FULL}; `, '');
 }
 
-/** Returns whether a reason means that the node can serve no request, not even an operator's. */
+/** Returns whether a reason means that the node must leave its load balancer. */
 export const isOutOfService = (reason: string): boolean =>
   [
     ACTORS_DOWN,
+    JOURNAL_UNWRITABLE,
+    NO_SANDBOX,
     NATS_UNREACHABLE,
     NATS_REJECTS,
     NOT_A_MEMBER,
@@ -97,7 +100,7 @@ export const isOutOfService = (reason: string): boolean =>
 /** Returns whether work should be sent to the node, and the reasons if not. */
 export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { work, threads, isConnected, isRefused, isStateAway, haltedBy, policy } = facts;
-  const { journalProblem, storeProblem, actorsDown = [], hasGivenUp } = facts;
+  const { fault, storeProblem, actorsDown = [], hasGivenUp } = facts;
   const { refusal, warning } = facts.membership ?? {};
   const troubles: string[] = [];
   if (haltedBy !== undefined) troubles.push(`the node is halted by order ${haltedBy}`);
@@ -115,8 +118,7 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   else if (facts.isIsolated && refusal === undefined) troubles.push(ISOLATED);
   if (refusal !== undefined) troubles.push(`${NOT_A_MEMBER}${refusal}`);
   if (facts.isSuperseded) troubles.push(SUPERSEDED);
-  if (journalProblem !== undefined)
-    troubles.push(`${JOURNAL_UNWRITABLE}: ${journalProblem}`.slice(0, 1_000));
+  if (fault !== undefined) troubles.push(fault.slice(0, 1_000));
   if (policy?.decidedBy === 'denied')
     troubles.push(`everything is denied: ${policy.problem ?? 'no audit log'}`.slice(0, 1_000));
   const drain = work === 'draining' ? ['the node is draining'] : ['the node is drained'];

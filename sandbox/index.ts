@@ -159,7 +159,7 @@ export type {
   RunFrame,
 } from './protocol/frames.ts';
 export { exceededBound } from './protocol/json-measure.ts';
-export type { HeldExecution } from './run/approval-hold.ts';
+export type { HeldExecution } from './run/call-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
 export { DirectCall } from './run/direct-call.ts';

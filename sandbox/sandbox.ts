@@ -11,6 +11,7 @@ import {
   type ResourceContract,
   type Result,
   type SandboxLevelSetting,
+  type SkeinError,
   success,
   type TenantId,
   within,
@@ -68,6 +69,8 @@ export interface Sandbox {
   readonly queue: (tenant: TenantId, resources?: ResourceContract, tier?: Tier) => RunQueue;
   /** Has future warm hosts of its memory class execute a warm-up. */
   readonly warmWith: (warmUp: WarmUp, tier: Tier) => void;
+  /** Starts and ends a host of the smallest class. Returns why none can start, if that is so. */
+  readonly probe: () => Promise<SkeinError | undefined>;
   /** The defences in force. */
   readonly level: SandboxLevel;
   /** Counts the live processes, and those among them that are warm and unassigned. */
@@ -188,6 +191,13 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
       ),
     ],
     lease,
+    probe: async () => {
+      if (closed || halted({}) || living.size >= hosts) return undefined;
+      const started = await freshHost(smallest, 'jit');
+      if (!started.ok) return started.error;
+      started.value.kill();
+      return undefined;
+    },
     warmWith: (warmUp, tier) => {
       poolOf(tier, memoryClassOf(warmUp.resources)).warmUp = warmUp;
     },

@@ -4,7 +4,7 @@
  */
 
 import type { MemberReport } from '../../cluster/index.ts';
-import { LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
+import { failure, LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import {
   type ActorContext,
@@ -30,7 +30,7 @@ import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
-import { nodesFor, nodesForReplica } from './placement.ts';
+import { nodesFor, nodesForReplica, restingNodeFor } from './placement.ts';
 import { refusalByWorkers, type WorkerDelegations } from './workers.ts';
 
 export interface DelegatorArgs {
@@ -123,7 +123,12 @@ export const delegatorActor = defineActor({
       );
       const noKv = () => kvProxyFor(state, NO_SPACE, ctx);
       const context = { system, kv, noKv, peers, losses, counts, here, guards, whyNotAllowed };
-      const give = (to: readonly NodeId[]) => delegate(invocation, to, trace, context);
+      const give = async (to: readonly NodeId[]): Promise<Execution> => {
+        const resting =
+          to.length === 0 && restingNodeFor(invocation.place, state.members(), system.node);
+        if (!resting) return delegate(invocation, to, trace, context);
+        return failedExecution(failure('NODE_DRAINING', { node: resting }), invocation, '');
+      };
       return ctx.replyLater(
         nodes.length > 0 ? give(nodes) : awaitEligibleNodes(state, invocation, system).then(give),
       );

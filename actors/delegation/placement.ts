@@ -41,6 +41,20 @@ export function nodesFor(site: CallSite): readonly NodeId[] {
   return [...moveToEnd(free, avoid), self];
 }
 
+/** Returns another node that could run a call if it took work. */
+export const restingNodeFor = (
+  wanted: StepPlace | undefined,
+  members: readonly MemberReport[],
+  self: NodeId,
+): NodeId | undefined =>
+  members.find(
+    (member) =>
+      member.node !== self &&
+      !isGone(member) &&
+      member.facts.state !== 'ready' &&
+      hasLabels(member, wanted),
+  )?.node;
+
 /** Returns whether a member has every label that a step's `place` requires. */
 export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = {}): boolean =>
   Object.entries(labels).every(([name, value]) => facts.labels[name] === value);

@@ -34,6 +34,8 @@ export interface SkillPoolArgs {
    * skill may run.
    */
   readonly refusal?: (skill: SkillPackage) => Failure | undefined;
+  /** Called when a call has found no sandbox host. */
+  readonly onSandboxUnavailable?: () => void;
   /** Checks the kill switch. Default: nothing is halted. */
   readonly halted?: HaltCheck;
 }

@@ -114,6 +114,9 @@ export const sandboxKeeper = defineActor({
       const { level, hostCounts } = started.value;
       return { ok: true, value: { thread: ctx.self.thread, level, ...hostCounts() } };
     },
+    /** Replies with the reason why no host can start, if that is so. */
+    probe: ({ started }, _none: void, ctx) =>
+      started.ok ? ctx.replyLater(started.value.probe()) : started.error,
     /** Replies with null once the profile is written, or with the reason why it could not be. */
     profile: (_state, { file, ...request }: ProfileRequest, ctx) => {
       const written = writeProfile(request, file, ctx.system.timers);

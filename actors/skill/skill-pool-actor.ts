@@ -104,7 +104,9 @@ export const skillPoolActor = defineActor({
       schedule(state, ctx);
     },
     callOver: (state, end: CallEnd, ctx) => {
-      const { exit } = end.execution ?? {};
+      const { exit, result, isDeclined } = end.execution ?? {};
+      if (result?.ok === false && result.error.code === 'SANDBOX_UNAVAILABLE' && !isDeclined)
+        state.onSandboxUnavailable?.();
       const { workload } = end.slot;
       if (exit && isCausedBySkill(exit)) {
         ctx.log.warn('sandbox host crashed', {

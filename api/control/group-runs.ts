@@ -335,6 +335,7 @@ const REFUSALS: ReadonlySet<string> = new Set([
   'NODE_DRAINING',
   'OVERLOADED',
   'JOURNAL_UNAVAILABLE',
+  'SANDBOX_UNAVAILABLE',
 ]);
 /** Errors that mean the request never reached the node. */
 const NOT_DELIVERED: ReadonlySet<string> = new Set(['NODE_UNREACHABLE', 'NODE_UNRESPONSIVE']);

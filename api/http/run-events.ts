@@ -96,6 +96,11 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     rule: Type.Optional(text('The ID of the failure rule that decided what follows.')),
     error: failed('Why the attempt failed.'),
   }),
+  'attempt.delayed': event('An infrastructure fault stopped an execution, which resumes later.', {
+    ...ofAttempt,
+    retryInMs: count('The delay before it resumes.'),
+    error: failed('The fault.'),
+  }),
   'peer.event': event('An event of the run that executes a call on a peer cluster.', {
     ...ofCall,
     peer,

@@ -229,6 +229,7 @@ export const KEY_LABEL = 'skein/key';
 function nameIn(wait: RunReport['waits'][number]): string | null {
   if (wait.kind === 'peer') return wait.peer;
   if (wait.kind === 'child') return wait.run;
+  if (wait.kind === 'time') return wait.outage ?? null;
   return 'name' in wait ? wait.name : 'approval' in wait ? wait.approval : null;
 }
 

@@ -54,6 +54,10 @@ export function progressPrinter(
         return printTimed(
           `${event.step}: started${event.calls === 1 ? '' : `, ${event.calls} calls`}`,
         );
+      case 'attempt.delayed':
+        return printTimed(
+          `${nameOf(event)}: delayed by ${formatDuration(event.retryInMs)}: ${printable(event.error.message)}`,
+        );
       case 'attempt.failed': {
         const where = event.thread ? ` on ${event.thread}` : '';
         const message = printable(event.error.message);

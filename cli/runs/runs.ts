@@ -330,6 +330,8 @@ export function waitText(
   if (gate) return `for its turn under the option ${gate} (signal skein/${gate})`;
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
+  if (wait.kind === 'time' && wait.outage)
+    return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
   const what =
     wait.kind === 'signal' ? `signal ${printable(wait.name)}` : `approval ${wait.approval}`;

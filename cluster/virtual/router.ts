@@ -8,6 +8,7 @@ import {
   failure,
   type Log,
   MAIN_THREAD,
+  NO_HOST,
   type NodeId,
   type Result,
   skeinError,
@@ -244,8 +245,6 @@ export class Router {
   }
 }
 
-/** The reason of VIRTUAL_UNREACHABLE when no node hosts the actor type. */
-export const NO_HOST = 'no node hosts this actor type';
 const CLOSED = 'this node is closed';
 
 const KINDS: ReadonlySet<unknown> = new Set(['answered', 'not-here', 'refused', 'unknown']);

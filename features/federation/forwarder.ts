@@ -10,6 +10,7 @@ import {
   type ErrorCode,
   type Failure,
   failure,
+  isOutage,
   type Journal,
   type Json,
   type Plan,
@@ -109,6 +110,12 @@ export class Forwarder implements RemoteSteps {
     const { federation, peer } = found.value;
     const plan = planOf(forward);
     const refused = await this.#refuse(forward, peer, plan);
+    if (refused && isOutage(refused.error))
+      return success({
+        kind: 'away',
+        reason: refused.error.message,
+        patienceMs: Number.MAX_SAFE_INTEGER,
+      });
     if (refused) return refused;
     const work = { plan, input: call.input, ...trace, via: [...via] };
     const question: PeerRequest = {

@@ -85,6 +85,9 @@ type Attach = (
   left: AbortSignal,
 ) => Promise<Result<StructuredOutcome>>;
 
+/** How long a caller waits for a run's first event. A failover under heavy load takes many times the usual 5 s. */
+const ATTACH_MS = 60_000;
+
 const UNAVAILABLE: ReadonlySet<string> = new Set(['CLUSTER_UNAVAILABLE', 'NODE_AWAY']);
 
 /** Routes each request about runs to the owners of their partitions. */
@@ -396,6 +399,8 @@ export class ClusterRuns implements RunControl {
       send,
       isRepeatable: true,
       isWriting: isStarting,
+      waitMs: ATTACH_MS,
+      isPatient: () => attachment.delivered > 0 && !left?.aborted,
     });
     if (result.ok || attachment.delivered === 0 || !UNAVAILABLE.has(result.error.code))
       return result;

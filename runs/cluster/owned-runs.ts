@@ -111,6 +111,7 @@ export class OwnedRuns {
           return failure('PARTITION_MOVED', { partition: partitions.of(runId) });
         if (existing || runs.handles.get(runId))
           return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
+        if (runs.hasFault) return failure('PARTITION_MOVED', { partition: partitions.of(runId) });
         if (partitions.isStaying(partitions.of(runId))) return runs.start(run, onEvent, left);
         // The partition's next owner executes the run.
         const recorded = await runs.record(run);
@@ -277,6 +278,9 @@ export class OwnedRuns {
     // Only an owner that is sure of its partition may say that a run does not exist.
     if (code === 'RUN_NOT_FOUND' && !(held.isOpen && isCurrent && isSettled)) return moved();
     const isLeaving = !held.isOpen || !partitions.isStaying(partition);
+    // A node whose disk has failed is about to hand its partitions over.
+    if (code === 'JOURNAL_UNAVAILABLE' && access === 'read' && partitions.hasSuccessor())
+      return moved();
     return code === 'RUN_INTERRUPTED' && isLeaving ? moved() : result;
   }
 }

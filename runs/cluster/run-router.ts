@@ -35,6 +35,10 @@ export interface OwnerRequest<T> {
   readonly isRepeatable: boolean;
   /** Returns whether the request is waiting for a write, and so must fail if the cluster is unavailable. */
   readonly isWriting: () => boolean;
+  /** How long the request waits for a working owner, if not for the usual time. */
+  readonly waitMs?: number | undefined;
+  /** Returns whether the request outlasts any outage, and ends only when this node stops. */
+  readonly isPatient?: () => boolean;
 }
 
 /** When the answers of several owners are complete. */
@@ -48,6 +52,7 @@ export interface Coverage<T> {
 /** How long a request waits for a partition to have a working owner. A failover takes about 5 s. */
 const WAIT_MS = 15_000;
 const RETRY_MS = 100;
+const OUTAGE_RETRY_MS = 1_000;
 /** A try that lasted this long had reached a working owner, so the wait starts again after it. */
 const WORKED_MS = 1_000;
 const NOT_SERVED: ReadonlySet<string> = new Set(['PARTITION_MOVED', 'PEER_AWAY']);
@@ -66,7 +71,8 @@ export class RunRouter {
   /** Returns the owner's answer. Fails with CLUSTER_UNAVAILABLE, or NODE_AWAY if the outcome is unknown. */
   async atOwner<T>(request: OwnerRequest<T>): Promise<Result<T>> {
     const { clock } = this.#parts;
-    for (let untilMs = clock.monotonicMs() + WAIT_MS; ; ) {
+    const { waitMs = WAIT_MS } = request;
+    for (let untilMs = clock.monotonicMs() + waitMs; ; ) {
       const partitions = this.#parts.partitions();
       const partition = partitions?.of(request.key) ?? 0;
       const owner = partitions?.ownerOf(partition);
@@ -77,13 +83,15 @@ export class RunRouter {
         if (!NOT_SERVED.has(code) && !(request.isRepeatable && UNKNOWN.has(code))) return result;
         const isMove = code === 'PARTITION_MOVED' || partitions.ownerOf(partition) !== owner;
         if (isMove && clock.monotonicMs() - sentAtMs >= WORKED_MS)
-          untilMs = clock.monotonicMs() + WAIT_MS;
+          untilMs = clock.monotonicMs() + waitMs;
       }
       const what = owner
         ? `${owner}, the owner of partition ${partition}, does not serve it`
         : `partition ${partition} has no owner`;
       const refused = await this.#waitToRetry(untilMs, what);
-      if (refused) return refused;
+      if (!refused) continue;
+      if (!request.isPatient?.() || this.#parts.isStopping()) return refused;
+      await sleep(this.#parts.timers, OUTAGE_RETRY_MS);
     }
   }
 
@@ -124,7 +132,7 @@ export class RunRouter {
     const { node, clock, outage, isStopping } = this.#parts;
     const giveUp = new AbortController();
     const partition = partitions.of(request.key);
-    const untilMs = clock.monotonicMs() + WAIT_MS;
+    const untilMs = clock.monotonicMs() + (request.waitMs ?? WAIT_MS);
     const { promise, resolve, reject } = Promise.withResolvers<Result<T>>();
     const stopWatching = partitions.onChange(() => {
       const late =

@@ -29,8 +29,8 @@ export interface RunGateOptions {
   readonly timers: Timers;
   /** Called when the node starts draining, and when it accepts runs again. */
   readonly onWork: (work: 'ready' | 'draining') => void;
-  /** Returns an error if the cluster's storage is too full for another run. */
-  readonly fullStorage?: () => SkeinError | undefined;
+  /** Returns an error if the node cannot work, or the cluster's storage is too full for another run. */
+  readonly outage?: () => SkeinError | undefined;
 }
 
 /** Decides whether the node accepts a run, and drains the node. */
@@ -60,11 +60,11 @@ export class RunGate {
   }
 
   /**
-   * Admits a new run with the request `given`. Fails with CLUSTER_STORAGE_FULL, OVERLOADED or NODE_DRAINING.
+   * Admits a new run with the request `given`. Fails with an outage, OVERLOADED or NODE_DRAINING.
    */
   admit(run: RunId, given: unknown, tenant: string = DEFAULT_TENANT): SkeinError | undefined {
-    const full = this.#options.fullStorage?.();
-    if (full) return full;
+    const outage = this.#options.outage?.();
+    if (outage) return outage;
     const bytes = estimateBytes(given);
     const [all, own] = [this.#heldBytes.all, this.#heldBytes.of(tenant)];
     // One tenant may use only three quarters, so that the others are not locked out.

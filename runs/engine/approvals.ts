@@ -1,6 +1,12 @@
 /** How a run that waits for human approval talks to the approval actor. */
 
-import { failure, type Journal, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  type Journal,
+  outageBeforeEffect,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { ApprovalEvent, ApprovalView, approvalActor, Vote } from '../../sandbox/index.ts';
 import { loadValue } from '../../store/index.ts';
@@ -81,7 +87,7 @@ export async function decisionOn(
 ): Promise<Result<'go' | 'wait'>> {
   const ref = approvalsRef as RefOf<typeof approvalActor>;
   const shown = await system.ask(ref, 'show', approval, { timeoutMs: ASK_MS });
-  if (shown.kind !== 'answered') return { ok: false, error: shown.error };
+  if (shown.kind !== 'answered') return outageBeforeEffect(shown.error.message);
   // The approval is no longer known, so the call runs again and requests a new one.
   if (!shown.value.ok)
     return shown.value.error.code === 'APPROVAL_NOT_FOUND' ? success('go') : shown.value;

@@ -67,6 +67,8 @@ export interface Attempt {
   readonly isSingleEffect?: true;
   /** An attempt that ended by throwing may be retried, although one that was cut off may not. */
   readonly retriesThrown?: true;
+  /** The call executes a function of the embedding program. */
+  readonly isTool?: true;
 }
 
 /** Returns the name of an attempt, which is unique within its run. */
@@ -138,10 +140,18 @@ export async function durableBeforeEffect(
   return error;
 }
 
+const INTERRUPTION = skeinError('THREAD_LOST', {
+  thread: 'main',
+  reason: 'the run was interrupted during the call',
+});
+
+/** Returns whether a call was cut off because its node stopped or its run moved. */
+export const isInterruption = ({ message }: SkeinError): boolean =>
+  message === INTERRUPTION.message;
+
 /** Returns the failure of an attempt that was in flight when the run was interrupted. */
 export function interruptedExecution(made: Attempt): Execution {
-  const reason = 'the run was interrupted during the call';
-  return failedWith(skeinError('THREAD_LOST', { thread: 'main', reason }), invocationOf(made));
+  return failedWith(INTERRUPTION, invocationOf(made));
 }
 
 /**

@@ -2,7 +2,7 @@
  * The calls of a run that wait for their next attempt. Each deadline follows from the event history,
  * so the run can be suspended meanwhile.
  */
-import { CODE_LABEL } from '../../contracts/index.ts';
+import { CODE_LABEL, isOutage, isOutageBeforeEffect } from '../../contracts/index.ts';
 import type { ActorContext } from '../../kernel/index.ts';
 import { isLost } from '../history/run-record.ts';
 import type { LiveCall } from './live-step.ts';
@@ -59,7 +59,8 @@ export class Backoffs {
   #retry(call: LiveCall): void {
     const { live, step, call: index } = call;
     const { error } = this.#run.recordOf(step.id, index) ?? {};
-    if (!live.cancellation || (error && isLost(error))) this.#attempt(call);
+    const isInDoubt = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
+    if (!live.cancellation || isInDoubt) this.#attempt(call);
     else this.#run.completeCall(live, index, { ok: false, error: live.cancellation });
   }
 }

@@ -41,6 +41,7 @@ export type CallTarget = Pick<
   | 'isAborted'
   | 'isSingleEffect'
   | 'retriesThrown'
+  | 'isTool'
 > & { readonly contract?: LiveCall['contract'] };
 
 export class LiveStep {

@@ -6,6 +6,7 @@
 
 import {
   estimateBytes,
+  isOutage,
   KeyedMutex,
   LIMITS,
   newRunId,
@@ -63,6 +64,8 @@ export interface NodeRunsParts
   readonly contents: Contents;
   /** Stores the spans of a run. */
   readonly traces?: Pick<StoredTraces, 'add'>;
+  /** Returns why the node cannot work at present. Its runs then stay queued. */
+  readonly fault?: () => SkeinError | undefined;
   /** Aborts the in-flight calls of a run. */
   readonly giveUpCalls?: (runId: RunId) => void;
 }
@@ -99,7 +102,11 @@ export class NodeRuns {
     const scheduler = new RunScheduler({
       clock: parts.system.clock,
       timers: parts.system.timers,
-      isOpen: () => !this.#isClosing && !this.#isResting && parts.placement?.mayResume() !== false,
+      isOpen: () =>
+        !this.#isClosing &&
+        !this.#isResting &&
+        !parts.fault?.() &&
+        parts.placement?.mayResume() !== false,
       onQueued: parts.counter?.queued,
       waitingCalls: parts.waitingCalls,
       heapBytes: parts.heapBytes,
@@ -206,6 +213,11 @@ export class NodeRuns {
     left?: AbortSignal,
   ): Promise<StructuredOutcome> {
     return this.#starts.execute(request, { onEvent, left });
+  }
+
+  /** Whether the node cannot work at present. */
+  get hasFault(): boolean {
+    return this.#parts.fault?.() !== undefined;
   }
 
   /** Whether the node was started for one command, and executes only the runs that have a listener. */
@@ -336,11 +348,25 @@ export class NodeRuns {
     if (this.#isResting) this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
+  /** Returns whether this node will continue a run once an outage has ended. */
+  #staysHere(runId: RunId): boolean {
+    return !this.#isResting && !this.isTemporary && this.#queue.isOwned(runId);
+  }
+
   #logOf(runId: RunId, length: number): RunLog {
     const { journal, contents, system } = this.#parts;
     const onEvent = (event: RunEvent, place: number): void =>
       this.handles.publish(runId, event, place);
-    return new RunLog({ journal, contents, runId, length, timers: system.timers, onEvent });
+    const keepsWaiting = (): boolean => this.#staysHere(runId);
+    return new RunLog({
+      journal,
+      contents,
+      runId,
+      length,
+      timers: system.timers,
+      onEvent,
+      keepsWaiting,
+    });
   }
 
   /** Executes an admitted run in an actor until it finishes or suspends. */
@@ -428,7 +454,8 @@ export class NodeRuns {
 
   /** Retries a run whose events could not be written, unless it has moved to another node by then. */
   #onWriteFailed(run: RunHandle, error: SkeinError): void {
-    this.handles.interrupt(run, error.message);
+    if (this.#staysHere(run.runId) && isOutage(error)) this.handles.dropIfUnused(run);
+    else this.handles.interrupt(run, error.message);
     this.#queue.addLater(run.runId);
   }
 

@@ -1,14 +1,15 @@
 /** Queues recorded runs until the scheduler lets them have an actor, and loads their event histories. */
 
-import type {
-  Journal,
-  Json,
-  KeyedMutex,
-  Result,
-  RunId,
-  SkeinError,
-  TenantId,
-  TraceContext,
+import {
+  isOutage,
+  type Journal,
+  type Json,
+  type KeyedMutex,
+  type Result,
+  type RunId,
+  type SkeinError,
+  type TenantId,
+  type TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
@@ -24,7 +25,6 @@ import type { RunDefinition, RunParts } from './run-args.ts';
 import type { RunCounter, RunHandles } from './run-handles.ts';
 import type { RunLease } from './run-lease.ts';
 import type { RunPlacement } from './run-placement.ts';
-import { isTemporary } from './run-request.ts';
 import type { RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
 
@@ -241,7 +241,7 @@ export class ResumeQueue {
       withoutResults: true,
       packages: this.#packages,
     });
-    if (!loaded.ok) return isTemporary(loaded.error) ? 'later' : loaded.error;
+    if (!loaded.ok) return isOutage(loaded.error) ? 'later' : loaded.error;
     if (!loaded.value) return 'skip';
     const { definition: stored, past, context } = loaded.value;
     const definition = placement ? await underOwnRules(stored, this.#parts) : stored;

@@ -2,6 +2,7 @@
 
 import { isOnce } from '../../actors/index.ts';
 import {
+  isOutage,
   type Json,
   type Random,
   type Retry,
@@ -24,7 +25,7 @@ const ONCE: Retry = { attempts: 1 };
  * The loss of a thread, host or node is not the skill's failure, so a repeatable call gets this
  * many extra retries.
  */
-const FREE_RETRIES = 2;
+export const FREE_RETRIES = 2;
 /**
  * The attempts allowed after write conflicts. Every round of a race has a winner, and the losers
  * reread its write.
@@ -87,7 +88,8 @@ export function unknownIfOnce(
   hasReachedOutside: boolean,
 ): SkeinError {
   const isHarmless = !hasReachedOutside && skill.manifest.sandbox !== false;
-  const isUnanswered = UNANSWERED.has(error.code) || isAmbiguousServerError(error);
+  const isUnanswered =
+    UNANSWERED.has(error.code) || isOutage(error) || isAmbiguousServerError(error);
   if (!isUnanswered || !isOnce(skill) || isHarmless) return error;
   // THREAD_LOST is also reported when a run is interrupted or cancelled, so its own message could
   // mislead.

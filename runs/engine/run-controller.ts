@@ -6,6 +6,7 @@ import {
   errorOf,
   type Failure,
   failure,
+  isOutage,
   type Journal,
   type Json,
   KeyedMutex,
@@ -44,7 +45,6 @@ import type { NodeRuns } from './node-runs.ts';
 import { type Prepared, planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
 import type { RunControl } from './run-control.ts';
-import { isTemporary } from './run-request.ts';
 import { RunRetries } from './run-retries.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
 import { toolsOf } from './tool-calls.ts';
@@ -249,7 +249,7 @@ export class RunController implements RunControl {
       withoutResults: true,
     });
     // What must be compensated cannot be determined until the blob store is available again.
-    if (!recalled.ok && isTemporary(recalled.error)) return recalled;
+    if (!recalled.ok && isOutage(recalled.error)) return recalled;
     const { definition, past } = (recalled.ok && recalled.value) || {};
     const { workflow } = past?.record ?? {};
     if (workflow && !workflow.cancellation && error.code === 'RUN_CANCELLED') {

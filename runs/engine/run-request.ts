@@ -216,13 +216,3 @@ function textIn(read: () => unknown): string | undefined {
     return undefined;
   }
 }
-
-const TEMPORARY: ReadonlySet<string> = new Set([
-  'STORE_UNAVAILABLE',
-  'STATE_UNAVAILABLE',
-  'JOURNAL_UNAVAILABLE',
-  'PARTITION_MOVED',
-]);
-
-/** Returns whether a run that could not be read may be readable later, or on another node. */
-export const isTemporary = ({ code }: SkeinError): boolean => TEMPORARY.has(code);

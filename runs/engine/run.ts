@@ -5,11 +5,13 @@ import {
   type Execution,
   failedWith,
   hasSideEffects,
+  isOnce,
   replicasOf,
 } from '../../actors/index.ts';
 import {
   errorOf,
   failure,
+  isOutage,
   type Json,
   type OutcomeFacts,
   type Result,
@@ -63,6 +65,7 @@ import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { isMidwayFailure } from './midway-failures.ts';
+import { delayOf } from './outage-delays.ts';
 import { PlanDriver } from './plan-driver.ts';
 import { classifyFailure, decideRetry, type RetryDecision } from './retry-policy.ts';
 import { type RunArgs, type RunEnd, runStarted, termsNow } from './run-args.ts';
@@ -123,7 +126,7 @@ export class Run implements RunContext {
     this.args = args;
     this.log = args.log;
     this.#ctx = ctx;
-    this.#backoffs = new Backoffs(this, ctx, (call) => this.#attempt(call));
+    this.#backoffs = new Backoffs(this, ctx, (call) => this.#afterBackoff(call));
     this.#pacing = new RunPacing(this, ctx);
     this.record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.record, ctx.clock);
@@ -376,8 +379,29 @@ export class Run implements RunContext {
     });
   }
 
+  /** Makes the next attempt of a call, or resumes the one that an outage has delayed. */
+  #afterBackoff(call: LiveCall): void {
+    const record = this.recordOf(call.step.id, call.call);
+    if (!record?.isDelayed) return this.#attempt(call);
+    this.after(loadCheckpoints(this, record), (resumes) => {
+      if (!resumes.ok) return this.interrupt(resumes.error);
+      if (this.isResting || (isOnce(call.skill) && this.#endIfCancelled(call))) return;
+      const error = this.whyStopped(isOnce(call.skill));
+      if (error) return this.completeCall(call.live, call.call, { ok: false, error });
+      this.emit({ type: 'attempt.recovered', ...placeOf(call) });
+      if (!resumes.value) return this.#failed(call, interruptedExecution(call), true);
+      const hasProgress = resumes.value.effects.length > 0;
+      this.#scheduled.push({ ...call, resumes: hasProgress ? resumes.value : undefined });
+    });
+  }
+
   /** A lost attempt cannot report its side effects, so the event history decides. */
   #failedAsRecorded(call: LiveCall, execution: Execution): void {
+    const delayed = delayOf(this, call, execution);
+    if (delayed) {
+      this.emit(delayed);
+      return this.#backoffs.start(call, delayed.retryInMs);
+    }
     const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
     const hasCalled = hasReached || execution.usage.hostCalls > 0;
     this.#failed(call, execution, hasCalled && !hasSentNothing(execution.tape));
@@ -470,7 +494,11 @@ export class Run implements RunContext {
   ): void {
     const place = { step, call, skill: skill.manifest.name };
     this.emit({ ...suppliedOutput(place, attempt, output), ...by });
-    this.after(this.args.log.load(output), (value) => this.completeCall(live, call, value));
+    this.after(this.args.log.load(output), (value) =>
+      !value.ok && isOutage(value.error)
+        ? this.interrupt(value.error)
+        : this.completeCall(live, call, value),
+    );
   }
 
   /** Checks all waiting calls, because a timer has fired or a signal has arrived. */
@@ -509,6 +537,7 @@ export class Run implements RunContext {
     const { step, call: index, live } = call;
     const stopped = live.cancellation ?? this.whyStopped();
     if (stopped) return this.completeCall(live, index, { ok: false, error: stopped });
+    if (!decision.ok && isOutage(decision.error)) return this.interrupt(decision.error);
     if (!decision.ok)
       return this.#failed(call, failedWith(decision.error, invocationOf(call)), false);
     if (decision.value === 'wait')
@@ -589,7 +618,10 @@ export class Run implements RunContext {
     this.#scheduled = [];
     const { log, pool, lease, callerTrace } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
-    if (events.length > 0) this.#written = log.appendTurn(events);
+    if (events.length > 0) {
+      this.#written = log.appendTurn(events);
+      this.#pacing.watchWrite(this.#written);
+    }
     const written = this.#written;
     if (outcome) {
       const isOver = this.record.outcome !== undefined;

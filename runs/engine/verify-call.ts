@@ -12,7 +12,7 @@ import {
   verificationMs,
 } from '../../actors/index.ts';
 import type { Result } from '../../contracts/index.ts';
-import { failure, NO_USAGE, success, type Verify } from '../../contracts/index.ts';
+import { failure, isOutage, NO_USAGE, sleep, success, type Verify } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord } from '../history/run-record.ts';
@@ -22,6 +22,14 @@ import { type Attempt, invocationOf, nameOf, type VerificationFacts } from './at
 import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
 
+/** The outcomes of a replica that its node could not execute. */
+const NOT_EXECUTED: ReadonlySet<string> = new Set([
+  'NODE_AWAY',
+  'NODE_DRAINING',
+  'SANDBOX_UNAVAILABLE',
+]);
+const RETRY_MS = 5_000;
+
 /** Starts the verification of a call. */
 export function verifyCall(run: RunContext, call: LiveCall, execution: Execution): void {
   const { verifier } = run.args;
@@ -30,7 +38,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution: Execution
     if (!granted.ok) return run.cannotStart(call, granted.error);
     const parts = { verifier, system: run.system, cpuMs: granted.value.cpuMs ?? 0 };
     run.after(verdictOn(call, execution, parts), (verdict) => {
-      verified(run, call, verdict);
+      verified(run, call, verdict, () => verifyCall(run, call, execution));
       run.budget.settle(name);
     });
   };
@@ -46,6 +54,7 @@ export function verifyCall(run: RunContext, call: LiveCall, execution: Execution
 export function resumeVerification(run: RunContext, call: LiveCall, repeat: () => void): void {
   const { step, live, call: index } = call;
   run.after(pastExecution(run.recordOf(step.id, index), run.log), (past) => {
+    if (!past.ok && isOutage(past.error)) return run.interrupt(past.error);
     if (!past.ok) return run.completeCall(live, index, past);
     if (past.value) return verifyCall(run, call, past.value);
     if (!isOnce(call.skill)) return repeat();
@@ -55,10 +64,19 @@ export function resumeVerification(run: RunContext, call: LiveCall, repeat: () =
   });
 }
 
-function verified(run: RunContext, call: LiveCall, verdict: Result<Verdict>): void {
+function verified(
+  run: RunContext,
+  call: LiveCall,
+  verdict: Result<Verdict>,
+  again: () => void,
+): void {
   const { step, skill, live, call: index } = call;
   if (!verdict.ok) return run.completeCall(live, index, verdict);
   const { result, agreeing, executions, usage } = verdict.value;
+  const isDelayed =
+    !live.cancellation && executions.some(({ outcome }) => NOT_EXECUTED.has(outcome));
+  if (isDelayed && !result.ok && result.error.code === 'VERIFICATION_UNAVAILABLE')
+    return run.after(sleep(run.system.timers, RETRY_MS), () => run.isResting || again());
   const { replicas = 0 } = step.verify ?? {};
   const output = result.ok ? { output: run.log.store(result.value) } : {};
   run.emit({

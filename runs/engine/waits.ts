@@ -26,7 +26,8 @@ export const SUSPEND_MIN_MS = 2_000;
 /** What a call waits for. `untilMs` is a wall-clock time, or null for no deadline. */
 export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
-  | { readonly kind: 'time'; readonly untilMs: number }
+  /** `outage` is the error code of the infrastructure fault that has delayed the call. */
+  | { readonly kind: 'time'; readonly untilMs: number; readonly outage?: string }
   /** The call waits for the outcome of a child workflow, or only for the start of a detached one. */
   | {
       readonly kind: 'child';

@@ -111,6 +111,8 @@ export type RunEvent =
   /** The run resumed on `node`. With `isPaused`, it stays paused until an operator resumes it. */
   | {
       readonly type: 'run.resumed';
+      /** The time for which the run could not write its events, which is not active time. */
+      readonly stalledMs?: number;
       readonly node: NodeId;
       readonly isPaused?: boolean;
       /** How long the run has waited for its turn, if it had to. */
@@ -180,7 +182,16 @@ export type RunEvent =
       /** The attempt may from here on have caused an effect that is not recorded. */
       readonly isInDoubt: boolean;
     } & OfAttempt)
-  /** An attempt that was cut off resumes after its recorded host calls. */
+  /** An infrastructure fault has stopped an attempt. It resumes later, and counts against no limit on attempts. */
+  | ({
+      readonly type: 'attempt.delayed';
+      readonly error: SkeinError;
+      readonly retryInMs: number;
+      readonly usage: Usage;
+      /** The host calls after which it resumes. Without them, its earlier records still apply. */
+      readonly tape?: StoredValue;
+    } & OfAttempt)
+  /** An attempt that was cut off or delayed resumes after its recorded host calls. */
   | ({ readonly type: 'attempt.recovered' } & OfAttempt)
   | ({
       readonly type: 'attempt.failed';

@@ -26,6 +26,8 @@ export interface RunLogParts {
   readonly runId: RunId;
   /** The number of events already in the history. */
   readonly length: number;
+  /** Returns whether to wait for the journal beyond the usual timeout. */
+  readonly keepsWaiting?: () => boolean;
   /** `place` is the event's position in the history, from 1. */
   readonly onEvent: (event: RunEvent, place: number) => void;
 }
@@ -89,7 +91,11 @@ export class RunLog {
     let written = refused;
     // The preceding append may have been delayed.
     if (!written.ok && written.error.code === 'JOURNAL_CONFLICT') written = await write();
-    for (let waitedMs = 0; waitedMs < WRITE_TIMEOUT_MS; waitedMs += RETRY_MS) {
+    for (
+      let waitedMs = 0;
+      waitedMs < WRITE_TIMEOUT_MS || this.#parts.keepsWaiting?.();
+      waitedMs += RETRY_MS
+    ) {
       if (written.ok || written.error.code !== 'JOURNAL_UNAVAILABLE' || !this.#isBegun) break;
       await sleep(this.#parts.timers, RETRY_MS);
       written = await write();

@@ -65,7 +65,11 @@ export interface CallRecord {
   readonly isInDoubt?: boolean | undefined;
   /** How often the attempt has resumed from its latest checkpoint. */
   readonly recoveries?: number | undefined;
-  /** The error of the latest failed attempt. */
+  /** How often outages have delayed the call. */
+  readonly delays?: number;
+  /** A `retrying` call resumes its latest attempt instead of making another. */
+  readonly isDelayed?: boolean;
+  /** The error of the latest failed or delayed attempt. */
   readonly error?: SkeinError;
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
   readonly retryAtMs?: number | undefined;
@@ -219,8 +223,10 @@ export const sleptMs = ({ sleepsUntilMs = 0, atMs }: RunRecord, nowMs: number): 
 
 function trackActiveTime(record: RunRecord, event: RunEvent, atMs: number): void {
   const { type } = event;
-  const isIdle = IDLE.has(type) || (record.isIdle && type === 'run.undoing');
+  const { stalledMs = 0 } = event.type === 'run.resumed' ? event : {};
+  const isIdle = (IDLE.has(type) && stalledMs === 0) || (record.isIdle && type === 'run.undoing');
   record.workedMs += isIdle ? sleptMs(record, atMs) : Math.max(0, atMs - record.atMs);
+  record.workedMs = Math.max(0, record.workedMs - stalledMs);
   record.isIdle = type === 'run.parked' || type === 'run.paused' || type === 'run.completed';
   record.atMs = atMs;
   const isAsleep =
@@ -259,7 +265,11 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       checkpoints.push(event);
       return change(record, event, { checkpoints, isInDoubt: event.isInDoubt, recoveries: 0 });
     }
+    case 'attempt.delayed':
+      return applyDelay(record, event, atMs);
     case 'attempt.recovered':
+      if (callIn(record, event)?.isDelayed)
+        return change(record, event, { state: 'running', isDelayed: false });
       return change(record, event, { recoveries: (callIn(record, event)?.recoveries ?? 0) + 1 });
     case 'attempt.failed': {
       spend(record, event.step, event);
@@ -314,6 +324,22 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     default:
       return applyLifecycleEvent(record, event, atMs);
   }
+}
+
+function applyDelay(
+  record: RunRecord,
+  event: Extract<RunEvent, { type: 'attempt.delayed' }>,
+  atMs: number,
+): void {
+  const { error, retryInMs, usage, tape } = event;
+  spend(record, event.step, { usage });
+  if (tape) {
+    dropProgress(record, event);
+    change(record, event, { held: { tape, logBytes: usage.logBytes }, isInDoubt: false });
+  }
+  const delays = (callIn(record, event)?.delays ?? 0) + 1;
+  const retryAtMs = Math.ceil(atMs + retryInMs);
+  change(record, event, { state: 'retrying', isDelayed: true, delays, error, retryAtMs });
 }
 
 /** An imported run records only the end of each attempt. */
@@ -516,9 +542,15 @@ function endStep(record: RunRecord, id: string, state: StepRecord['state'], atMs
   step.endedAtMs = atMs;
 }
 
-function waitsOfCall({ state, waitsFor, retryAtMs }: CallRecord): readonly Wait[] {
+function waitsOfCall({
+  state,
+  waitsFor,
+  retryAtMs,
+  isDelayed,
+  error,
+}: CallRecord): readonly Wait[] {
   if (state === 'retrying' && retryAtMs !== undefined)
-    return [{ kind: 'time', untilMs: retryAtMs }];
+    return [{ kind: 'time', untilMs: retryAtMs, ...(isDelayed && { outage: error?.code }) }];
   return state === 'waiting' && waitsFor ? [waitsFor] : [];
 }
 

@@ -119,6 +119,10 @@ class RunSpans {
         if (this.#spans.get(waitKey(event))?.attributes['skein.wait'] !== reasonOf(event.wait))
           this.#wait(event, atMs, reasonOf(event.wait));
         break;
+      case 'attempt.delayed':
+        this.#wait(event, atMs, `for an outage to end (${event.error.code})`);
+        break;
+      case 'attempt.recovered':
       case 'step.resumed':
       case 'peer.reached':
         this.#endWait(event, atMs);

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { contractOf, type RunsSender } from '../../actors/index.ts';
 import {
   failure,
+  isOutage,
   isRunId,
   type Json,
   type Result,
@@ -13,7 +14,7 @@ import {
 import type { RunsRequest } from '../../contracts/schemas.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
-import { beginTrace, isTemporary } from '../engine/run-request.ts';
+import { beginTrace } from '../engine/run-request.ts';
 import { rateDelayMs } from '../engine/tenant-quotas.ts';
 import { STARTED_BY_LABEL, tighter, workflowPlan } from '../workflow/definition.ts';
 import { type Delivered, type Delivery, idOfKey, startDelivery } from './delivery.ts';
@@ -39,27 +40,19 @@ export interface Sending {
 
 type StartRequest = Extract<RunsRequest, { readonly action: 'start' }>;
 
-const OUTAGES: ReadonlySet<string> = new Set([
+const DELAYS: ReadonlySet<string> = new Set([
   'ASK_TIMEOUT',
-  'CLUSTER_STORAGE_FULL',
-  'CLUSTER_UNAVAILABLE',
   'JOURNAL_CONFLICT',
   'MAILBOX_FULL',
-  'NODE_AWAY',
-  'NODE_DRAINING',
   'OVERLOADED',
-  'PEER_AWAY',
   'POLICY_MISMATCH',
   'RUN_INTERRUPTED',
-  'SYSTEM_STOPPING',
 ]);
 
 /** Returns whether an error should only delay a request. */
 export function isDelay(error: SkeinError): boolean {
   if (error.code === 'QUOTA_EXCEEDED') return rateDelayMs(error) !== undefined;
-  return (
-    error.code !== 'HALTED' && (error.retryable || isTemporary(error) || OUTAGES.has(error.code))
-  );
+  return error.code !== 'HALTED' && (error.retryable || isOutage(error) || DELAYS.has(error.code));
 }
 
 const idempotencyKeyOf = ({ task }: RunsSender): string => hash('sha256', task, 'base64url');

@@ -265,6 +265,7 @@ export class CallTargets {
       input: input ?? null,
       wanted: name,
       isSingleEffect: true,
+      isTool: true,
       ...(tool.effects === undefined && { retriesThrown: true }),
       perform: (attempt) =>
         this.#perform(attempt, ATTEMPT_MS, async (call) =>

@@ -2,6 +2,7 @@
 import {
   type CallSite,
   failure,
+  isOutage,
   type Json,
   LIMITS,
   type Result,
@@ -15,7 +16,6 @@ import { callSitesIn } from '../code/call-sites.ts';
 import { suppliedOutput } from '../engine/attempt.ts';
 import { type CallTarget, LiveStep } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
-import { isTemporary } from '../engine/run-request.ts';
 import type { CommandRoute, WorkflowRecord } from '../history/workflow-record.ts';
 import type { CallTargets } from './call-targets.ts';
 import { codeOf } from './definition.ts';
@@ -324,7 +324,7 @@ export class CommandSteps {
     }
     run.after(target, (found) => {
       if (!found.ok)
-        return isTemporary(found.error) ? run.interrupt(found.error) : this.#call(live, found);
+        return isOutage(found.error) ? run.interrupt(found.error) : this.#call(live, found);
       this.#targets.pin(command.target, found.value);
       this.#start(step);
     });

@@ -4,6 +4,7 @@
  * it issues become steps.
  */
 import {
+  isOutage,
   type Json,
   LIMITS,
   PATCHES_MAX,
@@ -22,7 +23,6 @@ import type { LiveStep } from '../engine/live-step.ts';
 import { type Signalled, termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { heapBytesOf } from '../engine/run-memory.ts';
-import { isTemporary } from '../engine/run-request.ts';
 import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/waits.ts';
 import { readGates } from '../flow/read-gates.ts';
 import { RunAdmission } from '../flow/run-admission.ts';
@@ -38,12 +38,12 @@ import { type Command, isReplyLine, readCommand, readLogLine } from './guest-out
 import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
 import { warn, warnOfHandover, warnOfOptions, warnOfUnread } from './warnings.ts';
-import { type Progress, WorkflowInstance } from './workflow-instance.ts';
+import { isInstanceLost, type Progress, WorkflowInstance } from './workflow-instance.ts';
 
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
 const LINGER_INPUTS = 32;
 const LINGER_MS_PER_INPUT = 2;
-/** How often an activation is tried while the sandbox is unavailable, before the run is paused. */
+/** How often an activation is tried in one incarnation of the run. */
 const ACTIVATION_TRIES = 6;
 const ACTIVATION_RETRY_MS = 100;
 
@@ -306,7 +306,7 @@ export class WorkflowDriver implements RunDriver {
   #fail(error: SkeinError): void {
     const run = this.#run;
     const needsOperator = error.code === 'WORKFLOW_DIVERGED' || error.retryable;
-    if (isOwnHalt(error) || isTemporary(error)) run.interrupt(error);
+    if (isOwnHalt(error) || (isOutage(error) && !isInstanceLost(error))) run.interrupt(error);
     else if (!needsOperator || error.code === 'HALTED') run.end({ error });
     else if (!run.isResting) run.pause('an error', { spent: error });
   }

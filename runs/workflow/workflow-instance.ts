@@ -19,6 +19,7 @@ import {
   type Json,
   LIMITS,
   type Result,
+  type SkeinError,
   sortsKeys,
   success,
   type WorkflowInput,
@@ -72,6 +73,11 @@ const GATES_MAX = 3;
 /** When the commands of several inputs exceed the output limit, this share of the inputs is tried. */
 const SPLIT_SHARE = 1 / 8;
 
+const INSTANCE_LOST = 'the sandbox lost the instance';
+
+/** Returns whether sandboxes start, but keep losing one workflow. Its own code may be the cause. */
+export const isInstanceLost = ({ message }: SkeinError): boolean => message.includes(INSTANCE_LOST);
+
 export class WorkflowInstance {
   readonly #parts: InstanceParts;
   readonly #history: WorkflowRecord;
@@ -111,7 +117,7 @@ export class WorkflowInstance {
       else this.#delivered = this.#issued = 0;
       if (progress) return progress;
     }
-    const reason = `the sandbox lost the instance of workflow ${this.#name} ${LOSSES_MAX} times`;
+    const reason = `${INSTANCE_LOST} of workflow ${this.#name} ${LOSSES_MAX} times`;
     return failure('SANDBOX_UNAVAILABLE', { reason });
   }
 

@@ -1,5 +1,11 @@
 /** Authorises the actions of operators and API clients with the same policy as those of skills. */
-import { type CorrelationId, failure, type Result, success } from '../../contracts/index.ts';
+import {
+  type CorrelationId,
+  failure,
+  outageBeforeEffect,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import {
   type Decision,
@@ -16,7 +22,7 @@ export type OperatorRequest = Omit<PolicyRequest, 'principal'> & {
 
 /**
  * Decides a request. With `toldOf`, the ID of its target, the decision is written to the audit log
- * whether or not it permits. Fails with POLICY_DENIED.
+ * whether or not it permits. Fails with POLICY_DENIED, or with NODE_AWAY during an outage.
  */
 export async function authorizeOperator(
   system: ActorSystem,
@@ -36,6 +42,7 @@ export async function authorizeOperator(
   const principal = { name: by, version: '', contentHash: '', tenant };
   const request = { ...what, principal };
   const decision = await policy?.decide(request);
+  if (decision?.isUndecided) return outageBeforeEffect(decision.reasons.join('; '));
   const isAllowed = decision?.allowed === true && decision.risk === 'low';
   const reason = decision?.allowed
     ? `the action has ${decision.risk} risk and needs approval, which this request cannot wait for`

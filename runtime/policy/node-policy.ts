@@ -121,6 +121,7 @@ export class NodePolicy {
   #problem: string | undefined;
   #denials = 0;
   #isAuditing = true;
+  #auditProbe: TimerHandle | undefined;
   #timer: TimerHandle | undefined;
   #isClosed = false;
 
@@ -182,7 +183,11 @@ export class NodePolicy {
   async awaitCluster(): Promise<void> {
     if (this.#shared === UNREAD) return;
     this.#shared = UNREAD;
-    await this.#install({ kind: 'denied', reason: "the cluster's policy has not been read yet" });
+    await this.#install({
+      kind: 'denied',
+      reason: "the cluster's policy has not been read yet",
+      isOutage: true,
+    });
   }
 
   /** Installs the cluster's policy: null if it has none, undefined to use the node's own file. */
@@ -217,9 +222,12 @@ export class NodePolicy {
   }
 
   get inForce(): PolicyKind {
-    return this.#isAuditing
-      ? this.#loaded
-      : { kind: 'denied', reason: 'the audit log cannot be written' };
+    return this.#loaded;
+  }
+
+  /** Why the node allows nothing at present, whatever its policy says. */
+  get auditProblem(): string | undefined {
+    return this.#isAuditing ? undefined : 'the audit log cannot be written';
   }
 
   get status(): PolicyStatus {
@@ -310,17 +318,23 @@ export class NodePolicy {
   }
 
   #current(): PolicyInForce {
-    return { ...this.inForce, generation: this.#generation };
+    const reason = this.auditProblem;
+    const policy: PolicyKind =
+      reason === undefined ? this.#loaded : { kind: 'denied', reason, isOutage: true };
+    return { ...policy, generation: this.#generation };
   }
 
-  /** Denies everything while the audit log is not writable, because no effect may go unrecorded. */
+  /** Allows nothing while the audit log is not writable, because no effect may go unrecorded. */
   #setAuditWritable(isWritten: boolean): void {
     if (isWritten !== this.#isAuditing) {
       this.#isAuditing = isWritten;
       void this.#install(this.#loaded);
     }
-    if (!isWritten && !this.#isClosed)
-      this.#system.timers.after(POLL_MS, () => this.#record('audit.resumed', null));
+    if (isWritten || this.#isClosed) return;
+    this.#auditProbe ??= this.#system.timers.after(POLL_MS, () => {
+      this.#auditProbe = undefined;
+      this.#record('audit.resumed', null);
+    });
   }
 
   /** Must be called before the audit actor stops. */

@@ -3,7 +3,6 @@ import { moduleKey } from '../../actors/index.ts';
 import {
   type ApiUse,
   formOf,
-  NO_HOST,
   refuseUnexposed,
   type TypeAccess,
   type VirtualActors,
@@ -11,6 +10,7 @@ import {
 import {
   type Failure,
   failure,
+  NO_HOST,
   type Result,
   type SkeinError,
   success,

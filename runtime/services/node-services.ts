@@ -33,6 +33,7 @@ export interface NodeBase {
 export interface LaterParts
   extends Pick<NodeEffectsParts, 'config' | 'features' | 'members' | 'actors' | 'runs' | 'hear'> {
   readonly onApproval: (event: ApprovalEvent) => void;
+  readonly onSandboxUnavailable: () => void;
 }
 
 export interface NodeServices {
@@ -80,6 +81,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     sandbox,
     capacity: hostCapacity,
     refusal: skills.refusal,
+    onSandboxUnavailable: later.onSandboxUnavailable,
     halted: halts.judge,
   });
   const keeperArgs = { ...halts.keeperArgs, warmHosts, sandbox };

@@ -8,13 +8,15 @@ import {
   type ThreadActivity,
   type ThreadOrders,
 } from '../../actors/index.ts';
-import { LIMITS, type Result, type ThreadName } from '../../contracts/index.ts';
+import { LIMITS, type Result, type SkeinError, type ThreadName } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult } from '../../kernel/index.ts';
 import type { Stopped } from '../../sandbox/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 
 /** `skein top` samples once a second. */
 const ACTIVITY_MS = 1_000;
+/** This is longer than a host may take to start. */
+const PROBE_MS = 90_000;
 /** The time allowed for writing a profile. */
 const PROFILE_MS = 120_000;
 
@@ -44,6 +46,21 @@ export async function sandboxStatusOf(
   return answer.kind === 'answered'
     ? (answer.value as Result<SandboxStatus>)
     : { ok: false, error: answer.error };
+}
+
+/** Returns why a thread cannot start a sandbox host, if one cannot. A thread that is down has its own supervisor. */
+export async function probeSandboxes(
+  system: ActorSystem,
+  managers: ActorRef,
+  threads: readonly string[],
+): Promise<SkeinError | undefined> {
+  for (const thread of threads) {
+    const ref = managerRef(system, managers, thread);
+    const answer =
+      ref.ok && (await system.ask(ref.value, 'probe', undefined, { timeoutMs: PROBE_MS }));
+    if (answer && answer.kind === 'answered' && answer.value) return answer.value as SkeinError;
+  }
+  return undefined;
 }
 
 /** Returns undefined when the thread does not answer. */

@@ -14,8 +14,8 @@ export type PolicyKind =
   | { readonly kind: 'grants' }
   /** The operator's file decides, within the grants. The set includes the built-in permits. */
   | { readonly kind: 'file'; readonly set: PolicySource }
-  /** No policy is available, so everything is denied. */
-  | { readonly kind: 'denied'; readonly reason: string };
+  /** No policy is available, so nothing is allowed. During an outage, requests are delayed instead of denied. */
+  | { readonly kind: 'denied'; readonly reason: string; readonly isOutage?: true };
 
 interface PolicyState {
   inForce: PolicyInForce;

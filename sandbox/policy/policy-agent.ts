@@ -1,10 +1,15 @@
 /**
  * Evaluates the node's policy on one thread. While skills run, the thread follows policy changes.
  * Each call names the generation under which it was sent and waits until the thread has it. A
- * thread that cannot reach the node's policy denies everything.
+ * thread that cannot reach the node's policy allows nothing.
  */
 
-import { type CapabilityGrants, LIMITS, type Result } from '../../contracts/index.ts';
+import {
+  type CapabilityGrants,
+  LIMITS,
+  outageBeforeEffect,
+  type Result,
+} from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, AskResult, RefOf } from '../../kernel/index.ts';
 import type { approvalActor } from './approval-actor.ts';
 import type { auditActor } from './audit-actor.ts';
@@ -14,7 +19,7 @@ import { grantsSource } from './grant-policies.ts';
 import { grantsPolicy } from './grants-policy.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
 import type { ActionFacts, AuditFact, RunPolicy } from './policy-check.ts';
-import { type PolicyRequest, refusal } from './policy-request.ts';
+import { type PolicyRequest, refusal, undecided } from './policy-request.ts';
 
 /**
  * The policy source for a skill actor: the node's policy actors, or `grants` if there is no
@@ -106,10 +111,10 @@ export class PolicyAgent {
   decide(request: PolicyRequest, grants: CapabilityGrants) {
     this.#usedAtMs = this.#system.clock.monotonicMs();
     const inForce = this.#inForce;
-    if (!inForce) return refusal(request, 'the node’s policy is unreachable from this thread');
+    if (!inForce) return undecided(request, 'the node’s policy is unreachable from this thread');
     switch (inForce.kind) {
       case 'denied':
-        return refusal(request, inForce.reason);
+        return (inForce.isOutage ? undecided : refusal)(request, inForce.reason);
       case 'grants':
         return this.#engine.decide(grantsSource(grants), request);
       case 'file':
@@ -125,7 +130,7 @@ export class PolicyAgent {
     const answer = await this.#system.ask(this.#approvals, 'claim', action, {
       timeoutMs: CLAIM_MS,
     });
-    return answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
+    return answer.kind === 'answered' ? answer.value : outageBeforeEffect(answer.error.message);
   }
 
   /**

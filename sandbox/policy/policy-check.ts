@@ -1,7 +1,7 @@
 /**
  * The policy check, which is the only path from a skill to a capability. A call is served only if
  * it can be described to the policy, the engine permits it in time and, above low risk, approvers
- * have approved this exact action. Every other outcome is a denial.
+ * have approved this exact action. An infrastructure fault delays the call, and every other outcome is a denial.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -11,7 +11,9 @@ import {
   canonicalJson,
   type Failure,
   failure,
+  isOutage,
   type Json,
+  outageBeforeEffect,
   type Result,
   reasonOf,
   sleep,
@@ -86,6 +88,8 @@ export interface PolicyCheckContext {
   readonly correlationId: CorrelationId;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** How long a call waits for the audit log before it fails with an outage. By default it waits until it ends. */
+  readonly patienceMs?: number | undefined;
 }
 
 /**
@@ -149,6 +153,7 @@ async function guarded(
   action: GuardedAction,
 ): Promise<Result<Json>> {
   const decision = await decideInTime(request, context);
+  if (decision.isUndecided) return outageBeforeEffect(decision.reasons.join('; '));
   const fact = {
     decision,
     request,
@@ -182,32 +187,38 @@ async function guarded(
   // midway.
   if (isLow) {
     audit(context, fact);
-    if (context.policy?.confirmAudit) await untilReplicated(call, context);
-    return serve();
+    const stalled = context.policy?.confirmAudit && (await untilReplicated(call, context));
+    return stalled ?? serve();
   }
   const claimed = await claimFor(call, request, decision, context);
   if (!claimed.ok) {
+    if (isOutage(claimed.error)) return claimed;
     const held = { ...decision, allowed: false, reasons: [claimed.error.message] };
     audit(context, { ...fact, decision: held, code: claimed.error.code });
     return claimed;
   }
   audit(context, { ...fact, approval: claimed.value });
-  if (context.policy?.confirmAudit) await untilReplicated(call, context);
-  return action.serve();
+  const stalled = context.policy?.confirmAudit && (await untilReplicated(call, context));
+  return stalled ?? action.serve();
 }
 
 const CONFIRM_RETRY_MS = 100;
 
 /**
  * Holds an effect until its decision would survive the loss of this node, or until the call has
- * ended, in which case it is not served. An error instead would fail the step for a brief outage.
+ * ended, in which case it is not served.
  */
 async function untilReplicated(
   { signal }: CapabilityCall,
-  { policy, timers }: PolicyCheckContext,
-): Promise<void> {
-  while (!signal.aborted && (await policy?.confirmAudit?.()) === false)
+  { policy, clock, timers, patienceMs = Infinity }: PolicyCheckContext,
+): Promise<Failure | undefined> {
+  const untilMs = clock.monotonicMs() + patienceMs;
+  while (!signal.aborted && (await policy?.confirmAudit?.()) === false) {
+    if (clock.monotonicMs() >= untilMs)
+      return outageBeforeEffect('the audit log cannot be replicated');
     await sleep(timers, CONFIRM_RETRY_MS);
+  }
+  return undefined;
 }
 
 /**
@@ -250,6 +261,7 @@ export async function guardedStart(
 ): Promise<Result<null>> {
   const request = { principal: context.principal, action, ...WHOLE_RUN };
   const decision = await decideInTime(request, context);
+  if (decision.isUndecided) return outageBeforeEffect(decision.reasons.join('; '));
   const isLow = decision.allowed && decision.risk === 'low';
   const reasons = [
     `${action} is marked as ${decision.risk} risk, but a whole run can only be low risk`,
@@ -308,6 +320,7 @@ async function claimFor(
     const claimed = await policy.claim(claim);
     if (claimed.ok || claimed.error.code.startsWith('APPROVAL_')) return claimed;
     const reason = `the approval could not be requested: ${claimed.error.code}`;
+    if (isOutage(claimed.error)) return outageBeforeEffect(`${reason}: ${claimed.error.message}`);
     return failure('APPROVAL_REFUSED', { approval: hash.slice(0, 16), reason });
   } catch (thrown) {
     const reason = `the approval could not be requested: ${reasonOf(thrown)}`;

@@ -49,6 +49,8 @@ export interface Decision {
   readonly reasons: readonly string[];
   readonly policyHash: string;
   readonly cached: boolean;
+  /** An infrastructure fault kept the policy from deciding. The request is not allowed now, but is not denied. */
+  readonly isUndecided?: true;
 }
 
 /** Hashes the policy and the canonical form of the request to 16 hex characters. */
@@ -67,4 +69,10 @@ export const refusal = (request: PolicyRequest, reason: string, policyHash = '')
   reasons: [reason],
   policyHash,
   cached: false,
+});
+
+/** Creates the answer to a request that must wait until an infrastructure fault has ended. */
+export const undecided = (request: PolicyRequest, reason: string): Decision => ({
+  ...refusal(request, reason),
+  isUndecided: true,
 });

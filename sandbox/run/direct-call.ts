@@ -15,6 +15,7 @@ import {
 import { CALLS, type CapabilityName } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
 import { guardedStart } from '../policy/policy-check.ts';
+import { mustWait } from './call-hold.ts';
 import { EffectRecorder } from './effect-log.ts';
 import { HostCalls } from './host-calls.ts';
 import { deliveredValue, withKeyOrder } from './key-order.ts';
@@ -106,8 +107,7 @@ export class DirectCall {
     this.#recorder.called(call);
     this.#served++;
     const { result, endWallMs } = await this.#calls.serve(call);
-    if (!result.ok && result.error.code === 'APPROVAL_REQUIRED')
-      this.#held = { seq, error: result.error };
+    if (!result.ok && mustWait(call, result.error)) this.#held = { seq, error: result.error };
     else this.#recorder.answered(seq, result, Math.floor(endWallMs));
     return result;
   }

@@ -7,6 +7,7 @@
 import {
   canonicalJson,
   type FetchHint,
+  isOutage,
   type Json,
   type SkeinError,
 } from '../../contracts/index.ts';
@@ -47,9 +48,11 @@ export interface HostCall {
   readonly fetch?: FetchHint;
 }
 
-/** Returns the error of a call at which the run was held for approval. The guest never received it. */
+/** Returns the error of a call at which the run was held for approval or an outage. The guest never received it. */
 const holdOf = ({ answer, atMs }: TapedEffect): SkeinError | undefined =>
-  answer?.ok === false && answer.error.code === 'APPROVAL_REQUIRED' && atMs === undefined
+  answer?.ok === false &&
+  (answer.error.code === 'APPROVAL_REQUIRED' || isOutage(answer.error)) &&
+  atMs === undefined
     ? answer.error
     : undefined;
 

@@ -9,12 +9,15 @@ import {
   checkedCanonicalJson,
   type FetchTerms,
   failure,
+  isOutage,
   type Json,
   type Mismatch,
+  outageBeforeEffect,
   type Result,
   success,
   type TimerHandle,
   type Timers,
+  within,
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
@@ -38,6 +41,20 @@ const LEFT_BEHIND_MS = 10_000;
 
 /** `JSON.stringify` escapes only the surrogates that have no partner. */
 const ESCAPED_SURROGATE = /\\ud[89a-f]/;
+
+const PATIENCE_MS_MAX = 10_000;
+
+/**
+ * Returns how long a call waits for its records to be stored. The run is then held, so that an outage does
+ * not use up its time limit. Code that cannot resume from its effect log keeps waiting.
+ */
+function patienceMsOf({ entry, skill, grants, resources }: RunRequest): number | undefined {
+  const canResume =
+    (entry?.kind ?? 'skill') === 'skill' &&
+    skill.manifest.sandbox !== false &&
+    !grants.secret?.reveal;
+  return canResume ? Math.min(PATIENCE_MS_MAX, resources.wallMs / 2) : undefined;
+}
 
 export class HostCalls {
   readonly gate: PolicyCheckContext;
@@ -64,7 +81,14 @@ export class HostCalls {
     this.#keyOf = callKeysOf(request);
     for (const { answer } of request.resumes?.effects ?? [])
       this.answerBytes += answer?.ok ? jsonBytes(answer.value) : 0;
-    this.gate = { policy, principal: principalOf(skill, tenant), correlationId, clock, timers };
+    this.gate = {
+      policy,
+      principal: principalOf(skill, tenant),
+      correlationId,
+      clock,
+      timers,
+      patienceMs: patienceMsOf(request),
+    };
   }
 
   /** Describes the oldest call in flight. */
@@ -168,10 +192,15 @@ export class HostCalls {
     return refusal ?? success({ key: keepsKey && key });
   }
 
-  #allowed(recorded: Promise<Result<null>> | undefined): Promise<Result<null>> {
+  async #allowed(recorded: Promise<Result<null>> | undefined): Promise<Result<null>> {
     this.#mayCall ??= this.#request.beforeCalls?.() ?? Promise.resolve(success(null));
-    if (!recorded) return this.#mayCall;
-    return this.#mayCall.then((allowed) => (allowed.ok ? recorded : allowed));
+    const stored = this.#mayCall.then((allowed) => (allowed.ok && recorded) || allowed);
+    const { patienceMs, timers } = this.gate;
+    const allowed = await (patienceMs === undefined ? stored : within(timers, patienceMs, stored));
+    if (allowed === 'late') return outageBeforeEffect("the run's event history cannot be written");
+    return !allowed.ok && isOutage(allowed.error)
+      ? outageBeforeEffect(allowed.error.message)
+      : allowed;
   }
 
   /** Resolves after the given delay. The run's wall-clock limit ends a wait that is too long. */

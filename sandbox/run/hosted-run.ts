@@ -37,7 +37,7 @@ import {
   type LogFrame,
   type RestartFrame,
 } from '../protocol/frames.ts';
-import { ApprovalHold } from './approval-hold.ts';
+import { CallHold } from './call-hold.ts';
 import { callsWithin } from './call-rate.ts';
 import { Checkpoints } from './checkpoints.ts';
 import {
@@ -113,7 +113,7 @@ export class HostedRun implements HostJob {
   readonly #settle: (report: RunReport) => void;
   readonly #recorder: EffectRecorder;
   /** Undefined for code that cannot resume from an effect log, which receives the error instead. */
-  readonly #hold: ApprovalHold | undefined;
+  readonly #hold: CallHold | undefined;
   readonly #replayer: EffectReplayer | undefined;
   readonly #startMs: number;
   readonly #startedWallMs: number;
@@ -164,7 +164,7 @@ export class HostedRun implements HostJob {
     this.#checkpoints =
       request.checkpoints &&
       new Checkpoints(request.checkpoints, this.#recorder, () => this.#logBytes);
-    this.#hold = entry.kind === 'skill' && !this.#isPlain ? new ApprovalHold() : undefined;
+    this.#hold = entry.kind === 'skill' && !this.#isPlain ? new CallHold() : undefined;
     this.#logBytes = resumes?.logBytes ?? 0;
     this.#virtualMs =
       resumes?.effects.at(-1)?.atMs ?? Math.floor(initialStateOf(request).startWallMs);
@@ -513,7 +513,7 @@ export class HostedRun implements HostJob {
       call,
       this.#checkpoints?.beforeCall(call.name),
     );
-    if (this.#hold?.passes(call.seq, result) !== false)
+    if (this.#hold?.passes(call, result) !== false)
       this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
     if (this.#hold?.ending) this.#abandon(this.#hold.ending);
   }

@@ -15,7 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import type { HostEffects } from '../capabilities/dispatch.ts';
 import type { RunPolicy } from '../policy/policy-check.ts';
-import type { HeldExecution } from './approval-hold.ts';
+import type { HeldExecution } from './call-hold.ts';
 import type { CheckpointSink } from './checkpoints.ts';
 import type { EffectTape } from './effect-log.ts';
 import type { RunEntry } from './schema-rules.ts';

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { eventOf } from '../../../api/http/index.ts';
-import { valueIn } from '../../../contracts/index.ts';
+import { outageBeforeEffect, valueIn } from '../../../contracts/index.ts';
 import { startExampleNode } from '../../../scripts/api-examples/example-node.ts';
 import { Recorder } from '../../../scripts/api-examples/recorder.ts';
 import { writeFileDurably } from '../../../store/index.ts';
@@ -106,6 +106,9 @@ withNats.it('every public event matches `RunEvent`', { timeout: 300_000 }, async
     events.push(...[eventOf(event) ?? []].flat()),
   );
   expect(outcome).toMatchObject({ ok: true });
+
+  const delayed = { type: 'attempt.delayed', step: 'a', call: 0, attempt: 1, retryInMs: 500 };
+  events.push(eventOf({ ...delayed, error: outageBeforeEffect('the disk is full').error }));
 
   const { RunEvent } = document.components.schemas;
   expect(events.filter((event) => violations(RunEvent, event).length > 0)).toEqual([]);

@@ -13,8 +13,7 @@ function setUp() {
     node: 'n-a' as NodeId,
     ...time,
     onWork: (work) => reported.push(work),
-    fullStorage: () =>
-      now.hasRoom ? undefined : skeinError('CLUSTER_STORAGE_FULL', { usage: '95 %' }),
+    outage: () => (now.hasRoom ? undefined : skeinError('CLUSTER_STORAGE_FULL', { usage: '95 %' })),
   });
   return { gate, time, said: reported, now };
 }

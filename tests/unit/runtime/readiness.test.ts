@@ -26,7 +26,7 @@ describe('a node', () => {
     ],
     [
       'is not ready while its journal is not writable',
-      { journalProblem: 'database or disk is full' },
+      { fault: 'the journal is not writable: database or disk is full' },
       ['the journal is not writable: database or disk is full'],
     ],
     [

@@ -1,9 +1,16 @@
 /**
- * Stops a skill at a host call that needs approval. The skill never sees that error, because its
+ * Stops a skill at a host call that needs approval, or that an outage prevents.
+ * The skill never sees that error, because its
  * `catch` and `finally` blocks would undo work that it relies on when it resumes. Calls that are
  * already being served finish first, so that the effect log has the result of everything performed.
  */
-import type { Json, Result, SkeinError } from '../../contracts/index.ts';
+import {
+  isOutage,
+  isOutageBeforeEffect,
+  type Json,
+  type Result,
+  type SkeinError,
+} from '../../contracts/index.ts';
 import { WAIT } from '../capabilities/call-table.ts';
 import type { HostCall, TapedEffect } from './effect-log.ts';
 
@@ -15,8 +22,22 @@ export interface HeldExecution {
   readonly logBytes: number;
 }
 
-export class ApprovalHold {
-  /** The first call that needed approval. */
+/** Returns whether a failed host call is made again later, instead of being answered with its error. */
+export const mustWait = (call: HostCall, error: SkeinError): boolean =>
+  error.code === 'APPROVAL_REQUIRED' ||
+  isOutageBeforeEffect(error) ||
+  (isOutage(error) && isRepeatable(call));
+
+/** A conditional write that has taken effect would conflict with itself. */
+function isRepeatable({ name, args: [, , options] }: HostCall): boolean {
+  const isConditional = typeof options === 'object' && options !== null && 'revision' in options;
+  return name.startsWith('kv.')
+    ? !isConditional
+    : name === 'memory.recall' || name === 'memory.forget';
+}
+
+export class CallHold {
+  /** The first call that has to wait. */
   held: { readonly seq: number; readonly error: SkeinError } | undefined;
   readonly #serving = new Set<number>();
 
@@ -28,9 +49,10 @@ export class ApprovalHold {
   }
 
   /** Notes the result of a call, and returns whether the skill may receive it. */
-  passes(seq: number, result: Result<Json>): boolean {
+  passes(call: HostCall, result: Result<Json>): boolean {
+    const { seq } = call;
     this.#serving.delete(seq);
-    if (result.ok || result.error.code !== 'APPROVAL_REQUIRED') return true;
+    if (result.ok || !mustWait(call, result.error)) return true;
     this.held ??= { seq, error: result.error };
     return false;
   }
