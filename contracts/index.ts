@@ -155,7 +155,17 @@ export {
 export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './model-reply.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
-export { isOutage, isOutageBeforeEffect, NO_HOST, outageBeforeEffect } from './outages.ts';
+export {
+  isInDoubt,
+  isOutage,
+  isOutageBeforeEffect,
+  lostTrackOf,
+  mayBeProcessed,
+  NO_HOST,
+  outageBeforeEffect,
+  unconfirmedStart,
+  withDetails,
+} from './outages.ts';
 export {
   addUsage,
   type Failure,

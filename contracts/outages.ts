@@ -57,3 +57,41 @@ export function outageBeforeEffect(reason: string): Failure {
   const details = { reason, isUnsent: true };
   return { ok: false, error: skeinError('NODE_AWAY', details) };
 }
+
+/** After these errors, a request was sent and its reply did not arrive. */
+const UNANSWERED: ReadonlySet<string> = new Set([
+  'ACTOR_RESTARTED',
+  'ASK_TIMEOUT',
+  'PEER_LOST',
+  'RUN_INTERRUPTED',
+  'THREAD_LOST',
+]);
+
+/** Returns whether an error says that its request may have taken effect. */
+export const isInDoubt = (error: SkeinError): boolean =>
+  UNANSWERED.has(error.code) || detailsOf(error).mayHaveHappened === true;
+
+/** Returns whether an actor may have processed a message. A failed commit may still have been stored. */
+export const mayBeProcessed = (error: SkeinError): boolean =>
+  isInDoubt(error) || (isOutage(error) && !isOutageBeforeEffect(error));
+
+/** Adds facts to the details of an error, such as `mayHaveHappened`. */
+export const withDetails = (error: SkeinError, more: object): Failure => ({
+  ok: false,
+  error: { ...error, details: { ...error.details, ...more } } as SkeinError,
+});
+
+/** Returns the failure for a caller whose run may have started. A repeat of the request could start a second run. */
+export const unconfirmedStart = (runId: string, cause: string): Failure => ({
+  ok: false,
+  error: skeinError('RUN_INTERRUPTED', {
+    runId,
+    reason: `its start was not confirmed, and it continues if it was recorded (${cause})`,
+  }),
+});
+
+/** Returns the failure for a caller that cannot follow its run any further. It never advises a repeat. */
+export const lostTrackOf = (runId: string, { error }: Failure): Failure => ({
+  ok: false,
+  error: error.retryable ? skeinError('RUN_INTERRUPTED', { runId, reason: error.message }) : error,
+});

@@ -121,7 +121,12 @@ export class RunningNode implements SkeinNode {
       isInCluster: opened.cluster !== undefined,
     });
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
-    this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system);
+    this.gateway = new GatewaySupport(
+      tokenKey,
+      () => this.actors,
+      this.system,
+      () => parts.runs.reserveRunId(),
+    );
     this.members = new ClusterNodes({
       system: main.system,
       cluster: opened.cluster,

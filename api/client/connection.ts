@@ -150,10 +150,16 @@ export class Connection {
       } catch (thrown) {
         if (request.signal?.aborted || !isNodeFailure(thrown)) throw thrown;
         this.failOver(url);
-        if (left === 1) throw thrown;
+        if (left === 1) throw request.isRepeatable ? thrown : withoutRetryAdvice(thrown);
       }
     }
   }
+}
+
+/** An error of a proxy does not tell whether the node has acted on the request. */
+function withoutRetryAdvice(thrown: unknown): unknown {
+  if (!(thrown instanceof SkeinHttpError) || thrown.code !== 'HTTP_STATUS') return thrown;
+  return Object.assign(thrown, { retryable: false });
 }
 
 const nameOf = ({ kind, key }: ActorAddress): string => `${kind}/${key}`;

@@ -10,6 +10,8 @@ export class SkeinHttpError extends Error {
   readonly status: number;
   /** Whether a retry can succeed. */
   readonly retryable: boolean;
+  /** The run that the request has, or may have, started or changed. */
+  declare readonly run?: string;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   declare readonly last?: number;
   /** For WORKFLOW_THREW, the error that the handler of an update or a query threw. */
@@ -24,6 +26,7 @@ export class SkeinHttpError extends Error {
     status: number;
     detail: string;
     retryable: boolean;
+    run?: string;
     last?: number;
     thrown?: SkeinHttpError['thrown'];
   }) {
@@ -32,6 +35,7 @@ export class SkeinHttpError extends Error {
     this.code = problem.code;
     this.status = problem.status;
     this.retryable = problem.retryable;
+    if (problem.run !== undefined) this.run = problem.run;
     if (problem.last !== undefined) this.last = problem.last;
     if (problem.thrown) this.thrown = problem.thrown;
   }

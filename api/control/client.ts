@@ -15,6 +15,7 @@ import {
   type StructuredOutcome,
   sleep,
   success,
+  withDetails,
 } from '../../contracts/index.ts';
 import { currentWorkingDir, processOver, realPorts } from '../../host/index.ts';
 import type { RedeployRequest } from '../../ops/index.ts';
@@ -202,9 +203,10 @@ export class ControlClient {
     };
     const sent = await this.#send(method, path, body, onText, { onSent });
     if (sent.ok) return parsed<T>(text);
-    if (!isSent || !isDisconnection(sent.error) || !ACTOR_MESSAGES.has(`${method} ${path}`))
-      return sent;
-    return this.#lost();
+    if (!isSent || !isDisconnection(sent.error)) return sent;
+    return ACTOR_MESSAGES.has(`${method} ${path}`)
+      ? this.#lost()
+      : withDetails(sent.error, { mayHaveHappened: true });
   }
 
   #lost() {
@@ -261,9 +263,11 @@ export class ControlClient {
     }: { readonly wanted?: RunId | undefined; readonly signal?: AbortSignal | undefined },
   ): Promise<Result<RunAnswer>> {
     let answer: RunAnswer | undefined;
+    let isSent = false;
     let runId: RunId | undefined;
     const take = (line: RunLine): void => {
-      if ('outcome' in line) answer = line;
+      if ('outcome' in line && line.isProvisional) runId = line.outcome.runId;
+      else if ('outcome' in line) answer = line;
       else {
         if (line.event.type === 'run.started') runId = line.event.runId;
         onEvent(line.event);
@@ -273,13 +277,16 @@ export class ControlClient {
       signal,
       // If the node dies now, it may have started the run without reporting it.
       onSent: () => {
-        runId = wanted;
+        runId ??= wanted;
+        isSent = true;
       },
     });
     if (answer) return success(answer);
     if (!sent.ok && !isDisconnection(sent.error)) return sent;
     const reason = `the node on ${this.#dataDir} closed the connection`;
     if (runId !== undefined) return failure('RUN_INTERRUPTED', { runId, reason });
+    // Only the owner of a business key knows which run such a request has reached.
+    if (isSent && 'key' in body && body.key !== undefined) return this.#lost();
     return sent.ok
       ? this.#unreachable('the node closed the connection before the run started')
       : sent;

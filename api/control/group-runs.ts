@@ -9,6 +9,7 @@ import { partitionOf, runIdInPartition } from '../../cluster/index.ts';
 import {
   failure,
   generatedKey,
+  isInDoubt,
   LIMITS,
   newRunId,
   type Ports,
@@ -16,6 +17,7 @@ import {
   type RunId,
   type SkeinError,
   type StructuredOutcome,
+  unconfirmedStart,
 } from '../../contracts/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import { isTransient, type RunEvent } from '../../runs/index.ts';
@@ -75,15 +77,16 @@ export class GroupRuns {
 
   /**
    * Fails with OVERLOADED if no node accepts the run in time, RUN_INTERRUPTED if its node dies and
-   * does not return, or RUN_CONFLICT.
+   * does not return, or RUN_CONFLICT. `onNamed` receives a generated ID before a node does.
    */
   async run(
     given: ControlRun,
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
+    onNamed?: (runId: RunId) => void,
   ): Promise<Result<RunAnswer>> {
     const { runId } = given;
-    if (runId === undefined) return this.#assign(given, onEvent, signal);
+    if (runId === undefined) return this.#assign(given, onEvent, signal, onNamed);
     if (this.#chosen.has(runId))
       return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
     this.#chosen.add(runId);
@@ -103,6 +106,7 @@ export class GroupRuns {
     given: ControlRun,
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
+    onNamed?: (runId: RunId) => void,
   ): Promise<Result<RunAnswer>> {
     if (given.key !== undefined && given.idempotencyKey === undefined) {
       const idempotencyKey = generatedKey(this.#ports.random);
@@ -114,11 +118,17 @@ export class GroupRuns {
     const untilMs = this.#ports.clock.monotonicMs() + ASSIGN_TIMEOUT_MS;
     let why: SkeinError | undefined;
     let mayHaveStarted = false;
+    let isUnconfirmed = false;
+    const refuse = (error: SkeinError): Result<never> =>
+      isUnconfirmed && runId ? unconfirmedStart(runId, error.message) : { ok: false, error };
     for (;;) {
       for (const skipped = new Set<string>(); ; ) {
         const node = this.#ownerOf(given.runId ?? runId, skipped) ?? this.#next(skipped);
         if (!node) break;
-        if (needsId) runId ??= this.#runIdOn(node);
+        if (needsId && !runId) {
+          runId = this.#runIdOn(node);
+          onNamed?.(runId);
+        }
         const request = runId ? { ...given, runId } : given;
         const attempt = await this.#attempt(node, request, onEvent, signal);
         if (attempt.kind === 'over') {
@@ -127,6 +137,10 @@ export class GroupRuns {
         }
         // A conflict over a caller's ID would not show whose run it is.
         if (attempt.kind === 'unknown' && given.runId !== undefined) return attempt.answer;
+        isUnconfirmed ||= attempt.kind === 'unknown';
+        // Another node would find the same outage.
+        if (attempt.kind === 'unknown' && attempt.why.code !== 'NODE_AWAY')
+          return refuse(attempt.why);
         skipped.add(node.name);
         why = attempt.why;
         const isRefused = REFUSALS.has(why.code) || why.code === 'HALTED';
@@ -135,11 +149,11 @@ export class GroupRuns {
         if (!mayHaveStarted) runId = undefined;
       }
       // Waiting does not free disk space.
-      if (why?.code === 'JOURNAL_UNAVAILABLE') return { ok: false, error: why };
+      if (why?.code === 'JOURNAL_UNAVAILABLE') return refuse(why);
       if (this.#ports.clock.monotonicMs() >= untilMs || this.#waiting >= LIMITS.groupWaitingRuns) {
-        if (why?.code === 'OVERLOADED') return { ok: false, error: why };
+        if (why?.code === 'OVERLOADED') return refuse(why);
         const reason = why?.message ?? 'no node in the group is ready';
-        return failure('OVERLOADED', { reason });
+        return refuse(failure('OVERLOADED', { reason }).error);
       }
       await this.#change();
     }
@@ -215,7 +229,11 @@ export class GroupRuns {
     }
     if (delivered > 0) return { kind: 'over', answer };
     const error = errorIn(answer);
-    if (error?.code === 'NODE_AWAY') return { kind: 'unknown', why: error, answer };
+    // A request with a business key has an idempotency key by now, so another node may be asked.
+    if (error?.code === 'PEER_LOST' && request.key !== undefined)
+      return { kind: 'not accepted', why: error };
+    if (error && (error.code === 'NODE_AWAY' || isInDoubt(error)))
+      return { kind: 'unknown', why: error, answer };
     const why = answer.ok ? refusal(answer.value.outcome) : answer.error;
     const isOver = why === undefined || (!answer.ok && !NOT_DELIVERED.has(why.code));
     return isOver ? { kind: 'over', answer } : { kind: 'not accepted', why };

@@ -64,7 +64,9 @@ export const isUnknownRoute = ({ code, details }: SkeinError): boolean =>
   code === 'ARGUMENT_INVALID' && Object(details).expected === KNOWN_ROUTE;
 
 /** One line of the response to starting or following a run. */
-export type RunLine = { readonly event: RunEvent } | { readonly outcome: StructuredOutcome };
+export type RunLine =
+  | { readonly event: RunEvent }
+  | { readonly outcome: StructuredOutcome; readonly isProvisional?: true };
 
 /** One line of the response to `POST /v1/redeploy`. */
 export type RedeployLine = { readonly step: RolloutStep } | { readonly done: RolloutReport };

@@ -45,6 +45,7 @@ import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
 import { isActorFile, loadSkillPackage, PromotionSchema } from '../../skills/index.ts';
 import { freezeDatabases, thawDatabases } from '../../store/index.ts';
+import { announcement, needsRunId } from './announce-run.ts';
 import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import { isInGroup, memberOfCluster, nodesOutsideGroup } from './group-members.ts';
@@ -299,10 +300,18 @@ export const ROUTES: readonly Route[] = [
     isLines: true,
     node: async (node, { body, write, signal }) => {
       const emit = (event: RunEvent): void => write({ event });
-      return success({ outcome: await node.execute(body as ExecuteRequest, emit, signal) });
+      const runId = needsRunId(body as ControlRun) ? node.gateway.reserveRunId() : undefined;
+      if (runId) write(announcement(runId));
+      const request = { ...(body as ExecuteRequest), ...(runId && { runId }) };
+      return success({ outcome: await node.execute(request, emit, signal) });
     },
     group: ({ runs }, { body, write, signal }) =>
-      runs.run(body as ControlRun, (event) => write({ event }), signal),
+      runs.run(
+        body as ControlRun,
+        (event) => write({ event }),
+        signal,
+        (runId) => write(announcement(runId)),
+      ),
   }),
   post('/v1/runs/:id/follow', closed({}), {
     isLines: true,

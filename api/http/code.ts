@@ -4,6 +4,7 @@ import { closed, failure, type Result, success } from '../../contracts/index.ts'
 import { CodeBudgetSchema, GrantSchema, PlanSchema } from '../../contracts/schemas.ts';
 import { declarationsOf, searchTools } from '../../runs/code/index.ts';
 import { INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
+import { runContinues } from './repeat-advice.ts';
 import {
   CodeRunSchema,
   type CodeRunView,
@@ -104,8 +105,11 @@ export const CODE_OPERATIONS: readonly Operation[] = [
       if (!checked.ok) return checked;
       const { target, isTypeChecked } = checked.value;
       const started = await startRun({ ...request, target });
-      const view = started.ok ? await codeRun(request, started.value) : started;
-      return view.ok ? success({ ...view.value, isTypeChecked }) : view;
+      if (!started.ok) return started;
+      const view = await codeRun(request, started.value);
+      return view.ok
+        ? success({ ...view.value, isTypeChecked })
+        : runContinues(request, started.value, view.error);
     },
   }),
   operation('getCodeRun', {

@@ -2,7 +2,15 @@
 
 import Type, { type Static } from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
-import { closed, failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
+import {
+  closed,
+  failure,
+  type Json,
+  LIMITS,
+  mayBeProcessed,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorTypes } from '../../runtime/index.ts';
 import { type Explanation, policyToSkipApproval } from '../../runtime/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
@@ -10,6 +18,7 @@ import { type AuditEntry, decisionIn } from '../../sandbox/index.ts';
 import { viewerOf } from './actor-inspection.ts';
 import { checkScope } from './actor-tokens.ts';
 import { ACTOR_CALL_BYTES, type ApiRequest, type Operation, operation } from './operation.ts';
+import { mayHaveActed } from './repeat-advice.ts';
 import { refuseFile } from './tenant-runs.ts';
 import { timeRangeOf } from './time-range.ts';
 
@@ -356,6 +365,8 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
       if (refused) return refused;
       const message = { skill, tenant, key, type, payload, timeoutMs, idempotencyKey, callerTrace };
       const reply = await askPermitted(message as ActorMessage);
+      if (!reply.ok && mayBeProcessed(reply.error))
+        return mayHaveActed({ idempotencyKey }, reply.error);
       return reply.ok ? success({ reply: reply.value ?? null }) : reply;
     },
   }),

@@ -26,6 +26,7 @@ export {
   type Session,
 } from './operation.ts';
 export { operationsWith } from './operations.ts';
+export { adviceOf, namingRun, runContinues } from './repeat-advice.ts';
 export { eventOf } from './run-events.ts';
 export { detailOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';

@@ -29,6 +29,7 @@ import { GOVERNANCE_OPERATIONS } from './governance.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { REMOTE_CONTROL } from './remote-control.ts';
+import { mayHaveActed, runContinues, withRepeatAdvice } from './repeat-advice.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
@@ -110,6 +111,15 @@ const runView = async (
   return found.ok ? success(viewOf(found.value)) : found;
 };
 
+/** Reads a run that the request has started. */
+async function newRunView(
+  request: Pick<ApiRequest, 'node' | 'caller' | 'idempotencyKey'>,
+  run: string,
+): Promise<Result<RunView>> {
+  const view = await runView(request, run);
+  return view.ok ? view : runContinues(request, run, view.error);
+}
+
 /** Fails with CAPABILITY_DENIED if the run uses a skill that its tenant may no longer call. */
 function refuseSkills(
   { steps, run, workflow }: RunReport,
@@ -188,7 +198,12 @@ const runAction = <B extends TSchema>(
       const done = await (action === 'retry'
         ? retryWithinQuotas(request, found.value, post)
         : post());
-      return done.ok ? afterAction(request, runId, action) : done;
+      const view = done.ok ? await afterAction(request, runId, action) : done;
+      // A repeat of any other action changes nothing.
+      if (view.ok || (action !== 'signal' && action !== 'retry')) return view;
+      return done.ok
+        ? mayHaveActed(request, view.error, runId)
+        : withRepeatAdvice(request, view, runId);
     },
   });
 
@@ -211,7 +226,7 @@ const OPERATIONS: readonly Operation[] = [
       const permitted =
         mayStart.ok && request.body.signal ? await request.permit('', 'signalRun') : mayStart;
       const started = permitted.ok ? await startRun(request) : permitted;
-      return started.ok ? runView(request, started.value) : started;
+      return started.ok ? newRunView(request, started.value) : started;
     },
   }),
   operation('forecastPlan', {
@@ -299,7 +314,9 @@ const OPERATIONS: readonly Operation[] = [
         idempotencyKey !== undefined &&
         (await tenantRun(request, forkIdForKey(runId, idempotencyKey))).ok;
       const forked = await (isRepeat ? post() : withinQuotas(request, found.value, post));
-      return forked.ok ? runView(request, forked.value.runId) : forked;
+      return forked.ok
+        ? newRunView(request, forked.value.runId)
+        : withRepeatAdvice(request, forked, runId);
     },
   }),
   runAction('cancel', 'Cancels a run and its running steps.', nothing),
@@ -385,7 +402,9 @@ const OPERATIONS: readonly Operation[] = [
       if (!permitted.ok) return permitted;
       const order = { by: nameOf(caller), ...body, idempotencyKey };
       const reply = await node.post<unknown>(`/v1/runs/${runId}/update`, order);
-      return reply.ok ? success({ value: reply.value ?? null }) : reply;
+      return reply.ok
+        ? success({ value: reply.value ?? null })
+        : withRepeatAdvice(request, reply, runId);
     },
   }),
   ...RUN_DETAIL_OPERATIONS,

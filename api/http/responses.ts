@@ -11,6 +11,7 @@ import {
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
 import { rateLimitHeaders } from './rate-limit.ts';
+import { adviceOf, UNREPEATABLE_STATUS } from './repeat-advice.ts';
 import { detailOf } from './run-views.ts';
 
 /** An error response, as defined by RFC 9457. */
@@ -21,6 +22,8 @@ export interface Problem {
   readonly code: string;
   readonly detail: string;
   readonly retryable: boolean;
+  /** The run that the request has, or may have, started or changed. */
+  readonly run?: string;
   /** For EVENTS_EXPIRED, the sequence of the actor's latest event. */
   readonly last?: number;
   /** For WORKFLOW_THREW, the error that the code threw. */
@@ -43,6 +46,7 @@ const TITLES: Readonly<Record<number, string>> = {
   409: 'Conflict',
   410: 'Gone',
   422: 'Unprocessable content',
+  424: 'Failed dependency',
   429: 'Too many requests',
   500: 'Internal server error',
   502: 'Bad gateway',
@@ -68,7 +72,8 @@ export function sendJson(
 /** Describes an error to a client. For an internal error the client gets only the advice. */
 export function problemOf(error: SkeinError): Problem {
   const { code, retryable } = error;
-  const { httpStatus: status } = ERROR_TABLE[code];
+  const { affectedRun: run, isUnrepeatable } = adviceOf(error);
+  const status = isUnrepeatable ? UNREPEATABLE_STATUS : ERROR_TABLE[code].httpStatus;
   return {
     type: `https://skein.dev/errors/${code}`,
     title: TITLES[status] ?? 'Failed',
@@ -76,6 +81,7 @@ export function problemOf(error: SkeinError): Problem {
     code,
     detail: detailOf(error),
     retryable,
+    ...(run && { run }),
     ...(code === 'EVENTS_EXPIRED' ? { last: (error.details as { last: number }).last } : {}),
     ...(code === 'WORKFLOW_THREW' ? thrownIn(error) : {}),
     ...(code === 'CODE_INVALID' ? mistakesOf(error) : {}),

@@ -5,6 +5,7 @@
 import Type, { type Static, type TProperties } from 'typebox';
 import { ERROR_TABLE, type ErrorCode, type SkeinError } from '../../contracts/index.ts';
 import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runs/index.ts';
+import { adviceOf } from './repeat-advice.ts';
 
 const object = <P extends TProperties>(properties: P, description?: string) =>
   Type.Object(properties, {
@@ -213,7 +214,9 @@ export const callOf = (
  * Returns the text of an error that a client may see: the message if it concerns the request or a
  * skill, and only the advice if the error is internal.
  */
-export function detailOf({ code, message }: Pick<SkeinError, 'code' | 'message'>): string {
+export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
+  const { code, message } = error;
+  if (adviceOf(error).isUnrepeatable) return message;
   const { httpStatus, category, advice } = ERROR_TABLE[code];
   // The advice is for a command on the node's machine.
   if (code === 'NODE_UNREACHABLE')

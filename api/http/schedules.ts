@@ -5,6 +5,7 @@ import { closed, failure, type Result, success } from '../../contracts/index.ts'
 import type { ScheduleView } from '../../runs/index.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
+import { withRepeatAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
 import { nameOf, refuseUnlisted } from './tenant-runs.ts';
 
@@ -113,7 +114,8 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
             async ({ skills }) => refuseUnlisted(schedule.skills, skills, caller.tenant) ?? post(),
           )
         : post());
-      return done.ok ? success(statusOf(done.value, caller)) : done;
+      if (done.ok) return success(statusOf(done.value, caller));
+      return action === 'run' ? withRepeatAdvice({}, done) : done;
     },
   });
 

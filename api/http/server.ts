@@ -19,6 +19,7 @@ import type { DirectRequest } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
+import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
@@ -128,6 +129,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   if (!created.ok) return created;
   const server: Server = created.value;
   server.maxConnections = CONNECTIONS_MAX;
+  const held = heldRequestsOf(node);
+  server.prependListener('request', held.track);
   if (behindProxy) server.keepAliveTimeout = PROXY_KEEP_ALIVE_MS;
   server.on('upgrade', (request, socket, head) => {
     const route = sockets.routeOf(request);
@@ -151,14 +154,14 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
       }),
     close: async () => {
       endExperimentOn(dataDir);
+      const closed = new Promise((resolve) => server.close(resolve));
+      await held.answerAll(ports.timers);
       for (const extension of mounted.toReversed()) await extension.close?.();
       subscriptions.close();
-      await new Promise<void>((resolve) => {
-        server.close(() => resolve());
-        webSockets.close();
-        sockets.close();
-        server.closeAllConnections();
-      });
+      webSockets.close();
+      sockets.close();
+      server.closeAllConnections();
+      await closed;
     },
   });
 }

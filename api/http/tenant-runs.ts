@@ -14,7 +14,6 @@ import {
   RequestCoalescer,
   type Result,
   type RunId,
-  type SkeinError,
   type SkillManifest,
   success,
   within,
@@ -31,7 +30,9 @@ import {
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
 import type { Caller } from './api-keys.ts';
+import { heldRequestsOf } from './held-requests.ts';
 import type { Quotas } from './quotas.ts';
+import { failedStart, runContinues } from './repeat-advice.ts';
 import { KEY_LABEL } from './run-views.ts';
 import { StartStream } from './start-stream.ts';
 
@@ -163,7 +164,7 @@ export async function waitForRun(
       latest = answer.value.outcome.continuedAs;
     }
   };
-  await within(realPorts.timers, waitMs, follow());
+  await heldRequestsOf(node).during(within(realPorts.timers, waitMs, follow()), () => done.abort());
   done.abort();
   return latest;
 }
@@ -230,17 +231,11 @@ const start = (
       stream.endsWith(answer);
       const first = await Promise.race([started.promise, answer]);
       if (typeof first === 'string') return success(first);
-      if (!first.ok) return failedStart(first.error);
+      if (!first.ok) return failedStart({ idempotencyKey }, first.error);
       const { outcome } = first.value;
-      return outcome.ok ? success(outcome.runId) : failedStart(outcome.error);
+      return outcome.ok ? success(outcome.runId) : failedStart({ idempotencyKey }, outcome.error);
     },
   );
-
-/** The client has no run ID to follow an interrupted start with. It can repeat the request with its idempotency key. */
-const failedStart = (error: SkeinError): Failure =>
-  error.code === 'RUN_INTERRUPTED'
-    ? failure('PEER_LOST', { peer: "the run's node", reason: error.message })
-    : { ok: false, error };
 
 /** Lists the skills that the tenant may call. Fails if `tenants.yaml` is invalid. */
 export async function skillsOf({
@@ -269,8 +264,8 @@ export function refuseUnlisted(
 }
 
 /**
- * Starts a run and waits for it. The run is cancelled if the client disconnects. Fails only if the
- * run does not start.
+ * Starts a run and waits for it. The run is cancelled if the client disconnects. Fails if the
+ * run does not start, or with RUN_INTERRUPTED.
  */
 export async function runToEnd(
   args: Omit<StartRequest, 'query' | 'idempotencyKey'> & { readonly waitMs: number },
@@ -279,7 +274,8 @@ export async function runToEnd(
   const started = await startRun({ ...args, query: { waitMs }, idempotencyKey: undefined });
   if (!started.ok) return started;
   if (signal.aborted) await node.post(`/v1/runs/${started.value}/cancel`, { by: nameOf(caller) });
-  return tenantRun(args, started.value);
+  const found = await tenantRun(args, started.value);
+  return found.ok ? found : runContinues({}, started.value, found.error);
 }
 
 /** Replaces the node IDs in a value with the nodes' names. */

@@ -86,7 +86,7 @@ async function openEndpoints(
   if (link) node.faults.holdRestartsWith((forMs) => holdRestart(data, node.id, forMs));
   const gateway = await startGatewayProcess({ ...http, data });
   const close = async (): Promise<void> => {
-    gateway?.close();
+    await gateway?.close();
     await control.value.close();
   };
   return success({ httpUrl: gateway?.url, close });

@@ -272,7 +272,7 @@ async function serve(
     await interrupted;
     stopMonitors();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);
-  gateway?.close();
+  await gateway?.close();
   await control.value.close();
   return code;
 }

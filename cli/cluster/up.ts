@@ -148,7 +148,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   const stopMonitors = startFeatureMonitors(options.data);
   await node.ended;
   stopMonitors();
-  gateway?.close();
+  await gateway?.close();
   await control.value.close();
   await node.close();
   return 0;

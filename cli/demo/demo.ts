@@ -51,7 +51,7 @@ export async function demoCommand(options: DemoOptions): Promise<number> {
   );
   if (gateway?.url) printAccess(options.data, gateway.url, print);
   await node.ended;
-  gateway?.close();
+  await gateway?.close();
   await control.value.close();
   await node.close();
   return code;

@@ -12,8 +12,9 @@ import {
   sleep,
   success,
   type TimerHandle,
+  within,
 } from '../../contracts/index.ts';
-import { realPorts, realProcesses } from '../../host/index.ts';
+import { realPorts, realProcesses, signalProcess } from '../../host/index.ts';
 import { directUrl } from '../../runtime/index.ts';
 import type { HttpFlags } from './http-flags.ts';
 
@@ -29,7 +30,8 @@ const RELEASE_MS = 3_000;
 export interface GatewayProcess {
   /** Undefined if the gateway failed to start. It has printed the reason and will be retried. */
   readonly url: string | undefined;
-  readonly close: () => void;
+  /** Lets the gateway answer its open requests, and ends it. */
+  readonly close: () => Promise<void>;
 }
 
 const hostOf = ({ httpHost }: HttpFlags): string =>
@@ -105,6 +107,7 @@ export async function startGatewayProcess(
       sharesStderr: true,
     });
     child.onExit(() => {
+      child = undefined;
       if (isClosed) return;
       const hasWorked = realPorts.clock.monotonicMs() - beganMs > STABLE_MS;
       const nextMs = hasWorked ? RESTART_MS : Math.min(2 * waitMs, RESTART_MS_MAX);
@@ -116,9 +119,13 @@ export async function startGatewayProcess(
   open(RESTART_MS);
   const ended = new Promise<false>((resolve) => child?.onExit(() => resolve(false)));
   const isOpen = !isTaken && (await Promise.race([ended, waitForPort(host, port)]));
-  const close = (): void => {
+  const close = async (): Promise<void> => {
     isClosed = true;
     restart?.cancel();
+    if (!child?.pid) return;
+    const exited = new Promise((resolve) => child?.onExit(resolve));
+    signalProcess(child.pid, 'SIGTERM');
+    await within(realPorts.timers, RELEASE_MS, exited);
     child?.kill();
   };
   return { url: isOpen ? gatewayUrl(host, port) : undefined, close };

@@ -45,7 +45,8 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
   const parent = options.supervised ? openParentPipe() : undefined;
   if (parent && !parent.ok) return reportError(parent.error, json);
   // The gateway exits with its parent, because the next parent starts its own.
-  parent?.value.onClose(() => process.exit(0));
+  let closeServer = async (): Promise<void> => undefined;
+  parent?.value.onClose(() => void closeServer().finally(() => process.exit(0)));
   // The environment variable holds all names in one string.
   const names = options.name.flatMap((each) => each.split(/[\s,]+/));
   if (!existsSync(data)) {
@@ -66,6 +67,7 @@ export async function serveCommand(options: ServeOptions): Promise<number> {
   });
   if (!started.ok) return reportError(started.error, json);
   const { url, close, renew, hasKeys } = started.value;
+  closeServer = close;
   watchTls(options, renew);
   if (json) printJson({ ready: { url, pid: process.pid } });
   else printLine(`Serving ${data} at ${bold(url)}. Press Ctrl-C to stop.`);

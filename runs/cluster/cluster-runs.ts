@@ -4,7 +4,9 @@ import {
   failure,
   generatedKey,
   isCorrelationId,
+  isInDoubt,
   type Json,
+  lostTrackOf,
   type NodeId,
   onAbortDuring,
   type Result,
@@ -12,6 +14,8 @@ import {
   type SkeinError,
   type StructuredOutcome,
   success,
+  unconfirmedStart,
+  withDetails,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
@@ -101,7 +105,7 @@ export class ClusterRuns implements RunControl {
   }
 
   /** Starts a run on the owner of its partition, and stays attached wherever the run continues. */
-  start(
+  async start(
     run: NewRun,
     onEvent: OnEvent,
     left: AbortSignal | undefined,
@@ -117,7 +121,7 @@ export class ClusterRuns implements RunControl {
     };
     this.#starting.add(starting);
     let isRepeat = false;
-    return this.#attach(
+    const ended = await this.#attach(
       { runId: run.definition.runId, onEvent: onOwnerEvent, left, delivered: 0 },
       async (owner, deliver, detach) => {
         const wasSent = isRepeat;
@@ -133,6 +137,10 @@ export class ClusterRuns implements RunControl {
         );
       },
     ).finally(acknowledge);
+    // A repeat with a chosen ID cannot start a second run.
+    const isUnconfirmed =
+      !ended.ok && !run.hasChosenId && ended.error.retryable && isInDoubt(ended.error);
+    return isUnconfirmed ? unconfirmedStart(run.definition.runId, ended.error.message) : ended;
   }
 
   /** Settles when the runs that are on their way to an owner have started, or have been refused. */
@@ -362,7 +370,9 @@ export class ClusterRuns implements RunControl {
     });
     // A run that waits for space records nothing else, so the request times out.
     const full = !result.ok && UNAVAILABLE.has(result.error.code) ? fullStorage() : undefined;
-    return full ? { ok: false, error: full } : result;
+    return full && !result.ok
+      ? withDetails(full, { mayHaveHappened: isInDoubt(result.error) })
+      : result;
   }
 
   /** Delivers a run's events until it has finished. `start` is tried until the first one arrives. */
@@ -402,9 +412,7 @@ export class ClusterRuns implements RunControl {
       waitMs: ATTACH_MS,
       isPatient: () => attachment.delivered > 0 && !left?.aborted,
     });
-    if (result.ok || attachment.delivered === 0 || !UNAVAILABLE.has(result.error.code))
-      return result;
-    return failure('RUN_INTERRUPTED', { runId, reason: result.error.message });
+    return result.ok || attachment.delivered === 0 ? result : lostTrackOf(runId, result);
   }
 
   async #subscribe(

@@ -12,6 +12,7 @@ import {
   type StructuredOutcome,
   skeinError,
   success,
+  withDetails,
 } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
@@ -83,6 +84,10 @@ export interface OwnedRunsParts {
 type Access = 'read' | 'write' | 'change';
 type OnEvent = (event: RunEvent) => void;
 
+/** The failure of a request on which this node has certainly not acted. */
+const notServed = (partition: number): Result<never> =>
+  withDetails(skeinError('PARTITION_MOVED', { partition }), { mayHaveHappened: false });
+
 export class OwnedRuns {
   readonly #parts: OwnedRunsParts;
 
@@ -111,7 +116,7 @@ export class OwnedRuns {
           return failure('PARTITION_MOVED', { partition: partitions.of(runId) });
         if (existing || runs.handles.get(runId))
           return failure('RUN_CONFLICT', { runId, state: 'begun', wish: 'begin' });
-        if (runs.hasFault) return failure('PARTITION_MOVED', { partition: partitions.of(runId) });
+        if (runs.hasFault) return notServed(partitions.of(runId));
         if (partitions.isStaying(partitions.of(runId))) return runs.start(run, onEvent, left);
         // The partition's next owner executes the run.
         const recorded = await runs.record(run);
@@ -264,14 +269,14 @@ export class OwnedRuns {
     const partition = partitions?.of(run) ?? 0;
     const moved = (): Result<never> => failure('PARTITION_MOVED', { partition });
     const held = partitions?.held(partition);
-    if (!partitions || !held) return moved();
+    if (!partitions || !held) return notServed(partition);
     const isCurrent = partitions.isCurrent(partition);
     const { isSettled } = partitions;
     const isAllowed =
       access === 'read'
         ? isCurrent || partitions.outage() !== undefined
         : isCurrent && partitions.isWritable() && (access === 'write' || isSettled);
-    if (!isAllowed) return moved();
+    if (!isAllowed) return notServed(partition);
     const result = await act(partitions);
     if (result.ok) return result;
     const { code } = result.error;

@@ -6,11 +6,14 @@ import type { Partitions } from '../../cluster/index.ts';
 import {
   type Clock,
   failure,
+  mayBeProcessed,
   type NodeId,
   type Result,
+  type SkeinError,
   sleep,
   success,
   type Timers,
+  withDetails,
   within,
 } from '../../contracts/index.ts';
 import type { PartialAnswer } from './owned-runs.ts';
@@ -58,6 +61,10 @@ const WORKED_MS = 1_000;
 const NOT_SERVED: ReadonlySet<string> = new Set(['PARTITION_MOVED', 'PEER_AWAY']);
 const UNKNOWN: ReadonlySet<string> = new Set(['NODE_AWAY', 'STATE_UNAVAILABLE']);
 
+/** An owner whose journal is not writable has refused the request. */
+const mayHaveWritten = (error: SkeinError): boolean =>
+  error.code !== 'JOURNAL_UNAVAILABLE' && mayBeProcessed(error);
+
 export const clusterUnavailable = (reason: string): Result<never> =>
   failure('CLUSTER_UNAVAILABLE', { reason });
 
@@ -68,10 +75,15 @@ export class RunRouter {
     this.#parts = parts;
   }
 
-  /** Returns the owner's answer. Fails with CLUSTER_UNAVAILABLE, or NODE_AWAY if the outcome is unknown. */
+  /** Returns the owner's answer. Fails with CLUSTER_UNAVAILABLE, or NODE_AWAY. `isInDoubt` tells whether a write may have happened. */
   async atOwner<T>(request: OwnerRequest<T>): Promise<Result<T>> {
     const { clock } = this.#parts;
     const { waitMs = WAIT_MS } = request;
+    let mayHaveHappened = false;
+    const ended = (result: Result<T>): Result<T> =>
+      !result.ok && result.error.retryable && mayHaveHappened
+        ? withDetails(result.error, { mayHaveHappened })
+        : result;
     for (let untilMs = clock.monotonicMs() + waitMs; ; ) {
       const partitions = this.#parts.partitions();
       const partition = partitions?.of(request.key) ?? 0;
@@ -80,7 +92,9 @@ export class RunRouter {
         const sentAtMs = clock.monotonicMs();
         const result = await this.#try(request, partitions, owner);
         const code = result.ok ? '' : result.error.code;
-        if (!NOT_SERVED.has(code) && !(request.isRepeatable && UNKNOWN.has(code))) return result;
+        mayHaveHappened ||= !result.ok && request.isWriting() && mayHaveWritten(result.error);
+        if (!NOT_SERVED.has(code) && !(request.isRepeatable && UNKNOWN.has(code)))
+          return ended(result);
         const isMove = code === 'PARTITION_MOVED' || partitions.ownerOf(partition) !== owner;
         if (isMove && clock.monotonicMs() - sentAtMs >= WORKED_MS)
           untilMs = clock.monotonicMs() + waitMs;
@@ -90,7 +104,7 @@ export class RunRouter {
         : `partition ${partition} has no owner`;
       const refused = await this.#waitToRetry(untilMs, what);
       if (!refused) continue;
-      if (!request.isPatient?.() || this.#parts.isStopping()) return refused;
+      if (!request.isPatient?.() || this.#parts.isStopping()) return ended(refused);
       await sleep(this.#parts.timers, OUTAGE_RETRY_MS);
     }
   }

@@ -202,6 +202,11 @@ export class NodeRuns {
     return this.#parts.placement?.newRunId(beside) ?? newRunId(this.#parts.system.random);
   }
 
+  /** Returns an ID that the caller must pass to `execute` at once. Unlike a chosen ID, it is known to be unused. */
+  reserveRunId(): RunId {
+    return this.#starts.reserveRunId();
+  }
+
   /**
    * Starts a run and resolves to its outcome. Never throws or rejects: every error, including a bug
    * in Skein, becomes an outcome with a code and the correlation ID. Aborting `left` detaches the

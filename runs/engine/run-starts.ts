@@ -53,6 +53,7 @@ interface Identity {
   readonly correlationId: CorrelationId;
   readonly context: TraceContext | undefined;
   readonly acceptedAtMs: number;
+  readonly hasChosenId: boolean;
 }
 
 interface Caller {
@@ -79,10 +80,18 @@ const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 export class RunStarts {
   readonly #parts: ResumeParts;
   readonly #target: StartTarget;
+  readonly #reserved = new Set<RunId>();
 
   constructor(parts: ResumeParts, target: StartTarget) {
     this.#parts = parts;
     this.#target = target;
+  }
+
+  /** Implements `NodeRuns.reserveRunId`. */
+  reserveRunId(): RunId {
+    const runId = this.#target.newRunId();
+    this.#reserved.add(runId);
+    return runId;
   }
 
   /** Implements `NodeRuns.execute`. */
@@ -90,13 +99,15 @@ export class RunStarts {
     const { system } = this.#parts;
     const startMs = system.clock.monotonicMs();
     const runId = runIdIn(request) ?? this.#target.newRunId();
+    const isReserved = this.#reserved.delete(runId);
     const { span, correlationId, context } = beginTrace(system, runId, request);
     try {
       const read = valueIn(readRequest(request));
+      const hasChosenId = read.runId !== undefined && !isReserved;
       const { outcome } = await this.#target.acceptance.accept(
         read.tenant ?? DEFAULT_TENANT,
         (acceptedAtMs) =>
-          this.#begin(read, { runId, correlationId, context, acceptedAtMs }, caller),
+          this.#begin(read, { runId, correlationId, context, acceptedAtMs, hasChosenId }, caller),
       );
       return await outcome;
     } catch (thrown) {
@@ -171,12 +182,11 @@ export class RunStarts {
   #runOf(
     request: ExecuteRequest,
     prepared: Prepared,
-    { context, acceptedAtMs, ...ids }: Identity,
+    { context, acceptedAtMs, hasChosenId, ...ids }: Identity,
   ): NewRun {
     const { halted } = this.#parts;
     const { tenant = DEFAULT_TENANT, callerTrace } = request;
     refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
-    const hasChosenId = request.runId !== undefined;
     const definition = { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) };
     return { definition: acceptedAt(definition, acceptedAtMs), context, hasChosenId };
   }

@@ -2,10 +2,13 @@
 import {
   failure,
   generatedKey,
+  isInDoubt,
+  lostTrackOf,
   NO_USAGE,
   type Random,
   type RunId,
   type StructuredOutcome,
+  skeinError,
   valueIn,
 } from '../../contracts/index.ts';
 import type { ExecuteRequest } from '../engine/prepare-run.ts';
@@ -37,6 +40,13 @@ export async function executeKeyed(
   const { key, signal, by = 'a caller', idempotencyKey = generatedKey(random) } = request;
   const delivery = startDelivery(run, { key, signal, by, idempotencyKey });
   const delivered = await deliveries.deliver(delivery);
+  if (!delivered.ok && request.idempotencyKey === undefined && isInDoubt(delivered.error)) {
+    const reason = `the run with the key ${key} may have started, and then continues: ${delivered.error.message}`;
+    valueIn({
+      ok: false,
+      error: { ...skeinError('PEER_LOST', { peer: "the run's node", reason }), retryable: false },
+    });
+  }
   // A client follows an interrupted run instead of repeating its request, which would lose the signal.
   if (!delivered.ok && delivered.error.code === 'RUN_INTERRUPTED')
     valueIn(failure('NODE_AWAY', { reason: delivered.error.message }));
@@ -47,12 +57,17 @@ export async function executeKeyed(
     if (event.type === 'run.started') correlationId = event.correlationId;
     onEvent(event);
   };
-  const outcome = deliveries
-    .follow(runId, listener, left)
-    .then((followed) =>
-      followed.ok
-        ? followed.value
-        : { ...followed, runId, correlationId, attempts: 0, usage: NO_USAGE, elapsedMs: 0 },
-    );
+  const outcome = deliveries.follow(runId, listener, left).then((followed) =>
+    followed.ok
+      ? followed.value
+      : {
+          ...lostTrackOf(runId, followed),
+          runId,
+          correlationId,
+          attempts: 0,
+          usage: NO_USAGE,
+          elapsedMs: 0,
+        },
+  );
   return { outcome };
 }

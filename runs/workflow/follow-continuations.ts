@@ -1,4 +1,4 @@
-import type { StructuredOutcome } from '../../contracts/index.ts';
+import { lostTrackOf, type StructuredOutcome } from '../../contracts/index.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RunEvent } from '../history/events.ts';
 
@@ -13,7 +13,8 @@ export async function finalOutcome(
   while (outcome.ok && outcome.continuedAs && !left?.aborted) {
     const { continuedAs: runId, correlationId, attempts, usage, elapsedMs } = outcome;
     const followed = await follow(runId, onEvent, left);
-    if (!followed.ok) return { ...followed, runId, correlationId, attempts, usage, elapsedMs };
+    if (!followed.ok)
+      return { ...lostTrackOf(runId, followed), runId, correlationId, attempts, usage, elapsedMs };
     outcome = followed.value;
   }
   return outcome;

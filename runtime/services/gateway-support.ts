@@ -8,6 +8,7 @@ import {
   failure,
   type Ports,
   type Result,
+  type RunId,
   success,
 } from '../../contracts/index.ts';
 import { type ActorLocator, hasNoHost } from './actor-locator.ts';
@@ -49,6 +50,8 @@ export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
   new Uint8Array(hkdfSync('sha256', secret, '', 'skein actor tokens 1', 32));
 
 export class GatewaySupport {
+  /** Returns the ID for a run that the caller starts at once, so that its client can learn it first. */
+  readonly reserveRunId: () => RunId;
   readonly #tokenKey: Uint8Array;
   readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
@@ -60,7 +63,9 @@ export class GatewaySupport {
     tokenKey: Uint8Array,
     actors: () => ActorLocator,
     ports: Pick<Ports, 'clock' | 'timers'>,
+    reserveRunId: () => RunId,
   ) {
+    this.reserveRunId = reserveRunId;
     this.#tokenKey = tokenKey;
     this.#actors = actors;
     this.#ports = ports;

@@ -47,7 +47,7 @@ export interface ExternalSystems {
   readonly time: SimulatedTime;
 }
 
-const unavailable = failure('SANDBOX_UNAVAILABLE', { reason: 'no host was free' });
+const unavailable = failure('SERVICE_FAILED', { service: 'shop', reason: 'it is down' });
 
 const SKILLS: Readonly<Record<string, { effects: SkillManifest['effects']; body: Body }>> = {
   adds: { effects: 'none', body: (input) => success(sumOf(input) + 1) },

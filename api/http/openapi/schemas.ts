@@ -13,6 +13,9 @@ const Problem = Type.Object({
   code: Type.String({ description: 'An error code from docs/reference/errors.md.' }),
   detail: Type.String(),
   retryable: Type.Boolean({ description: 'Whether a retry can succeed.' }),
+  run: Type.Optional(
+    Type.String({ description: 'The run that the request has, or may have, started or changed.' }),
+  ),
   thrown: Type.Optional(
     Type.Object(
       { name: Type.String(), message: Type.String(), code: Type.Optional(Type.String()) },

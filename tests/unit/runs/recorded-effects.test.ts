@@ -78,17 +78,14 @@ it('calls no skill if the start of its step cannot be journaled', async () => {
   expect({ calls, shown }).toEqual({ calls: [], shown: [] });
 });
 
-it('starts no further step once the disk is full, and reports the run as interrupted', async () => {
+it('starts no further step while the disk is full, and keeps its caller waiting', async () => {
   const { run, calls } = setUp(1);
-  expect(await run()).toMatchObject({
-    ok: false,
-    error: { code: 'RUN_INTERRUPTED', message: expect.stringContaining(FULL) },
-  });
+  await expect(run()).rejects.toThrow('not settled');
   expect(calls).toHaveLength(1);
 });
 
-it('loses no completed work if the disk has space again within a minute', async () => {
-  const { run, calls } = setUp(1, 20_000);
+it('loses no completed work when the disk has space again', async () => {
+  const { run, calls } = setUp(1, 70_000);
   expect(await run()).toMatchObject({ ok: true, attempts: 2 });
   expect(calls).toHaveLength(2);
 });

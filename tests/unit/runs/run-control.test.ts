@@ -138,7 +138,7 @@ describe('a started run', () => {
 
   it('follows the failure rules, and records which rule applied', async () => {
     const { begin, on } = setUp([
-      { id: 'again', when: { code: 'SANDBOX_UNAVAILABLE', skill: 'tr*' }, retry: { attempts: 2 } },
+      { id: 'again', when: { code: 'SERVICE_FAILED', skill: 'tr*' }, retry: { attempts: 2 } },
       { id: 'nine', when: { code: ['SKILL_NEVER_SETTLED'], skill: 'breaks' }, value: 9 },
     ]);
     const { ended, events } = await begin(chain('tries', 'breaks', 'adds'));

@@ -25,7 +25,9 @@ function setUp(options: object = {}) {
     },
     flaky: (_input, attempt) => {
       attemptsAtS.push(Math.round(engine.time.clock.monotonicMs() / 1_000));
-      return attempt > 1 ? success(1) : failure('SANDBOX_UNAVAILABLE', { reason: 'down' });
+      return attempt > 1
+        ? success(1)
+        : failure('SERVICE_FAILED', { service: 'shop', reason: 'down' });
     },
     large: async (input) => {
       calls.push(input);

@@ -4,11 +4,12 @@ import { declaresTasksExtension } from '@modelcontextprotocol/server/ext/tasks';
 import {
   latestRun,
   nameOf,
+  runContinues,
   type Session,
   startRun,
   waitForRun,
 } from '../../../../api/http/index.ts';
-import { failure } from '../../../../contracts/index.ts';
+import { failure, type SkeinError } from '../../../../contracts/index.ts';
 import { realPorts } from '../../../../host/index.ts';
 import type { RunEvent } from '../../../../runs/index.ts';
 import { describeStatus, Progress } from './progress.ts';
@@ -75,7 +76,9 @@ export async function callAsRun(
     if (signal.aborted && !hasKey)
       await node.post(`/v1/runs/${started.value}/cancel`, { by: nameOf(caller) });
     const found = await latestRun(session, started.value);
-    if (!found.ok) return refusalResult(found.error);
+    const unread = (error: SkeinError) =>
+      refusalResult(runContinues({ idempotencyKey }, started.value, error).error);
+    if (!found.ok) return unread(found.error);
     // The SDK's type for a handler's result has no case for tasks.
     if (takesTasks && (suspended.signal.aborted || !hasFinished(found.value)))
       return { resultType: 'task', ...workingTask(found.value) } as unknown as CallToolResult;
@@ -84,7 +87,7 @@ export async function callAsRun(
       return failed(`Run ${started.value} continues. ${describeStatus(found.value)} ${advice}`);
     }
     const result = await resultOf(session, found.value);
-    return result.ok ? result.value : refusalResult(result.error);
+    return result.ok ? result.value : unread(result.error);
   } finally {
     progress.stop();
     answered.abort();

@@ -5,6 +5,7 @@ import {
   ProtocolErrorCode,
 } from '@modelcontextprotocol/server';
 import {
+  adviceOf,
   codeViewOf,
   detailOf,
   isCodeRun,
@@ -27,6 +28,7 @@ export const serverError = (error: SkeinError): ProtocolError =>
   new ProtocolError(ProtocolErrorCode.InternalError, `${error.code}: ${detailOf(error)}`, {
     code: error.code,
     retryable: error.retryable,
+    run: adviceOf(error).affectedRun,
   });
 
 /**
@@ -34,7 +36,8 @@ export const serverError = (error: SkeinError): ProtocolError =>
  * @throws ProtocolError if the server is at fault.
  */
 export function refusalResult(error: SkeinError): CallToolResult {
-  if (ERROR_TABLE[error.code].httpStatus >= 500) throw serverError(error);
+  if (ERROR_TABLE[error.code].httpStatus >= 500 && !adviceOf(error).isUnrepeatable)
+    throw serverError(error);
   return errorResult(error);
 }
 
@@ -55,7 +58,10 @@ export async function resultOf(
 function resultOfSkill(report: RunReport): CallToolResult {
   const { id, state, error, output } = viewOf(report);
   if (error) return failed(`${error.code}: ${error.detail}`);
-  if (state !== 'succeeded') return failed(`run ${id} has not finished; its state is ${state}`);
+  if (state !== 'succeeded')
+    return failed(
+      `run ${id} has not finished; its state is ${state}. It continues, so do not repeat this call.`,
+    );
   const text = typeof output === 'string' ? output : JSON.stringify(output);
   const isObject = typeof output === 'object' && output !== null && !Array.isArray(output);
   const own = isObject ? partsOf(output as Record<string, unknown>) : undefined;

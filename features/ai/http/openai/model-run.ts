@@ -2,7 +2,7 @@
  * Calls a model as a run of a built-in skill, so that the call has an event history and is subject
  * to budgets, quotas and policy.
  */
-import { type ApiRequest, runToEnd } from '../../../../api/http/index.ts';
+import { type ApiRequest, namingRun, runContinues, runToEnd } from '../../../../api/http/index.ts';
 import { failure, type Result, type Retry, success } from '../../../../contracts/index.ts';
 import type { RunSummary } from '../../../../runs/index.ts';
 
@@ -43,11 +43,15 @@ export async function runModel<Answer>(
   const { run, output, error: message } = found.value;
   if (output !== undefined) return success({ run, answer: output as unknown as Answer });
   if (run.code === null || message === null)
-    return failure('ASK_TIMEOUT', { actor: `model ${model}`, timeoutMs: WAIT_MS });
+    return runContinues(
+      {},
+      run.runId,
+      failure('ASK_TIMEOUT', { actor: `model ${model}`, timeoutMs: WAIT_MS }).error,
+    );
   // A report lacks the error's details, such as the delay that the provider asks for.
   const followed = await request.node.follow(run.runId, () => undefined, request.signal);
-  if (!followed.ok) return followed;
+  if (!followed.ok) return namingRun(followed.error, run.runId);
   const { outcome } = followed.value;
   if (outcome.ok) return success({ run, answer: outcome.value as Answer });
-  return { ok: false, error: { ...outcome.error, message } };
+  return namingRun({ ...outcome.error, message }, run.runId);
 }
