@@ -38,8 +38,12 @@ export async function startNode(
   if (!control || dataDir === 'memory') return startNodeWith(NODE_FEATURES, options, ports);
   // The module loads while the node waits for its threads.
   const api = import('./api/index.ts');
-  return startNodeWith(NODE_FEATURES, options, ports, async (node) =>
-    (await api).serveEmbedded(node, options, loadHttpExtensions),
+  return startNodeWith(
+    NODE_FEATURES,
+    options,
+    ports,
+    async (node) => (await api).serveEmbedded(node, options, loadHttpExtensions),
+    http && (async () => (await api).tryGateway(dataDir, http)),
   );
 }
 

@@ -28,12 +28,7 @@ export async function serveEmbedded(
   if (!http) return success({ httpUrl: undefined, close: control.value.close });
   const { startGateway } = await import('./http/index.ts');
   const gateway = await startGateway({
-    dataDir,
-    host: http.host ?? '127.0.0.1',
-    port: http.port,
-    names: http.names,
-    tls: http.tls,
-    behindProxy: http.behindProxy,
+    ...listenOptions(dataDir, http),
     direct: directRequests(node),
     extensions: await loadExtensions(),
     warn: (message) => log.warn(message),
@@ -48,4 +43,22 @@ export async function serveEmbedded(
     httpUrl: gateway.value.url,
     close: () => gateway.value.close().finally(control.value.close),
   });
+}
+
+type HttpSettings = NonNullable<NodeOptions['http']>;
+
+const listenOptions = (dataDir: string, http: HttpSettings) => ({
+  dataDir: resolve(dataDir),
+  host: http.host ?? '127.0.0.1',
+  port: http.port,
+  names: http.names,
+  tls: http.tls,
+  behindProxy: http.behindProxy,
+});
+
+/** Opens and closes the HTTP API, to learn whether its settings work. Fails as `startGateway` does. */
+export async function tryGateway(dataDir: string, http: HttpSettings): Promise<Result<void>> {
+  const { startGateway } = await import('./http/index.ts');
+  const gateway = await startGateway({ ...listenOptions(dataDir, http), warn: () => undefined });
+  return gateway.ok ? success(await gateway.value.close()) : gateway;
 }

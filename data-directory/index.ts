@@ -7,12 +7,13 @@ export { detectFormat } from './formats/detect.ts';
 export { isClaimedWith } from './formats/format-1/claim.ts';
 export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
-export { readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
+export { markedFormat, readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
 export { prepareDataDir, underLock } from './formats/migrate.ts';
 export {
   checkClusterFormat,
-  migrateClusterState,
+  commitClusterFormat,
   pendingFormat,
+  prepareClusterState,
 } from './formats/migrate-cluster.ts';
 export { nodeIdIn, upcasting } from './formats/upcast.ts';
 export type { LastStart } from './last-start.ts';

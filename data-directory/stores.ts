@@ -1,6 +1,7 @@
 /** Opens the node's journal and key-value store: on disk in the data directory, or in memory. */
 import { join } from 'node:path';
 import {
+  DATA_FORMAT,
   failure,
   type Journal,
   type KeyValue,
@@ -22,7 +23,8 @@ import {
 import { makeDataDir } from './create-directory.ts';
 import { diskProblem } from './disk-problem.ts';
 import { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
-import { prepareDataDir } from './formats/migrate.ts';
+import { markedFormat } from './formats/marker.ts';
+import { commitFormat, type MigrateOptions, prepareDataDir } from './formats/migrate.ts';
 import { upcasting } from './formats/upcast.ts';
 
 /** The durable stores of a node. */
@@ -35,14 +37,16 @@ export interface Stores {
   readonly journalProblem: () => string | undefined;
   /** Describes, for the operator, the damaged files that were quarantined at startup. */
   readonly recovered: readonly string[];
+  /** Completes a deferred migration. Until then, the previous release can read whatever is written. */
+  readonly commitFormat?: () => Promise<Result<void>>;
 }
 
-/** Migrates the directory first when its format is older, and reports that to `onProgress`. */
+/** Migrates the directory first when its format is older. */
 export async function openStores(
   dataDir: string | 'memory',
   ports: Ports,
   recover: boolean,
-  onProgress?: (line: string) => void,
+  migration: Pick<MigrateOptions, 'onProgress' | 'defers'> = {},
 ): Promise<Result<Stores>> {
   const { clock, timers } = ports;
   if (dataDir === 'memory') {
@@ -53,7 +57,7 @@ export async function openStores(
       recovered: [],
     });
   }
-  const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, onProgress });
+  const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, ...migration });
   if (!prepared.ok) return prepared;
   try {
     makeDataDir(dataDir);
@@ -61,7 +65,9 @@ export async function openStores(
     return failure('FILE_UNWRITABLE', { file: dataDir, reason: reasonOf(thrown) });
   }
   const file = join(dataDir, 'journal.db');
+  let format = markedFormat(dataDir) ?? DATA_FORMAT;
   const journal = await openSqliteJournal({
+    format: () => format,
     file,
     clock,
     timers,
@@ -97,6 +103,11 @@ export async function openStores(
     },
     journalProblem: () => problem() ?? diskProblem(file),
     recovered,
+    commitFormat: async () => {
+      const committed = await commitFormat(dataDir, ports);
+      if (committed.ok) format = DATA_FORMAT;
+      return committed;
+    },
   });
 }
 

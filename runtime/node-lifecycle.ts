@@ -51,10 +51,12 @@ export class NodeLifecycle {
     if (place) phase('halt orders');
     const added = await parts.base.opened.skills.addActorFiles();
     if (!added.ok) return added;
+    for (const status of await sandboxStatuses(parts)) if (!status.ok) return status;
+    const committed = await this.#commitFormat();
+    if (!committed.ok) return committed;
     this.#enter(phase);
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;
-    for (const status of await sandboxStatuses(parts)) if (!status.ok) return status;
     phase('sandbox hosts');
     parts.schedules = new ScheduledRuns(virtual.value.actors, {
       schedules: new Map(),
@@ -120,6 +122,14 @@ export class NodeLifecycle {
     parts.localIndex.close();
     await closeStores(stores);
     parts.cleanup.close();
+  }
+
+  /** The previous release can use the data until this point, so every reason to refuse a start must come before it. */
+  async #commitFormat(): Promise<Result<void>> {
+    const { cluster, stores } = this.#parts.base.opened;
+    const fenced = await cluster?.commitFormat?.();
+    if (fenced?.ok === false) return fenced;
+    return (await stores.commitFormat?.()) ?? success(undefined);
   }
 
   #openVirtual(): Result<NodeVirtual> {

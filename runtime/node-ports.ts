@@ -83,7 +83,7 @@ export const realNode: NodePorts = {
       : secret;
   },
   openStores: (dataDir, recovers, onProgress) =>
-    openStores(dataDir, realPorts, recovers, onProgress),
+    openStores(dataDir, realPorts, recovers, { onProgress, defers: true }),
   openRegistry,
   openCluster,
   threads: realThreads,

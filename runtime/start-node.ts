@@ -6,6 +6,7 @@
 import { resolve } from 'node:path';
 import { readTools } from '../actors/index.ts';
 import {
+  DATA_FORMAT,
   failure,
   type Log,
   type NodeId,
@@ -15,7 +16,7 @@ import {
   unknownOption,
 } from '../contracts/index.ts';
 import { checkTerms } from '../contracts/schemas.ts';
-import { closeStores, StartAttempt } from '../data-directory/index.ts';
+import { closeStores, markedFormat, StartAttempt } from '../data-directory/index.ts';
 import { inEmptyContext, VERSION } from '../host/index.ts';
 import { readSchedules } from '../runs/index.ts';
 import { unresolvedDamage } from '../store/index.ts';
@@ -145,6 +146,7 @@ export async function startNodeWith(
   options: NodeOptions,
   ports: NodePorts = realNode,
   openEndpoints?: OpenEndpoints,
+  checkEndpoints?: () => Promise<Result<void>>,
 ): Promise<Result<SkeinNode>> {
   const unknown = unknownOption('startNode', START_NODE_OPTIONS, options);
   if (unknown) return unknown;
@@ -155,7 +157,7 @@ export async function startNodeWith(
   const attempt = isCounted ? new StartAttempt(dataDir, ports.clock) : undefined;
   // While the node waits for NATS between attempts, nothing else would keep the process alive.
   const release = ports.keepAlive?.();
-  const hooks = { openEndpoints, attempt };
+  const hooks = { openEndpoints, checkEndpoints, attempt };
   // The node's timers, threads and servers would otherwise keep this caller's async context.
   const started = await inEmptyContext(() =>
     openNode(features, resolved.value, ports, hooks),
@@ -167,6 +169,8 @@ export async function startNodeWith(
 
 interface StartHooks {
   readonly openEndpoints: OpenEndpoints | undefined;
+  /** The endpoints open last, when an upgrade can no longer be undone. This tries them beforehand. */
+  readonly checkEndpoints: (() => Promise<Result<void>>) | undefined;
   readonly attempt: StartAttempt | undefined;
 }
 
@@ -174,7 +178,7 @@ async function openNode(
   features: readonly FeatureEntry[],
   options: NodeOptions,
   ports: NodePorts,
-  { openEndpoints, attempt }: StartHooks,
+  { openEndpoints, checkEndpoints, attempt }: StartHooks,
 ): Promise<Result<SkeinNode>> {
   // A simulated node may do without worker threads.
   const wrong =
@@ -203,6 +207,9 @@ async function openNode(
     return failure;
   };
   const { dataDir, recoverJournal = false } = options;
+  const checked =
+    checkEndpoints && markedFormat(dataDir) !== DATA_FORMAT ? await checkEndpoints() : undefined;
+  if (checked?.ok === false) return checked;
   const stores = await ports.openStores(dataDir, recoverJournal, phase);
   if (!stores.ok) return stores;
   opened.push(() => closeStores(stores.value));

@@ -37,10 +37,15 @@ async function removeFence({ dataDir }: DiskContext) {
 }
 
 /** Fails with CLUSTER_NOT_UPGRADED, DATA_TOO_NEW, NATS_FAILED or STATE_UNAVAILABLE. */
-export async function fenceOlderReleases(context: ClusterContext): Promise<Result<unknown>> {
+export async function checkOtherReleases(context: ClusterContext): Promise<Result<unknown>> {
   const runs = await openBucket('runs', context);
   if (!runs.ok) return runs;
-  const stopped = await refuseOtherFormats(runs.value, context).finally(() => runs.value.close());
+  return refuseOtherFormats(runs.value, context).finally(() => runs.value.close());
+}
+
+/** Fails as `checkOtherReleases` does. */
+export async function fenceOlderReleases(context: ClusterContext): Promise<Result<unknown>> {
+  const stopped = await checkOtherReleases(context);
   if (!stopped.ok) return stopped;
   const halts = await openBucket('halts', context);
   if (!halts.ok) return halts;

@@ -6,10 +6,15 @@ import { writeFileDurably } from '../../store/index.ts';
 
 export const FORMAT_FILE = 'format.json';
 
+/** From this format on, a migration converts nothing, so it can wait until the node is certain to start. */
+export const DEFERRABLE_FORMAT = 3;
+
 export interface FormatMarker {
   readonly format: number;
   /** The format of the state in NATS, while that is behind the directory's. It is migrated at the next start in a cluster. */
   readonly clusterFormat?: number;
+  /** The directory has entered a cluster, and has yet to halt the nodes of older releases there. */
+  readonly needsFence?: true;
 }
 
 const isFormat = (value: unknown): value is number =>
@@ -32,7 +37,11 @@ export function readMarker(dataDir: string): Result<FormatMarker | undefined> {
   if (!isFormat(format)) return damaged(file, 'the file has no valid format number');
   if (format > DATA_FORMAT)
     return failure('DATA_TOO_NEW', { file: dataDir, format, known: DATA_FORMAT });
-  return success(isFormat(clusterFormat) ? { format, clusterFormat } : { format });
+  return success({
+    format,
+    ...(isFormat(clusterFormat) && { clusterFormat }),
+    ...(stored.needsFence === true && { needsFence: true }),
+  });
 }
 
 const damaged = (file: string, reason: string): Result<never> =>
@@ -55,4 +64,10 @@ export function refuseNewerData(dataDir: string): Result<void> {
 /** Replaces the marker atomically. @throws what the file system threw */
 export function writeMarker(dataDir: string, marker: FormatMarker): void {
   writeFileDurably(join(dataDir, FORMAT_FILE), `${JSON.stringify(marker)}\n`);
+}
+
+/** Returns the format that a directory is marked with, if it has a valid marker. */
+export function markedFormat(dataDir: string): number | undefined {
+  const marker = readMarker(dataDir);
+  return marker.ok ? marker.value?.format : undefined;
 }

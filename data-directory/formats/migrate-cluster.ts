@@ -12,7 +12,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../transport/index.ts';
-import { readMarker, writeMarker } from './marker.ts';
+import { DEFERRABLE_FORMAT, type FormatMarker, readMarker, writeMarker } from './marker.ts';
 import { runSteps, underLock } from './migrate.ts';
 import type { ClusterContext } from './migration.ts';
 
@@ -34,10 +34,37 @@ export interface MigrateClusterOptions {
 }
 
 /**
+ * Converts the state of an early format. For a later one, it only checks that the older release has stopped.
  * Fails with ARGUMENT_INVALID, CLUSTER_NOT_UPGRADED, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE,
  * FILE_UNREADABLE or FILE_UNWRITABLE.
  */
-export async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
+export async function prepareClusterState(
+  options: MigrateClusterOptions,
+): Promise<Result<unknown>> {
+  const pending = pendingFormat(options.dataDir);
+  if (!pending.ok || pending.value === DATA_FORMAT) return pending;
+  return pending.value < DEFERRABLE_FORMAT
+    ? migrateClusterState(options)
+    : withRetries('checkOtherReleases', options);
+}
+
+/** Halts the older releases in the cluster, once a node is certain to start. Fails as `prepareClusterState` does. */
+export async function commitClusterFormat(options: MigrateClusterOptions): Promise<Result<void>> {
+  const { dataDir } = options;
+  const marker = readMarker(dataDir);
+  if (!marker.ok || !marker.value?.needsFence) return migrateClusterState(options);
+  const fenced = await withRetries('fenceOlderReleases', options);
+  if (fenced.ok) return mark(dataDir, { format: DATA_FORMAT });
+  const { error } = fenced;
+  if (isOtherFormat(error)) return fenced;
+  options.log.warn('the data format of the other nodes could not be checked', { error });
+  return success(undefined);
+}
+
+const mark = (dataDir: string, marker: FormatMarker): Promise<Result<void>> =>
+  underLock(dataDir, { ports: realPorts }, async () => success(writeMarker(dataDir, marker)));
+
+async function migrateClusterState(options: MigrateClusterOptions): Promise<Result<void>> {
   const { dataDir, log } = options;
   const pending = pendingFormat(dataDir);
   if (!pending.ok) return pending;
@@ -68,21 +95,25 @@ export async function checkClusterFormat(options: MigrateClusterOptions): Promis
   const pending = pendingFormat(options.dataDir);
   if (!pending.ok) return pending;
   if (pending.value !== DATA_FORMAT) return success(undefined);
-  const { fenceOlderReleases } = await import('./fence-older-releases.ts');
+  const checked = await withRetries('checkOtherReleases', options);
+  if (!checked.ok && isOtherFormat(checked.error)) return checked;
+  return mark(options.dataDir, { format: DATA_FORMAT, needsFence: true });
+}
+
+async function withRetries(
+  name: 'checkOtherReleases' | 'fenceOlderReleases',
+  options: MigrateClusterOptions,
+): Promise<Result<unknown>> {
+  const steps = await import('./fence-older-releases.ts');
   const ignore = (): void => undefined;
-  const fenced = await withCluster(options, async (context) => {
+  return withCluster(options, async (context) => {
     const step = { ...context, ports: realPorts, progress: ignore, notice: ignore };
     for (let tries = 1; ; tries++) {
-      const result = await fenceOlderReleases(step);
+      const result = await steps[name](step);
       if (result.ok || isOtherFormat(result.error) || tries === FENCE_TRIES) return result;
       await sleep(realPorts.timers, FENCE_RETRY_MS);
     }
   });
-  if (fenced.ok) return success(undefined);
-  const { error } = fenced;
-  if (isOtherFormat(error)) return fenced;
-  options.log.warn('the data format of the other nodes could not be checked', { error });
-  return success(undefined);
 }
 
 const isOtherFormat = ({ code }: SkeinError): boolean =>
@@ -118,5 +149,7 @@ async function withCluster<T>(
 /** Returns the format of the directory's state in NATS. Fails with FILE_UNREADABLE. */
 export function pendingFormat(dataDir: string): Result<number> {
   const marker = readMarker(dataDir);
-  return marker.ok ? success(marker.value?.clusterFormat ?? DATA_FORMAT) : marker;
+  return marker.ok
+    ? success(marker.value?.clusterFormat ?? marker.value?.format ?? DATA_FORMAT)
+    : marker;
 }

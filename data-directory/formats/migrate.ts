@@ -18,6 +18,7 @@ import { makeDataDir } from '../create-directory.ts';
 import { groupDirOf, nodeDirsIn } from '../last-start.ts';
 import { detectFormat } from './detect.ts';
 import {
+  DEFERRABLE_FORMAT,
   FORMAT_FILE,
   type FormatMarker,
   readMarker,
@@ -34,6 +35,8 @@ export interface MigrateOptions {
   readonly ports: Ports;
   /** Whether a damaged database may be quarantined. Default: the migration fails on it. */
   readonly recovers?: boolean | undefined;
+  /** Leaves the directory in its format, where that is possible, until `commitFormat` is called. */
+  readonly defers?: boolean | undefined;
   /** Receives one line for each step, and one each second during a long step. Every line starts with `migration`. */
   readonly onProgress?: ((line: string) => void) | undefined;
 }
@@ -54,10 +57,36 @@ export async function prepareDataDir(
     const marker = readMarker(dir);
     if (!marker.ok) return marker;
     if (marker.value?.format === DATA_FORMAT) continue;
+    // The group's supervisor has prepared the directories, and other nodes may be running by now.
+    if (group !== undefined && isDeferred(marker.value?.format, options)) continue;
     const migrated = await underLock(dir, options, () => migrate(dir, options));
     if (!migrated.ok) return migrated;
   }
   return success(undefined);
+}
+
+const isDeferred = (format: number | undefined, { defers }: MigrateOptions): boolean =>
+  defers === true && format !== undefined && format >= DEFERRABLE_FORMAT;
+
+/** Completes a deferred migration, after which the previous release refuses the directory. Fails as `prepareDataDir` does. */
+export async function commitFormat(dataDir: string, ports: Ports): Promise<Result<void>> {
+  const root = groupDirOf(dataDir) ?? dataDir;
+  const outdated = () =>
+    nodeDirsIn(root).flatMap((dir) => {
+      const marker = readMarker(dir);
+      return marker.ok &&
+        marker.value &&
+        marker.value.format < DATA_FORMAT &&
+        marker.value.format >= DEFERRABLE_FORMAT
+        ? { dir, ...marker.value }
+        : [];
+    });
+  if (outdated().length === 0) return success(undefined);
+  return underLock(root, { ports }, async () => {
+    for (const { dir, format, clusterFormat = format } of outdated())
+      writeMarker(dir, { format: DATA_FORMAT, ...(dir === root && { clusterFormat }) });
+    return success(undefined);
+  });
 }
 
 async function migrate(dataDir: string, options: MigrateOptions): Promise<Result<void>> {
@@ -78,6 +107,7 @@ async function migrate(dataDir: string, options: MigrateOptions): Promise<Result
     const context = { dataDir, recovers: options.recovers ?? false };
     const done = await runSteps(`migration to format ${from + 1}`, diskSteps, context, options);
     if (!done.ok) return done;
+    if (isDeferred(format, options)) continue;
     const next: FormatMarker = { format: from + 1, clusterFormat };
     for (const dir of nodeDirs) if (dir !== dataDir) writeMarker(dir, { format: next.format });
     writeMarker(dataDir, next);

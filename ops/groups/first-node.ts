@@ -3,7 +3,12 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { readClusterJson } from '../../cluster/index.ts';
 import { DATA_FORMAT, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
-import { makeDataDir, readLastStart, writeMarker } from '../../data-directory/index.ts';
+import {
+  makeDataDir,
+  markedFormat,
+  readLastStart,
+  writeMarker,
+} from '../../data-directory/index.ts';
 
 /**
  * The files that belong to the node. Skills, rules, halt orders and signers stay in place, where
@@ -38,7 +43,7 @@ export function makeFirstOfGroup(
     // In format 1 a group and a single node could share a directory. Their files must not be mixed.
     if (fs.existsSync(join(folder, 'node.key'))) return success(undefined);
     makeDataDir(folder);
-    writeMarker(folder, { format: DATA_FORMAT });
+    writeMarker(folder, { format: markedFormat(dataDir) ?? DATA_FORMAT });
     // Each database moves before its write-ahead log, because a database left behind without its
     // log would look complete. The key moves last, because it marks the move as finished.
     const files = fs.readdirSync(dataDir).filter((file) => file !== 'node.key');

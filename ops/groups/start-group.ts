@@ -8,6 +8,7 @@ import { basename, join, resolve } from 'node:path';
 import type { ClusterMembers } from '../../cluster/index.ts';
 import {
   commandLineOf,
+  DATA_FORMAT,
   failure,
   type LogLevel,
   type Ports,
@@ -25,9 +26,11 @@ import {
   KEY_FILE,
   keySeedOf,
   makeDataDir,
+  markedFormat,
   nodeDirsIn,
   persistentSettingsOf,
   prepareDataDir,
+  readLastStart,
   StartAttempt,
   underLock,
   writeLastStart,
@@ -166,6 +169,7 @@ export async function startGroupWith(
   const names = nodes.map(({ name }) => name);
   const prepared = await prepareDataDir(dataDir, {
     ports: realPorts,
+    defers: true,
     recovers: settings.recoverJournal,
     onProgress: (line) => log.warn(line),
   });
@@ -197,6 +201,7 @@ export async function startGroupWith(
     return way;
   }
   const { cluster, access, server } = way.value;
+  const last = readLastStart(dataDir);
   const started = writeLastStart(dataDir, {
     nodes: names,
     file: options.file,
@@ -244,7 +249,12 @@ export async function startGroupWith(
     nodeBefore: before.value,
     leave: () => way.value.close(),
     stop: () => {
-      stopping ??= supervisor.stop().then(() => way.value.close());
+      stopping ??= supervisor.stop().then(() => {
+        // No node has started, so the previous release must not inherit the settings that were refused.
+        if (markedFormat(dataDir) !== DATA_FORMAT && last.ok && last.value)
+          writeLastStart(dataDir, { nodes: names, ...last.value });
+        return way.value.close();
+      });
       return stopping;
     },
   });

@@ -87,10 +87,27 @@ export function waitOf(
       'one of them',
     );
   if (given.for !== undefined) return success({ kind: 'time', untilMs: nowMs + spanMs(given.for) });
-  const untilMs = parseTimestamp(given.until ?? '');
+  const untilMs = deadlineIn(given.until ?? '');
   if (untilMs === undefined)
     return refuse('/until', JSON.stringify(given.until?.slice(0, 100)), TIMESTAMP_EXPECTED);
   return success({ kind: 'time', untilMs });
+}
+
+const ISO_DATE = /^\d{4}-\d\d-\d\d/;
+const YEAR = /\b\d{4}\b/;
+const MONTH = /\d[-/]\d|\b(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)/i;
+
+/**
+ * Existing plans rely on the forms of `Date.parse`. That also finds a time in `tomorrow 9` and in
+ * 30 February, so the text must name a year and a month, and an ISO date must exist.
+ */
+function deadlineIn(text: string): number | undefined {
+  const [date] = ISO_DATE.exec(text) ?? [];
+  const isDate = date
+    ? parseTimestamp(date, { date: true }) !== undefined
+    : YEAR.test(text) && MONTH.test(text);
+  const atMs = isDate ? Date.parse(text) : Number.NaN;
+  return Number.isNaN(atMs) ? undefined : atMs;
 }
 
 const spanMs = (text: string): number => timeSpan.read(text) ?? 0;

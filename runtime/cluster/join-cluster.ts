@@ -41,9 +41,9 @@ import {
 } from '../../contracts/index.ts';
 import {
   checkClusterFormat,
-  migrateClusterState,
   nodeDirsIn,
   pendingFormat,
+  prepareClusterState,
 } from '../../data-directory/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { HaltFolder } from '../../sandbox/index.ts';
@@ -135,7 +135,16 @@ export async function joinOrCreateCluster(options: JoinOptions): Promise<Result<
   // Otherwise a later start without the invitation would create a new cluster with the same name.
   if (!attempt.hasEntered)
     for (const file of createdFiles) fs.rmSync(join(dataDir, file), { force: true });
+  if (plan.value.stored) restoreAccess(dataDir, plan.value.stored);
   return joined;
+}
+
+/** A wrong address or credential must not replace the stored one, on which a start without flags relies. */
+function restoreAccess(dataDir: string, before: ClusterJson): void {
+  const now = readClusterJson(dataDir);
+  const isSameCluster =
+    now.ok && now.value?.secret === before.secret && now.value.invitation === before.invitation;
+  if (isSameCluster) writeClusterJson(dataDir, before);
 }
 
 /** The checked options, merged with what the directory has stored. */
@@ -291,7 +300,7 @@ async function carryOut(
   if (!stored) valueIn(await checkClusterFormat(migration));
   attempt.hasEntered = true;
   if (invitation) await applyReplicas();
-  valueIn(await migrateClusterState(migration));
+  valueIn(await prepareClusterState(migration));
   // The migration decides which of several old directories provides the cluster secret.
   if (isMigrating) await checkMembership();
   return { cluster, access, server, members };

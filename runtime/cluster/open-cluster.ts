@@ -30,7 +30,7 @@ import {
   type SharedState,
   success,
 } from '../../contracts/index.ts';
-import { type NodeSecret, writeNodeKey } from '../../data-directory/index.ts';
+import { commitClusterFormat, type NodeSecret, writeNodeKey } from '../../data-directory/index.ts';
 import { realPorts, realStreams } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { sumCounts } from '../../runs/index.ts';
@@ -117,6 +117,8 @@ export interface Cluster {
   readonly membership?: () => MembershipReport;
   /** Returns whether another process has started with this node's key. */
   readonly isSuperseded?: () => boolean;
+  /** Keeps older releases out of the cluster from now on. Fails with CLUSTER_NOT_UPGRADED, or as NATS does. */
+  readonly commitFormat?: () => Promise<Result<void>>;
   /** Creates an invitation. */
   readonly invite: (name: string) => Result<string>;
   readonly close: () => Promise<void>;
@@ -324,6 +326,16 @@ function openSharedParts(
     options,
     id,
     lossMonitor: guard.monitor,
+    commitFormat: () =>
+      commitClusterFormat({
+        dataDir: dirname(memberKeysFile),
+        cluster: name,
+        access: { ...natsAccessOf(options), keySeed: options.keySeed },
+        replicas,
+        log,
+        journal: undefined,
+        recovers: false,
+      }),
     book: new KnownKeys(members),
     tokenKey: tokenKeyFrom(secret),
     operatorOf: (node) => members.operatorOf(node),

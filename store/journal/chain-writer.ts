@@ -46,6 +46,8 @@ export function chainWriter(options: {
   readonly head: ChainHead;
   readonly durability: Durability;
   readonly store: StoreRow;
+  /** Returns the data format with which new events are marked. Default: the current one. */
+  readonly format?: (() => number) | undefined;
 }): ChainWriter {
   const { index, durability, store } = options;
   let head = options.head;
@@ -79,7 +81,11 @@ export function chainWriter(options: {
       for (const event of events) {
         count += 1;
         streamSequence += 1;
-        const text = eventText(event, { atMs, sequence: count, stream, streamSequence });
+        const text = eventText(
+          event,
+          { atMs, sequence: count, stream, streamSequence },
+          options.format?.(),
+        );
         const linked = link(hash, text);
         hash = linked.hash;
         store(count, linked.text, hash);

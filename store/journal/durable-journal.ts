@@ -30,6 +30,8 @@ export interface DurableJournalOptions {
    * these events. Default: 5,000.
    */
   readonly recentEvents?: number;
+  /** Returns the data format with which new events are marked. Default: the current one. */
+  readonly format?: (() => number) | undefined;
 }
 
 const RECENT_EVENTS = 5_000;
@@ -41,7 +43,7 @@ const TRIMMED_AT_ONCE = 250;
  * writer.
  */
 export function durableJournal(
-  { store, clock, timers, recentEvents = RECENT_EVENTS }: DurableJournalOptions,
+  { store, clock, timers, format, recentEvents = RECENT_EVENTS }: DurableJournalOptions,
   { head, index }: { readonly head: ChainHead; readonly index: StreamIndex },
 ): Journal {
   const { file, persistedIndex } = store;
@@ -60,6 +62,7 @@ export function durableJournal(
     head,
     durability: 'fsynced',
     store: store.add,
+    format,
   });
   const commits = groupCommit({
     transactions: store,

@@ -24,9 +24,13 @@ export interface EventPosition {
  * Writes the keys in canonical order. The stream name pattern allows no character that needs
  * escaping.
  */
-export function eventText({ typeText, bodyText }: EncodedEvent, position: EventPosition): string {
+export function eventText(
+  { typeText, bodyText }: EncodedEvent,
+  position: EventPosition,
+  format: number = DATA_FORMAT,
+): string {
   const { atMs, sequence, stream, streamSequence } = position;
-  return `{"atMs":${atMs},"body":${bodyText},"format":${DATA_FORMAT},"sequence":${sequence},"stream":"${stream}","streamSequence":${streamSequence},"type":${typeText}}`;
+  return `{"atMs":${atMs},"body":${bodyText},"format":${format},"sequence":${sequence},"stream":"${stream}","streamSequence":${streamSequence},"type":${typeText}}`;
 }
 
 /**

@@ -59,6 +59,8 @@ export interface SqliteJournalOptions {
   readonly onDamage?: 'fail' | 'keep-prefix';
   /** See `DurableJournalOptions.recentEvents`. */
   readonly recentEvents?: number;
+  /** Returns the data format with which new events are marked. Default: the current one. */
+  readonly format?: (() => number) | undefined;
 }
 
 /** A journal stored in SQLite. */
@@ -122,7 +124,13 @@ function startJournal(
     const { head: end, index } = verified;
     if (index.isComplete) store.persistedIndex?.clear();
     return durableJournal(
-      { store, clock: options.clock, timers: options.timers, recentEvents: options.recentEvents },
+      {
+        store,
+        clock: options.clock,
+        timers: options.timers,
+        recentEvents: options.recentEvents,
+        format: options.format,
+      },
       { head: end, index: index.over(store.persistedIndex) },
     );
   } catch (thrown) {
