@@ -1,12 +1,16 @@
 /** Decides whether an attempt that an infrastructure fault has stopped can wait, and from where it resumes. */
 import { type Execution, hasSideEffects, isOnce } from '../../actors/index.ts';
-import { isOutage, isOutageBeforeEffect, type SkeinError } from '../../contracts/index.ts';
-import { isDelivered } from '../../sandbox/index.ts';
+import {
+  isOutage,
+  isOutageBeforeEffect,
+  type Json,
+  type SkeinError,
+} from '../../contracts/index.ts';
+import { isDelivered, revealsSecret } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
 import { isInterruption, placeOf } from './attempt.ts';
-import { takesCheckpoints } from './checkpoints.ts';
 import { isHeldInTime, mayWait, storeHeld } from './held-calls.ts';
 import type { LiveCall } from './live-step.ts';
 import { FREE_RETRIES } from './retry-policy.ts';
@@ -64,6 +68,10 @@ function resumePoint(
 ): { readonly tape?: StoredValue } | undefined {
   const { skill } = call;
   const { result, tape, usage } = execution;
+  const { capabilities, reuseContext } = skill.manifest;
+  // The run may move, and a replay restores neither files nor module variables.
+  if (isHeldInTime(execution) && !isOnce(skill) && (capabilities?.fs || reuseContext))
+    return { tape: log.store([]) };
   if (isHeldInTime(execution))
     return mayWait(call, execution) ? storeHeld(call, execution, log) : undefined;
   // The code has received the error of a call that is in doubt, so it can only start over.
@@ -74,7 +82,13 @@ function resumePoint(
   if (hasSeenOutage) return mayStartOver ? { tape: log.store([]) } : undefined;
   if (!isOnce(skill)) return {};
   if (result.ok || !isOutageBeforeEffect(result.error)) return undefined;
-  if (skill.manifest.sandbox === false) return usage.hostCalls === 0 ? {} : undefined;
-  const isRecorded = isInDoubt === false && (takesCheckpoints(call) || usage.hostCalls === 0);
-  return hasReached === false || isRecorded ? {} : undefined;
+  const isSandboxed = skill.manifest.sandbox !== false;
+  if (usage.hostCalls === 0)
+    return !isSandboxed || hasReached === false || isInDoubt === false ? {} : undefined;
+  const isComplete =
+    tape.effects.length > 0 &&
+    tape.effects.every((effect) => isDelivered(effect) && !revealsSecret(effect));
+  return isSandboxed && isComplete
+    ? { tape: log.store(tape.effects as unknown as Json) }
+    : undefined;
 }

@@ -16,7 +16,7 @@ function erraticStore(): Omit<KeyValue, 'list'> {
         return {
           ok: false,
           error: {
-            code: 'JOURNAL_UNAVAILABLE',
+            code: 'SERVICE_FAILED',
             message: 'no',
             retryable: true,
             details: { reason: 'no' },

@@ -23,8 +23,8 @@ async function setUp() {
     await startGateway({ dataDir, host: '127.0.0.1', port: 0, warn: () => undefined }),
   );
   onTestFinished(gateway.close);
-  const { key } = valueIn(
-    await new ApiKeys(dataDir, realPorts).create({
+  const key = valueIn(
+    new ApiKeys(dataDir, realPorts).create({
       name: 'k',
       tenant: 'default',
       role: 'admin',

@@ -126,7 +126,7 @@ export function fuzzEffects(): FuzzEffects {
         put: async (space, key, value) => {
           own(space);
           return draw.chance(0.1)
-            ? failure('JOURNAL_UNAVAILABLE', { reason: 'the store is busy' })
+            ? failure('SERVICE_FAILED', { service: 'kv', reason: 'the store is busy' })
             : store.put(space, key, value);
         },
         delete: async (space, key) => {
