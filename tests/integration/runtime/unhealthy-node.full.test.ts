@@ -45,10 +45,10 @@ it('an at-most-once skill outlasts a full disk, and repeats no request', SLOW, a
   const free = () => setActiveFaults(NO_FAULTS, 1);
   onTestFinished(free);
   const paths = [];
+  const answer = Promise.withResolvers<void>();
   const service = createServer((request, response) => {
-    if (paths.push(request.url) === 1)
-      setActiveFaults({ ...NO_FAULTS, disk: { isFull: true, stallMs: 0 } }, 100_000);
-    response.end();
+    paths.push(request.url);
+    void answer.promise.then(() => response.end());
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void service.close());
   await once(service, 'listening');
@@ -62,7 +62,6 @@ it('an at-most-once skill outlasts a full disk, and repeats no request', SLOW, a
     output: true,
     effects: 'once',
     capabilities: { http },
-    resources: { wallMs: 4_000 },
   };
   files.write('pay/skill.json', JSON.stringify(manifest));
   files.write(
@@ -76,6 +75,12 @@ it('an at-most-once skill outlasts a full disk, and repeats no request', SLOW, a
     grants: { http: { ...http, privateAddresses: true } },
   });
 
+  await until('the first request arrives', () => paths.length > 0);
+  setActiveFaults({ ...NO_FAULTS, disk: { isFull: true, stallMs: 0 } }, 100_000);
+  await until(
+    'the audit log fails',
+    async () => (await (await post({ skill: 'hello', ...ADA })).json()).code === 'NODE_AWAY',
+  );
   await until(
     'the health check fails',
     async () => (await fetch(`${gateway.url}/v1/health`)).status === 503,
@@ -84,6 +89,7 @@ it('an at-most-once skill outlasts a full disk, and repeats no request', SLOW, a
     status: 503,
     retryable: true,
   });
+  answer.resolve();
   await until(
     'the skill is held',
     async () => !JSON.stringify(await node.activity()).includes('"skill":"pay"'),
