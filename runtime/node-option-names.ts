@@ -36,6 +36,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     auditArchive: true,
   }),
   store: true,
+  storeMiB: true,
   resumesRuns: true,
   skillFolders: true,
   tools: true,

@@ -208,6 +208,8 @@ export interface NodeOptions {
    * the journal.
    */
   readonly store?: string | undefined;
+  /** The size limit of a blob store in NATS, which is never lowered. Default: up to 10,240. */
+  readonly storeMiB?: number | undefined;
   /** Resumes the runs that were unfinished when the node last stopped. Default true. */
   readonly resumesRuns?: boolean;
   /** Folders of skill packages to load in addition to the built-in skills. */

@@ -124,6 +124,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     quarantined: pool?.quarantined ?? [],
     supervision,
     tree: tree.report(),
+    blobStore: parts.base.opened.stores.journal.store?.usage,
     ...(parts.retention.usage && { journal: parts.retention.usage }),
     processors: cpus().length,
     faults: parts.faults.warnings(),

@@ -330,6 +330,7 @@ export class RunningNode implements SkeinNode {
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),
       schedules: () => parts.schedules,
+      blobUsage: () => parts.base.opened.stores.journal.store?.usage,
       journalUsage: () => parts.retention.usage,
       degradedBy: () => degradedBy(parts),
       index: parts.index,

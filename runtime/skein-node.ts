@@ -83,6 +83,8 @@ export interface NodeStatus {
   /** Every actor of the node itself, with its state and restarts. */
   readonly tree: TreeReport;
   readonly processors: number;
+  /** The size of a blob store in NATS, and its limit, once this node has written to it. */
+  readonly blobStore?: { readonly bytes: number; readonly maxBytes: number } | undefined;
   /** The size of the journal, and its limit. It is first measured ten seconds after the start. */
   readonly journal?: { readonly bytes: number; readonly maxBytes: number };
   /** Descriptions of the injected faults. */

@@ -74,6 +74,13 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
     if (options[name] !== undefined && read(String(options[name])) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found, expected: takes });
   }
+  const { storeMiB = 1 } = options;
+  if (!Number.isSafeInteger(storeMiB) || storeMiB < 1)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'storeMiB',
+      found: String(storeMiB),
+      expected: 'a whole number of MiB',
+    });
   const retention = invalidRetention(options);
   if (retention) return retention;
   const { trustedKeys, join, memberKeysFile } = options.cluster ?? {};
@@ -235,7 +242,7 @@ async function openNode(
       : standaloneHook(features, 'openBlobStore')(
           options.store,
           { timers: ports.timers, log },
-          options.cluster?.streamStorageMiB?.blobs,
+          options.storeMiB ?? options.cluster?.streamStorageMiB?.blobs,
         );
   const skills = await NodeSkills.open(options, ports, log);
   if (!skills.ok) return failed(skills);

@@ -5,6 +5,7 @@ import { dirname, join, relative } from 'node:path';
 import type { ObjectStore } from '@nats-io/obj';
 import { type Log, lacksStoreCredentials, reasonOf, valueIn } from '../../contracts/index.ts';
 import { callKubo, S3Client } from '../../host/index.ts';
+import type { BlobStore } from '../../store/index.ts';
 import { dialNats, type Nats } from '../../transport/index.ts';
 
 /** Stores bytes by name. Methods throw on failure. The caller makes one call at a time. */
@@ -23,6 +24,7 @@ export interface Backend {
   readonly remove: (name: string, signal: AbortSignal) => Promise<unknown>;
   /** Returns the names of all objects below a folder. */
   readonly list: (folder: string, signal: AbortSignal) => Promise<readonly string[]>;
+  readonly usage?: () => BlobStore['usage'];
   readonly close?: () => Promise<void>;
 }
 
@@ -152,8 +154,16 @@ function objectStore(address: string, log: Log, bucketBytes: number | undefined)
       throw thrown;
     }
   };
+  let usage: BlobStore['usage'];
+  const change = (signal: AbortSignal, run: (of: ObjectStore) => Promise<unknown>) =>
+    call(signal, async (of) => {
+      await run(of);
+      const { state, config } = (await of.status()).streamInfo;
+      usage = config.max_bytes > 0 ? { bytes: state.bytes, maxBytes: config.max_bytes } : undefined;
+    });
   return {
-    put: (name, bytes, signal) => call(signal, (of) => of.putBlob({ name }, bytes)),
+    usage: () => usage,
+    put: (name, bytes, signal) => change(signal, (of) => of.putBlob({ name }, bytes)),
     get: (name, maxBytes, signal) =>
       call(signal, async (of) => {
         const found = await of.get(name);
@@ -168,7 +178,7 @@ function objectStore(address: string, log: Log, bucketBytes: number | undefined)
         }
         return Buffer.concat(chunks);
       }),
-    remove: (name, signal) => call(signal, (of) => of.delete(name)),
+    remove: (name, signal) => change(signal, (of) => of.delete(name)),
     list: (name, signal) =>
       call(signal, async (of) =>
         (await of.list()).map((each) => each.name).filter((each) => each.startsWith(`${name}/`)),

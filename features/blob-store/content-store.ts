@@ -53,6 +53,10 @@ export class ContentStore implements BlobStore {
     this.#timers = timers;
   }
 
+  get usage(): BlobStore['usage'] {
+    return this.#backend.usage?.();
+  }
+
   /** Succeeds only after the object has been read back. Also fails with CONTENT_DAMAGED. */
   async put(content: Content, bytes: Uint8Array): Promise<Result<void>> {
     const cipher = createCipheriv('aes-256-gcm', keyOf(content), NONCE);

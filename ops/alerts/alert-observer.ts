@@ -140,7 +140,10 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
         changedMsAgo,
         storage,
         backup: backup && { ageMs: nowMs - backup.atMs, maxAgeMs: backup.maxAgeMs },
-        streams: cluster?.replication?.streams,
+        streams: [
+          ...(cluster?.replication?.streams ?? []),
+          { stream: 'blobs', usage: status.blobStore },
+        ],
         unowned,
         replicaWarnings,
         unsafeNats,

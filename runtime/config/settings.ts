@@ -40,6 +40,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     publicUrl: settings.publicUrl,
     exportAudit: settings.exportAudit,
     store: settings.store,
+    storeMiB: settings.streamStorageMiB?.blobs,
     signersFile: settings.signers,
     requireSigned: settings.requireSigned,
     sandbox: { level, jitless },

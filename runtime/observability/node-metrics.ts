@@ -42,6 +42,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       clusterReadings(parts),
       startReadings(parts.failedStarts),
       journalReadings(parts.journalUsage()),
+      streamReadings({ stream: 'blobs', usage: parts.blobUsage() }),
       backupReadings(parts),
       machine(),
       partitionReadings(parts),
@@ -145,6 +146,19 @@ const journalReadings = (usage: StorageUsage | undefined): readonly Reading[] =>
       ]
     : [];
 
+function streamReadings({
+  stream,
+  usage,
+}: {
+  readonly stream: string;
+  readonly usage?: StorageUsage | undefined;
+}): readonly Reading[] {
+  if (!usage) return [];
+  const labels = { stream: streamKeyOf(stream) };
+  const size: Reading = ['skein_stream_bytes', usage.bytes, labels];
+  return usage.maxBytes > 0 ? [size, ['skein_stream_limit_bytes', usage.maxBytes, labels]] : [size];
+}
+
 function backupReadings({ dataDir }: ObservedParts): readonly Reading[] {
   const { atMs = 0, maxAgeMs = 0 } = readLastBackup(dataDir, groupDirOf(dataDir)) ?? {};
   return [
@@ -168,14 +182,7 @@ async function clusterReadings({ place, isStateLost }: ObservedParts): Promise<r
       const copies = replication?.[state] ?? null;
       return copies === null ? [] : [['skein_stream_replicas', copies, { state }]];
     }),
-    ...(replication?.streams ?? []).flatMap(({ stream, usage }): readonly Reading[] => {
-      if (!usage) return [];
-      const labels = { stream: streamKeyOf(stream) };
-      const size: Reading = ['skein_stream_bytes', usage.bytes, labels];
-      return usage.maxBytes > 0
-        ? [size, ['skein_stream_limit_bytes', usage.maxBytes, labels]]
-        : [size];
-    }),
+    ...(replication?.streams ?? []).flatMap(streamReadings),
     ...(['alive', 'suspect'] as const).map((status): Reading => {
       const count = members.filter((each) => each.status === status).length;
       return ['skein_members', count, { status }];
@@ -249,6 +256,7 @@ export interface ObservedParts {
   readonly supervisor: Parameters<typeof supervisorReportOf>[1];
   readonly tree: NodeTree;
   readonly readiness: () => Readiness;
+  readonly blobUsage: () => StorageUsage | undefined;
   readonly journalUsage: () => StorageUsage | undefined;
   readonly degradedBy: () => Readonly<Record<string, boolean>>;
   /** Returns undefined until the node has started. */

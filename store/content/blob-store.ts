@@ -15,6 +15,8 @@ export interface Content {
 export interface BlobStore {
   /** The address of the store, without its password. */
   readonly shown: string;
+  /** How full a store with a size limit was after this node's last change to it. */
+  readonly usage?: { readonly bytes: number; readonly maxBytes: number } | undefined;
   /** Succeeds only after the object has been read back. Can also fail with CONTENT_DAMAGED. */
   put(content: Content, bytes: Uint8Array): Promise<Result<void>>;
   /** Fails with CONTENT_DAMAGED when the object is missing or has been modified. */

@@ -142,7 +142,9 @@ async function createStream(
   try {
     return await addStream(jsm, { ...config, num_replicas: wanted }, replicas);
   } catch (thrown) {
-    if (wanted === 1 || !isUnplaceable(thrown)) throw thrown;
+    // A single server may charge an account for all replicas before it notices that it has none.
+    const isOvercharged = isNoStorage(thrown) && !isOnNatsCluster(jsm);
+    if (wanted === 1 || !(isUnplaceable(thrown) || isOvercharged)) throw thrown;
     if (replicas !== undefined)
       throw new ReplicasRefused(replicas, reasonOf(thrown), isApiError(thrown, NOT_CLUSTERED));
     return addStream(jsm, { ...config, num_replicas: 1 }, replicas);

@@ -1,5 +1,5 @@
 /** A cluster whose storage fills up, on a real node with the nats-server that it manages. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -68,6 +68,17 @@ withNats.describe('a cluster whose storage is full', () => {
   afterAll(async () => {
     await node?.close();
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  it('is synced before a write is acknowledged, if the server can do that', async () => {
+    const config = readFileSync(join(folder, 'nats/nats-server.conf'), 'utf8');
+    const { serverVersion, powerLoss } = await until(
+      'NATS answers',
+      async () => (await node.status()).cluster?.replication,
+    );
+    const canSync = !serverVersion.startsWith('2.9.');
+    expect(config.includes('sync_interval: always')).toBe(canSync);
+    expect(powerLoss).toContain(canSync ? 'every write is synced' : 'cannot sync more often');
   });
 
   it('warns first, while it still accepts runs', { timeout: 90_000 }, async () => {

@@ -13,7 +13,7 @@ import {
   openJetStreamState,
   readLoss,
 } from '../../../store/index.ts';
-import { dialNats } from '../../../transport/index.ts';
+import { dialNats, isNatsOlder } from '../../../transport/index.ts';
 import { type NatsCluster, startNatsCluster } from '../../support/nats-cluster.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { recordingLog } from '../../support/systems.ts';
@@ -106,8 +106,11 @@ withNats.describe('the loss monitor', () => {
     expect((await monitor()).loss).toBeUndefined();
   });
 
-  it('waits for a stream that the server has not loaded, and does not recreate it smaller', async () => {
+  it('waits for a stream that the server has not loaded, and does not recreate it smaller', async ({
+    skip,
+  }) => {
     const { nats, stream, state, monitor } = await clusterNamed('unloaded', 3);
+    skip(!isNatsOlder(nats.connection.info.version, '2.11.0'), 'newer servers may load it anyway');
     const running = await monitor();
     storage = '900MB';
     await server.restart(0);

@@ -22,6 +22,7 @@ async function backUpAndRestore() {
     nats,
     cluster: 'test',
     clock: realClock,
+    onWait: () => undefined,
     write: async (stream, message) => void messages.push({ stream, message }),
   });
   const sources = streams.map((copied) => ({
@@ -32,7 +33,7 @@ async function backUpAndRestore() {
     },
   }));
   const quiet = { onProgress: () => undefined, onNotice: () => undefined };
-  const options = { nats, cluster: 'test', replicas: undefined, replaces: true, nowMs: 1 };
+  const options = { nats, cluster: 'test', replicas: undefined, replaces: true, clock: realClock };
   await restoreStreams({ ...options, ...quiet, streams: sources });
 }
 

@@ -3,6 +3,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { expect, it, onTestFinished } from 'vitest';
 import { reserveStorage, type StorageSizes } from '../../../cluster/index.ts';
 import { MIB, STREAM_KEYS, streamKeyOf } from '../../../contracts/index.ts';
+import { backendAt } from '../../../features/blob-store/backends.ts';
 import { dialTest } from '../../support/jetstream.ts';
 import { type NatsClusterOptions, startNatsCluster } from '../../support/nats-cluster.ts';
 import { recordingLog } from '../../support/systems.ts';
@@ -56,6 +57,21 @@ withNats.describe('the storage budget', () => {
     const start = await serve(1, { storage: () => '64GB' });
     const streamStorageMiB = { nodes: 2, members: 1, log: 4 };
     expect(await start({ streamStorageMiB })).toMatchObject({ ...streamStorageMiB, data: 10_240 });
+  });
+
+  it("bounds a blob store's bucket, and names the setting that raises it", async () => {
+    const { urls, close } = await startNatsCluster(1, STRICT_ACCOUNT);
+    onTestFinished(close);
+    const put = async (bucket: string, bucketBytes?: number) => {
+      const backend = backendAt(`${urls[0]}/${bucket}`, recordingLog().log, { bucketBytes });
+      await backend
+        .put('a', Buffer.alloc(2 * MIB), AbortSignal.timeout(20_000))
+        .finally(backend.close);
+      return backend.usage?.()?.maxBytes;
+    };
+    expect(await put('default')).toBe(640 * MIB);
+    await expect(put('small', MIB)).rejects.toThrow('--stream-storage blobs=SIZE');
+    expect(await put('small', 8 * MIB)).toBe(8 * MIB);
   });
 
   it('leaves room for the other streams if a chosen size does not fit', async () => {

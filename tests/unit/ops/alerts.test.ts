@@ -31,6 +31,18 @@ const ofCluster = (more: object): AlertFacts => ({
 const names = (facts: AlertFacts) => alertsIn(facts).map(({ name }) => name);
 
 describe('alerts', () => {
+  it('fire before a stream is full, and when a backup is overdue', () => {
+    const filled = (bytes: number, maxBytes: number) =>
+      names(ofCluster({ streams: [{ stream: 'SKEIN_a_b_NODES', usage: { bytes, maxBytes } }] }));
+    expect([filled(74, 100), filled(75, -1), filled(75, 100)]).toEqual([
+      [],
+      [],
+      ['stream nodes is filling up'],
+    ]);
+    const aged = (maxAgeMs: number) => names(ofCluster({ backup: { ageMs: 10, maxAgeMs } }));
+    expect([aged(0), aged(10), aged(9)]).toEqual([[], [], ['backup is overdue']]);
+  });
+
   it('fire for an unready node, a dead node, overdue approvals, stalled runs and a high burn rate', () => {
     expect(names(HEALTHY)).toEqual([]);
     expect(names({ ...HEALTHY, troubles: ['NATS is unreachable'] })).toEqual([
