@@ -100,9 +100,9 @@ export interface Journal {
   readonly forget: (streams: readonly string[]) => Promise<Result<{ readonly bytes: number }>>;
   /**
    * Deletes the events of a trimmable stream up to a stream sequence, but never its last one. The
-   * others keep their sequences and hashes.
+   * others keep their sequences and hashes. A journal that a program supplies may lack it.
    */
-  readonly trim: (stream: TrimmableStream, upTo: number) => Promise<Result<void>>;
+  readonly trim?: (stream: TrimmableStream, upTo: number) => Promise<Result<void>>;
   /**
    * Verifies the whole hash chain, pausing every few milliseconds. Returns the last sequence, or
    * fails with JOURNAL_CORRUPT at the first bad event. With `older`, it may stop at the last event that

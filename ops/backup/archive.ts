@@ -26,7 +26,10 @@ const OBJECT_BYTES_MAX = 256 * 1024 * 1024;
 const REMOVE_MS = 10_000;
 
 /** Opens nothing yet. `signal` cancels requests to S3. Fails with ARGUMENT_INVALID. */
-export function archiveAt(address: string, signal = new AbortController().signal): Result<Archive> {
+export function archiveAt(
+  address: string,
+  signal: AbortSignal = new AbortController().signal,
+): Result<Archive> {
   if (!address.includes('://')) return success(folderArchive(resolve(address)));
   if (new RegExp(`^${S3_URL}$`).test(address) && URL.canParse(address.slice('s3+'.length)))
     return success(s3Archive(address, signal));

@@ -12,6 +12,7 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { NodeKey } from '../../transport/index.ts';
+import { unavailable } from '../sqlite/errors.ts';
 import type { AuditArchive } from './audit-archive.ts';
 import { trimLogs } from './log-trimmer.ts';
 import { hasRecords, listNodes, unregisterNode } from './node-directory.ts';
@@ -71,6 +72,7 @@ export class AuditRetention {
 
   async #trimJournal(beforeMs: number): Promise<void> {
     const { journal, exportedTo } = this.#parts;
+    const trim = journal.trim ?? (async () => unavailable('this journal cannot be trimmed'));
     for (const stream of [AUDIT_STREAM, APPROVAL_STREAM] as const) {
       const upTo = (stream === AUDIT_STREAM ? await exportedTo?.() : undefined) ?? Infinity;
       const isExpired = (event: RecordedEvent): boolean =>
@@ -79,7 +81,7 @@ export class AuditRetention {
         // An idle node would otherwise replace this record forever.
         if (events.length === 1 && events[0]?.type === AUDIT_TRIMMED) break;
         if (stream === AUDIT_STREAM) await this.#account(events);
-        valueIn(await journal.trim(stream, events.at(-1)?.streamSequence ?? 0));
+        valueIn(await trim(stream, events.at(-1)?.streamSequence ?? 0));
       }
     }
   }

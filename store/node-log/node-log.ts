@@ -202,7 +202,7 @@ export class NodeLog implements Replication {
       const events = [{ type: 'node-log.checkpoint', body: null }];
       const { journal } = this.#parts;
       void this.#track(journal.append(CHECKPOINT_STREAM, events), 1);
-      void journal.trim(CHECKPOINT_STREAM, Number.MAX_SAFE_INTEGER);
+      void journal.trim?.(CHECKPOINT_STREAM, Number.MAX_SAFE_INTEGER);
     });
     return pending;
   }

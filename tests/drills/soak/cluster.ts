@@ -69,7 +69,8 @@ export class SoakCluster {
           body: JSON.stringify(body),
         });
         answer = await response.json();
-        if (![202, 429, 503].includes(response.status)) break;
+        const isOpen = answer.state && !['succeeded', 'failed'].includes(answer.state);
+        if (!isOpen && ![429, 503].includes(response.status)) break;
       } catch (thrown) {
         answer = { error: String(thrown) };
       }

@@ -13,7 +13,6 @@ import { NatsNodes } from '../../support/nats-nodes.ts';
 import { greet, serveNode } from '../../support/run-gateway.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -203,7 +202,7 @@ it('the keys survive a restart', async () => {
   for (const repeat of repeats) await repeat(gateway.clientOf('acme', 'operator'));
 });
 
-withNats.it('another node knows the keys, also once the first has stopped', FULL, async () => {
+withNats.it('another node knows the keys, also once the first has stopped', async () => {
   await using cluster = await NatsNodes.open();
   writePolicy(cluster.dataDir('a'), POLICY);
   const [a, b] = [await cluster.start('a', options), await cluster.start('b', options)];

@@ -37,7 +37,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/integration/api/http.test.ts',
     'tests/integration/api/openapi-examples.test.ts',
     'tests/integration/cli/authoring/import-tools.test.ts',
-    'tests/integration/cli/authoring/pack.full.test.ts',
+    'tests/integration/cli/authoring/pack.test.ts',
     'tests/integration/cli/usage-errors.test.ts',
     'tests/integration/workflows/callbacks.test.ts',
     'tests/support/mcp-conformance-tools.ts',

@@ -6,7 +6,6 @@ import { ManifestSchema } from '../../../../contracts/schemas.ts';
 import { encodePackage, parsePackage } from '../../../../skills/index.ts';
 import { valueIn } from '../../../conformance/journal-suite.ts';
 import { skillFolders } from '../../../support/skill-folder.ts';
-import { FULL } from '../../../support/tiers.ts';
 
 const folders = skillFolders();
 afterAll(() => folders.remove());
@@ -41,19 +40,15 @@ const refusal = async (source: string, more: object = {}) => {
 };
 
 describe('packing a folder', () => {
-  it(
-    'warns about unavailable globals that a dependency uses, but not those it only tests for',
-    FULL,
-    async () => {
-      const index =
-        'const isThere = typeof document === "undefined";\nexport const round = (value) => (isThere ? new URL(value) : new WebSocket(value));\n';
-      const folder = folders.make(fields, { ...files, 'node_modules/tiny-round/index.js': index });
-      const { notes } = await pack(folder);
-      expect(notes).toEqual([
-        expect.stringMatching(/^node_modules\/tiny-round\/index\.js uses WebSocket/),
-      ]);
-    },
-  );
+  it('warns about unavailable globals that a dependency uses, but not those it only tests for', async () => {
+    const index =
+      'const isThere = typeof document === "undefined";\nexport const round = (value) => (isThere ? new URL(value) : new WebSocket(value));\n';
+    const folder = folders.make(fields, { ...files, 'node_modules/tiny-round/index.js': index });
+    const { notes } = await pack(folder);
+    expect(notes).toEqual([
+      expect.stringMatching(/^node_modules\/tiny-round\/index\.js uses WebSocket/),
+    ]);
+  });
 
   it('produces one module without imports, with checked types and an SBOM', async () => {
     const folder = folders.make(fields, files);
@@ -87,7 +82,7 @@ describe('packing a folder', () => {
     );
   });
 
-  it('lists a package once when it is bundled from two places', FULL, async () => {
+  it('lists a package once when it is bundled from two places', async () => {
     const nested = 'node_modules/other/node_modules/tiny-round';
     const again = Object.fromEntries(
       Object.entries(files)
@@ -217,7 +212,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(types).toEqual({ kind: 'checked' });
   });
 
-  it('has WebAssembly types only if the manifest enables it', FULL, async () => {
+  it('has WebAssembly types only if the manifest enables it', async () => {
     const uses = typed(`const { instance } = await WebAssembly.instantiate(new Uint8Array(8));
       return { degrees: Object.keys(instance.exports).length + city.length };`);
     const folder = folders.make({ ...fields, webAssembly: true }, { 'index.ts': uses });
@@ -226,7 +221,7 @@ export default ({ city }: { city: string }) => ({ degrees: round(again(city.leng
     expect(message).toContain('"webAssembly": true');
   });
 
-  it('omits fs.write for read access, and secret.get without reveal', FULL, async () => {
+  it('omits fs.write for read access, and secret.get without reveal', async () => {
     const capabilities = { fs: 'read', secret: { names: ['a'] } };
     const writes = await refusal(typed("await ctx.fs.write('a', city);\nreturn { degrees: 1 };"), {
       capabilities,
