@@ -555,7 +555,7 @@ const SETTINGS = {
     'cluster',
     '--keep-members <time>',
     timeSpan,
-    'how long a member that joined with the secret may be stopped before it is removed; default 30d',
+    'how long a member that joined with the secret may be stopped before it is removed; less than 1m counts as 1m; default 30d',
   ),
   joinSecretFile: setting(
     'cluster',

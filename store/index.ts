@@ -84,7 +84,7 @@ export {
 export { MARKS_FILE, MarksFile } from './loss/stream-marks.ts';
 export { isDataLost, NOT_LOADED } from './loss/verdict.ts';
 export { merkleNode, sha256 } from './merkle.ts';
-export { AuditArchive } from './node-log/audit-archive.ts';
+export { type ArchivedFile, AuditArchive } from './node-log/audit-archive.ts';
 export { AuditRetention } from './node-log/audit-retention.ts';
 export { streamHead } from './node-log/batches.ts';
 export type { NodeRecords } from './node-log/log-cache.ts';

@@ -11,7 +11,10 @@ export async function noteBackup(
   {
     dataDir,
     source,
-  }: { readonly dataDir: string | undefined; readonly source: ClusterAccess | undefined },
+  }: {
+    readonly dataDir?: string | undefined;
+    readonly source?: Pick<ClusterAccess, 'nats' | 'cluster'> | undefined;
+  },
   onProgress: (text: string) => void,
 ): Promise<void> {
   try {

@@ -83,6 +83,7 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
     archive,
     source,
     dataDir,
+    maxAgeMs,
     nodes: nodeAccess(),
     ...(store !== undefined && { blobStore: { address: shownStore(store), objects } }),
     onProgress,

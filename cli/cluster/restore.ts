@@ -16,6 +16,7 @@ import { silentLog } from '../../telemetry/index.ts';
 import { dialNats, withoutUserInfo } from '../../transport/index.ts';
 import { type GlobalOptions, printJson, printLine, printNote } from '../shared/output.ts';
 import { openBlobObjects } from './backup-blobs.ts';
+import { noteBackup } from './backup-record.ts';
 import { describeContents, progressPrinter, shellWord } from './backup-report.ts';
 
 export interface RestoreOptions
@@ -73,7 +74,7 @@ async function restoreParts(
 ): Promise<void> {
   const { into } = options;
   const store = blobs === null ? undefined : options.store;
-  if (cluster !== null) await restoreStreams(backup, options, onProgress);
+  if (cluster !== null) await restoreStreams(backup, cluster, options, onProgress);
   if (store !== undefined) {
     await using objects = await openBlobObjects(store);
     printNote(`Restoring the blob store to ${objects.shown}.`);
@@ -81,6 +82,7 @@ async function restoreParts(
   }
   if (into === undefined) return;
   valueIn(await backup.restoreFiles(resolve(into), onProgress));
+  await noteBackup(backup.age, { dataDir: into }, onProgress);
   if (cluster !== null) valueIn(pointAtNats(into, options));
   // Otherwise the restored node would delete expired values from the store of the original.
   if (store !== undefined)
@@ -89,6 +91,7 @@ async function restoreParts(
 
 async function restoreStreams(
   backup: Backup,
+  cluster: string,
   { nats: url = '', natsCreds, natsCa, replicas, replace = false }: RestoreOptions,
   onProgress: (text: string) => void,
 ): Promise<void> {
@@ -97,7 +100,12 @@ async function restoreStreams(
     await dialNats({ ...access, name: 'skein restore', log: silentLog(realClock) }),
   );
   const request = { nats, replicas, replaces: replace, onProgress, onNotice: printNote };
-  valueIn(await backup.restoreStreams(request).finally(nats.close));
+  try {
+    valueIn(await backup.restoreStreams(request));
+    await noteBackup(backup.age, { source: { nats, cluster } }, onProgress);
+  } finally {
+    await nats.close();
+  }
 }
 
 /** Otherwise the restored node would connect to the NATS of the original. */

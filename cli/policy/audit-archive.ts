@@ -1,5 +1,5 @@
 /** Finds the entries of `skein audit --archive`. */
-import { type Result, success } from '../../contracts/index.ts';
+import { counted, type Result, success } from '../../contracts/index.ts';
 import type { AuditEntry, AuditFilter } from '../../sandbox/index.ts';
 import { readAuditArchive } from '../../sandbox/index.ts';
 import { AuditArchive } from '../../store/index.ts';
@@ -22,8 +22,12 @@ export async function archivedEntries(
   const { trims = [] } = live.value;
   const read = await readAuditArchive(new AuditArchive(address), trims, filter, showProgress);
   if (!read.ok) return read;
-  const { entries, files, unarchived } = read.value;
+  const { entries, files, unlinked, unarchived } = read.value;
   printNote(`Archive files verified against the audit log: ${files}.`);
+  if (unlinked > 0)
+    printNote(
+      `warning: also read ${counted(unlinked, 'file')} that the audit log cannot vouch for, as after a restore.`,
+    );
   if (unarchived > 0) printNote(`Entries deleted without an archive: at least ${unarchived}.`);
   return success(entries);
 }

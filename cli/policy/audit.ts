@@ -134,6 +134,7 @@ const LONG: readonly string[] = [
   'signed',
   'receipt',
   'sha256',
+  'untilMs',
 ];
 const shortly = (name: string, value: unknown): unknown =>
   LONG.includes(name) || value === null ? undefined : value;

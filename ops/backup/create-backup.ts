@@ -37,6 +37,8 @@ export interface BackupRequest {
   readonly source: { readonly nats: Nats; readonly cluster: string } | undefined;
   /** The blob store that the nodes use, without credentials, and its objects if they are to be copied. */
   readonly blobStore?: { readonly address: string; readonly objects?: BlobObjects | undefined };
+  /** The age from which an alert asks for the next backup. */
+  readonly maxAgeMs?: number;
   /** Throws to cancel the backup. */
   readonly onProgress: (text: string) => void;
 }
@@ -77,6 +79,7 @@ export async function createBackup(request: BackupRequest): Promise<Result<Backu
       format: BACKUP_FORMAT,
       release: VERSION,
       atMs: startedAtMs,
+      maxAgeMs: request.maxAgeMs,
       files,
       ...streams,
       ...(blobStore && { blobStore: { address: blobStore.address, ...(parts && { parts }) } }),

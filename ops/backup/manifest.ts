@@ -54,6 +54,8 @@ const ManifestSchema = Type.Object({
   format: Type.Literal(BACKUP_FORMAT),
   release: Type.String(),
   atMs: Type.Number(),
+  /** The age from which an alert asks for the next backup, also after a restore. */
+  maxAgeMs: Type.Optional(Type.Number()),
   files: Type.Array(FileSchema),
   /** Absent for a standalone node, and for a managed nats-server, whose data is among the files. */
   jetStream: Type.Optional(

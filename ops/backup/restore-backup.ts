@@ -7,6 +7,7 @@ import { gossipSubject } from '../../cluster/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder, realClock } from '../../host/index.ts';
 import {
+  type LastBackup,
   type RestoreStreamsOptions,
   restoreStreams,
   type StreamSource,
@@ -49,6 +50,12 @@ export class Backup {
     this.#archive = archive;
     this.#manifest = manifest;
     this.summary = summaryOf(manifest, archive);
+  }
+
+  /** What restored nodes know as their last backup. */
+  get age(): LastBackup {
+    const { atMs, maxAgeMs = 0 } = this.#manifest;
+    return { atMs, maxAgeMs };
   }
 
   /** Reads everything and compares it with its checksum. Fails with BACKUP_UNUSABLE. */

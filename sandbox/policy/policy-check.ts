@@ -31,7 +31,13 @@ import {
   serveCall,
 } from '../capabilities/dispatch.ts';
 import { ACTIONS } from './actions.ts';
-import { type Decision, type PolicyRequest, type Principal, refusal } from './policy-request.ts';
+import {
+  type Decision,
+  type PolicyRequest,
+  type Principal,
+  refusal,
+  undecided,
+} from './policy-request.ts';
 
 /** Far longer than a decision takes on an overloaded machine. A hung engine causes a denial. */
 export const DECISION_MS_MAX = 10_000;
@@ -284,8 +290,9 @@ async function decideInTime(
   const { policy, clock, timers } = context;
   if (!policy) return refusal(request, 'no policy is loaded');
   const startMs = clock.monotonicMs();
+  // A node that is paused or starved of CPU time is late too, so the call is tried again.
   const late = () =>
-    refusal(request, `the policy engine did not respond within ${DECISION_MS_MAX} ms`);
+    undecided(request, `the policy engine did not respond within ${DECISION_MS_MAX} ms`);
   try {
     const answer = policy.decide(request);
     const decision =

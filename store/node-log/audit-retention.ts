@@ -43,6 +43,7 @@ const CONFIRM_MS = 5_000;
 /** Applies the retention period of audit records. */
 export class AuditRetention {
   readonly #parts: AuditRetentionParts;
+  #isProbed = false;
 
   constructor(parts: AuditRetentionParts) {
     this.#parts = parts;
@@ -53,7 +54,9 @@ export class AuditRetention {
    * @throws SkeinException with an error of the journal, the cluster or the archive
    */
   async trim(beforeMs: number): Promise<void> {
-    const { journal, key, nodeLog, trimsFor, pause } = this.#parts;
+    const { journal, key, nodeLog, archive, trimsFor, pause } = this.#parts;
+    if (!this.#isProbed) await archive?.probe(key.id);
+    this.#isProbed = true;
     const storage = nodeLog?.storage;
     if (nodeLog && !storage) return;
     await this.#trimJournal(beforeMs);

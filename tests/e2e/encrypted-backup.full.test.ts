@@ -6,6 +6,7 @@ import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { ControlClient } from '../../api/control/client.ts';
 import { valueIn } from '../../contracts/index.ts';
 import { startNode } from '../../index.ts';
+import { readLastBackup } from '../../store/index.ts';
 import { skeinInProcess } from '../support/in-process-command.ts';
 import { startTestNats } from '../support/nats.ts';
 import { startS3Mock } from '../support/s3-mock.ts';
@@ -53,6 +54,7 @@ async function backUpAndRestore(name: string, flags: readonly string[]): Promise
   await first.ended;
 
   expect(await skein(['restore', s3.address, '--into', restored, ...KEY], data)).toMatchObject(OK);
+  expect(readLastBackup(restored)).toEqual(readLastBackup(data) ?? 'a recorded backup');
   const second = await startSkeinUp(restored, ['--threads', '1']);
   expect((await skein(['runs', 'follow', run], restored)).stdout).toContain('Hello, Lovelace!');
   expect(await skein(['validate'], restored)).toMatchObject(OK);

@@ -167,8 +167,8 @@ it('notices a changed or missing archive file, however old', async () => {
     await alpha.trim();
   }
   const [oldest, next] = fs
-    .readdirSync(join(folder, ALPHA))
-    .map((name) => join(folder, ALPHA, name));
+    .readdirSync(join(folder, 'audit', ALPHA))
+    .map((name) => join(folder, 'audit', ALPHA, name));
   fs.copyFileSync(next, oldest);
   await expect(alpha.archived()).rejects.toThrow('has been changed');
   fs.rmSync(oldest);
@@ -218,4 +218,28 @@ it('fetches only the end of the long log of another node, unless the query needs
   expect(await bodies(10)).toEqual([...Array(100).keys()].slice(-10));
   expect(server.reads).toBeLessThan(30);
   expect(await bodies(200)).toEqual([...Array(100).keys()]);
+});
+
+it('still reads the files from before a time without an archive, and tells them apart', async () => {
+  const { start, age, folder } = world();
+  const alpha = await start('alpha');
+  for (const body of [1, 2, 3]) {
+    await alpha.write('audit', body);
+    await age();
+    await alpha.trim(body === 2 ? { archive: undefined } : {});
+  }
+  expect(await alpha.archived()).toEqual([1, 3]);
+  const { trims } = valueIn(await summariseAudit(alpha.journal, { withTrims: true }));
+  expect(valueIn(await readAuditArchive(new AuditArchive(folder), trims, {}))).toMatchObject({
+    files: 1,
+    unlinked: 1,
+    unarchived: 2,
+  });
+});
+
+it('reports an unusable archive before any record has expired', async () => {
+  const alpha = await world().start('alpha');
+  await expect(
+    alpha.trim({ archive: new AuditArchive(import.meta.filename) }),
+  ).rejects.toMatchObject({ error: { code: 'FILE_UNWRITABLE' } });
 });

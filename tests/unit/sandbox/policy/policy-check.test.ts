@@ -167,7 +167,10 @@ describe.each(CALLS)('%s', (name, ...args) => {
     const { call, served, time } = world({ decide: () => new Promise(() => undefined) });
     const answer = call(name, ...args);
     await time.advance(DECISION_MS_MAX + 1);
-    expect(await answer).toMatchObject({ ok: false, error: { code: 'POLICY_DENIED' } });
+    expect(await answer).toMatchObject({
+      ok: false,
+      error: { code: 'NODE_AWAY', details: { isUnsent: true } },
+    });
     expect(served).toEqual([]);
   });
 
@@ -180,7 +183,9 @@ describe.each(CALLS)('%s', (name, ...args) => {
       },
     });
     late.time = time;
-    expect(await call(name, ...args)).toMatchObject({ error: { code: 'POLICY_DENIED' } });
+    expect(await call(name, ...args)).toMatchObject({
+      error: { code: 'NODE_AWAY', details: { isUnsent: true } },
+    });
     expect(served).toEqual([]);
   });
 
@@ -193,7 +198,9 @@ describe.each(CALLS)('%s', (name, ...args) => {
       },
     });
     Object.assign(terms, { clock: { ...terms.clock, monotonicMs: () => nowMs } });
-    expect(await call(name, ...args)).toMatchObject({ error: { code: 'POLICY_DENIED' } });
+    expect(await call(name, ...args)).toMatchObject({
+      error: { code: 'NODE_AWAY', details: { isUnsent: true } },
+    });
     expect(served).toEqual([]);
   });
 
