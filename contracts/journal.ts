@@ -124,6 +124,8 @@ export interface KeyValueEntry {
 export interface PutOptions {
   readonly expectedRevision?: number;
   readonly expiresInMs?: number;
+  /** Identifies a compare-and-set, so that a durable store does not let its repeat conflict with it. */
+  readonly writer?: string | undefined;
 }
 
 /** A key-value store with independent namespaces. */

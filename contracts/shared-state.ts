@@ -100,6 +100,8 @@ export interface SharedState {
    * replace an existing value.
    */
   readonly room: () => Promise<Result<number>>;
+  /** Deletes a key that nobody uses any more, and with it the marker that a delete leaves, where the store allows that. */
+  readonly purge?: (key: string) => Promise<Result<StateWrite>>;
   /** Ends all watches. Later calls fail with STATE_UNAVAILABLE. */
   readonly close: () => Promise<void>;
 }

@@ -18,6 +18,7 @@ interface PutRequest {
   readonly expectedRevision: number | null;
   /** Absent in requests from older nodes. */
   readonly expiresInMs?: number | null;
+  readonly writer?: string;
 }
 
 /**
@@ -27,10 +28,11 @@ interface PutRequest {
 const guarded = async <T>(request: () => Promise<T>): Promise<T> => request();
 
 function put(store: KeyValue, request: PutRequest): ReturnType<KeyValue['put']> {
-  const { space, key, value, expectedRevision, expiresInMs = null } = request;
+  const { space, key, value, expectedRevision, expiresInMs = null, writer } = request;
   return store.put(space, key, value, {
     ...(expectedRevision !== null && { expectedRevision }),
     ...(expiresInMs !== null && { expiresInMs }),
+    ...(writer !== undefined && { writer }),
   });
 }
 
@@ -77,8 +79,20 @@ export function remoteKeyValue(ref: ActorRef, send: Detached, isOnOtherNode = fa
         return failure('JOURNAL_UNAVAILABLE', { reason: `${ref.node} sent a malformed value` });
       }
     },
-    put: async (space, key, value, { expectedRevision = null, expiresInMs = null } = {}) => {
-      const request = { space, key, value, expectedRevision, expiresInMs };
+    put: async (
+      space,
+      key,
+      value,
+      { expectedRevision = null, expiresInMs = null, writer } = {},
+    ) => {
+      const request = {
+        space,
+        key,
+        value,
+        expectedRevision,
+        expiresInMs,
+        ...(writer && { writer }),
+      };
       if (!isOnOtherNode) return unwrap(await send.ask(kv, 'put', request));
       return unwrap(await send.ask(kv, 'putJson', { ...request, value: JSON.stringify(value) }));
     },

@@ -145,12 +145,29 @@ export class MembershipCheck {
     if (ports.clock.monotonicMs() - this.#cleanedAtMs < cleanupIntervalOf(keepMs)) return;
     this.#cleanedAtMs = ports.clock.monotonicMs();
     const { cluster, log } = bucket;
-    const runs = valueIn(await connectToExisting(bucket, BUCKETS.runs));
-    const parts = { cluster, log, ownKeys: [self, roster], members, runs, admission, keepMs };
+    await using opened = new AsyncDisposableStack();
+    const open = async (name: string): Promise<SharedState | undefined> => {
+      const state = await connectToExisting(bucket, name);
+      // Earlier releases created a bucket only at its first use.
+      if (!state.ok && state.error.code === 'ARGUMENT_INVALID') return undefined;
+      return opened.adopt(valueIn(state), ({ close }) => close());
+    };
+    const [runs, actors] = [await open(BUCKETS.runs), await open(BUCKETS.actors)];
+    if (!runs) return;
+    const parts = {
+      cluster,
+      log,
+      ownKeys: [self, roster],
+      actors,
+      members,
+      runs,
+      admission,
+      keepMs,
+    };
     this.#stopped = await removeStoppedMembers(
       { ...parts, nowMs: ports.clock.wallMs() },
       this.#stopped,
-    ).finally(runs.close);
+    );
   }
 
   /** Reads the file each time, because an orchestrator updates a mounted secret in place. */

@@ -7,6 +7,7 @@ import { type MemberLine, nodeIdOf } from '../../transport/index.ts';
 import { fetchList, LIST_PREFIX } from '../member-lists.ts';
 import { PRESENCE_PREFIX } from '../membership/presence.ts';
 import { LEASE_PREFIX } from '../partitions/run-lease.ts';
+import { ACTOR_LEASE_PREFIX } from '../virtual/placement/actor-lease.ts';
 import type { Admission } from './admission.ts';
 import { compareAndSet } from './cluster-record.ts';
 import { incarnationKey } from './incarnation.ts';
@@ -15,7 +16,8 @@ export interface StoppedMembersParts {
   readonly cluster: string;
   /** The public keys of this member and of the roster. */
   readonly ownKeys: readonly string[];
-  /** The MEMBERS and RUNS buckets. */
+  /** The ACTORS, MEMBERS and RUNS buckets. */
+  readonly actors: SharedState | undefined;
   readonly members: SharedState;
   readonly runs: SharedState;
   readonly admission: Pick<Admission, 'roster' | 'remove'>;
@@ -33,6 +35,10 @@ const START_MS = 60_000;
 /** Keeps the record within the size of a value. */
 const TRACKED_MAX = 800;
 
+async function purge(state: SharedState, key: string): Promise<void> {
+  valueIn(await (state.purge ?? state.delete)(key));
+}
+
 const nodesIn = (lines: readonly MemberLine[] = []): readonly string[] =>
   lines.flatMap(({ kind, key }) =>
     kind === 'node' ? nodeIdOf(Buffer.from(key, 'base64url')) : [],
@@ -48,7 +54,7 @@ export async function removeStoppedMembers(
   parts: StoppedMembersParts,
   before: ReadonlySet<string>,
 ): Promise<ReadonlySet<string>> {
-  const { members, runs, admission, nowMs, log } = parts;
+  const { actors, members, runs, admission, nowMs, log } = parts;
   const roster = await admission.roster();
   const stopped = await findStopped(parts, roster);
   const entry = valueIn(await members.get(STOPPED_KEY));
@@ -63,10 +69,12 @@ export async function removeStoppedMembers(
     }
     await admission.remove([key]);
     for (const node of nodes) {
-      valueIn(await runs.delete(PRESENCE_PREFIX + node));
-      valueIn(await members.delete(incarnationKey(node)));
+      await purge(runs, PRESENCE_PREFIX + node);
+      await purge(runs, LEASE_PREFIX + node);
+      if (actors) await purge(actors, ACTOR_LEASE_PREFIX + node);
+      await purge(members, incarnationKey(node));
     }
-    valueIn(await members.delete(LIST_PREFIX + key));
+    await purge(members, LIST_PREFIX + key);
     log.info('stopped member removed', { key, nodes, stoppedForMs: nowMs - sinceMs });
   }
   if (JSON.stringify(since) !== JSON.stringify(known))

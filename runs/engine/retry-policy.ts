@@ -112,7 +112,7 @@ export interface RetryDecision {
 
 /** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
 export function decideRetry(
-  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown'>,
+  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown' | 'isSingleEffect'>,
   error: SkeinError,
   before: Partial<CallRecord>,
   {
@@ -147,7 +147,10 @@ export function retryDelayMs(
     skill,
     attempt,
     retriesThrown,
-  }: Pick<Attempt, 'skill' | 'attempt' | 'retriesThrown'> & { readonly step: Pick<Step, 'retry'> },
+    isSingleEffect,
+  }: Pick<Attempt, 'isSingleEffect' | 'skill' | 'attempt' | 'retriesThrown'> & {
+    readonly step: Pick<Step, 'retry'>;
+  },
   error: SkeinError,
   { lost = 0, excused = 0 }: Partial<CallRecord>,
   { random }: { readonly random: Pick<Random, 'next'> },
@@ -163,7 +166,10 @@ export function retryDelayMs(
   const isRepeatable = isLost(error) || (retriesThrown && error.code === 'TOOL_THREW');
   if (isOnce(skill) && !isRepeatable) return null;
   const isFree = isLost(error) && lost < FREE_RETRIES;
-  const tries = error.code === 'KEY_CHANGED' ? Math.max(attempts, CONFLICT_TRIES) : attempts;
+  // A workflow's own write would only send the same revision again.
+  const rereads = !(isSingleEffect && skill.manifest.name === 'kv.set');
+  const tries =
+    error.code === 'KEY_CHANGED' && rereads ? Math.max(attempts, CONFLICT_TRIES) : attempts;
   if (!isFree && !(isRetryable && attempt - excused - lost < tries)) return null;
   const between = { minMs, maxMs: Math.max(minMs, maxMs), jitterRatio };
   const { retryAfterMs = 0 } = error.details as { readonly retryAfterMs?: number };

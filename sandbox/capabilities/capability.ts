@@ -24,6 +24,8 @@ export interface CapabilityCall {
   readonly identity?: string;
   /** Identifies this call of this task across attempts and nodes. */
   readonly idempotencyKey?: string;
+  /** Identifies a call that is repeated as it is after an interruption, as that of a workflow is. */
+  readonly writer?: string;
   /** Set if `fetch` has made the request. */
   readonly fetch?: FetchTerms | undefined;
   /** The W3C Trace Context headers to send with the request. */

@@ -42,14 +42,14 @@ export const kv: Capability<'kv'> = {
       ? malformed('kv', `the value must be at most ${LIMITS.kvValueBytes} bytes`)
       : undefined;
   },
-  serve: async ({ name, args, tenant, skill, identity = skill }, _, store) => {
+  serve: async ({ name, args, tenant, skill, identity = skill, writer }, _, store) => {
     const [key, value = null, options] = args;
     const space = keyValueSpace(tenant, identity);
     if (name === 'kv.delete') return store.delete(space, String(key));
     if (name === 'kv.set') {
       const { revision, expiresInMs } = (options ?? {}) as SetOptions;
       const written = await store.put(space, String(key), value, {
-        ...(revision !== undefined && { expectedRevision: revision }),
+        ...(revision !== undefined && { expectedRevision: revision, writer }),
         ...(expiresInMs !== undefined && { expiresInMs }),
       });
       if (written.ok) return success(null);

@@ -40,7 +40,8 @@ export class DirectCall {
   constructor(request: RunRequest, ports: Ports) {
     this.#request = request;
     this.#ports = ports;
-    this.#calls = new HostCalls(request, ports);
+    const { correlationId, task } = request;
+    this.#calls = new HostCalls(request, ports, task && `${correlationId} ${task}`);
     this.#recorder = new EffectRecorder(request.resumes?.effects);
   }
 

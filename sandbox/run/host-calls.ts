@@ -67,14 +67,18 @@ export class HostCalls {
   readonly #open = new Map<number, string>();
   /** The calls that `fetch` has made, by sequence number. */
   readonly #fetches = new Map<number, { readonly abort: AbortController; readonly key?: string }>();
+  readonly #writer: string | undefined;
   readonly #keyOf: ReturnType<typeof callKeysOf>;
   #grace: TimerHandle | undefined;
   #mayCall: Promise<Result<null>> | undefined;
 
+  /** `writer` is set for the single call of a workflow's step. */
   constructor(
     request: RunRequest,
     { clock, timers }: { readonly clock: Clock; readonly timers: Timers },
+    writer?: string,
   ) {
+    this.#writer = writer;
     const { skill, tenant, policy, correlationId } = request;
     this.#request = request;
     this.#ports = { clock, timers };
@@ -132,6 +136,7 @@ export class HostCalls {
       skill: skill.manifest.name,
       identity: identityOf(skill),
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
+      ...(this.#writer && { writer: this.#writer }),
       signal: abort ? AbortSignal.any([this.#abort.signal, abort.signal]) : this.#abort.signal,
       onEgress: (bytes: number) => {
         this.egressBytes += bytes;

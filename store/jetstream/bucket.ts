@@ -61,6 +61,8 @@ export interface BucketSize {
   readonly bytes?: number;
 }
 
+/** The last three have keys for each node, which are purged when it is removed. */
+const DELETABLE = [...BUCKETS_WITHOUT_MARKERS, BUCKETS.actors, BUCKETS.members, BUCKETS.runs];
 const HEAD_BYTES = 1_024;
 
 /** Opens the bucket, creating it if necessary. Fails with ARGUMENT_INVALID or NATS_FAILED. */
@@ -125,7 +127,7 @@ const configOf = (
   // One message with a rollup header could empty the whole bucket.
   allow_rollup_hdrs: false,
   allow_direct: false,
-  deny_delete: !BUCKETS_WITHOUT_MARKERS.some((name) => bucket.endsWith(`_${name}`)),
+  deny_delete: !DELETABLE.some((name) => bucket.endsWith(`_${name}`)),
   deny_purge: true,
 });
 

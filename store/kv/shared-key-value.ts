@@ -26,6 +26,7 @@ import {
   isExpired,
   type ListOptions,
 } from './key-value-rules.ts';
+import { hasWritten, withWriter } from './recent-writers.ts';
 
 export interface SharedKeyValueOptions {
   /** Called on first use, and again on each use until it succeeds. */
@@ -37,6 +38,7 @@ type KeyRecord = {
   readonly key: string;
   readonly value: Json;
   readonly expiresAtMs?: number;
+  readonly writers?: readonly string[];
 };
 
 interface Found {
@@ -86,7 +88,7 @@ export class SharedKeyValue implements KeyValue {
     value: Json,
     options: PutOptions = {},
   ): Promise<Result<StateWrite>> {
-    const { expectedRevision: expected, expiresInMs } = options;
+    const { expectedRevision: expected, expiresInMs, writer } = options;
     const stateKey = stateKeyOf(space, key);
     return this.#enqueue(
       acceptPut({ space, key }, value, options),
@@ -95,6 +97,8 @@ export class SharedKeyValue implements KeyValue {
         const found = await this.#read(state, stateKey);
         if (!found.ok) return found;
         const { record, revision } = found.value;
+        if (hasWritten(record?.writers ?? [], writer)) return success({ revision });
+        const writers = withWriter(record?.writers ?? [], writer);
         const current = record ? revision : 0;
         const stream = `${space}/${key}`;
         if (expected !== undefined && expected !== current)
@@ -104,6 +108,7 @@ export class SharedKeyValue implements KeyValue {
         const next: KeyRecord = {
           key,
           value: JSON.parse(text),
+          ...(writers.length > 0 && { writers }),
           ...(expiresInMs !== undefined && {
             expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
           }),
@@ -113,6 +118,11 @@ export class SharedKeyValue implements KeyValue {
           ? state.create(stateKey, next)
           : state.update(stateKey, next, revision));
         if (written.ok || written.error.code !== 'JOURNAL_CONFLICT') return written;
+        // The first try may have arrived only now.
+        const latest = writer === undefined ? found : await this.#read(state, stateKey);
+        if (!latest.ok) return latest;
+        if (hasWritten(latest.value.record?.writers ?? [], writer))
+          return success({ revision: latest.value.revision });
         const { current: now } = written.error.details as ErrorDetails['JOURNAL_CONFLICT'];
         return failure('JOURNAL_CONFLICT', { stream, expected, current: now });
       },

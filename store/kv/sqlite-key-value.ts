@@ -3,6 +3,7 @@
  * after the fsync of its group commit. Each row is verified on open and on read. Rows are not
  * chained, so a row replaced by an older copy of itself is not detected.
  */
+import { hash } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -11,7 +12,9 @@ import {
   invariant,
   type Json,
   type KeyValue,
+  type PutOptions,
   type Result,
+  type StateWrite,
   success,
   type Timers,
 } from '../../contracts/index.ts';
@@ -46,6 +49,7 @@ import {
   type StoredEntry,
   textAt,
 } from './key-value-rules.ts';
+import { hasWritten, withWriter } from './recent-writers.ts';
 
 export interface SqliteKeyValueOptions {
   /**
@@ -122,7 +126,7 @@ function storeOver(
         throw thrown;
       }
     });
-  const { write, evictExpired } = writesOver(rows, clock);
+  const { write, put, evictExpired } = writesOver(rows, clock);
 
   const store: SqliteKeyValue = {
     get: async (space, key) => {
@@ -145,15 +149,7 @@ function storeOver(
     put: async (space, key, value, options) => {
       const text = acceptPut({ space, key }, value, options);
       if (!text.ok) return text;
-      return submit(text.value.length + key.length, () => {
-        if (isFull(rows.counters(space))) evictExpired(space);
-        const entry = rows.entry({ space, key });
-        const state = { entry, counters: rows.counters(space), nowMs: clock.wallMs() };
-        const decided = decidePut({ space, key }, text.value, state, options);
-        if (!decided.ok) return decided;
-        write({ space, key }, decided.value);
-        return success({ revision: decided.value.entry.revision });
-      });
+      return submit(text.value.length + key.length, () => put({ space, key }, text.value, options));
     },
     delete: async (space, key) => {
       const accepted = acceptKey({ space, key });
@@ -247,6 +243,9 @@ async function keepDisplaced(
   return kept.ok ? success('displaced') : kept;
 }
 
+/** How long a key's recent writers are kept, in a space of their own. */
+const WRITERS_MS = 86_400_000;
+
 /** Stores accepted writes, and evicts the expired keys of a space. */
 function writesOver(rows: Rows, clock: Clock) {
   const write = ({ space, key }: SpaceKey, { entry, counters }: KeyWrite): void => {
@@ -264,7 +263,32 @@ function writesOver(rows: Rows, clock: Clock) {
       if (decided) write({ space, key }, decided);
     }
   };
-  return { write, evictExpired };
+  const store = (place: SpaceKey, text: string, options: PutOptions): Result<StateWrite> => {
+    if (isFull(rows.counters(place.space))) evictExpired(place.space);
+    const state = {
+      entry: rows.entry(place),
+      counters: rows.counters(place.space),
+      nowMs: clock.wallMs(),
+    };
+    const decided = decidePut(place, text, state, options);
+    if (!decided.ok) return decided;
+    write(place, decided.value);
+    return success({ revision: decided.value.entry.revision });
+  };
+  const put = (place: SpaceKey, text: string, options: PutOptions = {}): Result<StateWrite> => {
+    const { writer, expiresInMs = WRITERS_MS } = options;
+    if (writer === undefined) return store(place, text, options);
+    const list = { space: `writers/${place.space}`, key: hash('sha256', place.key, 'base64url') };
+    const tags = JSON.parse(textAt(clock.wallMs(), rows.entry(list)) ?? '[]') as readonly string[];
+    if (hasWritten(tags, writer)) return success({ revision: rows.entry(place)?.revision ?? 0 });
+    const stored = store(place, text, options);
+    if (stored.ok)
+      store(list, JSON.stringify(withWriter(tags, writer)), {
+        expiresInMs: Math.min(expiresInMs, WRITERS_MS),
+      });
+    return stored;
+  };
+  return { write, put, evictExpired };
 }
 
 class DamagedRow extends Error {}

@@ -94,7 +94,7 @@ function stateOver(watched: WatchedBucket): SharedState {
       return unavailable(streamReasonOf(thrown), isWrite && !isRefused);
     }
   };
-  return sharedStateOver({
+  const state = sharedStateOver({
     get: (key) => call('get', key, false, async () => success((await read(watched, key)).entry)),
     write: (request) =>
       call(request.operation, request.key, true, () =>
@@ -126,7 +126,20 @@ function stateOver(watched: WatchedBucket): SharedState {
       for (const stop of [...watches]) stop();
     },
   });
+  const purge = async (key: string): Promise<Result<StateWrite>> => {
+    const deleted = await state.delete(key);
+    if (deleted.ok) await removeMarker(watched, key, deleted.value.revision);
+    return deleted;
+  };
+  return { ...state, purge };
 }
+
+/** If this fails, the delete marker only wastes a little space. */
+const removeMarker = (
+  { entries, bucket }: Pick<WatchedBucket, 'entries' | 'bucket'>,
+  key: string,
+  revision: number,
+): Promise<void> => entries.remove(bucket.subjectPrefix + key, revision).catch(() => undefined);
 
 interface LastWrite {
   /** This is 0 if the key was never written. */
@@ -158,9 +171,8 @@ async function write(
       return failure('JOURNAL_CONFLICT', { stream: key, expected, current: written.current });
     revision = written.sequence;
   } else revision = (await js.publish(subject, body, { headers: head })).seq;
-  // If this fails, the delete marker only wastes a little space.
   if (operation === 'delete' && bucket.removesDeleteMarkers)
-    await entries.remove(subject, revision).catch(() => undefined);
+    await removeMarker({ entries, bucket }, key, revision);
   return success({ revision });
 }
 

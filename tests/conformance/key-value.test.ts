@@ -132,3 +132,31 @@ keyValueSuite({
     return valueIn(await openSqliteKeyValue({ file, clock, timers: realTimers }));
   },
 });
+
+it.each([
+  [
+    'cluster-wide',
+    async () => new SharedKeyValue({ clock, openState: async () => success(memoryState()) }),
+  ],
+  [
+    'sqlite',
+    async () =>
+      valueIn(
+        await openSqliteKeyValue({
+          file: path.join(folder, 'writers.db'),
+          clock,
+          timers: realTimers,
+        }),
+      ),
+  ],
+])('a repeated compare-and-set succeeds without writing again (%s)', async (_name, open) => {
+  const store = await open();
+  const put = (value, expectedRevision, writer) =>
+    store.put('space', 'count', value, { expectedRevision, writer });
+  const { revision } = valueIn(await put(1, 0, 'first'));
+  valueIn(await put(2, revision, 'second'));
+  valueIn(await put(1, 0, 'first'));
+  expect(await put(1, 0, 'third')).toMatchObject({ error: { code: 'JOURNAL_CONFLICT' } });
+  expect(valueIn(await store.list('space'))).toEqual([{ key: 'count', value: 2 }]);
+  await store.close();
+});

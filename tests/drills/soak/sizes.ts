@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { join, relative } from 'node:path';
 
 const MIB = 1_048_576;
-/** Smaller growth is within what one page, one snapshot or the bookkeeping of a replaced node takes. */
+/** Smaller growth is within what the timing of a few keys or pages decides. */
 const NOISE_BYTES = 32 * 1_024;
 const GROWTH_MAX = 1.15;
 

@@ -124,3 +124,13 @@ it.each(CALLS)('the code gets what %s threw', async (_, call) => {
     { cookie: '[secret]', 'retry-after': '3' },
   ]);
 });
+
+it('a compare-and-set that conflicts fails only its call, without retries', async () => {
+  const file = make(`const claim = () => ctx.kv.set('claim', true, { revision: 0 });
+    await claim();
+    return claim().catch(({ code }) => code);`);
+  expect(await runWorkflow(node, file, { grants, input: {} })).toMatchObject({
+    value: 'KEY_CHANGED',
+    attempts: 2,
+  });
+});

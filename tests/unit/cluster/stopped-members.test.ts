@@ -35,6 +35,7 @@ async function cluster(names, guests) {
     ownKeys: [lineOf('roster').key],
     members,
     runs,
+    actors: memoryState(),
     admission,
     log: silentLog(realPorts.clock),
   };
