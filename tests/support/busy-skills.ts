@@ -26,7 +26,14 @@ export function busySkill(folder: string, kind: BusyKind, host: string): string 
     input: true,
     output: true,
     effects: 'idempotent',
-    resources: { cpuMs: 60_000, wallMs: 300_000, hostCalls: 100_000, hostCallsPerSecond: 100_000 },
+    // With this much memory, it runs in the host that a node starts with.
+    resources: {
+      memoryMiB: 64,
+      cpuMs: 60_000,
+      wallMs: 300_000,
+      hostCalls: 100_000,
+      hostCallsPerSecond: 100_000,
+    },
     capabilities: { http: { hosts: [host], methods: ['GET'] } },
   };
   writeFileSync(join(path, 'skill.json'), JSON.stringify(manifest));

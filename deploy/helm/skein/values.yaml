@@ -62,8 +62,8 @@ sandbox:
   seccompProfile: profiles/skein.json
 
 persistence:
-  # The volume holds the node's key and its caches. Without it, every new pod adds a member, and nothing
-  # removes the old ones: run `skein members remove --stopped` regularly.
+  # The volume holds the node's key and its caches. Without it, every new pod adds a member, and the
+  # old ones stay for 30 days (SKEIN_KEEP_MEMBERS).
   enabled: true
   size: 20Gi
   storageClass: ""

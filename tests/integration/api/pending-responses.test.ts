@@ -16,6 +16,7 @@ const node = {
   onDrain: (handOver: () => Promise<void>) => {
     allSent = handOver;
   },
+  gateway: { reserveRunId: () => 'run-0123456789abcdef' },
   execute: () => {
     begun++;
     return outcome.promise;
@@ -66,7 +67,13 @@ it("finishes a drain only when each run's response is sent or its client has dis
   await drained;
   await server.close();
   await until('the response is complete', () => first.got.isWhole);
-  expect(JSON.parse(first.got.text)).toEqual({
-    outcome: { ok: true, value: 1, correlationId: 'c' },
-  });
+  expect(
+    first.got.text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toEqual([
+    { isProvisional: true, outcome: expect.objectContaining({ runId: 'run-0123456789abcdef' }) },
+    { outcome: { ok: true, value: 1, correlationId: 'c' } },
+  ]);
 });
