@@ -178,14 +178,21 @@ export class PartitionedJournal {
     });
   }
 
-  /** Deletes the cached copy of a run whose partition is on another node, with its trace, and returns whether it did. */
+  /** Deletes the cached copy of a run and its trace, unless the run is unfinished on this node. Returns whether it did. */
   evict(run: string, trace: CorrelationId): Promise<boolean> {
-    return this.#locks.take(
-      run,
-      async () =>
-        !this.#parts.partitionOf(run).ok &&
-        (await this.journal.forget([runStream(run), traceStream(trace)])).ok,
-    );
+    const { partitionOf, catalog } = this.#parts;
+    return this.#locks.take(run, async () => {
+      const isOpenHere =
+        partitionOf(run).ok &&
+        (this.isBehind(run) || catalog.row(run)?.elapsed === null || this.#isCurrent(run));
+      return !isOpenHere && (await this.journal.forget([runStream(run), traceStream(trace)])).ok;
+    });
+  }
+
+  /** Returns whether the journal has followed the run in this period of ownership. */
+  #isCurrent(run: string): boolean {
+    const known = this.#known(run);
+    return known?.isCached === true && known.partition.isOpen;
   }
 
   #known(run: string): RunState | undefined {

@@ -110,19 +110,20 @@ export class RunRestorer {
 
   /**
    * The copy of an unfinished run goes stale once another node owns it, and would never expire. It is
-   * kept until NATS has synced its events, because the new owner may not have read them.
+   * kept until NATS has synced its events, because the new owner may not have read them. By then its
+   * partition may be back, with the run finished or deleted.
    */
   #evictLater(runs: readonly RunId[]): void {
-    const { timers, history, index, partitions } = this.#parts;
-    const foreign = runs.filter((run) => !partitions.held(partitions.of(run)));
+    const { timers, history, index } = this.#parts;
     const evict = async (): Promise<void> => {
-      for (const run of foreign) {
+      for (const run of runs) {
         const found = this.#isClosed ? undefined : await index.find(run);
         if (!found?.ok || !found.value || this.#working) continue;
+        if (found.value.state === 'succeeded' || found.value.state === 'failed') continue;
         if (await history.evict(run, found.value.correlationId)) index.drop([run]);
       }
     };
-    if (foreign.length > 0) this.#eviction = timers.after(UNSYNCED_MS, () => void evict());
+    if (runs.length > 0) this.#eviction = timers.after(UNSYNCED_MS, () => void evict());
   }
 
   async #offer(wanted: RestoreScope, onUnfinished: (run: RunId) => void): Promise<Result<unknown>> {
