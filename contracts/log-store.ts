@@ -55,6 +55,8 @@ export interface LogStore {
   readonly trim: (log: string, before: number) => Promise<Result<void>>;
   /** Deletes one record that this store has read or appended. */
   readonly remove: (log: string, sequence: number) => Promise<Result<void>>;
+  /** Returns the names of the logs that start with `prefix`, which ends with a dot. It may miss some. */
+  readonly list?: ((prefix: string) => Promise<Result<readonly string[]>>) | undefined;
   readonly usage: () => Promise<Result<LogUsage>>;
 }
 

@@ -3,7 +3,8 @@ import type { GroupStatus } from '../../ops/index.ts';
 import type { ClusterNode, NamedMember } from '../../runtime/index.ts';
 import type { ControlClient } from './client.ts';
 
-const NODE_ID = /n-[a-z2-7]{16}/g;
+/** An ID that follows a folder is part of a path, which must stay as it is. */
+const NODE_ID = /(?<!\w\/)n-[a-z2-7]{16}/g;
 
 /** Tells a node's ID from a name. */
 export const isNodeId = (text: string): boolean => text.match(NODE_ID)?.[0] === text;

@@ -44,6 +44,7 @@ export function breakableLogs(
   options: Omit<StateFaultOptions, 'onChange'>,
 ): LogStore {
   const reaching = unlessCut(options);
+  const { list } = logs;
   return {
     recordBytes: logs.recordBytes,
     append: (log, bytes, expected) =>
@@ -52,6 +53,7 @@ export function breakableLogs(
     next: (log, after) => reaching('read', log, () => logs.next(log, after)),
     trim: (log, before) => reaching('trim', log, () => logs.trim(log, before)),
     remove: (log, sequence) => reaching('remove', log, () => logs.remove(log, sequence)),
+    list: list && ((prefix) => reaching('list', prefix, () => list(prefix))),
     usage: () => reaching('usage', '', logs.usage),
   };
 }

@@ -190,8 +190,12 @@ export class Alerts {
   async #send(subject: string, text: string, id: string): Promise<Result<Json>> {
     const { notify, channel = '', log } = this.#parts;
     const members = this.#parts.names?.() ?? [];
+    // An ID that follows a folder is part of a path.
     const named = (given: string): string =>
-      members.reduce((each, { node, name }) => each.replaceAll(node, name), given);
+      members.reduce(
+        (each, { node, name }) => each.replaceAll(new RegExp(`(?<!\\w/)${node}`, 'g'), name),
+        given,
+      );
     const note = {
       channel,
       subject: `Skein: ${named(subject)}`.slice(0, 200),

@@ -10,6 +10,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
+import { packagesIn } from '../history/run-index-tables.ts';
 import { firstRow, type RunRow, rowChanges } from '../history/run-row.ts';
 import type { RunState, RunSummary } from '../history/run-summary.ts';
 
@@ -21,6 +22,17 @@ export interface CatalogRow extends RunRow {
   readonly pinned: number;
   /** 1 if the run has requested an approval. */
   readonly approvals: number;
+  /** The keys of the run's skill packages, separated by spaces. Null once a release of data format 4 has written the row. */
+  readonly packages: string | null;
+}
+
+/** Abbreviates the hash of a package. A collision only keeps an unused package for longer. */
+export const packageKeyOf = (hash: string): string => hash.slice(0, 8);
+
+function withPackagesOf({ body }: JournalEvent, known: string | null): string | null {
+  const keys = packagesIn(body).map(packageKeyOf);
+  if (known === null || keys.length === 0) return known;
+  return [...new Set([...known.split(' '), ...keys])].join(' ').trim();
 }
 
 /** The order of the fields in a stored summary. New fields may only be added at the end. */
@@ -45,6 +57,7 @@ export const FIELDS = [
   'arriving',
   'continued',
   'midway',
+  'packages',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
 export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field] ?? null);
@@ -90,11 +103,13 @@ export function rowAfter(
         last,
         pinned: event.isNodeBound ? 1 : 0,
         approvals: 0,
+        packages: withPackagesOf(recorded, ''),
       };
     } else if (row) {
       const { state } = row;
       const approvals = event.type === 'run.approval' ? 1 : row.approvals;
-      row = { ...row, ...rowChanges(event, last, () => state), length, last, approvals };
+      const packages = withPackagesOf(recorded, row.packages);
+      row = { ...row, ...rowChanges(event, last, () => state), length, last, approvals, packages };
     }
   }
   return row;

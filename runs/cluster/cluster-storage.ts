@@ -1,7 +1,7 @@
 /** A node's connection to the storage of its cluster's partitions, and how full that storage is. */
 import { LAYOUT_KEY, readLayout } from '../../cluster/index.ts';
 import { type ClusterLogs, type Result, type SharedState, success } from '../../contracts/index.ts';
-import { LogObjects } from '../../store/index.ts';
+import { LogObjects, ObjectCollector } from '../../store/index.ts';
 import { type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 
 export interface StorageAccess {
@@ -15,6 +15,7 @@ export class ClusterStorage {
   readonly state: SharedState;
   readonly logs: ClusterLogs;
   readonly objects: LogObjects;
+  readonly collector: ObjectCollector;
   readonly partitions: number;
   usage: StorageUsage | undefined;
 
@@ -38,6 +39,7 @@ export class ClusterStorage {
     this.state = state;
     this.logs = logs;
     this.objects = new LogObjects(logs.data);
+    this.collector = new ObjectCollector(logs.data);
     this.partitions = partitions;
   }
 

@@ -22,10 +22,11 @@ import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { Delivered, Delivery } from '../requests/delivery.ts';
-import { isHistoryOf } from './catalog-row.ts';
+import { isHistoryOf, packageKeyOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { RunCatalog } from './run-catalog.ts';
+import { clusterUnavailable } from './run-router.ts';
 
 /**
  * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
@@ -87,6 +88,9 @@ type OnEvent = (event: RunEvent) => void;
 /** The failure of a request on which this node has certainly not acted. */
 const notServed = (partition: number): Result<never> =>
   withDetails(skeinError('PARTITION_MOVED', { partition }), { mayHaveHappened: false });
+
+/** How many histories of a partition are read to find out which packages they use. */
+const HISTORIES_MAX = 200;
 
 export class OwnedRuns {
   readonly #parts: OwnedRunsParts;
@@ -196,6 +200,25 @@ export class OwnedRuns {
     return this.#covering(async () => {
       const found = await this.#parts.catalog.find(correlationId);
       return found.ok ? success(found.value?.runId ?? null) : found;
+    });
+  }
+
+  /** Returns the keys of the packages that the partition of `key` uses, or that this node may be about to use. */
+  packages(key: RunId): Promise<Result<readonly string[]>> {
+    const { catalog, history } = this.#parts;
+    return this.#guard(key, 'change', async (partitions) => {
+      const hashes = [...history.values.takeRecentPackages()];
+      const found = await catalog.packagesOf(partitions.of(key), HISTORIES_MAX + 1);
+      if (!found.ok) return found;
+      const { keys, unknown } = found.value;
+      if (unknown.length > HISTORIES_MAX)
+        return clusterUnavailable('too many runs of an earlier release are still retained');
+      for (const run of unknown) {
+        const used = await history.packagesOf(run);
+        if (!used.ok) return used;
+        hashes.push(...used.value);
+      }
+      return success([...new Set([...keys, ...hashes.map(packageKeyOf)])]);
     });
   }
 

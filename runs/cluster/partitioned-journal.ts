@@ -17,14 +17,14 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { acceptAppend, Contents, type LogObjects } from '../../store/index.ts';
+import { acceptAppend, Contents } from '../../store/index.ts';
 import { runStream } from '../history/run-log.ts';
 import { traceStream } from '../history/stored-traces.ts';
 import { type CatalogRow, encodeRow, rowAfter } from './catalog-row.ts';
 import { fillCache, incompleteHistory, isCached, isPrefix, ownHistory } from './history-cache.ts';
 import { type EncodedItem, HistoryItems } from './history-items.ts';
 import type { RunCatalog } from './run-catalog.ts';
-import { RunValues, referencesIn, type ValueLookup } from './run-values.ts';
+import { RunValues, type RunValuesParts, referencesIn, type ValueLookup } from './run-values.ts';
 
 export interface PartitionedJournalParts {
   readonly local: Journal;
@@ -32,7 +32,7 @@ export interface PartitionedJournalParts {
   readonly ports: Ports;
   /** Returns the partition of a run. Fails with PARTITION_MOVED unless this node holds it. */
   readonly partitionOf: (run: string) => Result<Partition>;
-  readonly objects: () => Result<LogObjects>;
+  readonly storage: RunValuesParts['storage'];
 }
 
 /** What is known about a run within one period of ownership of its partition. */
@@ -76,17 +76,16 @@ export class PartitionedJournal {
   readonly #writing = new Map<string, RunState>();
 
   constructor(parts: PartitionedJournalParts) {
-    const { local, ports, objects } = parts;
+    const { local, ports, storage } = parts;
     this.#parts = parts;
     this.journal = {
       ...local,
       append: (stream, events, options) => {
-        if (stream.startsWith(RUN_STREAMS))
-          return this.#append(
-            stream.slice(RUN_STREAMS.length),
-            events,
-            options?.expectedStreamSequence,
-          );
+        if (stream.startsWith(RUN_STREAMS)) {
+          const run = stream.slice(RUN_STREAMS.length);
+          const appended = this.#append(run, events, options?.expectedStreamSequence);
+          return this.values.whileWriting(events, appended);
+        }
         const written = local.append(stream, events, options);
         if (stream.startsWith(VALUE_STREAMS))
           this.values.noteWrite(stream.slice(VALUE_STREAMS.length), events, written);
@@ -119,7 +118,7 @@ export class PartitionedJournal {
       },
     };
     this.contents = new Contents(this.journal, ports.clock);
-    this.values = new RunValues({ local, contents: this.contents, objects });
+    this.values = new RunValues({ local, contents: this.contents, storage });
   }
 
   /** Returns whether a run has events that the cluster has not confirmed yet. */
@@ -153,6 +152,14 @@ export class PartitionedJournal {
     if (length === undefined) return success(false);
     const stored = await new HistoryItems(partition.value, this.#parts.ports).read(run);
     return stored.ok ? success(stored.value.events.length < length) : stored;
+  }
+
+  /** Reads a run's history from its partition, and returns the hashes of its packages. */
+  async packagesOf(run: string): Promise<Result<ReadonlySet<string>>> {
+    const partition = this.#parts.partitionOf(run);
+    if (!partition.ok) return partition;
+    const stored = await new HistoryItems(partition.value, this.#parts.ports).read(run);
+    return stored.ok ? success(referencesIn(stored.value.events).packages) : stored;
   }
 
   /** Deletes a run from its partition, unless it has been resumed meanwhile. Fails with PARTITION_MOVED. */
@@ -398,7 +405,15 @@ export class PartitionedJournal {
     return success(undefined);
   }
 
-  async #restore(
+  #restore(
+    state: RunState,
+    events: readonly JournalEvent[],
+    lookup: ValueLookup,
+  ): Promise<Result<boolean>> {
+    return this.values.whileWriting(events, this.#addMissing(state, events, lookup));
+  }
+
+  async #addMissing(
     state: RunState,
     events: readonly JournalEvent[],
     lookup: ValueLookup,

@@ -10,6 +10,7 @@ import {
   type Standing,
 } from '../../cluster/index.ts';
 import {
+  cleanupIntervalOf,
   failure,
   type Journal,
   type NodeId,
@@ -45,6 +46,7 @@ import { CodeOffers, fetchCode } from './code-offers.ts';
 import { ForwardedRuns } from './forwarded-run.ts';
 import type { RunQuery } from './merge-results.ts';
 import { OwnedRuns } from './owned-runs.ts';
+import { PackageRetention } from './package-retention.ts';
 import { PartitionedJournal } from './partitioned-journal.ts';
 import { PeerCalls } from './peer-calls.ts';
 import { peerMethods } from './peer-methods.ts';
@@ -165,8 +167,8 @@ export class PartitionedRuns {
       local,
       ports,
       catalog: this.catalog,
-      objects: () =>
-        this.#storage ? success(this.#storage.objects) : clusterUnavailable('the node is starting'),
+      storage: () =>
+        this.#storage ? success(this.#storage) : clusterUnavailable('the node is starting'),
       partitionOf: (run) => {
         const partition = partitions()?.of(run) ?? 0;
         const held = partitions()?.held(partition);
@@ -429,6 +431,7 @@ export class PartitionedRuns {
       own: () => ({ state: state(), isRestoring: restorer.isRestoring }),
       work: {
         acquired: (partition) => {
+          history.values.distrustCluster();
           this.#acquiring.add(partition);
           void ownership.acquired(partition).finally(() => this.#acquiring.delete(partition));
           due.hasAcquired = true;
@@ -461,6 +464,7 @@ export class PartitionedRuns {
       if (reported?.ok) due.hasLoss = false;
       return storage.inspect();
     };
+    const retentionMs = Math.min(...Object.values(periodsOf(keep)));
     const restorer = new RunRestorer({
       local,
       index: localIndex,
@@ -472,10 +476,21 @@ export class PartitionedRuns {
       timers,
       log,
       damage,
-      retentionMs: Math.min(...Object.values(periodsOf(keep))),
+      retentionMs,
       storageIdentity: inspect,
     });
+    const packages = new PackageRetention({
+      collector: storage.collector,
+      partitions: storage.partitions,
+      router: this.#router,
+      calls,
+      ports,
+      log,
+      everyMs: cleanupIntervalOf(retentionMs),
+    });
     const check = async (): Promise<void> => {
+      // Only the owners of partitions are asked before a package is deleted.
+      if (partitions.heldNumbers().length === 0) history.values.distrustCluster();
       const now = await inspect();
       if (!now.ok || this.#isClosed) return;
       if (identity !== undefined && identity !== now.value) {
@@ -496,8 +511,9 @@ export class PartitionedRuns {
       // A node that returns may have requests on its disk that were decided while it was away.
       if (hasMoved) await ownership.reconcileApprovals();
       ownership.evictOne();
-      if (keep && partitions.isSettled && partitions.isWritable())
-        await ownership.deleteExpired(periodsOf(keep), storageLevelOf(storage.usage) !== 'ok');
+      if (!keep || !partitions.isSettled || !partitions.isWritable()) return;
+      await ownership.deleteExpired(periodsOf(keep), storageLevelOf(storage.usage) !== 'ok');
+      if (partitions.held(0)) void packages.collect();
     };
     const tick = async (): Promise<void> => {
       await check().catch((thrown: unknown) =>

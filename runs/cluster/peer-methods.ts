@@ -89,6 +89,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     rules: async (tenant: TenantId | null) => success(await parts.rules(tenant)),
     vote: ({ run, vote }: { readonly run?: RunId; readonly vote: Vote }) =>
       run ? owned.vote(run, vote) : approvals.vote(vote),
+    packages: (key: RunId) => owned.packages(key),
     lacking: (copies: readonly CopyExtent[]) => owned.lacking(copies),
     restore: (copy: RunCopy) => owned.restore(copy),
   };

@@ -235,6 +235,7 @@ export const REQUESTS = {
       }),
     }),
   ),
+  packages: checker(run),
   lacking: checker(
     Type.Array(
       Type.Object({
@@ -266,6 +267,7 @@ const RunShape = Type.Object({
   labels: Type.Optional(Type.Array(Type.String())),
 });
 export const isRuns = checker(Type.Array(RunShape));
+export const isPackageKeys = checker(Type.Array(text));
 export const isLogs = checker(Type.Array(LogLineSchema));
 const Counts = Type.Record(text, count);
 export const isEnds = checker(Counts);

@@ -28,7 +28,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
-    arriving REAL, midway INTEGER, continued INTEGER, ${RELATION_COLUMNS},
+    arriving REAL, midway INTEGER, continued INTEGER, packages TEXT, ${RELATION_COLUMNS},
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -42,7 +42,7 @@ const SCHEMA = `
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 4 };
+const VIEW = { schema: SCHEMA, version: 5 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
@@ -145,6 +145,23 @@ export class RunCatalog extends RunTable implements Catalog {
         .all(partition, node)
         .map(({ run }) => run as RunId),
     );
+  }
+
+  /** Returns the keys of the packages that a partition's runs use, and up to `limit` runs whose rows do not tell. */
+  packagesOf(
+    partition: number,
+    limit: number,
+  ): Promise<Result<{ readonly keys: readonly string[]; readonly unknown: readonly RunId[] }>> {
+    return this.query(() => {
+      const lists = this.sql('SELECT DISTINCT packages FROM runs WHERE part = ?').all(partition);
+      const select = 'SELECT run FROM runs WHERE part = ? AND packages IS NULL LIMIT ?';
+      const hasUnknown = lists.some(({ packages }) => packages === null);
+      const unknown = hasUnknown ? this.sql(select).all(partition, limit) : [];
+      return {
+        keys: lists.flatMap(({ packages }) => (packages ? String(packages).split(' ') : [])),
+        unknown: unknown.map(({ run }) => run as RunId),
+      };
+    });
   }
 
   retain(partition: number, segments: readonly string[]): ReadonlySet<string> {

@@ -1,6 +1,6 @@
 /**
  * Copies the values that events refer to between a node's journal and the cluster. A skill package is
- * stored once for the whole cluster, under its hash, and is never deleted.
+ * stored once for the whole cluster, under its hash, until `PackageRetention` finds it unused.
  */
 import { hash as hashOf } from 'node:crypto';
 import {
@@ -8,16 +8,16 @@ import {
   type JournalEvent,
   type Json,
   type Result,
+  resultOf,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
-import {
-  type Contents,
-  hashesIn,
-  type LogObjects,
-  loadValue,
-  readContentText,
-} from '../../store/index.ts';
+import { type Contents, hashesIn, loadValue, readContentText } from '../../store/index.ts';
 import { packagesIn } from '../history/run-index-tables.ts';
+import type { ClusterStorage } from './cluster-storage.ts';
+
+/** The name of a package's object is this prefix and its hash. */
+export const PACKAGE_PREFIX = 'package.';
 
 /** Returns the JSON text of a value, or undefined if it is not there. */
 export type ValueLookup = (hash: string) => Promise<Result<string | undefined>>;
@@ -25,8 +25,8 @@ export type ValueLookup = (hash: string) => Promise<Result<string | undefined>>;
 export interface RunValuesParts {
   readonly local: Journal;
   readonly contents: Contents;
-  /** Returns the cluster's objects. Fails until the node has connected to them. */
-  readonly objects: () => Result<LogObjects>;
+  /** Fails until the node has connected to the cluster's storage. */
+  readonly storage: () => Result<Pick<ClusterStorage, 'objects' | 'collector'>>;
 }
 
 /** Returns the hashes of the packages, and of the other values, that events refer to. */
@@ -44,6 +44,8 @@ export class RunValues {
   /** The values that the journal is still writing, which cannot be read from it yet. */
   readonly #writing = new Map<string, readonly JournalEvent[]>();
   readonly #shared = new Map<string, Promise<Result<void>>>();
+  /** The writes that the catalog may not know yet. */
+  readonly #inFlight = new Map<Promise<unknown>, readonly JournalEvent[]>();
 
   constructor(parts: RunValuesParts) {
     this.#parts = parts;
@@ -76,16 +78,32 @@ export class RunValues {
     return result;
   }
 
-  /** Forgets which packages the cluster has, because it may have lost some. */
+  /** Forgets which packages the cluster has, because some may have been lost or marked as unused. */
   distrustCluster(): void {
     this.#shared.clear();
+  }
+
+  /** Counts the packages of some events as used until their write has settled. */
+  whileWriting<T>(events: readonly JournalEvent[], write: Promise<T>): Promise<T> {
+    this.#inFlight.set(write, events);
+    const done = (): void => void this.#inFlight.delete(write);
+    write.then(done, done);
+    return write;
+  }
+
+  /** Returns the packages that this node has lately relied on. Any later use looks for a mark again. */
+  takeRecentPackages(): readonly string[] {
+    const { packages } = referencesIn([...this.#inFlight.values()].flat());
+    const recent = [...packages, ...this.#shared.keys()];
+    this.distrustCluster();
+    return recent;
   }
 
   /** Copies a package from the cluster into the journal, unless it is there. */
   fetchPackage(hash: string): Promise<Result<void>> {
     return this.#copyIn(hash, async () => {
-      const objects = this.#parts.objects();
-      const found = objects.ok ? await objects.value.get(`package.${hash}`) : objects;
+      const storage = this.#parts.storage();
+      const found = storage.ok ? await storage.value.objects.get(PACKAGE_PREFIX + hash) : storage;
       return found.ok ? success(found.value?.toString()) : found;
     });
   }
@@ -114,17 +132,16 @@ export class RunValues {
     return written?.ok === false ? written : success(undefined);
   }
 
-  async #upload(hash: string): Promise<Result<void>> {
-    const objects = this.#parts.objects();
-    if (!objects.ok) return objects;
-    const text = await this.localText(hash);
-    if (!text.ok || text.value === undefined) {
-      this.#shared.delete(hash);
-      return text.ok ? success(undefined) : text;
-    }
-    const has = await objects.value.has(`package.${hash}`);
-    if (!has.ok || has.value) return has.ok ? success(undefined) : has;
-    // It is not compressed, so that concurrent writers produce the same chunks.
-    return objects.value.put(`package.${hash}`, Buffer.from(text.value));
+  #upload(hash: string): Promise<Result<void>> {
+    return resultOf(async () => {
+      const { objects, collector } = valueIn(this.#parts.storage());
+      const name = PACKAGE_PREFIX + hash;
+      await collector.keep(name);
+      if (valueIn(await objects.get(name))) return;
+      const text = valueIn(await this.localText(hash));
+      if (text === undefined) this.#shared.delete(hash);
+      // It is not compressed, so that concurrent writers produce the same chunks.
+      else valueIn(await objects.put(name, Buffer.from(text)));
+    });
   }
 }

@@ -139,6 +139,12 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
         await records.remove(subject, sequence);
         return success(undefined);
       }),
+    list: (prefix) =>
+      call('list', prefix, async (start) => {
+        const { state } = await jsm.streams.info(stream, { subjects_filter: `${start}>` });
+        const subjects = Object.keys(state.subjects ?? {});
+        return success(subjects.map((subject) => subject.slice(subjectPrefix.length)));
+      }),
     usage: () =>
       call('usage', stream, async () => {
         const { created, state, config } = await jsm.streams.info(stream);

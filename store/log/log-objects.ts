@@ -12,7 +12,8 @@ import {
 
 const COUNT_BYTES = 4;
 
-const countIn = (first: Uint8Array): number => Buffer.from(first).readUInt32BE(0);
+/** Returns the number of chunks of an object, given its first. */
+export const chunkCountIn = (first: Uint8Array): number => Buffer.from(first).readUInt32BE(0);
 
 const unconfirmed = (log: string): Result<never> =>
   failure('STATE_UNAVAILABLE', {
@@ -84,7 +85,7 @@ export class LogObjects {
       if (!found.ok) return found;
       const bytes = found.value?.bytes;
       if (!bytes) return success(undefined);
-      if (chunks.length === 0) count = countIn(bytes);
+      if (chunks.length === 0) count = chunkCountIn(bytes);
       chunks.push(bytes);
     }
     return success(Buffer.concat(chunks).subarray(COUNT_BYTES));
@@ -95,7 +96,7 @@ export class LogObjects {
     const first = await this.#store.last(`${name}.0`);
     if (!first.ok || !first.value) return first.ok ? success(undefined) : first;
     const { bytes, sequence } = first.value;
-    for (let at = bytes ? countIn(bytes) - 1 : 0; at > 0; at--) {
+    for (let at = bytes ? chunkCountIn(bytes) - 1 : 0; at > 0; at--) {
       const log = `${name}.${at}`;
       const chunk = await this.#store.last(log);
       const gone =

@@ -101,6 +101,8 @@ export function memoryLogStore(
       send('trim', log, () => success(stream.delete(log, (at) => at < before))),
     remove: (log, sequence) =>
       send('remove', log, () => success(stream.delete(log, (at) => at === sequence))),
+    list: (prefix) =>
+      send('list', prefix, () => success(stream.names().filter((log) => log.startsWith(prefix)))),
     usage: () => send('usage', '', () => success(stream.usage())),
   };
 }

@@ -61,6 +61,7 @@ async function pass<T>(
 
 /** Returns a log store whose requests fail with STATE_UNAVAILABLE unless its stream is intact. */
 export function gatedLogs(logs: LogStore, gate: LossGate): LogStore {
+  const { list } = logs;
   return {
     recordBytes: logs.recordBytes,
     append: async (log, bytes, expected) => {
@@ -72,6 +73,7 @@ export function gatedLogs(logs: LogStore, gate: LossGate): LogStore {
     next: (log, after) => pass(gate, 'read', log, () => logs.next(log, after)),
     trim: (log, before) => pass(gate, 'trim', log, () => logs.trim(log, before)),
     remove: (log, sequence) => pass(gate, 'remove', log, () => logs.remove(log, sequence)),
+    list: list && ((prefix) => pass(gate, 'list', prefix, () => list(prefix))),
     usage: () => pass(gate, 'usage', gate.stream, logs.usage),
   };
 }

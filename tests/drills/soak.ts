@@ -1,7 +1,7 @@
 /**
  * `npm run drill -- soak`: Checks that every store and the memory level off. Three nodes with short
- * retention and small limits serve two tenants, and one node is replaced again and again. Afterwards
- * no file may hold an input, and the audit archive must verify.
+ * retention and small limits serve two tenants, while a node and a workflow are replaced again and again.
+ * Afterwards no file may hold an input, and the audit archive must verify.
  *
  *     --period=60        the retention of everything, in seconds
  *     --seconds=1800     the duration
@@ -32,6 +32,7 @@ import {
   KINDS,
   MARKER,
   orderOf,
+  reportOf,
   sourcesFor,
 } from './soak/application.ts';
 import { SoakCluster } from './soak/cluster.ts';
@@ -88,7 +89,12 @@ print(`three nodes are ready; logs in ${folder}`);
 const startedMs = performance.now();
 const elapsed = () => (performance.now() - startedMs) / durationMs;
 const waitFor = (share) => delay(Math.max(0, share - elapsed()) * durationMs);
-const [runs, replacements, samples] = await Promise.all([placeOrders(), replaceNodes(), sample()]);
+const [runs, replacements, samples] = await Promise.all([
+  placeOrders(),
+  replaceNodes(),
+  sample(),
+  redeploy(),
+]);
 if (values['per-run']) await printCosts();
 else {
   checkGrowth();
@@ -145,6 +151,21 @@ async function replaceNodes() {
     print(`replaced a node, ${count} of ${values.replace}`);
   }
   return times;
+}
+
+/** Replaces a workflow with a new version twice in each period, and runs it. */
+async function redeploy() {
+  const count = values['per-run'] ? 0 : (2 * Number(values.seconds)) / Number(values.period);
+  const file = join(folder, 'report.ts');
+  for (let version = 0; version < count; version++) {
+    await waitFor(version / count);
+    fs.writeFileSync(file, reportOf(version));
+    await cluster.skein('skills', 'add', file);
+    if (version > 0) await cluster.skein('skills', 'remove', `report@1.0.${version - 1}`);
+    const request = { key: keys[0], id: `report-${version}` };
+    const answer = await cluster.post('/runs?waitMs=30000', { skill: 'report' }, request);
+    if (answer.output !== version) problems.push(`${request.id}: ${JSON.stringify(answer)}`);
+  }
 }
 
 async function sample() {

@@ -160,6 +160,7 @@ withNats.describe('a request of another member', () => {
     logs: () => [{ kind: 'logs' }],
     approvals: () => [{}],
     vote: () => [{ vote: { approval: 'a', by: 'eve', signature: '', verdict: 'maybe' } }],
+    packages: () => [{}, 'not-a-run'],
     lacking: () => [[{ run: suspended, length: -1 }]],
     restore: () => [
       copy(),

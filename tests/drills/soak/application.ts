@@ -45,6 +45,9 @@ export default workflow('order', async (ctx, order) => {
 }, { effects: 'idempotent', capabilities: { http: { hosts: ['${host}'], methods: ['POST'] }, actor: { kinds: ['basket'] } } });`,
 });
 
+export const reportOf = (version) => `import { workflow } from 'skein/workflow';
+export default workflow('report', async () => ${version}, { version: '1.0.${version}' });`;
+
 export const DEPLOYED = ['basket.ts', 'session', 'ship.ts', 'order.ts'];
 
 export function configurationFor(host) {

@@ -1,4 +1,6 @@
 /** How runs enter a cluster's storage, leave it, and come back to it, on real nodes and a real nats-server. */
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
 import { expect } from 'vitest';
 import { type RunId, valueIn } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -7,6 +9,7 @@ import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { runWorkflow, workflowFiles } from '../../support/workflows.ts';
 
 const hello = (name: string, idempotencyKey = name) =>
   ({ target: { kind: 'skill', skill: 'hello' }, input: { name }, idempotencyKey }) as const;
@@ -98,5 +101,42 @@ withNats.it(
       runId: first.runId,
       value: { greeting: 'Hello, Bob!' },
     });
+  },
+);
+
+withNats.it(
+  'retention deletes the code of deleted runs, and keeps that of an open run for a new node',
+  { timeout: 180_000 },
+  async ({ onTestFinished }) => {
+    await using cluster = await NatsNodes.open();
+    const files = workflowFiles();
+    const connection = await connect({ servers: cluster.url });
+    onTestFinished(files.remove);
+    onTestFinished(() => connection.close());
+    const { streams } = await jetstreamManager(connection);
+    const packages = async () => {
+      const { state } = await streams.info('SKEIN_default_DATA', { subjects_filter: '>' });
+      return Object.keys(state.subjects).filter((each) => /package\.\w+\.0$/.test(each)).length;
+    };
+    const options = { keep: { succeededMs: 1_000 } };
+    const [a, b] = [await cluster.start('a', options), await cluster.start('b', options)];
+    const [short, long] = [files.make('return 1;'), files.make("return ctx.signal('go');")];
+    const open = await startSuspended(a, { target: { kind: 'skill', skill: long } });
+    const needed = await packages();
+    const runEverywhere = async () => {
+      for (const node of [a, b])
+        for (const name of NAMES)
+          expect(await runWorkflow(node, short, { idempotencyKey: name + node.id })).toMatchObject({
+            value: 1,
+          });
+      expect(await packages()).toBe(needed + 1);
+    };
+    await runEverywhere();
+    await until('the package is deleted', async () => (await packages()) === needed, 90_000);
+    await runEverywhere();
+    const fresh = await cluster.start('fresh');
+    await Promise.all([cluster.wipe('a'), cluster.wipe('b')]);
+    valueIn(await fresh.runs.signal(open, 'go', { by: 'ada', value: 7 }));
+    expect(valueIn(await fresh.runs.follow(open))).toMatchObject({ value: 7 });
   },
 );

@@ -153,6 +153,13 @@ function setUp(members: readonly { node: NodeId; name: string }[] = []) {
   return { time, now, notes, alerts };
 }
 
+it('names a node in a notification, but leaves its ID in a path', async () => {
+  const { time, now, notes } = setUp([{ node: A, name: 'first' }]);
+  now.facts = { ...HEALTHY, troubles: [`cannot write /archive/${A}`] };
+  await time.advance(45_000);
+  expect(notes[0].subject).toBe('Skein: first is not ready: cannot write /archive/n-a');
+});
+
 it('notifies once within a minute, groups the alerts, and notifies again when they resolve', async () => {
   const { time, now, notes, alerts } = setUp();
   now.facts = { ...ofCluster({ dead: [B] }), troubles: ['NATS is unreachable'] };
