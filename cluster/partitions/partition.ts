@@ -15,6 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
 import type { Catalog } from './catalog.ts';
+import { Orphans } from './orphans.ts';
 import { PartitionLog } from './partition-log.ts';
 import { type IndexRow, objectsOf, SEGMENT_BYTES, Segments } from './segments.ts';
 import { EMPTY_MANIFEST, type Manifest, type Snapshot, writeSnapshot } from './snapshot.ts';
@@ -81,6 +82,11 @@ export class Partition {
   readonly #parts: PartitionParts;
   readonly #log: PartitionLog;
   readonly #segments: Segments;
+  /** Tells the partition's objects from those of others. */
+  readonly #prefix: string;
+  readonly #orphans: Orphans;
+  /** The key of each object that no write in the log refers to yet. */
+  readonly #uploads = new Map<string, string>();
   readonly #tail = new Map<string, TailEntry>();
   #manifest: Manifest = EMPTY_MANIFEST;
   /** The sequence of the last record whose writes are in the tail. */
@@ -104,6 +110,14 @@ export class Partition {
     this.objects = new LogObjects(parts.logs.data);
     this.#log = new PartitionLog(parts.logs.partitions, number, parts.ports);
     this.#segments = new Segments(this.objects, parts.ports.random);
+    this.#prefix = `p${number}.`;
+    this.#orphans = new Orphans({
+      data: parts.logs.data,
+      clock: parts.ports.clock,
+      prefixes: [...objectsOf(this.#prefix), `value.${this.#prefix}`],
+      inUse: () => this.#objectsInUse(),
+      isOwner: async () => (await this.verify()) && this.#isOpen,
+    });
   }
 
   /** False once the partition has been given up or taken over. */
@@ -169,6 +183,13 @@ export class Partition {
     if (!this.#isOpen) return done(this.moved());
     this.#queue.push({ write, text: encodeWrite(write), done });
     this.#flushing ??= this.#flush();
+  }
+
+  /** Returns a name for an object that a write of `key` is going to list. The key must have no dots. */
+  newObjectName(key: string): string {
+    const name = this.#segments.newName(`value.${this.#prefix}${key}.`);
+    this.#uploads.set(name, key);
+    return name;
   }
 
   /** Returns a key's items, or undefined if it has none. Fails with PARTITION_MOVED or STATE_UNAVAILABLE. */
@@ -296,6 +317,7 @@ export class Partition {
       entry.writtenAtMs = this.#writtenAtMs;
       this.#tail.set(write.key, entry);
       this.#parts.catalog.put(this.number, write.key, write.summary, entry.segment);
+      for (const name of write.objects ?? []) this.#uploads.delete(name);
       if (write.summary === null) this.#tailCost += DELETE_COST;
     }
   }
@@ -406,6 +428,7 @@ export class Partition {
       upTo: this.#applied,
       isRecent: (key) => (this.#tail.get(key)?.writtenAtMs ?? -Infinity) > recentSinceMs,
       segments: this.#segments,
+      prefix: this.#prefix,
       read: (segment) => this.#readSegment(segment, () => this.#segments.readEntries(segment)),
       onSegment: (segment) => written.push(segment),
       onUnused: (object) => unused.push(object),
@@ -428,6 +451,17 @@ export class Partition {
     // If this fails, the next snapshot trims these records too.
     await this.#log.trim(manifest.upTo);
     await this.#collectGarbage();
+    await this.#orphans.collect();
+  }
+
+  /** An object is named after its segment or its key. No segment may be in the making. */
+  #objectsInUse(): (id: string) => boolean {
+    const segments = new Set(this.#manifest.segments);
+    const keys = new Set([...this.#tail.keys(), ...this.#uploads.values()]);
+    return (id) =>
+      segments.has(this.#prefix + id) ||
+      keys.has(id) ||
+      this.#parts.catalog.segmentOf(id) !== undefined;
   }
 
   #commit(manifest: Manifest): Promise<Result<number>> {

@@ -64,9 +64,9 @@ export class Segments {
     this.#random = random;
   }
 
-  /** Returns a name that no other segment has. */
-  newName(): string {
-    return Buffer.from(this.#random.bytes(NAME_BYTES)).toString('hex');
+  /** Returns a name that starts with `prefix`, and that nothing else has. */
+  newName(prefix = ''): string {
+    return prefix + Buffer.from(this.#random.bytes(NAME_BYTES)).toString('base64url');
   }
 
   async write(segment: string, entries: readonly KeyEntry[]): Promise<Result<void>> {

@@ -43,6 +43,8 @@ export interface SnapshotInput {
   readonly tail: ReadonlyMap<string, TailEntry>;
   readonly upTo: number;
   readonly segments: Segments;
+  /** The beginning of the names of new segments. */
+  readonly prefix: string;
   /** Returns whether a key is likely to change again. Such keys get a segment of their own, which is cheap to rewrite. */
   readonly isRecent: (key: string) => boolean;
   /** Reads a segment's entries. Returns undefined if the segment is lost. */
@@ -78,7 +80,7 @@ export async function writeSnapshot(input: SnapshotInput): Promise<Result<Snapsh
     );
     const groups = totalSizeOf(settled) < SEGMENT_BYTES / 2 ? [waiting] : [settled, recent];
     for (const entries of groups.flatMap(packEntries)) {
-      const segment = segments.newName();
+      const segment = segments.newName(input.prefix);
       input.onSegment(segment);
       const written = await segments.write(segment, entries);
       if (!written.ok) return written;

@@ -57,13 +57,15 @@ export interface StoredHistory {
 const INLINE_LENGTH = 32 * 1024;
 const RETRY_MS = 250;
 
-/** Encodes the items of one partition's runs. */
+/** Encodes the items of one run. */
 export class HistoryItems {
   readonly #partition: Partition;
+  readonly #run: string;
   readonly #ports: Ports;
 
-  constructor(partition: Partition, ports: Ports) {
+  constructor(partition: Partition, run: string, ports: Ports) {
     this.#partition = partition;
+    this.#run = run;
     this.#ports = ports;
   }
 
@@ -72,8 +74,7 @@ export class HistoryItems {
     const inline: Record<string, string> = {};
     const objects: Record<string, string> = {};
     for (const [hash, text] of values) {
-      const name =
-        text.length > INLINE_LENGTH ? await this.#upload(`value.${hash}`, text) : undefined;
+      const name = text.length > INLINE_LENGTH ? await this.#upload(text) : undefined;
       if (name?.ok === false) return name;
       if (name) objects[hash] = name.value;
       else inline[hash] = text;
@@ -90,9 +91,9 @@ export class HistoryItems {
     return this.#fitted(JSON.stringify({ spans }), []);
   }
 
-  /** Reads a run. Fails with PARTITION_MOVED or STATE_UNAVAILABLE. */
-  async read(run: string): Promise<Result<StoredHistory>> {
-    const texts = await this.#partition.read(run);
+  /** Reads the run. Fails with PARTITION_MOVED or STATE_UNAVAILABLE. */
+  async read(): Promise<Result<StoredHistory>> {
+    const texts = await this.#partition.read(this.#run);
     if (!texts.ok) return texts;
     const events: JournalEvent[] = [];
     const spans: JournalEvent[] = [];
@@ -124,7 +125,7 @@ export class HistoryItems {
 
   async #fitted(item: string, objects: readonly string[]): Promise<Result<EncodedItem>> {
     if (Buffer.byteLength(item) <= this.#partition.itemBytes) return success({ item, objects });
-    const name = await this.#upload('item', item);
+    const name = await this.#upload(item);
     return name.ok
       ? success({
           item: JSON.stringify({ spilled: name.value }),
@@ -134,10 +135,10 @@ export class HistoryItems {
   }
 
   /** Like a write to the log, an upload waits while the cluster is unavailable or full. */
-  async #upload(prefix: string, text: string): Promise<Result<string>> {
-    const { random, timers } = this.#ports;
+  async #upload(text: string): Promise<Result<string>> {
+    const { timers } = this.#ports;
     // Each run has its own copy, so that deleting a run needs no count of references.
-    const name = `${prefix}.${Buffer.from(random.bytes(8)).toString('hex')}`;
+    const name = this.#partition.newObjectName(this.#run);
     const bytes = zstdCompressSync(text);
     while (this.#partition.isOpen) {
       if ((await this.#partition.objects.put(name, bytes)).ok) return success(name);

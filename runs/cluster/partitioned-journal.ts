@@ -138,7 +138,7 @@ export class PartitionedJournal {
   /** Returns the events of a run's trace that its partition has. */
   async spansOf(run: string): Promise<readonly JournalEvent[]> {
     const state = this.#stateOf(run);
-    const stored = state.ok ? await this.#itemsOf(state.value).read(run) : state;
+    const stored = state.ok ? await this.#itemsOf(state.value).read() : state;
     return stored.ok ? stored.value.spans : [];
   }
 
@@ -150,7 +150,7 @@ export class PartitionedJournal {
       ? this.#parts.catalog.row(run)?.length
       : undefined;
     if (length === undefined) return success(false);
-    const stored = await new HistoryItems(partition.value, this.#parts.ports).read(run);
+    const stored = await new HistoryItems(partition.value, run, this.#parts.ports).read();
     return stored.ok ? success(stored.value.events.length < length) : stored;
   }
 
@@ -158,7 +158,7 @@ export class PartitionedJournal {
   async packagesOf(run: string): Promise<Result<ReadonlySet<string>>> {
     const partition = this.#parts.partitionOf(run);
     if (!partition.ok) return partition;
-    const stored = await new HistoryItems(partition.value, this.#parts.ports).read(run);
+    const stored = await new HistoryItems(partition.value, run, this.#parts.ports).read();
     return stored.ok ? success(referencesIn(stored.value.events).packages) : stored;
   }
 
@@ -234,8 +234,8 @@ export class PartitionedJournal {
     };
   }
 
-  #itemsOf({ partition }: RunState): HistoryItems {
-    return new HistoryItems(partition, this.#parts.ports);
+  #itemsOf({ partition, run }: RunState): HistoryItems {
+    return new HistoryItems(partition, run, this.#parts.ports);
   }
 
   /** Queues the writes of a run in order. The next may be queued before the last is confirmed. */
@@ -395,7 +395,7 @@ export class PartitionedJournal {
         ? await this.#restore(state, own.value, this.values.localText)
         : undefined;
       if (restored?.ok === false) return restored;
-      const stored = await this.#itemsOf(state).read(run);
+      const stored = await this.#itemsOf(state).read();
       if (!stored.ok) return stored;
       if (stored.value.events.length !== state.row?.length) return incompleteHistory(run);
       const filled = await fillCache({ local, values: this.values }, run, stored.value);
@@ -420,7 +420,7 @@ export class PartitionedJournal {
   ): Promise<Result<boolean>> {
     await state.confirmed;
     if (state.row) {
-      const stored = await this.#itemsOf(state).read(state.run);
+      const stored = await this.#itemsOf(state).read();
       if (!stored.ok) return stored;
       const have = stored.value.events;
       if (have.length >= events.length || !isPrefix(have, events)) return success(false);

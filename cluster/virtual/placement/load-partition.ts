@@ -88,6 +88,7 @@ async function load(placement: ClusterNode, request: LoadRequest): Promise<Repli
       isHeld,
       onLost,
       store: logs.partitions,
+      data: logs.data,
       objects: new LogObjects(logs.data),
       owner: { node, epoch, serial },
       snapshotBytes: () => placement.snapshotBytes(),

@@ -17,6 +17,7 @@ import {
   valueIn,
 } from '../../../contracts/index.ts';
 import type { LogObjects, PartitionRows, Row } from '../../../store/index.ts';
+import { Orphans } from '../../partitions/orphans.ts';
 import { PartitionLog } from '../../partitions/partition-log.ts';
 import type { PartitionStorage } from './actor-partition.ts';
 import { batchesIn, gapsIn, type History, type LogEnd, type LogReader } from './log-reader.ts';
@@ -34,6 +35,8 @@ import { writeSegment } from './write-segment.ts';
 export interface ReplicatedParts {
   readonly number: number;
   readonly store: LogStore;
+  /** The store of `objects`. */
+  readonly data: LogStore;
   readonly objects: LogObjects;
   readonly rows: PartitionRows;
   readonly reader: LogReader;
@@ -76,6 +79,9 @@ export class ReplicatedStorage implements PartitionStorage {
   readonly isHeld: () => boolean;
   readonly #parts: ReplicatedParts;
   readonly #log: PartitionLog;
+  readonly #orphans: Orphans;
+  /** The batches and segments whose records are not in the log yet. */
+  readonly #uploads = new Set<string>();
   #manifest: Manifest;
   #manifestAt: number;
   /** The claims, and the objects of large batches, that the manifest does not list yet. */
@@ -102,6 +108,14 @@ export class ReplicatedStorage implements PartitionStorage {
     const lastPosition = Math.max(end.entry?.position ?? 0, rows.cursor.position);
     this.positions = new Positions(lastPosition, ports.clock);
     this.#log = new PartitionLog(store, number, ports, rows.name);
+    this.#orphans = new Orphans({
+      data: parts.data,
+      clock: ports.clock,
+      prefixes: [`${rows.name}.`],
+      inUse: () => this.#objectsInUse(),
+      // A successor that restores lost data uploads it before its claim, so the lease counts too.
+      isOwner: async () => valueIn(await this.#log.isCurrent()) && this.isHeld() && !this.#error,
+    });
     this.#sequence = end.sequence;
     this.#writtenAtMs = ports.clock.monotonicMs();
     this.#manifest = history.manifest;
@@ -130,6 +144,7 @@ export class ReplicatedStorage implements PartitionStorage {
     if (object?.ok === false) return object;
     const content = object ? { object: object.value } : {};
     const appended = await this.#append(content, rows, json);
+    if (object) this.#uploads.delete(object.value);
     this.#writtenAtMs = this.#parts.ports.clock.monotonicMs();
     if (appended.ok) this.snapshotIfDue();
     return appended;
@@ -179,7 +194,10 @@ export class ReplicatedStorage implements PartitionStorage {
     for (;;) {
       const put = await objects.put(name, bytes);
       if (put.ok) return success(name);
-      if (this.#error || ports.clock.monotonicMs() >= untilMs) return put;
+      if (this.#error || ports.clock.monotonicMs() >= untilMs) {
+        this.#uploads.delete(name);
+        return put;
+      }
       await sleep(ports.timers, RETRY_MS);
     }
   }
@@ -224,14 +242,16 @@ export class ReplicatedStorage implements PartitionStorage {
     const before = this.#manifest;
     const listed = { cost: this.#cost, gaps: this.#gaps.length, batches: this.#batches.length };
     const isRestoring = this.#needsRestore;
+    const segment = this.#newName();
     const written: string[] = [];
     this.#isSnapshotting = true;
     this.#needsRestore = false;
-    const manifest = await resultOf(() => this.#nextManifest(isRestoring, written));
+    const manifest = await resultOf(() => this.#nextManifest(segment, isRestoring, written));
     const committed = manifest.ok
       ? await this.#append({ ...content, manifest: manifest.value })
       : manifest;
     this.#isSnapshotting = false;
+    this.#uploads.delete(segment);
     if (!manifest.ok) for (const name of written) void objects.remove(name);
     if (!committed.ok) {
       this.#needsRestore ||= isRestoring;
@@ -247,7 +267,7 @@ export class ReplicatedStorage implements PartitionStorage {
     return committed;
   }
 
-  async #nextManifest(isRestoring: boolean, written: string[]): Promise<Manifest> {
+  async #nextManifest(segment: string, isRestoring: boolean, written: string[]): Promise<Manifest> {
     const before = this.#manifest;
     const gaps = [...before.gaps, ...this.#gaps];
     const batches = [...this.#batches];
@@ -255,7 +275,7 @@ export class ReplicatedStorage implements PartitionStorage {
     const segments = await writeSegment({
       rows: this.rows,
       objects: this.#parts.objects,
-      name: this.#newName(),
+      name: segment,
       before: isRestoring ? [] : before.segments,
       upTo: place.upTo,
       nowMs: this.#parts.ports.clock.wallMs(),
@@ -281,10 +301,27 @@ export class ReplicatedStorage implements PartitionStorage {
   async #discard({ after, garbage }: Manifest): Promise<void> {
     if (after > 0) await this.#log.trim(after);
     for (const name of garbage) await this.#parts.objects.remove(name);
+    await this.#orphans.collect();
   }
 
+  #objectsInUse(): (id: string) => boolean {
+    const { segments, garbage } = this.#manifest;
+    const names = [
+      ...segments.map(({ name }) => name),
+      ...garbage,
+      ...this.#batches,
+      ...this.#uploads,
+    ];
+    const ids = new Set(names.map((name) => name.slice(this.rows.name.length).split('.')[1]));
+    return (id) => ids.has(id);
+  }
+
+  /** The name counts as an upload until the caller removes it. */
   #newName(): string {
-    return `actors.${Buffer.from(this.#parts.ports.random.bytes(NAME_BYTES)).toString('base64url')}`;
+    const id = Buffer.from(this.#parts.ports.random.bytes(NAME_BYTES)).toString('base64url');
+    const name = `${this.rows.name}.${id}`;
+    this.#uploads.add(name);
+    return name;
   }
 
   #checkOpen(): void {

@@ -45,7 +45,7 @@ withNats.describe('JetStream', () => {
     const parts = { node: 'n', logs, ports: realPorts, log: recordingLog().log };
     const partition = new Partition(0, { ...parts, catalog: memoryCatalog().catalog });
     valueIn(await partition.load());
-    const items = new HistoryItems(partition, realPorts);
+    const items = new HistoryItems(partition, 'run', realPorts);
     // The first item fits a record only with the default limit, and so does a batch of the others.
     const spans = [262_000, 100_000, 100_000, 100_000, 100_000].map((size) => ({
       type: 'span',
@@ -55,7 +55,7 @@ withNats.describe('JetStream', () => {
     const write = (item) =>
       new Promise((done) => partition.write({ key: 'run', summary: 1, ...valueIn(item) }, done));
     for (const written of await Promise.all(encoded.map(write))) valueIn(written);
-    expect(valueIn(await items.read('run')).spans).toEqual(spans);
+    expect(valueIn(await items.read()).spans).toEqual(spans);
     await partition.settled();
   });
 

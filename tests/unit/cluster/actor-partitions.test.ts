@@ -99,6 +99,35 @@ describe('a partition in a cluster', () => {
     expect(server.logs.data.names()).toEqual([]);
   });
 
+  it('deletes what a dead owner had uploaded but not recorded, and nothing else', async () => {
+    let onUpload = null;
+    const made = await boxes({
+      logs: (logs) => {
+        const append = async (name, ...rest) => {
+          const appended = await logs.data.append(name, ...rest);
+          return onUpload?.(name) ?? appended;
+        };
+        return { ...logs, data: { ...logs.data, append } };
+      },
+    });
+    const { actors, churn, read, model, join, kill, server, time, textOf } = made;
+    await churn(made, 30);
+    const uploaded = Promise.withResolvers();
+    onUpload = (name) => new Promise(() => uploaded.resolve(name));
+    void actors.get(box, 'unrecorded').ask('set', textOf(4_000));
+    const orphan = await made.run(uploaded.promise);
+    onUpload = null;
+    kill(made);
+    const second = await join('n-2', [box]);
+    await time.advance(170_000);
+    expect(server.logs.data.names()).toContain(orphan);
+    await time.advance(20_000);
+    await churn(second, 10);
+    expect(server.logs.data.names()).not.toContain(orphan);
+    kill(second);
+    expect(await read(await join('n-3', [box]))).toEqual(model);
+  });
+
   it('is taken over without loading what its successor has preloaded', async () => {
     let loadedBytes = 0;
     const made = await boxes({

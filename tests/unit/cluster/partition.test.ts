@@ -388,3 +388,48 @@ it.each([
     expect([reach.isMinority, reach.ignored.size]).toEqual([isMinority, count]);
   },
 );
+
+describe('objects to which nothing refers', () => {
+  const upload = async ({ partition }, key) => {
+    const name = partition.newObjectName(key);
+    valueIn(await partition.objects.put(name, Buffer.from(key)));
+    return name;
+  };
+  /** Returns an owner whose next snapshot looks for such objects. */
+  const ownForAnHour = async (own, send) => {
+    let nowMs = 0;
+    const owner = await own(send, undefined, undefined, { monotonicMs: () => nowMs });
+    nowMs = 3_600_000;
+    return owner;
+  };
+
+  it('are deleted by the next owner, unlike those of stored keys and of uploads in progress', async () => {
+    const { own, data } = storage();
+    const first = await own();
+    await first.write({ key: 'a', summary: 1, item: '1', objects: [await upload(first, 'a')] });
+    const second = await ownForAnHour(own);
+    await upload(second, 'uploading');
+    const needed = data.names();
+    await upload(first, 'unrecorded');
+    await first.partition.snapshot();
+    const orphans = data.names().filter((name) => !needed.includes(name));
+    expect(orphans).toHaveLength(3);
+    await second.partition.snapshot();
+    expect(data.names().filter((name) => [...needed, ...orphans].includes(name))).toEqual(needed);
+    expect(await (await own()).items('a')).toEqual([1]);
+  });
+
+  it("do not include a later owner's", async () => {
+    const { own } = storage();
+    const first = await ownForAnHour(own, async (operation, _log, serve) => {
+      if (operation === 'list') {
+        const second = await own();
+        await second.add('b', 2);
+        await second.partition.snapshot();
+      }
+      return serve();
+    });
+    await first.partition.snapshot();
+    expect([first.events, await (await own()).items('b')]).toEqual([['fenced'], [2]]);
+  });
+});
