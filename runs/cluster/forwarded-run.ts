@@ -11,6 +11,7 @@ import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { skillsOf } from '../engine/tool-calls.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
+import type { ValueLookup } from './run-values.ts';
 
 /** A `NewRun` as JSON. */
 export interface ForwardedRun extends Omit<NewRun, 'definition'> {
@@ -30,7 +31,7 @@ export class ForwardedRuns {
     this.#history = history;
   }
 
-  /** Uploads the run's packages. Fails with STATE_UNAVAILABLE or as the journal does. */
+  /** Uploads the run's packages. They bypass the journal, where no run would ever expire them. Fails with STATE_UNAVAILABLE. */
   async pack({
     definition: { skills: packages, ...definition },
     ...rest
@@ -38,8 +39,9 @@ export class ForwardedRuns {
     const { contents, values } = this.#history;
     const skills = new Map<string, StoredValue>();
     for (const [wanted, skill] of packages) {
-      const { stored } = contents.storeImmutable(skill);
-      const shared = 'hash' in stored ? await values.sharePackage(stored.hash) : undefined;
+      const stored = contents.formOf(skill);
+      const text: ValueLookup = async () => success(JSON.stringify(skill));
+      const shared = 'hash' in stored ? await values.sharePackage(stored.hash, text) : undefined;
       if (shared?.ok === false) return shared;
       skills.set(wanted, stored);
     }

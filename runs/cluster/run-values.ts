@@ -69,9 +69,9 @@ export class RunValues {
     return offloaded.error.code === 'JOURNAL_CORRUPT' ? success(undefined) : offloaded;
   };
 
-  /** Makes sure that the cluster has a package of this node's journal. Fails with STATE_UNAVAILABLE or as the journal does. */
-  async sharePackage(hash: string): Promise<Result<void>> {
-    const shared = this.#shared.get(hash) ?? this.#upload(hash);
+  /** Makes sure that the cluster has a package. Fails with STATE_UNAVAILABLE or as the journal does. */
+  async sharePackage(hash: string, lookup: ValueLookup = this.localText): Promise<Result<void>> {
+    const shared = this.#shared.get(hash) ?? this.#upload(hash, lookup);
     this.#shared.set(hash, shared);
     const result = await shared;
     if (!result.ok && this.#shared.get(hash) === shared) this.#shared.delete(hash);
@@ -132,13 +132,13 @@ export class RunValues {
     return written?.ok === false ? written : success(undefined);
   }
 
-  #upload(hash: string): Promise<Result<void>> {
+  #upload(hash: string, lookup: ValueLookup): Promise<Result<void>> {
     return resultOf(async () => {
       const { objects, collector } = valueIn(this.#parts.storage());
       const name = PACKAGE_PREFIX + hash;
       await collector.keep(name);
       if (valueIn(await objects.get(name))) return;
-      const text = valueIn(await this.localText(hash));
+      const text = valueIn(await lookup(hash));
       if (text === undefined) this.#shared.delete(hash);
       // It is not compressed, so that concurrent writers produce the same chunks.
       else valueIn(await objects.put(name, Buffer.from(text)));

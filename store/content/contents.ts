@@ -35,6 +35,11 @@ const RECENT_WRITES_MAX = 1_000;
  */
 export const FRESH_MS = 60_000;
 
+const formOf = (value: Json, text: string): StoredValue =>
+  text.length <= INLINE_LENGTH
+    ? { value }
+    : { hash: hash('sha256', text), bytes: Buffer.byteLength(text) };
+
 const streamOf = (contentHash: string): string => `content/${contentHash}`;
 
 /**
@@ -132,11 +137,18 @@ export class Contents {
     readonly written: Promise<Result<unknown>> | undefined;
   } {
     const text = JSON.stringify(value);
-    if (text.length <= INLINE_LENGTH) return { stored: { value }, written: undefined };
-    const stored = { hash: hash('sha256', text), bytes: Buffer.byteLength(text) };
+    const stored = formOf(value, text);
+    if ('value' in stored) return { stored, written: undefined };
     const done = this.#written.get(stored.hash)?.done ?? this.#write(stored.hash, text);
     this.#remember(stored.hash, done, run);
     return { stored, written: done };
+  }
+
+  /** Returns the form that an immutable object has in an event, without writing it. */
+  formOf(value: object): StoredValue {
+    const stored = this.#known.get(value) ?? formOf(value as Json, JSON.stringify(value));
+    this.#known.set(value, stored);
+    return stored;
   }
 
   /** Like `store`, but for an immutable object, which is serialised only once. */

@@ -5,6 +5,7 @@ import { seededRandom, simulatedTime } from '../../../chaos/environment/index.ts
 import { Partition } from '../../../cluster/partitions/partition.ts';
 import { failure, success, valueIn } from '../../../contracts/index.ts';
 import { encodeRow, FIELDS } from '../../../runs/cluster/catalog-row.ts';
+import { ForwardedRuns } from '../../../runs/cluster/forwarded-run.ts';
 import { OwnedRuns } from '../../../runs/cluster/owned-runs.ts';
 import { PackageRetention } from '../../../runs/cluster/package-retention.ts';
 import { PartitionedJournal } from '../../../runs/cluster/partitioned-journal.ts';
@@ -59,6 +60,7 @@ function setUp() {
     const packageOf = (version) => history.contents.store(version.repeat(50_000)).stored;
     return {
       catalog,
+      history,
       acquire: async () => {
         owner.partition?.close();
         const partition = new Partition(0, { node: name, logs, catalog, ports, log });
@@ -144,6 +146,14 @@ describe('a package in the cluster', () => {
     await b.acquire();
     await on(b.upgrade(FIRST, '3'));
     expect(await versionsAfter(3)).toBe('13');
+  });
+
+  it('leaves nothing in the journal of a node that only forwards its run', async () => {
+    const { a, on, versionsAfter } = setUp();
+    const definition = { skills: new Map([['p', ['1', 'x'.repeat(50_000)]]]) };
+    const { skills } = await on(new ForwardedRuns(a.history).pack({ definition }));
+    expect(await versionsAfter(0)).toBe('1');
+    expect(await on(a.history.values.localText(skills.p.hash))).toBeUndefined();
   });
 
   it('stays while an owner does not answer', async () => {
