@@ -43,7 +43,7 @@ export async function startNode(
     options,
     ports,
     async (node) => (await api).serveEmbedded(node, options, loadHttpExtensions),
-    http && (async () => (await api).tryGateway(dataDir, http)),
+    http || options.control ? async () => (await api).tryEndpoints(dataDir, http) : undefined,
   );
 }
 

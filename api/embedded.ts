@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { type Result, success } from '../contracts/index.ts';
 import type { NodeEndpoints, NodeOptions, SkeinNode } from '../runtime/index.ts';
 import { directRequests, startControlServer } from './control/server.ts';
+import { tryControlSocket } from './control/socket.ts';
 import type { HttpExtension } from './http/extension.ts';
 
 /**
@@ -56,8 +57,13 @@ const listenOptions = (dataDir: string, http: HttpSettings) => ({
   behindProxy: http.behindProxy,
 });
 
-/** Opens and closes the HTTP API, to learn whether its settings work. Fails as `startGateway` does. */
-export async function tryGateway(dataDir: string, http: HttpSettings): Promise<Result<void>> {
+/** Opens and closes the endpoints, to learn whether their settings work. Fails as `serveEmbedded` does. */
+export async function tryEndpoints(
+  dataDir: string,
+  http: HttpSettings | undefined,
+): Promise<Result<void>> {
+  const control = await tryControlSocket(resolve(dataDir));
+  if (!control.ok || !http) return control;
   const { startGateway } = await import('./http/index.ts');
   const gateway = await startGateway({ ...listenOptions(dataDir, http), warn: () => undefined });
   return gateway.ok ? success(await gateway.value.close()) : gateway;

@@ -18,7 +18,8 @@ export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.
 export { RemoteApi } from './control/remote-api.ts';
 export { callInProcess } from './control/routes.ts';
 export { startControlServer, startGroupServer, startSingleRunServer } from './control/server.ts';
-export { serveEmbedded, tryGateway } from './embedded.ts';
+export { tryControlSocket } from './control/socket.ts';
+export { serveEmbedded, tryEndpoints } from './embedded.ts';
 export type {
   ExperimentCheckView,
   ExperimentSummaryView,

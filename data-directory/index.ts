@@ -8,13 +8,14 @@ export { isClaimedWith } from './formats/format-1/claim.ts';
 export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
 export { markedFormat, readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
-export { prepareDataDir, underLock } from './formats/migrate.ts';
+export { prepareDataDir, underLock, undoMigration } from './formats/migrate.ts';
 export {
   checkClusterFormat,
   commitClusterFormat,
   pendingFormat,
   prepareClusterState,
 } from './formats/migrate-cluster.ts';
+export { dropRollbackCopy } from './formats/rollback-copy.ts';
 export { nodeIdIn, upcasting } from './formats/upcast.ts';
 export type { LastStart } from './last-start.ts';
 export {

@@ -5,6 +5,7 @@ import {
   failure,
   type Journal,
   type KeyValue,
+  type Log,
   type Ports,
   type Result,
   reasonOf,
@@ -17,14 +18,22 @@ import {
   memoryKeyValue,
   openSqliteJournal,
   openSqliteKeyValue,
+  rewriteDatabases,
   type SqliteKeyValue,
+  setEarlierLayout,
   watchJournal,
 } from '../store/index.ts';
 import { makeDataDir } from './create-directory.ts';
 import { diskProblem } from './disk-problem.ts';
 import { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 import { markedFormat } from './formats/marker.ts';
-import { commitFormat, type MigrateOptions, prepareDataDir } from './formats/migrate.ts';
+import {
+  commitFormat,
+  isUpgrading,
+  type MigrateOptions,
+  prepareDataDir,
+  undoMigration,
+} from './formats/migrate.ts';
 import { upcasting } from './formats/upcast.ts';
 
 /** The durable stores of a node. */
@@ -39,6 +48,12 @@ export interface Stores {
   readonly recovered: readonly string[];
   /** Completes a deferred migration. Until then, the previous release can read whatever is written. */
   readonly commitFormat?: () => Promise<Result<void>>;
+  /** Whether the directory was an earlier release's when the stores were opened. */
+  readonly isUpgrading?: boolean;
+  /** Leaves the directory to the previous release after a refused start. Close the stores first. */
+  readonly undoMigration?: () => Promise<void>;
+  /** Lets the databases of an earlier release shrink. Call it after `commitFormat`. */
+  readonly rewrite?: (log: Log) => Promise<void>;
 }
 
 /** Migrates the directory first when its format is older. */
@@ -59,6 +74,27 @@ export async function openStores(
   }
   const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, ...migration });
   if (!prepared.ok) return prepared;
+  const { onProgress } = migration;
+  const undo = () => undoMigration(dataDir, { ports, onProgress });
+  const stores = await openFiles(dataDir, ports, recover);
+  if (!stores.ok) {
+    await undo();
+    return stores;
+  }
+  const announce = (line: string): Promise<void> => {
+    onProgress?.(line);
+    return new Promise((resolve) => void timers.immediate(resolve));
+  };
+  return success({
+    ...stores.value,
+    isUpgrading: isUpgrading(dataDir),
+    undoMigration: undo,
+    rewrite: (log) => rewriteDatabases(dataDir, log, announce),
+  });
+}
+
+async function openFiles(dataDir: string, ports: Ports, recover: boolean): Promise<Result<Stores>> {
+  const { clock, timers } = ports;
   try {
     makeDataDir(dataDir);
   } catch (thrown) {
@@ -66,6 +102,7 @@ export async function openStores(
   }
   const file = join(dataDir, 'journal.db');
   let format = markedFormat(dataDir) ?? DATA_FORMAT;
+  setEarlierLayout(dataDir, format < DATA_FORMAT);
   const journal = await openSqliteJournal({
     format: () => format,
     file,
@@ -106,6 +143,7 @@ export async function openStores(
     commitFormat: async () => {
       const committed = await commitFormat(dataDir, ports);
       if (committed.ok) format = DATA_FORMAT;
+      setEarlierLayout(dataDir, format < DATA_FORMAT);
       return committed;
     },
   });

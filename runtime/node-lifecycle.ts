@@ -52,8 +52,12 @@ export class NodeLifecycle {
     const added = await parts.base.opened.skills.addActorFiles();
     if (!added.ok) return added;
     for (const status of await sandboxStatuses(parts)) if (!status.ok) return status;
+    const tried = await this.#tryLaterSteps(virtual.value);
+    if (!tried.ok) return tried;
     const committed = await this.#commitFormat();
     if (!committed.ok) return committed;
+    if (parts.base.options.resumesRuns !== false)
+      await parts.base.opened.stores.rewrite?.(main.system.log);
     this.#enter(phase);
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;
@@ -122,6 +126,23 @@ export class NodeLifecycle {
     parts.localIndex.close();
     await closeStores(stores);
     parts.cleanup.close();
+  }
+
+  /** Actors, schedules and resumed runs write the new format, so an upgrade first tries what they will open. */
+  async #tryLaterSteps(virtual: NodeVirtual): Promise<Result<unknown>> {
+    const { base, config, index, partitioned } = this.#parts;
+    const { cluster, skills, stores } = base.opened;
+    if (!stores.isUpgrading || cluster?.lossMonitor?.loss) return success(undefined);
+    if (
+      config.schedules.size > 0 ||
+      skills.registry.list().some(({ manifest }) => manifest.actor)
+    ) {
+      const checked = await virtual.checkStorage();
+      if (!checked.ok) return checked;
+    }
+    return partitioned || base.options.resumesRuns === false
+      ? success(undefined)
+      : index.unfinished();
   }
 
   /** The previous release can use the data until this point, so every reason to refuse a start must come before it. */

@@ -219,6 +219,7 @@ async function openNode(
   if (checked?.ok === false) return checked;
   const stores = await ports.openStores(dataDir, recoverJournal, phase);
   if (!stores.ok) return stores;
+  opened.push(async () => stores.value.undoMigration?.());
   opened.push(() => closeStores(stores.value));
   const failedStarts = attempt?.begin();
   const { journal, recovered } = stores.value;
@@ -284,5 +285,6 @@ async function openNode(
   const ready = await node.begin(phase, openEndpoints);
   if (ready.ok) return success(node);
   await node.close();
+  await stores.value.undoMigration?.();
   return ready;
 }

@@ -56,10 +56,13 @@ export function inspectState(file: string): Promise<Result<Inspection>> {
   });
 }
 
-/** Verifies every row of an actor file. Fails with JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE or DATA_TOO_NEW. */
-export function inspectActors(file: string): Promise<Result<Inspection>> {
+/** Verifies an actor file, by default every row. Fails with JOURNAL_CORRUPT, JOURNAL_UNAVAILABLE or DATA_TOO_NEW. */
+export function inspectActors(
+  file: string,
+  { isThorough = true } = {},
+): Promise<Result<Inspection>> {
   return inspect(file, async () => {
-    const reason = damageOf(file, { isThorough: true, inPlace: true });
+    const reason = damageOf(file, { isThorough, inPlace: true });
     if (reason !== undefined) return { sequence: 1, reason };
     return { kind: fs.existsSync(file) ? 'sound' : 'missing' };
   });

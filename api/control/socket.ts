@@ -2,6 +2,7 @@
  * HTTP on a data directory's Unix socket: listening, reading request bodies and writing responses.
  */
 
+import { existsSync } from 'node:fs';
 import { chmod, unlink } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -107,6 +108,17 @@ export async function listenForControl(
     return unusable(thrown);
   }
   return success({ path, close: () => closeServer(server, upgraded) });
+}
+
+/** Opens and closes the control socket, to learn whether a node could. Fails as `listenForControl` does. */
+export async function tryControlSocket(dataDir: string): Promise<Result<void>> {
+  // A new directory has no previous release to return to.
+  if (!existsSync(dataDir)) return success(undefined);
+  const server = await listenForControl(
+    dataDir,
+    async (_request, response) => void response.destroy(),
+  );
+  return server.ok ? success(await server.value.close()) : server;
 }
 
 const isListening = (path: string): Promise<boolean> =>

@@ -2,7 +2,7 @@
  * Runs a node in the command's process. The first Ctrl-C stops it gracefully, and the second exits
  * immediately.
  */
-import { ControlClient } from '../../api/index.ts';
+import { ControlClient, tryControlSocket } from '../../api/index.ts';
 import {
   describeExit,
   type Failure,
@@ -118,6 +118,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     },
     undefined,
     options.openEndpoints,
+    keepsRules || options.openEndpoints ? () => tryControlSocket(dataDir) : undefined,
   );
   if (!started.ok) {
     removeHandler();

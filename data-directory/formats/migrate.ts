@@ -21,11 +21,19 @@ import {
   DEFERRABLE_FORMAT,
   FORMAT_FILE,
   type FormatMarker,
+  markedFormat,
   readMarker,
   refuseNewerData,
   writeMarker,
 } from './marker.ts';
 import type { MigrationStep, StepContext } from './migration.ts';
+import {
+  dropRollbackCopy,
+  hasRollbackCopy,
+  makeRollbackCopy,
+  rollBack,
+  settleRollback,
+} from './rollback-copy.ts';
 
 const LOCK_FILE = 'migration.lock';
 const LOCK_RETRY_MS = 50;
@@ -35,7 +43,7 @@ export interface MigrateOptions {
   readonly ports: Ports;
   /** Whether a damaged database may be quarantined. Default: the migration fails on it. */
   readonly recovers?: boolean | undefined;
-  /** Leaves the directory in its format, where that is possible, until `commitFormat` is called. */
+  /** Until `commitFormat` is called, the directory keeps its format, or `undoMigration` can bring that back. */
   readonly defers?: boolean | undefined;
   /** Receives one line for each step, and one each second during a long step. Every line starts with `migration`. */
   readonly onProgress?: ((line: string) => void) | undefined;
@@ -53,13 +61,18 @@ export async function prepareDataDir(
   const accepted = refuseNewerData(dataDir);
   if (!accepted.ok) return accepted;
   const group = groupDirOf(dataDir);
+  // The copy is that of another start, which must not put it back once this one has used the directory.
+  if (hasRollbackCopy(dataDir)) {
+    const settled = await underLock(dataDir, options, async () => success(settleRollback(dataDir)));
+    if (!settled.ok) return settled;
+  }
   for (const dir of group === undefined ? [dataDir] : [group, dataDir]) {
     const marker = readMarker(dir);
     if (!marker.ok) return marker;
     if (marker.value?.format === DATA_FORMAT) continue;
     // The group's supervisor has prepared the directories, and other nodes may be running by now.
     if (group !== undefined && isDeferred(marker.value?.format, options)) continue;
-    const migrated = await underLock(dir, options, () => migrate(dir, options));
+    const migrated = await underLock(dir, options, () => migrateOrRollBack(dir, options));
     if (!migrated.ok) return migrated;
   }
   return success(undefined);
@@ -71,6 +84,7 @@ const isDeferred = (format: number | undefined, { defers }: MigrateOptions): boo
 /** Completes a deferred migration, after which the previous release refuses the directory. Fails as `prepareDataDir` does. */
 export async function commitFormat(dataDir: string, ports: Ports): Promise<Result<void>> {
   const root = groupDirOf(dataDir) ?? dataDir;
+  const copied = () => [root, dataDir].filter(hasRollbackCopy);
   const outdated = () =>
     nodeDirsIn(root).flatMap((dir) => {
       const marker = readMarker(dir);
@@ -81,12 +95,58 @@ export async function commitFormat(dataDir: string, ports: Ports): Promise<Resul
         ? { dir, ...marker.value }
         : [];
     });
-  if (outdated().length === 0) return success(undefined);
+  if (outdated().length === 0 && copied().length === 0) return success(undefined);
   return underLock(root, { ports }, async () => {
+    for (const dir of copied()) dropRollbackCopy(dir);
     for (const { dir, format, clusterFormat = format } of outdated())
       writeMarker(dir, { format: DATA_FORMAT, ...(dir === root && { clusterFormat }) });
     return success(undefined);
   });
+}
+
+/**
+ * Returns a directory to the format 1 or 2 that this process found, unless a node has started since.
+ * The stores and the managed nats-server must be closed. A failure is only reported, and the next start retries.
+ */
+export async function undoMigration(dataDir: string, options: MigrateOptions): Promise<void> {
+  if (!hasRollbackCopy(dataDir)) return;
+  const undone = await underLock(dataDir, options, async () => {
+    for (const dir of nodeDirsIn(dataDir))
+      if (await isInUse(join(dir, 'journal.db')))
+        return failure('NODE_RUNNING', { dataDir, pid: 0 });
+    return success(rollBack(dataDir));
+  });
+  options.onProgress?.(
+    undone.ok
+      ? 'migration: undone, because no node has started'
+      : `migration: not undone: ${undone.error.message}`,
+  );
+}
+
+/** Returns whether the previous release can still use the directory if this start is refused. */
+export const isUpgrading = (dataDir: string): boolean =>
+  (markedFormat(dataDir) ?? DATA_FORMAT) < DATA_FORMAT ||
+  hasRollbackCopy(groupDirOf(dataDir) ?? dataDir);
+
+async function migrateOrRollBack(dataDir: string, options: MigrateOptions): Promise<Result<void>> {
+  settleRollback(dataDir);
+  let migrated: Result<void> | undefined;
+  try {
+    migrated = await migrate(dataDir, options);
+    return migrated;
+  } finally {
+    if (!migrated?.ok) rollBack(dataDir);
+  }
+}
+
+function tryRollbackCopy(dataDir: string, { onProgress }: MigrateOptions): void {
+  try {
+    makeRollbackCopy(dataDir);
+  } catch (thrown) {
+    onProgress?.(
+      `migration: it cannot be undone, because the data could not be copied: ${reasonOf(thrown)}`,
+    );
+  }
 }
 
 async function migrate(dataDir: string, options: MigrateOptions): Promise<Result<void>> {
@@ -100,6 +160,7 @@ async function migrate(dataDir: string, options: MigrateOptions): Promise<Result
     return success(isMarked ? undefined : writeMarker(dataDir, detected.value));
   const nodeDirs = nodeDirsIn(dataDir).filter((dir) => fs.existsSync(join(dir, 'journal.db')));
   for (const dir of nodeDirs) if (await isInUse(join(dir, 'journal.db'))) return running;
+  if (options.defers && format < DEFERRABLE_FORMAT) tryRollbackCopy(dataDir, options);
   // The steps remove the evidence by which a directory without a marker is recognised.
   if (!isMarked) writeMarker(dataDir, detected.value);
   const { migrationsFrom } = await import('./migrations.ts');

@@ -23,6 +23,7 @@ import {
   withLegacyFields,
 } from '../../contracts/index.ts';
 import {
+  dropRollbackCopy,
   KEY_FILE,
   keySeedOf,
   makeDataDir,
@@ -33,6 +34,7 @@ import {
   readLastStart,
   StartAttempt,
   underLock,
+  undoMigration,
   writeLastStart,
 } from '../../data-directory/index.ts';
 import {
@@ -167,17 +169,21 @@ export async function startGroupWith(
     bindings: { node: 'supervisor', thread: 'main' },
   });
   const names = nodes.map(({ name }) => name);
-  const prepared = await prepareDataDir(dataDir, {
+  const migration = {
     ports: realPorts,
     defers: true,
     recovers: settings.recoverJournal,
-    onProgress: (line) => log.warn(line),
-  });
+    onProgress: (line: string) => log.warn(line),
+  };
+  const prepared = await prepareDataDir(dataDir, migration);
   if (!prepared.ok) return prepared;
+  const undo = () => undoMigration(dataDir, migration);
   const before = await claimDirectory(dataDir, names);
-  if (!before.ok) return before;
+  if (!before.ok) return undo().then(() => before);
+  // The copy does not cover the move of a single node into the group.
+  if (before.value !== undefined) dropRollbackCopy(dataDir);
   const keySeed = keySeedOf(dataDir, realPorts.random);
-  if (!keySeed.ok) return keySeed;
+  if (!keySeed.ok) return undo().then(() => keySeed);
   const settingsOf = placerOf(dataDir, settings, level);
   const lines = settingsOf(nodes).map(memberLineOf);
   const unusable = lines.find((line) => !line.ok);
@@ -198,6 +204,7 @@ export async function startGroupWith(
   });
   if (!way.ok) {
     new StartAttempt(dataDir, realPorts.clock).failed(way.error.code);
+    await undo();
     return way;
   }
   const { cluster, access, server } = way.value;
@@ -209,6 +216,7 @@ export async function startGroupWith(
   });
   if (!started.ok) {
     await way.value.close();
+    await undo();
     return started;
   }
   const atWork = await adoptRunningNodes(options);
@@ -253,7 +261,7 @@ export async function startGroupWith(
         // No node has started, so the previous release must not inherit the settings that were refused.
         if (markedFormat(dataDir) !== DATA_FORMAT && last.ok && last.value)
           writeLastStart(dataDir, { nodes: names, ...last.value });
-        return way.value.close();
+        return way.value.close().then(undo);
       });
       return stopping;
     },

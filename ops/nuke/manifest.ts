@@ -117,6 +117,8 @@ export const DATA_DIRECTORY: readonly ManifestEntry[] = [
   file(/^node\.key(\.partial)?$/, 'node key'),
   file(/^format\.json(\.partial)?$|^migration\.lock$/, 'data format'),
   folder(/^format-\d+$/, 'data format', () => ORIGINALS),
+  folder(/^migration-(copy|undo|done)\.partial$/, 'data format', () => ORIGINALS),
+  file(/^[a-z-]+\.db-rewrite\.partial$/, 'data format'),
   file(/^peer\.key(\.partial)?$/, 'peers'),
   file(/^api-keys\.json(\.partial)?$/, 'API keys'),
   file(/^(revoked-keys|api-keys\.lock)$/, 'API keys'),

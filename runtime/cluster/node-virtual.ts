@@ -3,7 +3,9 @@
  * connections, and otherwise in a local file.
  */
 
+import { join } from 'node:path';
 import {
+  ACTORS_FILE,
   type Candidate,
   candidatesAmong,
   type MemberReport,
@@ -13,12 +15,14 @@ import {
 import {
   type Ports,
   type Result,
+  resultOf,
   type SkeinError,
   skeinError,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { describeLoss, memoryState } from '../../store/index.ts';
+import { describeLoss, inspectActors, inspectState, memoryState } from '../../store/index.ts';
 import type { VirtualSettings } from '../node-options.ts';
 import { ISOLATED } from '../readiness.ts';
 import type { Cluster } from './open-cluster.ts';
@@ -31,6 +35,8 @@ const TEMPORARY_WEIGHT = 1e-12;
 
 export interface NodeVirtual {
   readonly actors: VirtualActors;
+  /** Fails as the first registration would, but converts and hosts nothing. */
+  readonly checkStorage: () => Promise<Result<void>>;
   /** Hands off all actors and then closes the connection. */
   readonly close: () => Promise<void>;
 }
@@ -78,7 +84,17 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
       ? undefined
       : skeinError('CLUSTER_UNAVAILABLE', { reason: describeLoss(loss) });
   };
-  const openLogs = cluster?.openLogs;
+  const openClusterLogs = cluster?.openLogs;
+  const openLogs = openClusterLogs && once(() => openClusterLogs(log));
+  const openState = once(async () => cluster?.openState('actors', log) ?? success(memoryState()));
+  const checkStorage = () =>
+    resultOf(async () => {
+      valueIn(await openState());
+      if (openLogs) valueIn(await openLogs());
+      if (recovers || dataDir === 'memory') return;
+      valueIn(await inspectState(join(dataDir, 'state.db')));
+      valueIn(await inspectActors(join(dataDir, ACTORS_FILE), { isThorough: false }));
+    });
   const actors = VirtualActors.open({
     system,
     ports,
@@ -97,8 +113,8 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     dataDir: dataDir === 'memory' ? undefined : dataDir,
     clusterId: cluster?.id,
     isStandalone: cluster === undefined,
-    openState: once(async () => cluster?.openState('actors', log) ?? success(memoryState())),
-    openLogs: openLogs && once(() => openLogs(log)),
+    openState,
+    openLogs,
     candidates: () =>
       cluster ? candidatesAmong(members()).map(weighed) : [{ node, labels: {}, weight: 1 }],
   });
@@ -107,5 +123,5 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     await actors.value.handOverAll();
     for (const connection of connections.splice(0).reverse()) await connection.close();
   };
-  return success({ actors: actors.value, close });
+  return success({ actors: actors.value, checkStorage, close });
 }

@@ -7,7 +7,7 @@ import { INCREMENTAL_VACUUM, pragmaValue, sizeOf, writersIn } from './open-datab
 import { PageScrubber } from './page-scrubber.ts';
 
 const MIB = 1_048_576;
-/** A file of an earlier release has to be rewritten once before it can shrink. That blocks the node, so only a small one is. */
+/** A file that `rewriteDatabases` had to leave cannot shrink. A rewrite blocks the node, so only a small one gets it here. */
 const REWRITE_BYTES_MAX = 64 * MIB;
 /** Free space below this share of a file is left for new rows. */
 const SPARE_SHARE = 0.1;

@@ -30,6 +30,14 @@ const OWNER_ONLY = 0o600;
 /** Suffixes of SQLite's sidecar files and of a journal's head file. */
 export const SIDECAR_SUFFIXES = ['-wal', '-shm', '-journal', '-head'] as const;
 
+const earlierFolders = new Set<string>();
+
+/** Sets whether a folder's new databases must suit the releases before format 5, which reject a file that can shrink. */
+export function setEarlierLayout(folder: string, isNeeded: boolean): void {
+  if (isNeeded) earlierFolders.add(path.resolve(folder));
+  else earlierFolders.delete(path.resolve(folder));
+}
+
 /**
  * Creates `file`, which must not exist, and runs `fill` in the same transaction. On return the
  * database is durable, closed and has no sidecar files. The caller syncs the directory entry with
@@ -46,7 +54,7 @@ export function createDatabase(
   fs.closeSync(fs.openSync(file, 'wx', OWNER_ONLY));
   using database = new DatabaseSync(file);
   database.exec('PRAGMA synchronous = FULL');
-  database.exec(INCREMENTAL_VACUUM);
+  if (!earlierFolders.has(path.dirname(path.resolve(file)))) database.exec(INCREMENTAL_VACUUM);
   database.exec('BEGIN IMMEDIATE');
   for (const statement of Object.values(schema.tables)) database.exec(statement);
   database.exec(`PRAGMA application_id = ${schema.applicationId}`);

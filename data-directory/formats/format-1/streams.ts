@@ -11,6 +11,7 @@ import { type StreamExports, streamExports } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { CONFIG_FILE, dialNats, keyText, startNatsServer } from '../../../transport/index.ts';
 import type { ClusterContext, DiskContext, StepContext } from '../migration.ts';
+import { dropRollbackCopyIfShared } from '../rollback-copy.ts';
 import { claimStreams } from './claim.ts';
 import { namesIn, ORIGINALS } from './layout.ts';
 
@@ -96,6 +97,7 @@ export async function exportExternalStreams(context: ClusterContext): Promise<Re
   const server = streamExports(nats);
   const streams = await claimStreams(context, () => oldStreams(server, cluster));
   if (!streams.ok) return streams;
+  dropRollbackCopyIfShared(dataDir);
   const exported = await exportAll(server, streams.value, context);
   if (!exported.ok) return exported;
   for (const stream of streams.value) {

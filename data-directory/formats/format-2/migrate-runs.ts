@@ -38,6 +38,8 @@ export interface RunsMigration extends Omit<StepContext, 'dataDir'> {
   readonly state: SharedState;
   /** The journals of the directory: one for a single node, and one for each node of a group. */
   readonly journals: readonly NodeJournal[];
+  /** Is called before the bucket is written. */
+  readonly beforeChange?: () => void;
 }
 
 type Logs = ReadonlyMap<RunId, ReplicatedLog>;
@@ -56,6 +58,7 @@ export async function migrateRuns(context: RunsMigration): Promise<Result<void>>
     const selected = await selectCopies(context);
     if (!selected.ok) return selected;
   }
+  context.beforeChange?.();
   const marked = await markOwnNodes(context, true);
   if (!marked.ok) return marked;
   const pending = await deleteOldKeys(state);
@@ -69,6 +72,7 @@ async function selectCopies(context: RunsMigration): Promise<Result<unknown>> {
   const { state, journals, ports, progress } = context;
   const stopped = await refuseRunningNodes(state, ports, progress);
   if (!stopped.ok) return stopped;
+  context.beforeChange?.();
   const logs = await readLogs(state, progress);
   if (!logs.ok) return logs;
   for (const own of journals) {

@@ -10,6 +10,7 @@ import { openSqliteJournal } from '../../../store/index.ts';
 import { nodeDirsIn } from '../../last-start.ts';
 import { openBucket } from '../format-1/shared-state.ts';
 import type { ClusterContext, Migration } from '../migration.ts';
+import { dropRollbackCopyIfShared } from '../rollback-copy.ts';
 import { nodeIdIn, upcasting } from '../upcast.ts';
 import { migrateRuns } from './migrate-runs.ts';
 import type { NodeJournal } from './run-copies.ts';
@@ -38,7 +39,15 @@ async function migrateDirectory(context: ClusterContext): Promise<Result<unknown
       opened.push(journal.value);
       journals.push({ node: nodeIdIn(dir), journal: journal.value });
     }
-    return await migrateRuns({ state: state.value, journals, ports, progress, notice });
+    const beforeChange = (): void => dropRollbackCopyIfShared(dataDir);
+    return await migrateRuns({
+      state: state.value,
+      journals,
+      ports,
+      progress,
+      notice,
+      beforeChange,
+    });
   } finally {
     for (const journal of opened) await journal.close();
     await state.value.close();

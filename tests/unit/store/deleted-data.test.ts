@@ -15,6 +15,7 @@ import {
   memoryJournal,
   openSqliteJournal,
   openSqliteKeyValue,
+  rewriteDatabases,
 } from '../../../store/index.ts';
 
 const SECRET = 'ada@example.com';
@@ -64,6 +65,28 @@ it.each(['INCREMENTAL', 'NONE'])(
     await journal.close();
   },
 );
+
+it('rewrites the file of an earlier release once, but does not repeat an attempt that was killed', async () => {
+  const { folder, file, bytes } = directory();
+  {
+    using database = new DatabaseSync(file);
+    database.exec(`PRAGMA synchronous = OFF; PRAGMA secure_delete = OFF; CREATE TABLE t (v);
+      INSERT INTO t VALUES ('kept'), ('${SECRET.repeat(9_000)}'); DELETE FROM t WHERE v <> 'kept'`);
+  }
+  const said: string[] = [];
+  const log = { warn: (_text, { reason }) => void said.push(reason) };
+  const rewrite = () => rewriteDatabases(folder, log, async (text) => void said.push(text));
+  fs.writeFileSync(`${file}-rewrite.partial`, '');
+  await rewrite();
+  expect(said.splice(0).join()).toContain('interrupted');
+  expect(bytes().includes(SECRET)).toBe(true);
+  fs.rmSync(`${file}-rewrite.partial`);
+  await rewrite();
+  await rewrite();
+  expect(said).toHaveLength(1);
+  expect([bytes().includes(SECRET), bytes().includes('kept')]).toEqual([false, true]);
+  expect(bytes().length).toBeLessThan(20_000);
+});
 
 it('erases an expired key that nobody reads again', async () => {
   const { folder, compactor, bytes } = directory();
