@@ -3,15 +3,21 @@
  * original, and has no gaps, so the work depends only on its size (see `renumbering.ts`).
  */
 import { createHash, type Hash } from 'node:crypto';
-import type { JetStreamManager, PurgeOpts, StreamConfig } from '@nats-io/jetstream';
+import {
+  JetStreamApiCodes,
+  type JetStreamManager,
+  type PurgeOpts,
+  type StreamConfig,
+} from '@nats-io/jetstream';
 import { headers, type NatsConnection } from '@nats-io/transport-node';
-import { formatSize } from '../../contracts/index.ts';
+import { type Clock, formatSize } from '../../contracts/index.ts';
 import { payloadBytesOf } from '../../transport/index.ts';
 import { SEQUENCE_HEADER } from '../jetstream/renumbering.ts';
-import { ensureStream, isNoStorage, untilSubscribed } from '../jetstream/streams.ts';
+import { ensureStream, isApiError, isNoStorage, untilSubscribed } from '../jetstream/streams.ts';
+import { isServerDown, withRetries } from './restore-retries.ts';
 import type { CopiedStream } from './stream-copy.ts';
 import { readMessages, type StreamMessage } from './stream-messages.ts';
-import type { StreamReader } from './stream-reader.ts';
+import { StreamReader } from './stream-reader.ts';
 
 /** A stream of a backup. */
 export interface StreamSource extends CopiedStream {
@@ -27,11 +33,15 @@ export interface RestoreTarget {
   readonly jsm: JetStreamManager;
   readonly reader: StreamReader;
   readonly replicas: number | undefined;
+  /** Whether NATS has accepted these replicas before, so that a refusal means that a server is down. */
+  readonly hasPlacedReplicas?: boolean;
+  readonly clock: Clock;
   readonly onProgress: (text: string) => void;
   readonly onNotice: (text: string) => void;
 }
 
 const WHILE_RESTORING = { deny_delete: false, deny_purge: false, max_age: 0 };
+const FILL_ATTEMPTS = 4;
 const IN_FLIGHT_MESSAGES = 1_000;
 const IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 /** The storage that the header with the original sequence adds to a message. */
@@ -41,43 +51,75 @@ const HEADER_BYTES = 64;
 export const neededBytes = ({ bytes, messages }: StreamSource): number =>
   bytes + messages * HEADER_BYTES;
 
+/** The stream is not what was sent, as when the leader changes between two messages. */
+class StreamDiffers extends Error {}
+
 /** @throws the error of the NATS client or of the source, or an Error if the result differs from the copy. */
 export async function restoreStream(source: StreamSource, target: RestoreTarget): Promise<void> {
-  const { jsm, reader, onProgress } = target;
   const { name, deny_delete, deny_purge, max_age } = source.config;
-  const max_bytes = await createStream(source, target);
+  const mayPass = target.hasPlacedReplicas ? isServerDown : undefined;
+  for (let attempt = 1; ; attempt++) {
+    const max_bytes = await withRetries(target, () => createStream(source, target), mayPass);
+    try {
+      await withRetries(target, () => fillStream(source, target));
+      const limits = { deny_delete, deny_purge, max_bytes, max_age };
+      await withRetries(target, () =>
+        target.jsm.streams.update(name, limits as Partial<StreamConfig>),
+      );
+      return;
+    } catch (thrown) {
+      if (!(thrown instanceof StreamDiffers) || attempt === FILL_ATTEMPTS) throw thrown;
+      target.onProgress(`restoring ${name} again: ${thrown.message}`);
+      await deleteStream(name, target);
+    }
+  }
+}
+
+/** @throws the error of the NATS client. */
+export const deleteStream = (name: string, target: RestoreTarget): Promise<void> =>
+  withRetries(target, async () => {
+    await target.jsm.streams.delete(name).catch((thrown: unknown) => {
+      if (!isApiError(thrown, JetStreamApiCodes.StreamNotFound)) throw thrown;
+    });
+  });
+
+/** Continues after the messages that the stream already has, and then verifies all of them. */
+async function fillStream(source: StreamSource, target: RestoreTarget): Promise<void> {
+  const { connection, clock, jsm, onProgress } = target;
+  const { name } = source.config;
+  // A reader would wait for the messages that it has seen in an earlier attempt.
+  const reader = new StreamReader(connection, clock, onProgress);
   const start = Math.max(0, source.lastSequence - source.messages);
+  const { last_seq: found } = (await reader.info(name)).state;
   // Purging an empty stream sets its next sequence. Unlike `first_seq`, this also works on 2.9.
-  if (start > 0) await jsm.streams.purge(name, { seq: start + 1 } as PurgeOpts);
+  if (found < start) await jsm.streams.purge(name, { seq: start + 1 } as PurgeOpts);
+  const stored = Math.max(start, found);
   const obsolete = new Set(source.obsolete);
-  const writer = new StreamWriter(source, target, start);
+  const writer = new StreamWriter(source, target, stored);
   const written = createHash('sha256');
+  let sequence = start;
   for await (const original of source.read()) {
     if (obsolete.has(original.sequence)) continue;
-    const message = movedTo(writer.sequence + 1, original);
-    if (writer.sequence === start) await untilSubscribed(jsm, message.subject);
-    await writer.write(message);
+    const message = movedTo(++sequence, original);
+    if (sequence === stored + 1) await untilSubscribed(jsm, message.subject);
+    if (sequence > stored) await writer.write(message);
     addTo(written, message);
   }
   await writer.confirm();
-  const limits = { deny_delete, deny_purge, max_bytes, max_age };
-  await jsm.streams.update(name, limits as Partial<StreamConfig>);
 
   const { state } = await reader.info(name);
-  if (state.last_seq !== writer.sequence)
-    throw new Error(`stream ${name} ends at ${state.last_seq} instead of ${writer.sequence}`);
-  // Messages with a maximum age may expire while they are read back.
-  if (max_age > 0) return;
-  const found = createHash('sha256');
+  if (state.last_seq !== sequence)
+    throw new StreamDiffers(`stream ${name} ends at ${state.last_seq} instead of ${sequence}`);
+  const readBack = createHash('sha256');
   let count = 0;
   for await (const message of readMessages(reader, name, start, state.last_seq)) {
-    addTo(found, message);
+    addTo(readBack, message);
     onProgress(`verifying ${name}: ${++count} of ${source.messages} messages`);
   }
   if (count !== source.messages)
-    throw new Error(`stream ${name} has ${count} messages instead of ${source.messages}`);
-  if (found.digest('hex') !== written.digest('hex'))
-    throw new Error(`the messages of stream ${name} differ from those in the backup`);
+    throw new StreamDiffers(`stream ${name} has ${count} messages instead of ${source.messages}`);
+  if (readBack.digest('hex') !== written.digest('hex'))
+    throw new StreamDiffers(`the messages of stream ${name} differ from those in the backup`);
 }
 
 /** A message from the backup of a restored cluster may have its original sequence already. */
@@ -104,7 +146,13 @@ async function createStream(
   for (let limit = config.max_bytes; ; limit = Math.floor(limit / 4)) {
     const max_bytes = limit < 0 ? limit : Math.max(limit, needed);
     try {
-      await ensureStream(jsm, { ...portable, ...WHILE_RESTORING, max_bytes }, replicas);
+      const created = await ensureStream(
+        jsm,
+        { ...portable, ...WHILE_RESTORING, max_bytes },
+        replicas,
+      );
+      // An interrupted attempt may have created it with less.
+      limit = Math.min(limit, created.config.max_bytes);
     } catch (thrown) {
       if (isNoStorage(thrown) && limit / 4 > needed) continue;
       throw thrown;
@@ -159,7 +207,7 @@ class StreamWriter {
     const { subject, data } = this.#held;
     const { seq } = await jsm.jetstream().publish(subject, data, optionsOf(this.#held));
     if (seq !== this.sequence)
-      throw new Error(
+      throw new StreamDiffers(
         `stream ${config.name} stored message ${this.sequence} as ${seq}: NATS has rejected a message, or another client writes to the stream`,
       );
     this.#held = undefined;

@@ -214,7 +214,8 @@ export async function scaleStream(
 export const isApiError = (thrown: unknown, ...codes: readonly number[]): boolean =>
   thrown instanceof JetStreamApiError && codes.includes(thrown.code);
 
-const isUnplaceable = (thrown: unknown): boolean =>
+/** Returns whether too few servers can take a stream's replicas. */
+export const isUnplaceable = (thrown: unknown): boolean =>
   isApiError(thrown, NO_PEERS, INSUFFICIENT_RESOURCES, NOT_CLUSTERED);
 
 /** During an election, servers either report that they have no leader or do not answer. */
@@ -224,10 +225,12 @@ function attemptsFor(thrown: unknown, jsm: JetStreamManager): number {
   if (!isOnNatsCluster(jsm))
     return thrown instanceof errors.TimeoutError ? BUSY_SERVER_ATTEMPTS : 1;
   if (thrown instanceof ReplicasRefused || isUnplaceable(thrown)) return PLACEMENT_ATTEMPTS;
-  const isElection =
-    thrown instanceof errors.TimeoutError || isApiError(thrown, NO_LEADER, STREAM_OFFLINE);
-  return isElection ? ELECTION_ATTEMPTS : 1;
+  return isElection(thrown) ? ELECTION_ATTEMPTS : 1;
 }
+
+/** Returns whether a request has failed as it does while servers elect a leader. */
+export const isElection = (thrown: unknown): boolean =>
+  thrown instanceof errors.TimeoutError || isApiError(thrown, NO_LEADER, STREAM_OFFLINE);
 
 /** A single server holds no elections. The manager's type omits the connection that it holds. */
 const isOnNatsCluster = (jsm: JetStreamManager): boolean =>

@@ -1,8 +1,9 @@
-/** A backup of streams with gaps, while NATS restarts or elects a leader. */
+/** A backup and a restore of streams with gaps, while NATS restarts or elects a leader. */
 import { jetstreamManager } from '@nats-io/jetstream';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { MIB, valueIn } from '../../../contracts/index.ts';
-import { applyStorageBudget } from '../../../store/index.ts';
+import { realClock } from '../../../host/index.ts';
+import { applyStorageBudget, restoreStreams } from '../../../store/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { dialTest, openTestLog } from '../../support/jetstream.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
@@ -69,6 +70,77 @@ withNats.describe('a backup', () => {
       expect((await target.jsm.streams.info('SKEIN_shop_DATA')).config.max_bytes).toBeGreaterThan(
         400 * MIB,
       );
+    },
+  );
+});
+
+withNats.describe('a restore', () => {
+  const faults = [
+    [1, 'crash'],
+    [1, 'stray message'],
+    [3, 'crash'],
+    [3, 'new leader'],
+  ] as const;
+  it.each(faults.filter(([count]) => count === 1 || !isNatsUnsafe()))(
+    'into %i servers outlasts a %s',
+    { timeout: 240_000 },
+    async (count, fault) => {
+      const target = await serve(count, '64GB');
+      const disturb = async (): Promise<unknown> => {
+        if (fault === 'stray message') return target.nats.connection.publish(STREAM, 'late');
+        const leader = count === 1 ? 0 : await target.leaderOf(STREAM);
+        if (fault === 'new leader')
+          return target.nats.connection.request(`$JS.API.STREAM.LEADER.STEPDOWN.${STREAM}`, '', {
+            timeout: 30_000,
+          });
+        await target.kill(leader);
+        outage = target.restart(leader);
+      };
+      let outage: Promise<void> | undefined;
+      let disturbed: Promise<unknown> | undefined;
+      const streams = [STREAM, 'SKEIN_shop_DATA'].map((name) => ({
+        config: {
+          name,
+          subjects: [name],
+          max_bytes: 10 * MIB,
+          max_age: 0,
+          deny_delete: true,
+          deny_purge: true,
+        },
+        lastSequence: 2_600,
+        messages: 2_500,
+        bytes: 100_000,
+        obsolete: [],
+        async *read() {
+          for (let sequence = 101; sequence <= 2_600; sequence++) {
+            if (sequence === 1_500) disturbed ??= disturb();
+            await disturbed;
+            yield { sequence, subject: name, headers: [], data: Buffer.from(`${sequence}`) };
+          }
+        },
+      }));
+      const ignore = () => undefined;
+      await restoreStreams({
+        nats: target.nats,
+        cluster: 'shop',
+        streams,
+        replicas: count,
+        replaces: false,
+        clock: realClock,
+        onProgress: ignore,
+        onNotice: ignore,
+      });
+      await outage;
+      for (const { config } of streams) {
+        expect(await target.jsm.streams.info(config.name)).toMatchObject({
+          config: { num_replicas: count, deny_delete: true },
+          state: { messages: 2_500, last_seq: 2_600 },
+        });
+        for (const seq of [101, 1_499, 1_500, 2_000, 2_600])
+          expect((await target.jsm.streams.getMessage(config.name, { seq }))?.string()).toBe(
+            `${seq}`,
+          );
+      }
     },
   );
 });
