@@ -14,7 +14,13 @@ export { DEFAULT_TARGETS, type Targets } from './alerts/targets.ts';
 export { archiveAt } from './backup/archive.ts';
 export type { BlobObjects } from './backup/blobs.ts';
 export { createBackup } from './backup/create-backup.ts';
-export { backUp, refuseInside, STAGING_FOLDER, stoppedNodes } from './backup/data-directory.ts';
+export {
+  backUp,
+  refuseInside,
+  STAGING_FOLDER,
+  stagingFolderIn,
+  stoppedNodes,
+} from './backup/data-directory.ts';
 export { encrypting, readBackupKey } from './backup/encryption.ts';
 export type { BackupSummary } from './backup/manifest.ts';
 export { Backup, refuseUsedFolder } from './backup/restore-backup.ts';

@@ -9,7 +9,9 @@ export type { DueRow, FieldRange, PartitionRows, Row, RowCursor } from './actors
 export { copyStreams } from './backup/copy-streams.ts';
 export { FREEZE_MS, freezeDatabases, thawDatabases } from './backup/frozen-databases.ts';
 export { type LastBackup, readLastBackup, writeLastBackup } from './backup/last-backup.ts';
+export { isMessageBlock, liveMessageReader } from './backup/live-messages.ts';
 export { livePagesOf } from './backup/live-pages.ts';
+export { type LoggedPages, readLoggedPages } from './backup/logged-pages.ts';
 export type { StreamSource } from './backup/restore-stream.ts';
 export { type RestoreStreamsOptions, restoreStreams } from './backup/restore-streams.ts';
 export type { StreamMessage } from './backup/stream-messages.ts';

@@ -1,6 +1,6 @@
 /** Copies a data directory for `skein backup`. Only a running node can read its databases, so it makes the copy. */
 import { cp, readdir, readlink, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { failure, type Result, reasonOf } from '../../contracts/index.ts';
 import { makeFolder, realClock, realRandom } from '../../host/index.ts';
 import {
@@ -8,6 +8,7 @@ import {
   type NodeAccess,
   refuseInside,
   STAGING_FOLDER,
+  stagingFolderIn,
   stoppedNodes,
 } from '../../ops/index.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
@@ -34,12 +35,14 @@ export function nodeAccess(): NodeAccess {
 async function copyDirectory(data: string, folder: string): Promise<Result<unknown>> {
   const client = clientOf(data);
   const running = await findRunning(data, client);
+  const isStaged = STAGING_FOLDER.test(relative(data, folder));
+  if (isStaged) await removeAbandoned(data);
   if (!running) return backUp(data, folder, await stoppedNodes(data));
-  if (await hasSameFiles(running.pid)) return client.post('/v1/backups', { folder });
+  if (isStaged || (await hasSameFiles(running.pid))) return client.post('/v1/backups', { folder });
   const accepted = refuseInside(data, folder);
   if (!accepted.ok) return accepted;
   // A confined service can write only to its own directory.
-  const staged = join(data, `backup-${Buffer.from(realRandom.bytes(8)).toString('hex')}.partial`);
+  const staged = stagingFolderIn(data);
   let isCreated = false;
   try {
     isCreated = makeFolder(folder);

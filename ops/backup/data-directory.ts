@@ -17,9 +17,9 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { LAST_START_FILE, refuseNewerData } from '../../data-directory/index.ts';
-import { makeFolder, pidIn, realClock, whilePaused } from '../../host/index.ts';
+import { makeFolder, pidIn, realClock, realRandom, whilePaused } from '../../host/index.ts';
 import type { BackedUp } from '../../runtime/index.ts';
-import { copyDatabase } from '../../store/index.ts';
+import { copyDatabase, isMessageBlock, liveMessageReader } from '../../store/index.ts';
 import { withoutUserInfo } from '../../transport/index.ts';
 
 /** One node of a group. The process that can read its databases makes the copy. */
@@ -33,6 +33,9 @@ export const EXCLUDED =
   /^(nodes|logs|reports|streams|(backup|last-backup|failed-starts)\.json|(migration|member-keys|api-keys)\.lock|(runs|partitions|actor-partitions|node-logs|accounts)\.db.*|.*\.pid|.*\.partial|.*\.new|.*\.db-(wal|shm|journal|head))$/;
 /** A folder of the data directory, through which a node hands its copy to a command. It is excluded too. */
 export const STAGING_FOLDER = /^backup-[\w-]+\.partial$/;
+/** Returns a new path of that form. */
+export const stagingFolderIn = (folder: string): string =>
+  join(folder, `backup-${Buffer.from(realRandom.bytes(8)).toString('hex')}.partial`);
 const OWNER_ONLY = 0o600;
 export const DATABASE = /\.db$/;
 /** A file of the server that is this old is copied ahead. Any later write then changes its time. */
@@ -122,9 +125,16 @@ async function copyFolder(from: string, to: string, excluded?: RegExp): Promise<
  * server is paused, so the files that have not changed recently are copied before that.
  */
 async function copyServer(from: string, to: string): Promise<BackedUp> {
+  const read = await serverReader(from);
+  const copyBlock = async (source: string, target: string): Promise<void> =>
+    writeFile(target, await read(source), { flag: 'wx', mode: OWNER_ONLY });
   const copy = async (name: string): Promise<BackedUp> => {
     makeFolder(dirname(join(to, name)));
-    return copyOne(join(from, name), join(to, name), copyPlainFile);
+    return copyOne(
+      join(from, name),
+      join(to, name),
+      isMessageBlock(name) ? copyBlock : copyPlainFile,
+    );
   };
   const settledMs = realClock.wallMs() - SETTLED_MS;
   const early = new Map<string, BackedUp & { readonly changedMs: number }>();
@@ -142,6 +152,15 @@ async function copyServer(from: string, to: string): Promise<BackedUp> {
     for (const name of now.keys()) parts.push(early.get(name) ?? (await copy(name)));
     return sumOf(parts);
   });
+}
+
+/** Returns a function that reads a file of the server without the messages that have been deleted by now. */
+export async function serverReader(folder: string): Promise<(file: string) => Promise<Buffer>> {
+  const names = await readdir(folder, { recursive: true }).catch(() => []);
+  return liveMessageReader(
+    names.map((name) => join(folder, name)),
+    realClock.wallMs(),
+  );
 }
 
 /** Returns the size of each file below a folder and when it last changed, by its relative path. */

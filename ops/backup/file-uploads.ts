@@ -28,6 +28,10 @@ export class FileUploads {
     this.onProgress = onProgress;
   }
 
+  get isEncrypted(): boolean {
+    return this.#archive.isEncrypted === true;
+  }
+
   /** Skips a file that no longer exists. */
   async addFile(path: string, source: string, read = plainContent): Promise<void> {
     await using file = await open(source).catch(ignoreMissing);

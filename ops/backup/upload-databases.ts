@@ -1,12 +1,19 @@
 /** Stores the databases of one node as of one moment, straight from their files. Functions throw on failure. */
 import { statSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Result, sleep, type TimerHandle, valueIn } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
-import { FREEZE_MS, headOfSnapshot, livePagesOf } from '../../store/index.ts';
-import type { FileUploads } from './file-uploads.ts';
+import {
+  FREEZE_MS,
+  headOfSnapshot,
+  type LoggedPages,
+  livePagesOf,
+  readLoggedPages,
+} from '../../store/index.ts';
+import { stagingFolderIn } from './data-directory.ts';
+import { type FileUploads, ignoreMissing } from './file-uploads.ts';
 
 /** Reaches the node that runs on a data directory, if one does. */
 export interface NodeAccess {
@@ -41,20 +48,41 @@ export async function uploadDatabases(
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
     await using freeze = await frozen(databases);
     const before = versionOf(files);
-    if (!files.every((file) => isSnapshot(file, freeze.inodes))) break;
+    const logs = await readLogs(files.filter((file) => !isSnapshot(file, freeze.inodes)));
+    if (!logs) continue;
     await uploadOthers();
-    await uploadFrom(dataDir, databases);
+    await uploadFrom(dataDir, databases, logs);
     if (versionOf(files) === before) return;
   }
-  // Only SQLite can apply the write-ahead log of a crashed node, or of one that cannot freeze.
-  const staging = await mkdtemp(join(tmpdir(), 'skein-backup-'));
+  // A busy node that cannot freeze has to make a copy. Data that is to be encrypted must not leave its directory for that.
+  const { isEncrypted } = databases.uploads;
+  const staging = stagingFolderIn(isEncrypted ? dataDir : tmpdir());
   try {
-    valueIn(await databases.nodes.copy(dataDir, join(staging, 'data')));
+    const copied = await databases.nodes.copy(dataDir, staging);
+    if (!copied.ok && isEncrypted)
+      throw new Error(
+        `the databases can be neither read in place nor copied (${copied.error.message}). Stop the node, and retry`,
+      );
+    valueIn(copied);
     await uploadOthers();
-    await uploadFrom(join(staging, 'data'), databases);
+    await uploadFrom(staging, databases, new Map());
   } finally {
     await rm(staging, { recursive: true, force: true });
   }
+}
+
+type Logs = ReadonlyMap<string, LoggedPages & { readonly head: string | undefined }>;
+
+async function readLogs(files: readonly string[]): Promise<Logs | undefined> {
+  const logs = [];
+  for (const file of files) {
+    // A journal's head file is read first, because it must not be ahead of the log.
+    const head = await readFile(`${file}-head`, 'utf8').catch(ignoreMissing);
+    const logged = await readLoggedPages(file).catch(ignoreMissing);
+    if (!logged) return undefined;
+    logs.push([file, { ...logged, head }] as const);
+  }
+  return new Map(logs);
 }
 
 const statOf = (file: string) => statSync(file, { bigint: true, throwIfNoEntry: false });
@@ -68,11 +96,18 @@ const versionOf = (files: readonly string[]): string =>
 const isSnapshot = (file: string, frozenInodes: readonly string[]): boolean =>
   frozenInodes.includes(`${statOf(file)?.ino}`) || !statOf(`${file}-wal`)?.size;
 
-async function uploadFrom(folder: string, { path, names, uploads }: Databases): Promise<void> {
+async function uploadFrom(
+  folder: string,
+  { path, names, uploads }: Databases,
+  logs: Logs,
+): Promise<void> {
   for (const name of names) {
-    const head = headOfSnapshot(join(folder, name));
+    const logged = logs.get(join(folder, name));
+    const head = logged ? logged.head : headOfSnapshot(join(folder, name));
     if (head !== undefined) await uploads.add(join(path, `${name}-head`), [Buffer.from(head)]);
-    await uploads.addFile(join(path, name), join(folder, name), livePagesOf);
+    await uploads.addFile(join(path, name), join(folder, name), (file) =>
+      livePagesOf(file, logged),
+    );
   }
 }
 

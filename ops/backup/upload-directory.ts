@@ -2,13 +2,20 @@
  * Stores a data directory in an archive while it is in use, without a local copy. It has the same
  * files, in the same order, as the copy that `data-directory.ts` makes. Functions throw on failure.
  */
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { MIB, sleep, valueIn } from '../../contracts/index.ts';
 import { refuseNewerData } from '../../data-directory/index.ts';
 import { pidIn, realClock, realTimers, whilePaused } from '../../host/index.ts';
-import { DATABASE, EXCLUDED, filesIn, SETTLED_MS, withoutCredentials } from './data-directory.ts';
+import {
+  DATABASE,
+  EXCLUDED,
+  filesIn,
+  SETTLED_MS,
+  serverReader,
+  withoutCredentials,
+} from './data-directory.ts';
 import { type FileUploads, ignoreMissing } from './file-uploads.ts';
 import { type NodeAccess, uploadDatabases } from './upload-databases.ts';
 
@@ -62,17 +69,19 @@ async function uploadFolder(folder: string, path: string, uploads: FileUploads):
 
 /** Uploads the settled files of the managed nats-server until the others can be read in one moment. */
 async function uploadServer(folder: string, path: string, uploads: FileUploads): Promise<void> {
+  const read = await serverReader(folder);
   const uploaded = new Map<string, number>();
   for (let round = 1; round <= ROUNDS_MAX; round++) {
     const settledMs = realClock.wallMs() - SETTLED_MS;
     for (const [name, { changedMs }] of (await filesIn(folder).catch(ignoreMissing)) ?? []) {
       if (changedMs >= settledMs || uploaded.get(name) === changedMs) continue;
-      await uploads.addFile(join(path, name), join(folder, name));
+      const bytes = await read(join(folder, name)).catch(ignoreMissing);
+      if (bytes) await uploads.add(join(path, name), [bytes]);
       uploaded.set(name, changedMs);
     }
     const pid = pidIn(join(folder, 'nats-server.pid'));
     const moment = await whilePaused(pid, 'nats-server', () =>
-      readChanged(folder, uploaded).catch(ignoreMissing),
+      readChanged(folder, uploaded, read).catch(ignoreMissing),
     );
     if (!moment) {
       await sleep(realTimers, SETTLED_MS / 4);
@@ -90,12 +99,13 @@ async function uploadServer(folder: string, path: string, uploads: FileUploads):
 async function readChanged(
   folder: string,
   uploaded: ReadonlyMap<string, number>,
+  read: (file: string) => Promise<Buffer>,
 ): Promise<ReadonlyMap<string, Buffer | undefined> | undefined> {
   const files = await filesIn(folder);
   const changed = [...files].filter(([name, { changedMs }]) => uploaded.get(name) !== changedMs);
   if (changed.reduce((sum, [, { bytes }]) => sum + bytes, 0) > HELD_BYTES_MAX) return undefined;
   const moment = new Map<string, Buffer | undefined>(files.keys().map((name) => [name, undefined]));
-  for (const [name] of changed) moment.set(name, await readFile(join(folder, name)));
+  for (const [name] of changed) moment.set(name, await read(join(folder, name)));
   // A server in another container cannot be paused from here.
   return isDeepStrictEqual(files, await filesIn(folder)) ? moment : undefined;
 }

@@ -3,6 +3,7 @@
  * deleted rows remain. Whatever looks damaged is left as it is. https://sqlite.org/fileformat.html
  */
 import type { FileHandle } from 'node:fs/promises';
+import type { LoggedPages } from './logged-pages.ts';
 
 const MAGIC = 'SQLite format 3\0';
 const HEADER = {
@@ -18,35 +19,45 @@ const PAGE = { firstFreeBlock: 1, cells: 3, content: 5 };
 const PAGE_HEADER_BYTES: Readonly<Record<number, number>> = { 2: 12, 5: 12, 10: 8, 13: 8 };
 const LOCK_BYTE = 2 ** 30;
 const CHUNK_BYTES = 8 * 1024 * 1024;
+const PAGE_BYTES_MIN = 512;
 
-async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
+interface Source {
+  readonly file: FileHandle;
+  readonly logged: LoggedPages | undefined;
+}
+
+/** `position` is the start of a page. */
+async function readAt({ file, logged }: Source, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
   for (let done = 0; done < length; ) {
     const { bytesRead } = await file.read(bytes, done, length - done, position + done);
     if (bytesRead === 0) break;
     done += bytesRead;
   }
+  for (let at = 0; logged && at < length; at += PAGE_BYTES_MIN)
+    logged.pages.get(position + at)?.copy(bytes, at);
   return bytes;
 }
 
 /**
- * Yields the content of a database file that does not change meanwhile.
+ * Yields the content of a database file that does not change meanwhile, with the pages of its log applied.
  * @throws file system errors
  */
-export async function* livePagesOf(file: FileHandle): AsyncGenerator<Buffer> {
-  const { size } = await file.stat();
-  const header = await readAt(file, 0, HEADER.bytes);
+export async function* livePagesOf(file: FileHandle, logged?: LoggedPages): AsyncGenerator<Buffer> {
+  const source = { file, logged };
+  const size = logged?.size ?? (await file.stat()).size;
+  const header = await readAt(source, 0, HEADER.bytes);
   const pageBytes = header.readUInt16BE(HEADER.pageSize);
   const isKnown =
     header.toString('latin1', 0, MAGIC.length) === MAGIC &&
     header[HEADER.reserved] === 0 &&
-    pageBytes >= 512 &&
+    pageBytes >= PAGE_BYTES_MIN &&
     CHUNK_BYTES % pageBytes === 0;
   const pages = Math.floor(size / pageBytes);
-  const free = isKnown ? await freeBytesOf(file, header, pageBytes, pages) : undefined;
+  const free = isKnown ? await freeBytesOf(source, header, pageBytes, pages) : undefined;
   const hasPointerMap = header.readUInt32BE(HEADER.largestRoot) > 0;
   for (let position = 0; position < size; position += CHUNK_BYTES) {
-    const chunk = await readAt(file, position, Math.min(CHUNK_BYTES, size - position));
+    const chunk = await readAt(source, position, Math.min(CHUNK_BYTES, size - position));
     for (let at = 0; free && at + pageBytes <= chunk.length; at += pageBytes) {
       const page = chunk.subarray(at, at + pageBytes);
       const number = (position + at) / pageBytes + 1;
@@ -59,7 +70,7 @@ export async function* livePagesOf(file: FileHandle): AsyncGenerator<Buffer> {
 
 /** Returns how many bytes at the end of each page of the freelist are unused, or undefined if it is damaged. */
 async function freeBytesOf(
-  file: FileHandle,
+  source: Source,
   header: Buffer,
   pageBytes: number,
   pages: number,
@@ -74,7 +85,7 @@ async function freeBytesOf(
   };
   for (let trunk = header.readUInt32BE(HEADER.firstTrunk); trunk !== 0; ) {
     // A trunk page has the next trunk, a count, and that many page numbers.
-    const page = await readAt(file, (trunk - 1) * pageBytes, pageBytes);
+    const page = await readAt(source, (trunk - 1) * pageBytes, pageBytes);
     const end = 8 + 4 * page.readUInt32BE(4);
     if (!mark(trunk, pageBytes - end)) return undefined;
     for (let at = 8; at < end; at += 4)

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { ControlClient } from '../../api/control/client.ts';
 import { valueIn } from '../../contracts/index.ts';
@@ -11,6 +12,7 @@ import { skeinInProcess } from '../support/in-process-command.ts';
 import { startTestNats } from '../support/nats.ts';
 import { startS3Mock } from '../support/s3-mock.ts';
 import { metricAt } from '../support/scrape.ts';
+import { hasSeaweed, seaweedIn } from '../support/seaweed.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -80,12 +82,63 @@ it('has the last writes of a node that crashed during another backup', {
   await skein(['run', 'hello', '--input', '{"name":"Ada"}'], data);
   up.kill('SIGKILL');
   await ended;
-  expect(await skein(['backup', at('of-crashed'), ...KEY], data)).toMatchObject(OK);
+  vi.stubEnv('TMPDIR', at('missing'));
+  const backup = skein(['backup', at('of-crashed'), ...KEY], data);
+  vi.unstubAllEnvs();
+  expect(await backup).toMatchObject(OK);
+  // SQLite would have added this file in order to make a copy.
+  expect(fs.existsSync(join(data, 'journal.db-shm'))).toBe(false);
   expect(
     await skein(['restore', at('of-crashed'), '--into', at('back'), ...KEY], data),
   ).toMatchObject(OK);
   expect((await skein(['runs'], at('back'))).stdout).toContain('hello');
 });
+
+it(
+  'copies a database that keeps changing within its own directory',
+  async () => {
+    const data = at('changing');
+    fs.mkdirSync(data);
+    using database = new DatabaseSync(join(data, 'kv.db'));
+    database.exec('CREATE TABLE rows (text)');
+    const seen = new Set<string>();
+    const s3 = await startS3Mock(async () => {
+      database.exec('INSERT INTO rows VALUES (zeroblob(9000))');
+      for (const name of fs.readdirSync(data)) seen.add(name);
+    });
+    expect(await skeinInProcess(['backup', s3.address, ...KEY], data)).toMatchObject(OK);
+    expect([...seen]).toContainEqual(expect.stringMatching(/^backup-.*partial$/));
+    expect(fs.readdirSync(data)).toEqual(['kv.db', 'last-backup.json']);
+  },
+  TEST_MS,
+);
+
+it.skipIf(!hasSeaweed)(
+  'restores a running node from a real S3 server',
+  async () => {
+    const [data, restored] = [at('real'), at('real-restored')];
+    fs.mkdirSync(at('s3'));
+    const s3 = await seaweedIn(at('s3'));
+    onTestFinished(s3.stop);
+    await s3.start();
+    const { up, ended } = await startSkeinUp(data, ['--threads', '1']);
+    await skein(['run', 'hello', '--input', '{"name":"Ada"}'], data);
+    const threeParts = randomBytes(20_000_000);
+    fs.writeFileSync(join(data, 'large'), threeParts);
+    const address = `${s3.address}/sealed`;
+    const backup = await skein(['backup', address, ...KEY], data);
+    up.kill('SIGINT');
+    await ended;
+    expect(backup).toMatchObject(OK);
+    expect((await skein(['restore', address, '--check'], data)).stderr).toContain(
+      'it is encrypted',
+    );
+    expect(await skein(['restore', address, '--into', restored, ...KEY], data)).toMatchObject(OK);
+    expect(fs.readFileSync(join(restored, 'large')).equals(threeParts)).toBe(true);
+    expect((await skein(['runs'], restored)).stdout).toContain('hello');
+  },
+  2 * TEST_MS,
+);
 
 it('refuses a wrong key and any damage before it restores anything', {
   timeout: TEST_MS,

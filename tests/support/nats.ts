@@ -33,6 +33,8 @@ export async function startTestNats(port?: number): Promise<TestNats> {
     dataDir,
     program: found.value,
     close: async () => {
+      // Its data is discarded, so it need not stop in order.
+      server.value.restart();
       await close();
       await rm(dataDir, { recursive: true, force: true });
     },

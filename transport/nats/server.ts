@@ -290,6 +290,8 @@ function supervise(
     },
     close: async () => {
       isClosed = true;
+      // A server that is killed saves no index of its streams, and can bring back deleted messages.
+      await Promise.race([stopLeftover(running?.pid, options.dataDir, timers), exited]);
       running?.kill();
       await exited;
     },

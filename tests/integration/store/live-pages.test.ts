@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
+import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, it } from 'vitest';
-import { copyDatabase } from '../../../store/index.ts';
+import { copyDatabase, livePagesOf, readLoggedPages } from '../../../store/index.ts';
 import { dataDir } from '../../support/skein-command.ts';
 
 const root = dataDir();
@@ -28,3 +29,30 @@ it.each(['NONE', 'INCREMENTAL'])(
     );
   },
 );
+
+it.each([
+  [false, 'last'],
+  [true, 'logged'],
+])('a log is applied up to its last whole commit; torn: %s', async (isTorn, last) => {
+  const [file, to] = [join(root.path, last), join(root.path, `${last}-copy`)];
+  using source = new DatabaseSync(file);
+  source.exec(`PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; CREATE TABLE rows (text, padding);
+    INSERT INTO rows VALUES ('deleted', zeroblob(200000)), ('stored', 0); PRAGMA wal_checkpoint(RESTART);
+    INSERT INTO rows VALUES ('logged', zeroblob(20000)); UPDATE rows SET padding = 1 WHERE text = 'stored';
+    PRAGMA secure_delete = OFF; DELETE FROM rows WHERE text = 'deleted';
+    INSERT INTO rows VALUES ('last', '${'x'.repeat(9_000)}torn')`);
+  const log = readFileSync(`${file}-wal`);
+  if (isTorn)
+    await writeFile(`${file}-wal`, log.fill(0, log.indexOf('torn'), log.indexOf('torn') + 1));
+  await using opened = await open(file);
+  await writeFile(to, livePagesOf(opened, await readLoggedPages(file)));
+  expect(readFileSync(to).includes('deleted')).toBe(false);
+  using copy = new DatabaseSync(to);
+  expect(copy.prepare('PRAGMA integrity_check').all()).toEqual([{ integrity_check: 'ok' }]);
+  expect(
+    copy
+      .prepare('SELECT text FROM rows')
+      .all()
+      .map(({ text }) => text),
+  ).toEqual([...new Set(['stored', 'logged', last])]);
+});
