@@ -211,6 +211,15 @@ export const ALERTS: readonly Rule[] = [
     ],
   ),
   alert(
+    'SkeinNeverBackedUp',
+    'ticket',
+    ['max(skein_last_backup_timestamp_seconds) == 0 and count(skein_members) > 0', '26h'],
+    [
+      'The cluster has never been backed up',
+      'Schedule skein backup. If the cluster needs none, run it once with --alert-after 0s.',
+    ],
+  ),
+  alert(
     'SkeinPartitionsUnowned',
     'page',
     ['max(skein_partitions_unowned) > 0', '2m'],

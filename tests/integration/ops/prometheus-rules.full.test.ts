@@ -255,3 +255,12 @@ it.each<[string, Series, Expected]>([
 ])('%s fires while its condition holds, and is quiet otherwise', (_alert, series, expected) =>
   check(series, expected),
 );
+
+it('asks a cluster for its first backup, but not a single node', async () => {
+  const node = { skein_ready: '1x1600', skein_last_backup_timestamp_seconds: '0x1570 94200x20' };
+  await check(node, { 1565: [] });
+  await check(
+    { ...node, 'skein_members{status="alive"}': '3x1600' },
+    { 1555: [], 1565: ['SkeinNeverBackedUp'], 1575: [] },
+  );
+});
