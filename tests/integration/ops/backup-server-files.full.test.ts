@@ -113,14 +113,19 @@ withNats.describe('a backup of the managed server', () => {
     await command('backup', at('running'));
     const hasPurged = async (name: string) => (await blocksIn(name)).join().includes('<LARGE 100>');
     expect([await hasPurged('data'), await hasPurged('running')]).toEqual([true, false]);
-    const later = await source.contents();
+    // Without an index, 2.10 brings back the purged start of a block, so a plain copy is the reference.
+    fs.cpSync(at('data/nats/jetstream'), at('raw/nats/jetstream'), { recursive: true });
+    await using raw = await serve('raw');
+    const later = await raw.contents();
+    expect(later).toEqual(expect.arrayContaining(await source.contents()));
+    await raw.write(2_400, 2_500);
     await source.write(2_400, 2_500);
-    const last = await source.contents();
-    for (const [name, expected, next] of [
-      ['plain', before, 2_300],
-      ['lagging', soon, 2_320],
-      ['running', later, 2_400],
+    for (const [name, expected, next, reference] of [
+      ['plain', before, 2_300, source],
+      ['lagging', soon, 2_320, source],
+      ['running', later, 2_400, raw],
     ] as const) {
+      const last = await reference.contents();
       {
         await using restored = await serve(name);
         expect(await restored.contents()).toEqual(expected);
