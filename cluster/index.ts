@@ -68,6 +68,7 @@ export {
   type MemberStatus,
 } from './membership/member.ts';
 export { GOSSIP_HEAP_MIB, GOSSIP_MAIN_URL, Members } from './membership/members.ts';
+export type { NodeLabels } from './membership/node-labels.ts';
 export type { PeerHealthReport } from './membership/peer-health.ts';
 export { PRESENCE_PREFIX, Presence } from './membership/presence.ts';
 export { runGossipThread } from './membership/run-gossip-thread.ts';

@@ -159,11 +159,14 @@ export {
   isInDoubt,
   isOutage,
   isOutageBeforeEffect,
+  isUnsafeToRepeat,
   lostTrackOf,
   mayBeProcessed,
+  mayHaveStarted,
   NO_HOST,
   outageBeforeEffect,
   unconfirmedStart,
+  unsafeToRepeat,
   withDetails,
 } from './outages.ts';
 export {

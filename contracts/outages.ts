@@ -32,6 +32,7 @@ const INTERRUPTIONS: ReadonlySet<string> = new Set([
 interface OutageDetails {
   readonly reason?: string;
   readonly isUnsent?: true;
+  readonly isUnsafeToRepeat?: true;
   readonly mayHaveHappened?: boolean;
 }
 
@@ -95,3 +96,31 @@ export const lostTrackOf = (runId: string, { error }: Failure): Failure => ({
   ok: false,
   error: error.retryable ? skeinError('RUN_INTERRUPTED', { runId, reason: error.message }) : error,
 });
+
+/** Returns the failure of a request that may have taken effect, and that a repeat could perform again. */
+export function unsafeToRepeat(error: SkeinError): Failure {
+  if (isUnsafeToRepeat(error)) return { ok: false, error };
+  const message = `${error.message}; check whether the request took effect before you repeat it`;
+  return withDetails(
+    { ...error, message, retryable: false },
+    { mayHaveHappened: true, isUnsafeToRepeat: true },
+  );
+}
+
+/** Returns whether an error comes from `unsafeToRepeat`. Code that has failed with one is not repeated either. */
+export const isUnsafeToRepeat = (error: SkeinError): boolean =>
+  detailsOf(error).isUnsafeToRepeat === true;
+
+/** Names the run that a request may have started. Only a request with the caller's own key stays retryable. */
+export function mayHaveStarted(
+  runId: string,
+  error: SkeinError,
+  { idempotencyKey }: { readonly idempotencyKey?: string | undefined } = {},
+): Failure {
+  const message = `${runId} may have started, and then continues: ${error.message}`;
+  const retryable = error.retryable && idempotencyKey !== undefined;
+  return withDetails(
+    { ...error, message, retryable },
+    { affectedRun: runId, mayHaveHappened: true },
+  );
+}

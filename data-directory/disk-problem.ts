@@ -1,12 +1,14 @@
 /** Notices a disk on which a node's files cannot be written, before a write fails. */
 import fs from 'node:fs';
+import { join } from 'node:path';
 import { reasonOf } from '../contracts/index.ts';
+import { failedDatabaseIn, writerOf } from '../store/index.ts';
 
 /** With less free space, small writes succeed and others fail, so a node would keep taking and losing work. */
 const FREE_BYTES_MIN = 256 * 1024;
 
 /** Returns why a file is unusable: it was removed, or its disk is read-only or full. */
-export function diskProblem(file: string): string | undefined {
+function diskProblem(file: string): string | undefined {
   // Writes to a deleted file succeed, but can never be read again.
   if (!fs.existsSync(file)) return `${file} was removed`;
   try {
@@ -20,3 +22,14 @@ export function diskProblem(file: string): string | undefined {
     return code === 'EROFS' || code === 'EIO' ? reasonOf(thrown) : undefined;
   }
 }
+
+/** These hold the only copy of their data, unlike the caches beside them. */
+const DATABASES = ['journal.db', 'kv.db', 'actors.db'];
+
+/** Returns why one of the open databases of a data directory cannot be written. */
+export const databaseProblem = (dataDir: string): string | undefined =>
+  failedDatabaseIn(dataDir) ??
+  DATABASES.map((name) => join(dataDir, name))
+    .filter(writerOf)
+    .map(diskProblem)
+    .find((problem) => problem !== undefined);

@@ -24,7 +24,7 @@ import {
   watchJournal,
 } from '../store/index.ts';
 import { makeDataDir } from './create-directory.ts';
-import { diskProblem } from './disk-problem.ts';
+import { databaseProblem } from './disk-problem.ts';
 import { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 import { markedFormat } from './formats/marker.ts';
 import {
@@ -42,7 +42,7 @@ export interface Stores {
   readonly journal: Journal & { readonly store?: BlobStore | undefined };
   /** The local key-value store, which is not shared with a cluster. */
   readonly keyValue: KeyValue & Partial<Pick<SqliteKeyValue, 'hasAny' | 'moveTo'>>;
-  /** Returns why the journal is currently not writable, if it is not. */
+  /** Returns why the journal or another database is currently not writable, if it is not. */
   readonly journalProblem: () => string | undefined;
   /** Describes, for the operator, the damaged files that were quarantined at startup. */
   readonly recovered: readonly string[];
@@ -138,7 +138,7 @@ async function openFiles(dataDir: string, ports: Ports, recover: boolean): Promi
       hasAny: keyValue.value.hasAny,
       moveTo: keyValue.value.moveTo,
     },
-    journalProblem: () => problem() ?? diskProblem(file),
+    journalProblem: () => problem() ?? databaseProblem(dataDir),
     recovered,
     commitFormat: async () => {
       const committed = await commitFormat(dataDir, ports);

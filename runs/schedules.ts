@@ -14,7 +14,6 @@ import {
   type VirtualActors,
   type VirtualContext,
 } from '../cluster/index.ts';
-import type { StructuredOutcome } from '../contracts/index.ts';
 import {
   type Clock,
   checker,
@@ -24,11 +23,16 @@ import {
   type Json,
   LIMITS,
   type Log,
+  mayBeProcessed,
+  mayHaveStarted,
+  newRunId,
+  type Random,
   type Result,
   type RunId,
   reasonOf,
   type SkeinError,
   SkeinException,
+  type StructuredOutcome,
   sleep,
   success,
   type Timers,
@@ -250,6 +254,7 @@ export interface ScheduledParts {
   };
   readonly timers: Timers;
   readonly clock: Clock;
+  readonly random: Random;
 }
 
 /** Manages the virtual actors behind a node's schedules, and lets operators control them. */
@@ -354,10 +359,10 @@ export class ScheduledRuns {
 
   /**
    * Starts a run of a schedule now, even if it is paused. Fails with SCHEDULE_NOT_FOUND, or with the
-   * reason why the run cannot start.
+   * reason why the run cannot start. The run gets `runId`, if that is given, and then starts only once.
    */
-  trigger(name: string, by?: string): Promise<Result<ScheduleView>> {
-    return this.#control(name, 'run', by);
+  trigger(name: string, by?: string, runId?: RunId): Promise<Result<ScheduleView>> {
+    return this.#control(name, 'run', by, runId);
   }
 
   /** An alias of `pause`, `resume` and, with the action `run`, `trigger`. */
@@ -373,8 +378,10 @@ export class ScheduledRuns {
     name: string,
     action: 'run' | 'pause' | 'resume',
     by = 'an operator',
+    runId = action === 'run' ? newRunId(this.#parts.random) : undefined,
   ): Promise<Result<ScheduleView>> {
-    const view = await this.#ask(name, action);
+    const view = await this.#ask(name, action, runId);
+    if (runId && !view.ok && mayBeProcessed(view.error)) return mayHaveStarted(runId, view.error);
     if (view.ok) this.#parts.log.info(`schedule ${action} requested`, { schedule: name, by });
     return view;
   }
@@ -382,10 +389,11 @@ export class ScheduledRuns {
   async #ask(
     name: string,
     type: 'show' | 'run' | 'pause' | 'resume',
+    runId?: RunId,
   ): Promise<Result<ScheduleView>> {
     const schedule = this.#parts.schedules.get(name);
     if (!schedule) return failure('SCHEDULE_NOT_FOUND', { schedule: name });
-    const answer = await this.#virtual.get(this.#actor, name).ask(type);
+    const answer = await this.#virtual.get(this.#actor, name).ask(type, runId);
     if (answer.kind !== 'answered') return { ok: false, error: answer.error };
     const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
     const { cron, timeZone, overlap, request } = schedule;
@@ -464,8 +472,8 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     { request }: Schedule,
     atMs: number,
     key: string,
+    runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId,
   ): Promise<SkeinError | undefined> => {
-    const runId = `run-${hash('sha256', `${key} ${atMs}`).slice(0, 16)}` as RunId;
     const earlier = await statusOf({ runId, atMs }, node);
     const isBegun = earlier.ok && earlier.value !== undefined;
     const error = isBegun ? undefined : await beginRun({ ...request, runId }, node);
@@ -503,9 +511,10 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         if (isSetBack || stored.times !== timesText(schedule)) setNext(stored, schedule, ctx);
       },
       show: (stored) => stored,
-      run: async (stored, _none: undefined, ctx) => {
+      run: async (stored, runId: RunId | undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        const error = schedule && (await begin(stored, schedule, ctx.clock.wallMs(), ctx.key));
+        const error =
+          schedule && (await begin(stored, schedule, ctx.clock.wallMs(), ctx.key, runId));
         if (error?.code === 'QUOTA_EXCEEDED') throw new SkeinException(error);
         return stored;
       },

@@ -68,6 +68,7 @@ export class NodeLifecycle {
       node,
       timers: ports.timers,
       clock: ports.clock,
+      random: ports.random,
       log: main.system.log,
     });
     const { schedules, config } = parts;

@@ -163,6 +163,7 @@ export type { HeldExecution } from './run/call-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';
 export { DirectCall } from './run/direct-call.ts';
+export { judgeDoubt } from './run/doubtful-calls.ts';
 export {
   type EffectTape,
   hasSentNothing,

@@ -32,6 +32,8 @@ export interface Health {
   readonly reasons: readonly string[];
   /** Describes a dependency that the node is running without. */
   readonly degraded?: string;
+  /** Describes a fault that only a restart repairs. It fails the liveness check. */
+  readonly fatal?: string | undefined;
   /** Problems that do not affect whether this node can serve. */
   readonly warnings?: readonly string[];
 }
@@ -133,7 +135,10 @@ function healthAt(
   version: string,
   checkHealth: () => Health,
 ): readonly [status: number, text: string] {
-  if (path === '/livez') return [200, 'ok'];
+  if (path === '/livez') {
+    const { fatal } = checkHealth();
+    return fatal === undefined ? [200, 'ok'] : [503, fatal];
+  }
   if (path === '/version') return [200, version];
   if (path !== '/readyz')
     return [404, 'not found; the paths are /metrics, /livez, /readyz and /version'];

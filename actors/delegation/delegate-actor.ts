@@ -32,6 +32,7 @@ import type { DelegationGuards } from './guard.ts';
 import { ResultCache } from './result-cache.ts';
 import {
   checkOffer,
+  DRAINING,
   type Offer,
   readTask,
   type SkillCard,
@@ -169,7 +170,7 @@ function judgeOffer(state: DelegateState, offered: unknown, ctx: ActorContext): 
   const { node, clock } = ctx.system;
   const checked = checkOffer(offered);
   if (!checked.ok) return refuse(node, `${checked.mismatch.pointer}: ${checked.mismatch.found}`);
-  if (!state.takesWork()) return refuse(node, 'the node is draining');
+  if (!state.takesWork()) return refuse(node, DRAINING);
   const offer = checked.value as Offer;
   const held = heldOf(state, offer.skill);
   if (!held)
@@ -262,7 +263,7 @@ function perform(state: DelegateState, task: Task, arrival: Arrival): Promise<st
 function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promise<string>> {
   const { node } = arrival.system;
   if (!arrival.isReserved) return refuse(node, 'the task has no reservation');
-  if (!state.takesWork()) return refuse(node, 'the node is draining');
+  if (!state.takesWork()) return refuse(node, DRAINING);
   const skill = heldOf(state, task.skill);
   if (!skill) return refuse(node, 'the node no longer has the skill');
   const { request, tenant, kv, purse } = task;

@@ -9,8 +9,11 @@ import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import {
   ERROR_TABLE,
   failure,
+  isInDoubt,
+  isOutage,
   LIMITS,
   type NodeId,
+  outageBeforeEffect,
   type Result,
   type SkeinError,
   type StepPlace,
@@ -37,7 +40,14 @@ import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { NodeLossWatcher } from './node-loss-watcher.ts';
 import type { PeerSkills } from './peer-skills.ts';
-import { readExecution, skillNameOf, type Task, taskMessage, whyUnsendable } from './task.ts';
+import {
+  DRAINING,
+  readExecution,
+  skillNameOf,
+  type Task,
+  taskMessage,
+  whyUnsendable,
+} from './task.ts';
 
 /** Counts the calls that were delegated to other nodes. */
 export interface DelegationCounts {
@@ -116,6 +126,7 @@ async function tryNodes(
   const { system, counts, peers, guards } = context;
   const why: string[] = [];
   let lost: SkeinError | undefined;
+  let isAnyUnreachable = false;
   const unsendable = whyUnsendable(task);
   if (unsendable !== undefined) {
     if (nodes.includes(system.node)) return context.here();
@@ -131,6 +142,7 @@ async function tryNodes(
     if (++asked > NODES_MAX) continue;
     const skill = await peers.heldAs(node, task.skill);
     if (!skill) {
+      isAnyUnreachable ||= !peers.hasAnswered(node);
       why.push(peers.whyNotHeld(node, task.skill));
       continue;
     }
@@ -164,13 +176,16 @@ async function tryNodes(
     if (answer.kind === 'refused') {
       counts.refused++;
       const { code, message } = answer.error;
+      isAnyUnreachable ||=
+        isOutage(answer.error) || isInDoubt(answer.error) || message.includes(DRAINING);
       // The message of DELEGATION_REFUSED already names the node.
       why.push(code === 'DELEGATION_REFUSED' ? message : `${node}: ${message}`);
       continue;
     }
     lost = answer.error;
     why.push(`${node}: ${answer.error.message}`);
-    if (answer.kind === 'unknown' && isOnce(invocation.skill)) {
+    // A replica only replays an effect log.
+    if (answer.kind === 'unknown' && isOnce(invocation.skill) && !invocation.tape) {
       counts.unknown++;
       const facts = { skill: task.skill.name, node, reason: answer.error.message };
       return failedExecution(failure('DELEGATION_UNKNOWN', facts), invocation, node);
@@ -180,8 +195,9 @@ async function tryNodes(
   const reason =
     why.length > 0 ? why.slice(0, NODES_MAX).join('; ') : noEligibleNode(invocation.place);
   // That the call may have been executed matters more than why other nodes rejected it.
-  const failed: Result<never> = lost
-    ? { ok: false, error: lost }
+  if (lost) return failedExecution({ ok: false, error: lost }, invocation, '');
+  const failed = isAnyUnreachable
+    ? outageBeforeEffect(reason)
     : failure('DELEGATION_FAILED', { skill: task.skill.name, reason });
   return failedExecution(failed, invocation, '');
 }

@@ -3,8 +3,16 @@
  * another node if this one lacks the skill, is at capacity, or the step's `place` says so.
  */
 
-import type { MemberReport } from '../../cluster/index.ts';
-import { failure, LIMITS, type NodeId, sleep } from '../../contracts/index.ts';
+import type { MemberReport, NodeLabels } from '../../cluster/index.ts';
+import {
+  type Failure,
+  failure,
+  LIMITS,
+  type NodeId,
+  outageBeforeEffect,
+  type Result,
+  sleep,
+} from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import {
   type ActorContext,
@@ -30,7 +38,7 @@ import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
-import { nodesFor, nodesForReplica, restingNodeFor } from './placement.ts';
+import { absentNodeFor, nodesFor, nodesForReplica, restingNodeFor } from './placement.ts';
 import { refusalByWorkers, type WorkerDelegations } from './workers.ts';
 
 export interface DelegatorArgs {
@@ -38,6 +46,8 @@ export interface DelegatorArgs {
   readonly kv: ActorRef;
   /** Returns the live members as this node sees them, including itself. */
   readonly members: () => readonly MemberReport[];
+  /** Returns the labels of all members, including those that are not running. */
+  readonly recordedLabels?: (() => Promise<Result<NodeLabels>>) | undefined;
   /** The number of calls that this node executes concurrently. */
   readonly capacity: number;
   readonly guards: DelegationGuards;
@@ -124,10 +134,10 @@ export const delegatorActor = defineActor({
       const noKv = () => kvProxyFor(state, NO_SPACE, ctx);
       const context = { system, kv, noKv, peers, losses, counts, here, guards, whyNotAllowed };
       const give = async (to: readonly NodeId[]): Promise<Execution> => {
-        const resting =
-          to.length === 0 && restingNodeFor(invocation.place, state.members(), system.node);
-        if (!resting) return delegate(invocation, to, trace, context);
-        return failedExecution(failure('NODE_DRAINING', { node: resting }), invocation, '');
+        const outage = to.length === 0 && (await outageOfPlace(state, invocation, system.node));
+        return outage
+          ? failedExecution(outage, invocation, '')
+          : delegate(invocation, to, trace, context);
       };
       return ctx.replyLater(
         nodes.length > 0 ? give(nodes) : awaitEligibleNodes(state, invocation, system).then(give),
@@ -178,6 +188,21 @@ async function awaitEligibleNodes(
     nodes = nodesOf(state, invocation, node);
   }
   return nodes;
+}
+
+/** Returns why a call without an eligible node must wait, or undefined if no member could ever run it. */
+async function outageOfPlace(
+  state: DelegatorState,
+  { place = {} }: Invocation,
+  self: NodeId,
+): Promise<Failure | undefined> {
+  const members = state.members();
+  const resting = restingNodeFor(place, members, self);
+  if (resting) return failure('NODE_DRAINING', { node: resting });
+  const recorded = await state.recordedLabels?.();
+  if (recorded?.ok === false) return outageBeforeEffect(recorded.error.message);
+  const absent = recorded && absentNodeFor(place, recorded.value, members);
+  return absent && outageBeforeEffect(`${absent}, which matches the step's place, is not running`);
 }
 
 function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): readonly NodeId[] {

@@ -54,8 +54,14 @@ export class PeerSkills {
       .find((name) => held?.has(skillKey(name)));
   }
 
+  /** Returns whether a node has answered the latest request for its skills. */
+  hasAnswered(node: NodeId): boolean {
+    return this.#known.has(node);
+  }
+
   /** Explains why `heldAs` has just found nothing. */
   whyNotHeld(node: NodeId, { name, version }: SkillName): string {
+    if (!this.hasAnswered(node)) return `${node} does not answer`;
     const prefix = skillKey({ name, version, contentHash: '' });
     const held = [...(this.#known.get(node)?.skills ?? [])];
     return held.some((key) => key.startsWith(prefix))
@@ -97,8 +103,10 @@ export class PeerSkills {
     });
     const answer = await asked;
     const checked = answer.kind === 'answered' ? checkSkillNames(answer.value) : undefined;
-    if (!checked?.ok) return undefined;
-    const known = { digest, skills: new Set(checked.value.map(skillKey)) };
+    if (!checked) return void this.#known.delete(node);
+    // A malformed list counts as an empty one.
+    const names = checked.ok ? checked.value : [];
+    const known = { digest, skills: new Set(names.map(skillKey)) };
     this.#known.set(node, known);
     return known;
   }

@@ -1,6 +1,12 @@
 /** Chooses the nodes to which a call is offered, and their order. This module is pure. */
 import { hash } from 'node:crypto';
-import { isGone, type MemberReport, place, weightUnderLoad } from '../../cluster/index.ts';
+import {
+  isGone,
+  type MemberReport,
+  type NodeLabels,
+  place,
+  weightUnderLoad,
+} from '../../cluster/index.ts';
 import type { NodeId, StepPlace } from '../../contracts/index.ts';
 import { CONTESTED, OWN_OPERATOR } from '../../transport/index.ts';
 
@@ -54,6 +60,18 @@ export const restingNodeFor = (
       member.facts.state !== 'ready' &&
       hasLabels(member, wanted),
   )?.node;
+
+/** Returns a node whose recorded labels match, and that is not among the live members. */
+export const absentNodeFor = (
+  { labels: wanted = {} }: StepPlace,
+  recorded: NodeLabels,
+  members: readonly MemberReport[],
+): NodeId | undefined =>
+  [...recorded].find(
+    ([node, labels]) =>
+      !members.some((member) => member.node === node && !isGone(member)) &&
+      Object.entries(wanted).every(([name, value]) => labels[name] === value),
+  )?.[0];
 
 /** Returns whether a member has every label that a step's `place` requires. */
 export const hasLabels = ({ facts }: MemberReport, { labels = {} }: StepPlace = {}): boolean =>

@@ -250,3 +250,6 @@ function read<T>(text: string, check: (value: unknown) => Checked<T>): T | strin
 
 const wrong = ({ pointer, found, expected }: Mismatch): string =>
   `${pointer}: found ${found}, expected ${expected}`;
+
+/** The reason with which a starting or stopping node refuses a task. */
+export const DRAINING = 'the node is draining';

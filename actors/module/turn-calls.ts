@@ -10,6 +10,7 @@ import {
   explainDenial,
   guardedCall,
   type HostEffects,
+  judgeDoubt,
   principalOf,
   runPolicyOf,
   secretsFor,
@@ -80,7 +81,7 @@ export class TurnCalls {
       clock: system.clock,
       timers: system.timers,
     });
-    return explainDenial(served, skill.manifest, withheld);
+    return explainDenial(judgeDoubt(call, served, skill), skill.manifest, withheld);
   }
 
   /** Aborts the calls in flight, and deletes the turn's workspace. */

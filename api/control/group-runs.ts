@@ -18,6 +18,7 @@ import {
   type SkeinError,
   type StructuredOutcome,
   unconfirmedStart,
+  unsafeToRepeat,
 } from '../../contracts/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import { isTransient, type RunEvent } from '../../runs/index.ts';
@@ -110,7 +111,9 @@ export class GroupRuns {
   ): Promise<Result<RunAnswer>> {
     if (given.key !== undefined && given.idempotencyKey === undefined) {
       const idempotencyKey = generatedKey(this.#ports.random);
-      return this.#assign({ ...given, idempotencyKey }, onEvent, signal);
+      const answer = await this.#assign({ ...given, idempotencyKey }, onEvent, signal);
+      // The caller does not know the key, so its own repeat would be a new request.
+      return !answer.ok && isInDoubt(answer.error) ? unsafeToRepeat(answer.error) : answer;
     }
     // An idempotency key determines the run ID, and makes it safe to ask another node.
     const needsId = given.idempotencyKey === undefined && given.runId === undefined;
@@ -119,8 +122,11 @@ export class GroupRuns {
     let why: SkeinError | undefined;
     let mayHaveStarted = false;
     let isUnconfirmed = false;
+    let doubt: SkeinError | undefined;
     const refuse = (error: SkeinError): Result<never> =>
-      isUnconfirmed && runId ? unconfirmedStart(runId, error.message) : { ok: false, error };
+      isUnconfirmed && runId
+        ? unconfirmedStart(runId, error.message)
+        : { ok: false, error: doubt ?? error };
     for (;;) {
       for (const skipped = new Set<string>(); ; ) {
         const node = this.#ownerOf(given.runId ?? runId, skipped) ?? this.#next(skipped);
@@ -137,6 +143,7 @@ export class GroupRuns {
         }
         // A conflict over a caller's ID would not show whose run it is.
         if (attempt.kind === 'unknown' && given.runId !== undefined) return attempt.answer;
+        if (given.key !== undefined && isInDoubt(attempt.why)) doubt = attempt.why;
         isUnconfirmed ||= attempt.kind === 'unknown';
         // Another node would find the same outage.
         if (attempt.kind === 'unknown' && attempt.why.code !== 'NODE_AWAY')

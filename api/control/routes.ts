@@ -15,6 +15,7 @@ import {
   type Json,
   LIMITS,
   type Result,
+  type RunId,
   success,
   type TenantId,
 } from '../../contracts/index.ts';
@@ -419,10 +420,16 @@ export const ROUTES: readonly Route[] = [
   get('/v1/schedules', { node: ({ schedules }) => schedules.list(), group: anyNode }),
   post(
     '/v1/schedules/:name',
-    closed({ wish: ScheduleAction, by: Type.Optional(text(HALT_TEXT_MAX)) }),
+    closed({
+      wish: ScheduleAction,
+      by: Type.Optional(text(HALT_TEXT_MAX)),
+      runId: Run.properties.runId,
+    }),
     {
-      node: ({ schedules }, { name, body: { wish, by } }) =>
-        schedules[wish === 'run' ? 'trigger' : wish](name, by),
+      node: ({ schedules }, { name, body: { wish, by, runId } }) =>
+        wish === 'run'
+          ? schedules.trigger(name, by, runId as RunId | undefined)
+          : schedules.steer(name, wish, by),
       group: owningNode,
     },
   ),

@@ -7,6 +7,7 @@ import Type, { type Static, type TSchema } from 'typebox';
 import {
   closed,
   type Failure,
+  generatedKey,
   type Plan,
   type Result,
   sleep,
@@ -29,7 +30,7 @@ import { GOVERNANCE_OPERATIONS } from './governance.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { REMOTE_CONTROL } from './remote-control.ts';
-import { mayHaveActed, runContinues, withRepeatAdvice } from './repeat-advice.ts';
+import { mayHaveActed, runContinues, withRepeatAdvice, withStartAdvice } from './repeat-advice.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
@@ -307,16 +308,17 @@ const OPERATIONS: readonly Operation[] = [
       const { runId } = found.value.run;
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
-      const order = { by: nameOf(caller), ...body, idempotencyKey };
+      // A key determines the fork's ID, so that a request without an answer can name it.
+      const key = idempotencyKey ?? generatedKey(realPorts.random);
+      const forkId = forkIdForKey(runId, key);
+      const order = { by: nameOf(caller), ...body, idempotencyKey: key };
       const post = () => node.post<Forked>(`/v1/runs/${runId}/fork`, order);
       // A repeat starts nothing, so the tenant's quotas do not apply.
-      const isRepeat =
-        idempotencyKey !== undefined &&
-        (await tenantRun(request, forkIdForKey(runId, idempotencyKey))).ok;
+      const isRepeat = idempotencyKey !== undefined && (await tenantRun(request, forkId)).ok;
       const forked = await (isRepeat ? post() : withinQuotas(request, found.value, post));
       return forked.ok
         ? newRunView(request, forked.value.runId)
-        : withRepeatAdvice(request, forked, runId);
+        : withStartAdvice(request, forked.error, forkId);
     },
   }),
   runAction('cancel', 'Cancels a run and its running steps.', nothing),

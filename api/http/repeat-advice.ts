@@ -11,6 +11,8 @@ import {
 /** Failed Dependency. SDKs and proxies repeat a request by themselves after 408, 409, 429 and 5xx. */
 export const UNREPEATABLE_STATUS = 424;
 
+const MAY_HAVE_STARTED = 'may have started, and then continues';
+
 interface Request {
   readonly idempotencyKey?: string | undefined;
 }
@@ -57,14 +59,18 @@ export function failedStart(request: Request, error: SkeinError): Failure {
     return isInDoubt(error) ? mayHaveActed(request, error) : { ok: false, error };
   const { runId } = (error as SkeinError<'RUN_INTERRUPTED'>).details;
   const lost = skeinError('PEER_LOST', { peer: "the run's node", reason: error.message });
-  return interrupted(request, runId, lost, 'may have started, and then continues');
+  return interrupted(request, runId, lost, MAY_HAVE_STARTED);
 }
+
+/** Returns the failure of a request that was to start a run with a known ID. */
+export const withStartAdvice = (request: Request, error: SkeinError, runId: string): Failure =>
+  isInDoubt(error) ? interrupted(request, runId, error, MAY_HAVE_STARTED) : { ok: false, error };
 
 /** Returns the failure of a request that may have taken effect. */
 export function mayHaveActed(
   { idempotencyKey }: Request,
   error: SkeinError,
-  run?: string,
+  run = adviceOf(error).affectedRun,
 ): Failure {
   if (idempotencyKey !== undefined) return namingRun(error, run);
   const message = `The request may have taken effect${run ? ` on run ${run}` : ''}. Check that before you repeat it, because it has no Idempotency-Key.`;

@@ -1,11 +1,12 @@
 /** The operations on the schedules that start a tenant's runs. The schedules of other tenants are invisible. */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, type Result, success } from '../../contracts/index.ts';
+import { closed, failure, newRunId, type Result, success } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
-import { withRepeatAdvice } from './repeat-advice.ts';
+import { withStartAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
 import { nameOf, refuseUnlisted } from './tenant-runs.ts';
 
@@ -106,7 +107,8 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
       const permitted = await request.permit(name);
       if (!permitted.ok) return permitted;
       const path = `/v1/schedules/${encodeURIComponent(name)}`;
-      const post = () => node.post<ScheduleView>(path, { wish: action, by: nameOf(caller) });
+      const runId = action === 'run' ? newRunId(realPorts.random) : undefined;
+      const post = () => node.post<ScheduleView>(path, { wish: action, by: nameOf(caller), runId });
       // An extra run is the tenant's request, so its quotas apply.
       const done = await (action === 'run'
         ? quotas.admit(
@@ -115,7 +117,7 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
           )
         : post());
       if (done.ok) return success(statusOf(done.value, caller));
-      return action === 'run' ? withRepeatAdvice({}, done) : done;
+      return runId ? withStartAdvice({}, done.error, runId) : done;
     },
   });
 

@@ -56,7 +56,11 @@ export function fakeServices(
   };
   const unknown = (service: string, section: string) =>
     failure('SERVICE_UNKNOWN', { service, section });
-  const askActor = async ({ isBodyOmitted: _, ...call }: ActorCall): Promise<Result<Json>> =>
+  const askActor = async ({
+    isBodyOmitted: _,
+    idempotencyKey: _key,
+    ...call
+  }: ActorCall): Promise<Result<Json>> =>
     actor
       ? guarded(`actor ${call.kind}`, () => actor(call))
       : failure('VIRTUAL_KIND_UNKNOWN', { kind: call.kind });

@@ -5,6 +5,7 @@
 import { type Log, type SharedState, valueIn } from '../../contracts/index.ts';
 import { type MemberLine, nodeIdOf } from '../../transport/index.ts';
 import { fetchList, LIST_PREFIX } from '../member-lists.ts';
+import { LABELS_PREFIX } from '../membership/node-labels.ts';
 import { PRESENCE_PREFIX } from '../membership/presence.ts';
 import { LEASE_PREFIX } from '../partitions/run-lease.ts';
 import { ACTOR_LEASE_PREFIX } from '../virtual/placement/actor-lease.ts';
@@ -70,6 +71,7 @@ export async function removeStoppedMembers(
     await admission.remove([key]);
     for (const node of nodes) {
       await purge(runs, PRESENCE_PREFIX + node);
+      await purge(runs, LABELS_PREFIX + node);
       await purge(runs, LEASE_PREFIX + node);
       if (actors) await purge(actors, ACTOR_LEASE_PREFIX + node);
       await purge(members, incarnationKey(node));

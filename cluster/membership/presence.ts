@@ -6,6 +6,7 @@
 import {
   EPOCHS_PER_INCARNATION,
   type NodeId,
+  outageBeforeEffect,
   type Ports,
   type Result,
   type SharedState,
@@ -14,13 +15,15 @@ import {
   within,
 } from '../../contracts/index.ts';
 import { epochOf } from './gossip.ts';
-import type { MemberReport } from './member.ts';
+import type { MemberFacts, MemberReport } from './member.ts';
+import { LABELS_PREFIX, type NodeLabels, readLabels } from './node-labels.ts';
 
 /** What `Presence` depends on. */
 export interface PresenceParts extends Pick<Ports, 'clock' | 'timers'> {
   readonly self: NodeId;
   /** The node's incarnation. */
   readonly life: number;
+  readonly labels?: MemberFacts['labels'];
   readonly openState: () => Promise<Result<SharedState>>;
 }
 
@@ -52,6 +55,7 @@ export class Presence {
   #state: SharedState | undefined;
   #pending: Promise<void>;
   #timer: TimerHandle | undefined;
+  #reading: Promise<Result<NodeLabels>> | undefined;
   #isClosed = false;
 
   constructor(parts: PresenceParts) {
@@ -87,6 +91,15 @@ export class Presence {
     return times.length > 0 ? Math.max(...times) : undefined;
   }
 
+  /** Returns the recorded labels of the members. Concurrent calls share one read. Fails as the state does. */
+  async labels(isMember: (node: NodeId) => boolean): Promise<Result<NodeLabels>> {
+    if (!this.#state) return outageBeforeEffect('the labels of the members cannot be read');
+    this.#reading ??= readLabels(this.#state, isMember).finally(() => {
+      this.#reading = undefined;
+    });
+    return this.#reading;
+  }
+
   /** Deletes this node's record. If NATS is unreachable, the record stays and the node counts as dead. */
   async leave(): Promise<void> {
     this.#isClosed = true;
@@ -101,11 +114,12 @@ export class Presence {
   }
 
   async #write(): Promise<void> {
-    const { life, timers } = this.#parts;
+    const { self, life, labels = {}, timers } = this.#parts;
     if (!this.#state) await this.#open();
     if (this.#isClosed) return;
     const written = await this.#state?.put(this.#key, { life });
-    if (written?.ok || this.#isClosed) return;
+    const labelled = written?.ok ? await this.#state?.put(LABELS_PREFIX + self, labels) : written;
+    if (labelled?.ok || this.#isClosed) return;
     this.#timer = timers.after(RETRY_MS, () => this.#writeAgain());
   }
 

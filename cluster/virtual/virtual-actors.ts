@@ -16,6 +16,7 @@ import {
   skeinError,
   success,
   unknownOption,
+  within,
 } from '../../contracts/index.ts';
 import {
   type ActorSystem,
@@ -111,6 +112,7 @@ const PARTITIONS_MAX = 1_024;
 /** A durable message is retried after this long, and the import of a large actor after the second. */
 const DURABLE_MS = 10_000;
 const IMPORT_MS = 60_000;
+const PROBE_MS = 2_000;
 export const SINGLETON_KEY = 'singleton';
 
 /** Finds an unknown option in lease terms. */
@@ -335,6 +337,18 @@ export class VirtualActors {
     const invalidKey = checkAddress(message.kind, message.key);
     const refused = invalidKey ? notDelivered(invalidKey.error) : refuseReserved(message);
     return refused ? Promise.resolve(refused) : this.#route(this.#router, message);
+  }
+
+  /**
+   * Returns whether an actor's partition has an owner that answers. The request bypasses the actor's mailbox.
+   * @internal
+   */
+  async isServed(kind: string, key: string): Promise<boolean> {
+    const route = { kind, key, timeoutMs: PROBE_MS };
+    const asked = this.#router?.request(route, '$events', { waitMs: 0 });
+    // A local request waits for the disk without a timeout.
+    const answer = asked && (await within(this.#options.ports.timers, PROBE_MS, asked));
+    return answer !== 'late' && answer?.kind === 'answered';
   }
 
   /** Returns the keys that are active on this node, by actor type. */

@@ -19,6 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
+import { requestFork } from '../engine/keyed-actions.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
@@ -162,8 +163,13 @@ export class ClusterRuns implements RunControl {
   readonly resume: RunControl['resume'] = (id) => this.#steer('goOn', id, []);
   readonly goOn: RunControl['goOn'] = this.resume;
   readonly retry: RunControl['retry'] = (id, how) => this.#steer('retry', id, [how], { rules: [] });
-  readonly fork: RunControl['fork'] = (id, how) =>
-    this.#steer('fork', id, [how], { rules: how.target ? 'all' : [] });
+  readonly fork: RunControl['fork'] = async (id, how) => {
+    const run = await this.#locate(id);
+    if (!run.ok) return run;
+    return requestFork(run.value, how, this.#parts.system.random, (keyed) =>
+      this.#steer('fork', run.value, [keyed], { rules: how.target ? 'all' : [] }),
+    );
+  };
   readonly upgrade: RunControl['upgrade'] = (id, how) => this.#steer('upgrade', id, [how]);
   readonly query: RunControl['query'] = (id, name, input = null) =>
     this.#steer('query', id, [name, input]);

@@ -4,8 +4,12 @@ import {
   checkedCanonicalJson,
   checkIdempotencyKey,
   failure,
+  generatedKey,
+  isInDoubt,
   type Journal,
   keyReused,
+  mayHaveStarted,
+  type Random,
   type Result,
   type RunId,
   success,
@@ -36,6 +40,21 @@ function idempotencyOf(key: string, request: object): Result<Idempotency> {
 export function idempotencyOfFork(key: string, { from, input, skills, target }: ForkRun) {
   const { folder: _, file: __, ...plan } = Object(target);
   return idempotencyOf(key, { from, input, skills: skills === true, plan });
+}
+
+/** Requests a fork under a key, so that the request can be repeated, and names the fork if it stays unconfirmed. */
+export async function requestFork(
+  original: RunId,
+  how: ForkRun,
+  random: Random,
+  send: (how: ForkRun) => Promise<Result<Forked>>,
+): Promise<Result<Forked>> {
+  const { idempotencyKey = generatedKey(random) } = how;
+  // Only a request that is plain JSON can have a key.
+  if (!idempotencyOfFork(idempotencyKey, how).ok) return send(how);
+  const forked = await send({ ...how, idempotencyKey });
+  if (forked.ok || !isInDoubt(forked.error)) return forked;
+  return mayHaveStarted(forkIdForKey(original, idempotencyKey), forked.error, how);
 }
 
 export const idempotencyOfRetry = (key: string, { output, skills, budget }: RetryRun) =>

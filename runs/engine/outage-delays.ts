@@ -3,6 +3,7 @@ import { type Execution, hasSideEffects, isOnce } from '../../actors/index.ts';
 import {
   isOutage,
   isOutageBeforeEffect,
+  isUnsafeToRepeat,
   type Json,
   type SkeinError,
 } from '../../contracts/index.ts';
@@ -48,11 +49,18 @@ export function delayOf(
   return { type: 'attempt.delayed', ...placeOf(call), error, retryInMs, usage, ...from };
 }
 
+/** Returns whether an actor did not reply in time, although its node answers now. */
+const isUnanswered = ({ details }: SkeinError): boolean => 'isUnanswered' in (details ?? {});
+
 function isFaultOfNode(
   error: SkeinError,
   call: LiveCall,
-  { lost = 0 }: Partial<CallRecord>,
+  { lost = 0, error: previous }: Partial<CallRecord>,
 ): boolean {
+  if (isUnsafeToRepeat(error)) return false;
+  // An outage that has just ended may have used up the time. If it happens again, the actor is slow.
+  if (call.perform && isUnanswered(error))
+    return call.step.timeoutMs === undefined && !(previous && isUnanswered(previous));
   if (!isLost(error))
     return isOutage(error) || (call.perform !== undefined && BACKPRESSURE.has(error.code));
   // A tool executes in the node's process, so it may be what keeps crashing that.

@@ -15,7 +15,7 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
-import type { Attempt } from './attempt.ts';
+import { type Attempt, isInterruption } from './attempt.ts';
 import { type FailureRule, ruleFor } from './failure-rules.ts';
 import type { RunParts } from './run-args.ts';
 import type { RunBudget } from './run-budget.ts';
@@ -112,7 +112,7 @@ export interface RetryDecision {
 
 /** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
 export function decideRetry(
-  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown' | 'isSingleEffect'>,
+  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown' | 'isSingleEffect' | 'isTool'>,
   error: SkeinError,
   before: Partial<CallRecord>,
   {
@@ -130,6 +130,12 @@ export function decideRetry(
     return { retryInMs: 0, pausedBy: 'its budget' };
   const found = ruleFor(failureRules(), error, skill.manifest.name);
   const retryInMs = retryDelayMs(call, error, before, system, found);
+  // The tool may be what crashes its nodes, so an operator decides whether it runs again.
+  if (!found && retryInMs === null && call.isTool && isInterruption(error))
+    return {
+      retryInMs: 0,
+      pausedBy: `repeated node losses during the tool ${skill.manifest.name}`,
+    };
   if (!found) return { retryInMs };
   const { id: rule, ask, value } = found;
   if (retryInMs !== null) return { retryInMs, rule };

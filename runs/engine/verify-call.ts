@@ -22,11 +22,15 @@ import { type Attempt, invocationOf, nameOf, type VerificationFacts } from './at
 import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
 
-/** The outcomes of a replica that its node could not execute. */
+/** The outcomes of a replica that its node could not execute, or was lost with. */
 const NOT_EXECUTED: ReadonlySet<string> = new Set([
   'NODE_AWAY',
   'NODE_DRAINING',
+  'LINK_CLOSED',
+  'PEER_AWAY',
+  'PEER_LOST',
   'SANDBOX_UNAVAILABLE',
+  'SYSTEM_STOPPING',
 ]);
 const RETRY_MS = 5_000;
 

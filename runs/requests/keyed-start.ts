@@ -4,6 +4,7 @@ import {
   generatedKey,
   isInDoubt,
   lostTrackOf,
+  mayHaveStarted,
   NO_USAGE,
   type Random,
   type RunId,
@@ -40,16 +41,16 @@ export async function executeKeyed(
   const { key, signal, by = 'a caller', idempotencyKey = generatedKey(random) } = request;
   const delivery = startDelivery(run, { key, signal, by, idempotencyKey });
   const delivered = await deliveries.deliver(delivery);
-  if (!delivered.ok && request.idempotencyKey === undefined && isInDoubt(delivered.error)) {
-    const reason = `the run with the key ${key} may have started, and then continues: ${delivered.error.message}`;
-    valueIn({
-      ok: false,
-      error: { ...skeinError('PEER_LOST', { peer: "the run's node", reason }), retryable: false },
-    });
+  if (!delivered.ok && isInDoubt(delivered.error)) {
+    const { error } = delivered;
+    const reason = `${error.message}; if the key ${key} had an unfinished run, the request went to that one`;
+    // After RUN_INTERRUPTED, a client would follow the run instead of repeating its request, which could lose the signal.
+    const cause =
+      error.code === 'RUN_INTERRUPTED'
+        ? skeinError('NODE_AWAY', { reason })
+        : { ...error, message: reason };
+    valueIn(mayHaveStarted(delivery.start.definition.runId, cause, request));
   }
-  // A client follows an interrupted run instead of repeating its request, which would lose the signal.
-  if (!delivered.ok && delivered.error.code === 'RUN_INTERRUPTED')
-    valueIn(failure('NODE_AWAY', { reason: delivered.error.message }));
   const { runId } = valueIn(delivered);
   await adopt(runId);
   let { correlationId } = run.definition;

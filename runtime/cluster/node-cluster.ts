@@ -13,7 +13,7 @@ import { type Cluster, type ClusterStatus, clusterStatusOf } from './open-cluste
 
 export interface NodeClusterParts
   extends Pick<NodeMembersOptions, 'labels' | 'logging' | 'onChange' | 'threads' | 'timers'>,
-    Omit<DelegationParts, 'members' | 'takesWork'> {
+    Omit<DelegationParts, 'members' | 'recordedLabels' | 'takesWork'> {
   readonly group: ThreadGroup;
   readonly activeRuns: () => number;
 }
@@ -51,6 +51,9 @@ export class NodeCluster {
       whyNotAllowed: parts.whyNotAllowed,
       operatorOf: parts.operatorOf,
       members,
+      recordedLabels: async () =>
+        this.#presence?.labels((node) => parts.operatorOf(node) !== undefined) ??
+        success(new Map()),
       takesWork: () => this.#takesWork,
     });
   }
@@ -125,6 +128,7 @@ export class NodeCluster {
     // A simulated cluster has no ID, and keeps no such records.
     if (this.#cluster.id !== undefined)
       this.#presence = new Presence({
+        labels,
         self: system.node,
         life: options.life,
         openState: () => this.#cluster.openState('runs', system.log),

@@ -7,7 +7,7 @@ import type {
   WorkerDelegations,
 } from '../../actors/index.ts';
 import { type DelegationCounts, delegateActor, delegatorActor } from '../../actors/index.ts';
-import type { MemberReport } from '../../cluster/index.ts';
+import type { MemberReport, NodeLabels } from '../../cluster/index.ts';
 import {
   failure,
   type NodeId,
@@ -27,6 +27,7 @@ export interface DelegationParts {
   readonly registry: SkillRegistry;
   readonly policy: ResourceLimits | undefined;
   readonly members: () => readonly MemberReport[];
+  readonly recordedLabels: () => Promise<Result<NodeLabels>>;
   /** The number of skill calls that this node executes concurrently. */
   readonly capacity: number;
   /** False while the node drains. */
@@ -99,6 +100,7 @@ export function startDelegation(parts: DelegationParts): NodeDelegation {
     pool,
     kv,
     members,
+    recordedLabels: parts.recordedLabels,
     capacity,
     guards: parts.guards,
     workers: parts.workers,

@@ -11,7 +11,7 @@ import { type FailedStarts, groupDirOf, type Stores } from '../../data-directory
 import { watchEventLoop } from '../../host/index.ts';
 import type { ActorRef, SystemCounts } from '../../kernel/index.ts';
 import type { PartitionStatus, RunTable, ScheduledRuns, StorageUsage } from '../../runs/index.ts';
-import { readLastBackup } from '../../store/index.ts';
+import { failedDatabaseIn, readLastBackup } from '../../store/index.ts';
 import type { NodeTree } from '../../supervisor/index.ts';
 import type { Metrics } from '../../telemetry/index.ts';
 import { METRICS, type MetricName } from '../../telemetry/index.ts';
@@ -32,7 +32,12 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
     const { place, node, readiness } = parts;
     // Without NATS, every other member seems dead.
     const dead = place?.isConnected() ? deadMembers(parts).map(({ name }) => name) : [];
-    return { ...readiness(), warnings: warningsOf({ dead, drift: node.config.view().drift }) };
+    const fatal = parts.dataDir === 'memory' ? undefined : failedDatabaseIn(parts.dataDir);
+    return {
+      ...readiness(),
+      fatal,
+      warnings: warningsOf({ dead, drift: node.config.view().drift }),
+    };
   });
   const machine = machineReadings(parts.dataDir === 'memory' ? undefined : parts.dataDir);
   const named = withEndedSeries();

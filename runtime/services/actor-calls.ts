@@ -21,9 +21,11 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
   const deliver = async (call: ActorCall, from?: string): Promise<Result<Json>> => {
     const packages = actors();
     if (!packages) return failure('OVERLOADED', { reason: 'the node is starting' });
-    const { kind: skill, key, message: type, tenant, timeoutMs } = call;
+    const { kind: skill, key, message: type, tenant, timeoutMs, idempotencyKey } = call;
     const payload = call.isBodyOmitted ? undefined : call.body;
-    return packages.askAs({ from }, { skill, key, type, payload, tenant, timeoutMs });
+    const message = { skill, key, type, payload, tenant, timeoutMs };
+    if (idempotencyKey === undefined) return packages.askAs({ from }, message);
+    return packages.askAs({ from, isStep: true }, { ...message, idempotencyKey });
   };
   const tell = async (call: ActorCall): Promise<Result<Json>> => {
     if (inFlight >= LIMITS.actorTells) {

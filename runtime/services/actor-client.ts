@@ -10,7 +10,6 @@ import {
   assertKnownOptions,
   type Json,
   knownOptions,
-  mayBeProcessed,
   type Result,
   resultOf,
   valueIn,
@@ -39,12 +38,7 @@ export function actorClient<Actor extends AnyDurableActor>(
     (type: string) =>
     async (payload?: Json, options: ActorCallOptions = {}): Promise<Json> => {
       assertKnownOptions(type, CALL_OPTIONS, options);
-      const reply = await actors.ask({ ...target, type, payload, ...options });
-      const isUnrepeatable =
-        !reply.ok && options.idempotencyKey === undefined && mayBeProcessed(reply.error);
-      return valueIn(
-        isUnrepeatable ? { ok: false, error: { ...reply.error, retryable: false } } : reply,
-      );
+      return valueIn(await actors.ask({ ...target, type, payload, ...options }));
     };
   // `await` and `JSON.stringify` look up `then` and `toJSON`, which must not call the actor.
   const call = new Proxy(

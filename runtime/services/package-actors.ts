@@ -30,6 +30,7 @@ import {
   type Json,
   knownOptions,
   type Log,
+  mayBeProcessed,
   type Result,
   reasonOf,
   type SkeinError,
@@ -37,6 +38,8 @@ import {
   success,
   type TraceContext,
   unknownOption,
+  unsafeToRepeat,
+  withDetails,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
@@ -94,6 +97,8 @@ interface Asker {
   readonly trace?: TraceContext | undefined;
   /** Whether the message came through the HTTP API or the CLI, which reach only exposed methods. */
   readonly isApi?: boolean;
+  /** Whether the caller is a step of a run, which waits out an outage and so must tell it from a slow actor. */
+  readonly isStep?: boolean;
 }
 
 export interface NodeActorsParts {
@@ -235,17 +240,20 @@ export class NodeActors {
    * Fails with ARGUMENT_INVALID; with the handler's error, which leaves the state unchanged; with
    * SKILL_NOT_FOUND when no node has the actor type; with VIRTUAL_UNREACHABLE when the message was
    * not handled; or with ASK_TIMEOUT or another error when it may have been. With an
-   * `idempotencyKey`, a retry is safe in every case.
+   * `idempotencyKey`, a retry is safe in every case. Without one, such an error is not `retryable`.
    */
-  ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
-    return this.askAs({ trace }, message);
+  async ask(message: ActorMessage, trace?: TraceContext): Promise<Result<Json>> {
+    const reply = await this.askAs({ trace }, message);
+    const isUnsafe =
+      !reply.ok && mayBeProcessed(reply.error) && message.idempotencyKey === undefined;
+    return isUnsafe ? unsafeToRepeat(reply.error) : reply;
   }
 
   /**
    * Like `ask`, on behalf of a caller.
    * @internal
    */
-  async askAs({ from, trace, isApi }: Asker, message: ActorMessage): Promise<Result<Json>> {
+  async askAs({ from, trace, isApi, isStep }: Asker, message: ActorMessage): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
     const { skill: kind, key, type, payload, tenant, idempotencyKey } = read.value;
@@ -277,12 +285,16 @@ export class NodeActors {
     });
     if (answer.kind === 'answered')
       return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
+    const { error } = answer;
+    const isLate = isStep && (error.code === 'ASK_TIMEOUT' || error.code === 'DEADLINE_EXPIRED');
+    if (isLate && (await virtual.isServed(kind, actor.value.key)))
+      return withDetails(error, { isUnanswered: true });
     // The lost lease is final for the former owner, but the caller can repeat the call on the next.
-    if (answer.kind === 'unknown' && answer.error.code === 'LEASE_LOST') {
+    if (isLate || (answer.kind === 'unknown' && error.code === 'LEASE_LOST')) {
       const peer = `the node of actor ${kind}/${key}`;
-      return failure('PEER_LOST', { peer, reason: answer.error.message });
+      return failure('PEER_LOST', { peer, reason: error.message });
     }
-    return this.#explain(kind, answer.error);
+    return this.#explain(kind, error);
   }
 
   /**

@@ -24,7 +24,8 @@ export function openWorkflows(
     policyGeneration: rules.poolArgs.policyGeneration,
     halted: halts.judge,
     askActor: async (message, trace) =>
-      actors()?.ask(message, trace) ?? failure('OVERLOADED', { reason: 'the node is starting' }),
+      actors()?.askAs({ trace, isStep: true }, message) ??
+      failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));
   const { cores, memoryBytes, slotsPerThread } = hostCapacity();

@@ -26,14 +26,20 @@ export interface HeldExecution {
 export const mustWait = (call: HostCall, error: SkeinError): boolean =>
   error.code === 'APPROVAL_REQUIRED' ||
   isOutageBeforeEffect(error) ||
-  (isOutage(error) && isRepeatable(call));
+  (isOutage(error) && isRepeatable(call, error));
 
-/** A conditional write that has taken effect would conflict with itself. */
-function isRepeatable({ name, args: [, , options] }: HostCall): boolean {
-  const isConditional = typeof options === 'object' && options !== null && 'revision' in options;
-  return name.startsWith('kv.')
-    ? !isConditional
-    : name === 'memory.recall' || name === 'memory.forget';
+/** Returns whether a call can be repeated only if its receiver recognises the repeat. */
+export const needsWriter = ({
+  name,
+  args: [, , options],
+}: Pick<HostCall, 'name' | 'args'>): boolean =>
+  name === 'actor.ask' ||
+  (name === 'kv.set' && typeof options === 'object' && options !== null && 'revision' in options);
+
+function isRepeatable(call: HostCall, error: SkeinError): boolean {
+  if (needsWriter(call)) return 'isRepeatRecognised' in (error.details ?? {});
+  const { name } = call;
+  return name.startsWith('kv.') || name === 'memory.recall' || name === 'memory.forget';
 }
 
 export class CallHold {

@@ -27,6 +27,7 @@ import { principalOf } from '../policy/policy-request.ts';
 import { printable, printableFailure } from '../printable.ts';
 import { answerBytesOf } from '../protocol/frames.ts';
 import { callKeysOf } from './call-keys.ts';
+import { canResume, judgeDoubt, writerOf } from './doubtful-calls.ts';
 import type { HostCall } from './effect-log.ts';
 import { explainDenial } from './explain-denial.ts';
 import { judgeRepetition } from './repeated-requests.ts';
@@ -48,13 +49,8 @@ const PATIENCE_MS_MAX = 10_000;
  * Returns how long a call waits for its records to be stored. The run is then held, so that an outage does
  * not use up its time limit. Code that cannot resume from its effect log keeps waiting.
  */
-function patienceMsOf({ entry, skill, grants, resources }: RunRequest): number | undefined {
-  const canResume =
-    (entry?.kind ?? 'skill') === 'skill' &&
-    skill.manifest.sandbox !== false &&
-    !grants.secret?.reveal;
-  return canResume ? Math.min(PATIENCE_MS_MAX, resources.wallMs / 2) : undefined;
-}
+const patienceMsOf = (request: RunRequest): number | undefined =>
+  canResume(request) ? Math.min(PATIENCE_MS_MAX, request.resources.wallMs / 2) : undefined;
 
 export class HostCalls {
   readonly gate: PolicyCheckContext;
@@ -126,6 +122,7 @@ export class HostCalls {
     const { seq, name, args } = made;
     const { skill, tenant, grants, effects, readStorage } = this.#request;
     const idempotencyKey = this.#keyOf(made);
+    const writer = this.#writer ?? writerOf(made, this.#request);
     const abort = made.fetch && new AbortController();
     if (abort) this.#fetches.set(seq, { abort, key: idempotencyKey });
     const startWallMs = this.#ports.clock.wallMs();
@@ -136,7 +133,7 @@ export class HostCalls {
       skill: skill.manifest.name,
       identity: identityOf(skill),
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
-      ...(this.#writer && { writer: this.#writer }),
+      ...(writer && { writer }),
       signal: abort ? AbortSignal.any([this.#abort.signal, abort.signal]) : this.#abort.signal,
       onEgress: (bytes: number) => {
         this.egressBytes += bytes;
@@ -161,7 +158,8 @@ export class HostCalls {
             );
           }));
     this.#open.delete(seq);
-    const explained = explainDenial(served, this.#request.skill.manifest, this.#request.withheld);
+    const judged = judgeDoubt(call, served, skill);
+    const explained = explainDenial(judged, this.#request.skill.manifest, this.#request.withheld);
     const result = this.#admit(name, printableFailure(explained));
     const endWallMs = this.#ports.clock.wallMs();
     const detail = `${begun.detail} ${result.ok ? '' : result.error.code}`.trim();

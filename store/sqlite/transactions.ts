@@ -3,6 +3,7 @@ import type { DatabaseSync } from 'node:sqlite';
 import { injectFullDisk } from '../../host/index.ts';
 import type { Transactions } from '../journal/event-store.ts';
 import { isTransient } from './errors.ts';
+import { markFailed } from './failed-databases.ts';
 
 export function sqliteTransactions(database: DatabaseSync): Transactions {
   const begin = database.prepare('BEGIN IMMEDIATE');
@@ -14,7 +15,13 @@ export function sqliteTransactions(database: DatabaseSync): Transactions {
     },
     commit: () => void commit.run(),
     rollback: (thrown) => {
-      if (database.isTransaction) database.exec('ROLLBACK');
+      try {
+        if (database.isTransaction) database.exec('ROLLBACK');
+      } catch (second) {
+        markFailed(database, second);
+        throw second;
+      }
+      if (!isTransient(thrown)) markFailed(database, thrown);
       return isTransient(thrown);
     },
   };

@@ -1,5 +1,5 @@
 /** The real run engine on virtual time, with skills and tools that the test implements. */
-import { LocalCalls, ToolRegistry } from '../../actors/index.ts';
+import { LocalCalls, ToolRegistry, verifierActor } from '../../actors/index.ts';
 import {
   SimulatedLife,
   seededRandom,
@@ -38,6 +38,12 @@ const poolActor = defineActor({
   },
 });
 
+const approvalsActor = defineActor({
+  kind: 'approvals',
+  initial: (show) => ({ show }),
+  receive: { show: ({ show }) => show(), take: () => undefined },
+});
+
 /** Virtual time that lets long chains of promises settle before it advances, so that timings are exact. */
 function patientTime() {
   const time = simulatedTime();
@@ -68,6 +74,7 @@ export function simulatedEngine({
   actors = [],
   onWrite = undefined,
   beforeActivation = () => undefined,
+  showApproval = undefined,
   heapBytes = 2 ** 32,
   waitingCalls = undefined,
 } = {}) {
@@ -157,7 +164,7 @@ export function simulatedEngine({
       calls: new LocalCalls({
         system,
         policy: 'grants',
-        askActor: (message) => durable.ask(message),
+        askActor: (message) => durable.askAs({ isStep: true }, message),
       }),
     };
     const contents = new Contents(journal, clock);
@@ -178,7 +185,8 @@ export function simulatedEngine({
       ...shared,
       gate,
       pool,
-      verifier: pool,
+      verifier: system.spawn(verifierActor, { pool }),
+      approvals: showApproval && system.spawn(approvalsActor, showApproval),
       heapBytes,
       waitingCalls,
       counter: {
@@ -207,6 +215,7 @@ export function simulatedEngine({
     journal,
     index,
     queuedMs,
+    server,
     /** Returns the value of a `Result`, and lets the time pass that it needs. */
     must: async (result) => valueIn(await runOn(time, result)),
     list: (filter = {}) => engine.must(index.search({ limit: 1_000, ...filter })),

@@ -15,6 +15,7 @@ import { type RunEventView, SkeinClient } from '../../../client.ts';
 import { type Json, type TenantId, valueIn } from '../../../contracts/index.ts';
 import { peerKeyOf } from '../../../features/federation/envelope.ts';
 import { loadHttpExtensions } from '../../../features.ts';
+import { NO_FAULTS, setActiveFaults } from '../../../host/index.ts';
 import type { RunEvent } from '../../../runs/history/events.ts';
 import { summarizeTrace } from '../../../telemetry/trace-summary.ts';
 import { startTestNats } from '../../support/nats.ts';
@@ -323,6 +324,24 @@ describe('a forwarded run', FULL, () => {
       6,
       1,
     ]);
+  });
+
+  it('outlasts a full disk on both sides, and keeps its idempotency key', async () => {
+    const release = hold();
+    const run = home.run('mill:http_call', post('/full'));
+    await until('the request arrives', () => service.keys.length > 0);
+    setActiveFaults({ ...NO_FAULTS, disk: { isFull: true, stallMs: 0 } }, 60_000);
+    try {
+      release();
+      void home.run('hello', { name: 'Ada' });
+      await until('both nodes are unhealthy', () =>
+        [home, mill].every(({ node }) => node.facts().troubles.length > 0),
+      );
+    } finally {
+      setActiveFaults(NO_FAULTS, 1);
+    }
+    expect(await run).toMatchObject({ ok: true });
+    expect(new Set(service.keys).size).toBe(1);
   });
 
   it('waits for an unavailable peer, and reports the wait', async () => {

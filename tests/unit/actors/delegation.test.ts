@@ -170,14 +170,26 @@ describe('a skill call', () => {
     expect(harness.requests).toHaveLength(1);
   });
 
-  it('skips nodes that reject it, and fails with their reasons when all do', async () => {
+  it.for([false, true])(
+    'reports an outage if its node has died unnoticed (used before: %s)',
+    async (isUsed) => {
+      const harness = await delegationHarness({ add: { body: add } });
+      const call = (task: string) =>
+        outcome(harness, harness.call('n-1', 'add', { input: 1, task, place: only('n-2') }));
+      if (isUsed) await call('first');
+      harness.cluster.crash('n-2');
+      expect(await call('second')).toMatchObject({ code: 'NODE_AWAY' });
+    },
+  );
+
+  it('skips draining nodes, and reports an outage with their reasons when all are', async () => {
     const harness = await delegationHarness({ add: { body: add } });
     harness.node('n-2').takesWork = false;
     const away = () => harness.call('n-1', 'add', { input: 1, place: { elsewhere: true } });
     expect((await outcome(harness, away())).thread).toBe('n-3/main');
     harness.node('n-3').takesWork = false;
     const answer = await settled(harness.cluster, away(), { withinMs: 10_000 });
-    expect(answer).toMatchObject({ value: { result: { error: { code: 'DELEGATION_FAILED' } } } });
+    expect(answer).toMatchObject({ value: { result: { error: { code: 'NODE_AWAY' } } } });
     expect(JSON.stringify(answer)).toMatch(
       /n-2: the node is draining; .*node n-3: |n-3: the node is draining; .*node n-2: /,
     );

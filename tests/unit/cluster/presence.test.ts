@@ -65,8 +65,8 @@ it('writes its record once NATS is reachable, and again when it is deleted', asy
   await start('n-a');
   nats.isReachable = true;
   await time.advance(5_000);
-  expect(valueIn(await state.keys(''))).toEqual(['presence.n-a']);
+  expect(valueIn(await state.keys(''))).toEqual(['labels.n-a', 'presence.n-a']);
   await state.delete('presence.n-a');
   await time.advance(10);
-  expect(valueIn(await state.keys(''))).toEqual(['presence.n-a']);
+  expect(valueIn(await state.keys(''))).toEqual(['labels.n-a', 'presence.n-a']);
 });

@@ -108,7 +108,7 @@ describe('a job', () => {
     const { ask, has, node } = await market({ prices, feeBasisPoints: 1_000 });
     expect([await ask(1), await ask(null)]).toEqual([2, 'SKILL_THREW']);
     node('n-2').takesWork = false;
-    expect(await ask(1)).toBe('DELEGATION_FAILED');
+    expect(await ask(1)).toBe('NODE_AWAY');
     expect(await has('tenant:default', 'earned:n-2', 'treasury', 'held')).toEqual([990, 9, 1, 0]);
   });
 

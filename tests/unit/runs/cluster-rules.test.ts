@@ -26,7 +26,7 @@ function setUp(asked: AccessRules, owner: AccessRules | 'earlier', samePolicy = 
     serve: async () => success(value),
   });
   new PeerCalls(cluster.node(OWNER).system, {
-    ...(owner !== 'earlier' && { rules: reporting }),
+    ...(owner !== 'earlier' && { rules: reporting, steerOnce: accepting({}) }),
     start: accepting({ subscription: '1', events: [], end: success({ ok: true }) }),
     steer: accepting({}),
   } as never);

@@ -79,22 +79,27 @@ it('an operation follows its partition to the next owner', async () => {
   ]);
 });
 
-it('after an unknown outcome a signal is sent again under the same key, and a fork is not', async () => {
+it('after an unknown outcome a signal and a fork are sent again under the same key, and a retry is not', async () => {
   const sent: unknown[] = [];
   const { nodes, on } = setUp(() => ({
     steer: async (operation: string, _run: string, args: unknown[]) => {
       sent.push([operation, args.at(-1)]);
-      return sent.length === 2 ? success(undefined) : failure('NODE_AWAY', { reason: 'no reply' });
+      return sent.length % 2 === 0
+        ? success(undefined)
+        : failure('NODE_AWAY', { reason: 'no reply' });
     },
   }));
   valueIn(await on(nodes[0].runs.signal(runId, 'go', { by: 'ada' })));
-  expect(await on(nodes[0].runs.fork(runId, { by: 'ada' }))).toMatchObject({
+  valueIn(await on(nodes[0].runs.fork(runId, { by: 'ada' })));
+  expect(await on(nodes[0].runs.retry(runId, { by: 'ada' }))).toMatchObject({
     error: { code: 'NODE_AWAY' },
   });
   expect(sent).toEqual([
     ['signal', { by: 'ada', idempotencyKey: expect.any(String) }],
     sent[0],
-    ['fork', { by: 'ada' }],
+    ['fork', { by: 'ada', idempotencyKey: expect.any(String) }],
+    sent[2],
+    ['retry', { by: 'ada' }],
   ]);
 });
 

@@ -1,6 +1,8 @@
 /** An infrastructure fault delays a run, and never decides its outcome. */
 import { expect, it } from 'vitest';
+import { seededRandom } from '../../../chaos/environment/index.ts';
 import { failure, NO_HOST, outageBeforeEffect, success } from '../../../contracts/index.ts';
+import { requestFork } from '../../../runs/engine/keyed-actions.ts';
 import { simulatedEngine } from '../../support/simulated-engine.ts';
 
 const PLAN = { plan: 'p', budget: { attempts: 1 }, steps: [{ id: 'a', skill: 'work' }] };
@@ -49,6 +51,58 @@ it.for([
   await engine.time.advance(5_000);
   expect(await run.outcome).toMatchObject({ error: { code } });
   expect(state.attempts).toEqual([1]);
+});
+
+it('an unconfirmed fork is named, and is retryable only under the key of its caller', async () => {
+  const engine = simulatedEngine({ skills: { work: () => success('done') } });
+  const { runId } = engine.start(PLAN);
+  await engine.time.advance(100);
+  for (const idempotencyKey of [undefined, 'own']) {
+    let forkId = '';
+    const how = { by: 'ada', from: 'a', idempotencyKey };
+    const { error } = await requestFork(runId, how, seededRandom('fork'), async (keyed) => {
+      forkId = (await engine.must(engine.control.fork(runId, keyed))).runId;
+      return LOST;
+    });
+    expect(error).toMatchObject({
+      retryable: idempotencyKey === 'own',
+      details: { affectedRun: forkId },
+    });
+    expect(error.message).toContain(`${forkId} may have started`);
+  }
+});
+
+it('a verification waits while the nodes of its replicas are lost', async () => {
+  let executions = 0;
+  const work = () => (++executions > 1 && executions < 20 ? LOST : success('done'));
+  const engine = simulatedEngine({ skills: { work } });
+  const run = engine.start({
+    plan: 'p',
+    steps: [{ id: 'a', skill: 'work', verify: { replicas: 2, quorum: 2 } }],
+  });
+  await engine.time.advance(60_000);
+  expect(await run.outcome).toMatchObject({ value: 'done', attempts: 1 });
+  expect(executions).toBe(20);
+});
+
+it('a wait for approval outlasts an outage of the approvals', async () => {
+  let shown = failure('JOURNAL_UNAVAILABLE', { reason: 'the disk is full' });
+  const required = failure('APPROVAL_REQUIRED', {
+    approval: 'ap-1',
+    action: 'pay',
+    risk: 'high',
+    expiresAtMs: 2e12,
+  });
+  const engine = simulatedEngine({
+    skills: { work: () => (shown.ok ? success('done') : required) },
+    showApproval: () => shown,
+  });
+  const run = engine.start(PLAN);
+  await engine.time.advance(20_000);
+  expect(await engine.list()).toMatchObject([{ code: null, elapsedMs: null }]);
+  shown = success({ state: 'approved' });
+  await engine.time.advance(60_000);
+  expect(await engine.outcomeOf(run)).toMatchObject({ value: 'done', attempts: 1 });
 });
 
 it('a delayed run can be cancelled, and retried afterwards', async () => {

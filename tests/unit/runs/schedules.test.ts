@@ -86,6 +86,7 @@ function setUp(start = '2026-01-01T00:00Z') {
       node,
       timers: time.timers,
       clock,
+      random: ports.random,
       log: recordingLog().log,
     });
     const opened = scheduled.open();
