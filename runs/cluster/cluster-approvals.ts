@@ -3,10 +3,9 @@ import { isRunId, type NodeId, type Result, success } from '../../contracts/inde
 import { type ApprovalView, listedApprovals } from '../../sandbox/index.ts';
 import { type NodeApprovals, runOf } from '../engine/approvals.ts';
 import { newestApprovals } from './merge-results.ts';
-import type { PartialAnswer } from './owned-runs.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { ASK_MS, checkedReply, isApproval, isLocated, OWNER_MS } from './peer-schemas.ts';
-import { clusterUnavailable, type RunRouter } from './run-router.ts';
+import { clusterUnavailable, type PartialAnswer, type RunRouter } from './run-router.ts';
 
 export interface ClusterApprovalsParts {
   readonly node: NodeId;

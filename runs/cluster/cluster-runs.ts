@@ -36,13 +36,7 @@ import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { mergeLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
-import {
-  type ControlOperation,
-  isReadOnly,
-  type OwnedRuns,
-  type PartialAnswer,
-  takesNewCode,
-} from './owned-runs.ts';
+import { type ControlOperation, isReadOnly, type OwnedRuns, takesNewCode } from './owned-runs.ts';
 import { isResult, isUnknownMethod, type PeerCalls } from './peer-calls.ts';
 import type { MethodName } from './peer-methods.ts';
 import {
@@ -60,7 +54,7 @@ import {
   OWNER_MS,
   UPGRADE_MS,
 } from './peer-schemas.ts';
-import { clusterUnavailable, type RunRouter } from './run-router.ts';
+import { clusterUnavailable, type PartialAnswer, type RunRouter } from './run-router.ts';
 import { type EventBatch, LONG_POLL_MS } from './subscriptions.ts';
 
 export interface ClusterRunsParts {

@@ -26,7 +26,7 @@ import { isHistoryOf, packageKeyOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { RunCatalog } from './run-catalog.ts';
-import { clusterUnavailable } from './run-router.ts';
+import { clusterUnavailable, type PartialAnswer } from './run-router.ts';
 
 /**
  * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
@@ -43,12 +43,6 @@ export const isReadOnly = (operation: ControlOperation): boolean =>
 export const takesNewCode = (operation: ControlOperation, [how]: readonly unknown[]): boolean =>
   operation === 'upgrade' ||
   (operation === 'retry' && (how as RetryRun | undefined)?.skills === true);
-
-/** An answer that concerns only some partitions. */
-export interface PartialAnswer<T> {
-  readonly partitions: readonly number[];
-  readonly value: T;
-}
 
 /** How far a node's copy of a run reaches: its number of events, or for a finished run its last change. */
 export type CopyExtent = {

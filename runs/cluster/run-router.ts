@@ -16,7 +16,6 @@ import {
   withDetails,
   within,
 } from '../../contracts/index.ts';
-import type { PartialAnswer } from './owned-runs.ts';
 
 export interface RunRouterParts {
   readonly node: NodeId;
@@ -42,6 +41,12 @@ export interface OwnerRequest<T> {
   readonly waitMs?: number | undefined;
   /** Returns whether the request outlasts any outage, and ends only when this node stops. */
   readonly isPatient?: () => boolean;
+}
+
+/** An answer that concerns only some partitions. */
+export interface PartialAnswer<T> {
+  readonly partitions: readonly number[];
+  readonly value: T;
 }
 
 /** When the answers of several owners are complete. */
