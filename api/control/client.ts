@@ -2,11 +2,11 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { request } from 'node:http';
-import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import {
   failure,
+  onAbortDuring,
   type ProcessHandle,
   type Result,
   type RunId,
@@ -22,6 +22,7 @@ import type { RedeployRequest } from '../../ops/index.ts';
 import type { ExecuteRequest, RunEvent } from '../../runs/index.ts';
 import type { RolloutReport, RolloutStep } from '../../supervisor/index.ts';
 import { Channel } from './channel.ts';
+import { ConnectionPool, upgradeConnection } from './connections.ts';
 import {
   ACTOR_CALLS_PATH,
   ALIVE_PATH,
@@ -76,12 +77,6 @@ const ACTOR_MESSAGES: ReadonlySet<string> = new Set([
   `POST ${ACTOR_CALLS_PATH}`,
 ]);
 const CLOSED_EARLY = 'the node closed the connection before responding';
-
-/**
- * Without a server name, Node derives one with a regular expression that takes longer than the
- * request.
- */
-const TLS = { servername: '' };
 
 const STATES: ReadonlyMap<string, SupervisorState> = new Map([
   ['NODE_UNREACHABLE', 'gone'],
@@ -176,8 +171,8 @@ export class ControlClient {
 
   async #openChannel(): Promise<Channel | undefined> {
     if (await folderProblem(this.#socket)) return undefined;
-    const socket = await this.#upgrade(CHANNEL_PATH);
-    return socket && new Channel(socket as Socket);
+    const socket = await upgradeConnection(this.#socket.path, CHANNEL_PATH);
+    return socket && new Channel(socket);
   }
 
   async #exchange<T>(method: string, path: string, body: string | undefined): Promise<Result<T>> {
@@ -305,7 +300,7 @@ export class ControlClient {
       const untilMs = clock.monotonicMs() + TAKEOVER_TIMEOUT_MS;
       clock.monotonicMs() < untilMs;
     ) {
-      const pipe = await this.#upgrade(SUPERVISE_PATH);
+      const pipe = await upgradeConnection(this.#socket.path, SUPERVISE_PATH);
       if (pipe) return processOver(pipe, status.value.pid);
       await sleep(timers, RETRY_MS);
     }
@@ -320,30 +315,14 @@ export class ControlClient {
     const nodes = this.#nodes().map((name) => join(this.#dataDir, 'nodes', name));
     const first = this.#workerStreams++ % Math.max(1, nodes.length);
     for (const dataDir of [...nodes.slice(first), ...nodes.slice(0, first), this.#dataDir]) {
-      const client = new ControlClient(dataDir);
       if (!(await this.#isAlive(dataDir)).ok) continue;
-      const stream = await client.#upgrade(`${WORKER_STREAM_PATH}?${origin}`);
+      const stream = await upgradeConnection(
+        controlSocket(dataDir).path,
+        `${WORKER_STREAM_PATH}?${origin}`,
+      );
       if (stream) return stream;
     }
     return undefined;
-  }
-
-  /** Returns undefined if the upgrade is rejected. */
-  #upgrade(path: string): Promise<Duplex | undefined> {
-    const { promise, resolve } = Promise.withResolvers<Duplex | undefined>();
-    const headers = { connection: 'Upgrade', upgrade: 'skein' };
-    const upgrade = request({ socketPath: this.#socket.path, path, headers, ...TLS });
-    upgrade.once('upgrade', (_answer, socket, head) => {
-      if (head.length > 0) socket.unshift(head);
-      resolve(socket);
-    });
-    upgrade.once('error', () => resolve(undefined));
-    upgrade.once('response', (response) => {
-      response.resume();
-      resolve(undefined);
-    });
-    upgrade.end();
-    return promise;
   }
 
   /**
@@ -480,9 +459,10 @@ export class ControlClient {
       socket = this.#socket,
     }: SendOptions & { readonly waitMs?: number; readonly socket?: ControlSocket },
   ): Promise<Result<void>> {
-    return new Promise((resolve) => {
+    return ConnectionPool.of(socket.path).use((connection) => {
+      const { promise, resolve } = Promise.withResolvers<Result<void>>();
       const headers = { [WORKING_DIR_HEADER]: Buffer.from(currentWorkingDir()).toString('base64') };
-      const options = { socketPath: socket.path, method, path, headers, signal, ...TLS };
+      const options = { ...connection, method, path, headers, signal };
       const sent = request(options, (response) => {
         timeout?.cancel();
         response.setEncoding('utf8');
@@ -513,6 +493,9 @@ export class ControlClient {
         else onSent();
       });
       sent.end(body);
+      // A request that still waits for its connection reports nothing when it is aborted.
+      const onAbort = (): void => resolve(this.#unreachable('the request was aborted'));
+      return onAbortDuring(promise, signal, onAbort);
     });
   }
 

@@ -28,6 +28,8 @@ export const SUPERVISE_PATH = '/v1/supervisor';
 
 /** A client upgrades a request to this path into a channel for many requests; see `channel.ts`. */
 export const CHANNEL_PATH = '/v1/channel';
+/** Upgrades a connection so that it carries many HTTP connections. */
+export const MULTIPLEX_PATH = '/v1/multiplex';
 
 /** A gateway upgrades a request to this path into the connection of a worker. Its query says whose it is. */
 export const WORKER_STREAM_PATH = '/v1/worker-stream';

@@ -26,11 +26,13 @@ import {
 } from '../../contracts/index.ts';
 import { makeFolder, streamOver } from '../../host/index.ts';
 import { type ChannelHandler, serveChannel } from './channel.ts';
+import { Multiplexer } from './multiplexer.ts';
 import {
   ALIVE_PATH,
   CHANNEL_PATH,
   controlSocket,
   folderProblem,
+  MULTIPLEX_PATH,
   SUPERVISE_PATH,
   WORKER_STREAM_PATH,
 } from './protocol.ts';
@@ -78,22 +80,24 @@ export async function listenForControl(
     serve(request, response).catch((thrown: unknown) => sendError(response, errorOf(thrown)));
   });
   const upgraded = new Set<Duplex>();
-  const receiverOf = (url = ''): ReturnType<NextSupervisor> => {
+  const receiverOf = (url = ''): ((socket: Socket) => void) | undefined => {
     const [route, query] = url.split('?');
+    if (route === MULTIPLEX_PATH)
+      return (socket) => new Multiplexer(socket, (each) => server.emit('connection', each));
+    if (route === CHANNEL_PATH && onChannelRequest)
+      return (socket) => serveChannel(socket, onChannelRequest);
     if (route === WORKER_STREAM_PATH && onWorker)
-      return (stream) => onWorker(stream, new URLSearchParams(query));
-    return route === SUPERVISE_PATH ? nextSupervisor() : undefined;
+      return (socket) => onWorker(streamOver(socket), new URLSearchParams(query));
+    const attach = route === SUPERVISE_PATH ? nextSupervisor() : undefined;
+    return attach && ((socket) => attach(streamOver(socket)));
   };
   server.on('upgrade', ({ url }, socket) => {
     const take = receiverOf(url);
-    const handle = url === CHANNEL_PATH ? onChannelRequest : undefined;
-    if (!take && !handle)
-      return void socket.end('HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\n');
+    if (!take) return void socket.end('HTTP/1.1 409 Conflict\r\nConnection: close\r\n\r\n');
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${UPGRADED}\r\n\r\n`);
     upgraded.add(socket);
     socket.once('close', () => upgraded.delete(socket));
-    if (handle) serveChannel(socket as Socket, handle);
-    else take?.(streamOver(socket as Socket));
+    take(socket as Socket);
     // The sockets of an HTTP server stay half open when the other side closes.
     if (url?.startsWith(WORKER_STREAM_PATH)) socket.once('end', () => socket.destroy());
   });

@@ -66,6 +66,7 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
     maxThreads: 1,
   });
   let advertised = currentFacts();
+  const statuses = new Map<NodeId, MemberReport['status']>();
   const members = new Members({
     boot: {
       self,
@@ -84,8 +85,12 @@ export function startMembers(options: NodeMembersOptions): NodeMembers {
       const { node, status } = member;
       options.onChange?.(member);
       if (node === self) return;
-      if (isGone(member) || hasRestarted(member)) onGone(node);
-      if (isGone(member)) incarnations.delete(node);
+      const isLost = isGone(member) || hasRestarted(member);
+      if (isLost) onGone(node);
+      // A member also reports each change of its load.
+      if (!isLost && statuses.get(node) === status) return;
+      statuses.set(node, status);
+      if (isGone(member)) for (const known of [incarnations, statuses]) known.delete(node);
       const logAtLevel = status === 'suspect' || status === 'dead' ? log.warn : log.info;
       logAtLevel('member status changed', { member: node, status });
     },
