@@ -74,6 +74,7 @@ export { type JetStreamLogOptions, openJetStreamLog } from './log/jetstream-log.
 export { LogObjects } from './log/log-objects.ts';
 export { LogStream, type LogTransport, memoryLogStore } from './log/memory-logs.ts';
 export { ObjectCollector } from './log/object-collector.ts';
+export { readRecords } from './log/read-records.ts';
 export { stateLogStore } from './log/state-log.ts';
 export { describeLoss, gatedLogs, gatedState, STATE_LOST } from './loss/loss-gate.ts';
 export { LossMonitor } from './loss/loss-monitor.ts';

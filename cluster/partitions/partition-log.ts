@@ -12,7 +12,7 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { readRecords } from './read-records.ts';
+import { readRecords } from '../../store/index.ts';
 
 /** The fields that every record has. */
 interface Envelope {

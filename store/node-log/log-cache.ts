@@ -18,6 +18,7 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
+import { readRecords } from '../log/read-records.ts';
 import { sha256 } from '../merkle.ts';
 import { unavailable } from '../sqlite/errors.ts';
 import { openView } from '../sqlite/view-file.ts';
@@ -46,6 +47,8 @@ const VIEW = {
 };
 
 const FAR_SEQUENCES = 500;
+/** Bounds the records that are held in memory. */
+const SEQUENCES_AT_ONCE = 1_000;
 const EXPIRED_AT_ONCE = 500;
 
 /** What stays the same when an event is restored into another journal. */
@@ -156,10 +159,14 @@ export class LogCache {
     const isIntact =
       sequence > 0 && digestOf(valueIn(await store.next(log, sequence - 1))) === digest;
     for (let after = isIntact ? sequence : 0; after < last.sequence; ) {
-      const record = valueIn(await store.next(log, after));
-      if (!record) return;
-      this.#apply(node, section, record, valueIn(await readBatch(store, node, record)));
-      after = record.sequence;
+      const first = valueIn(await store.next(log, after));
+      if (!first) return;
+      const upTo = Math.min(last.sequence, first.sequence + SEQUENCES_AT_ONCE);
+      const rest = valueIn(await readRecords(store, { log, after: first.sequence, upTo }));
+      for (const record of [first, ...rest]) {
+        this.#apply(node, section, record, valueIn(await readBatch(store, node, record)));
+        after = record.sequence;
+      }
     }
   }
 

@@ -3,9 +3,8 @@
  * records that the cache lacks. Methods throw a `SkeinException` if the store or the cache fails.
  */
 import { type LogStore, valueIn } from '../../../contracts/index.ts';
-import type { LogObjects, PartitionRows } from '../../../store/index.ts';
+import { type LogObjects, type PartitionRows, readRecords } from '../../../store/index.ts';
 import { parseRecords } from '../../partitions/partition-log.ts';
-import { readRecords } from '../../partitions/read-records.ts';
 import {
   type Gap,
   type LogEntry,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { readRecords } from '../../../cluster/partitions/read-records.ts';
 import { failure, success, valueIn } from '../../../contracts/index.ts';
+import { readRecords } from '../../../store/log/read-records.ts';
 
 /** A log with these sequences. `answer` can replace the result of a read. */
 function logOf(sequences, answer = (_after) => undefined) {
