@@ -8,7 +8,7 @@ export { isClaimedWith } from './formats/format-1/claim.ts';
 export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
 export { markedFormat, readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
-export { prepareDataDir, underLock, undoMigration } from './formats/migrate.ts';
+export { isUpgrading, prepareDataDir, underLock, undoMigration } from './formats/migrate.ts';
 export {
   checkClusterFormat,
   commitClusterFormat,

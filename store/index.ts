@@ -39,6 +39,7 @@ export {
   isInUse,
   journalOrigin,
 } from './inspect.ts';
+export { liftHistoryLimits } from './jetstream/history-limit.ts';
 export { type JetStreamProbeResult, probeJetStream } from './jetstream/probe.ts';
 export { ReplicaMonitor } from './jetstream/replica-monitor.ts';
 export { type Replication, readReplication } from './jetstream/replication.ts';

@@ -15,7 +15,12 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { findProgram, readGreeting, realPorts, realProcesses } from '../../host/index.ts';
-import { applyStorageBudget, openJetStreamObjects, openJetStreamState } from '../../store/index.ts';
+import {
+  applyStorageBudget,
+  liftHistoryLimits,
+  openJetStreamObjects,
+  openJetStreamState,
+} from '../../store/index.ts';
 import {
   adminSeedOf,
   dialNats,
@@ -34,6 +39,8 @@ const FREE_BYTES_MIN = 1024 * 1024;
 /** The settings of the managed server. */
 export interface EmbeddedNatsOptions extends StorageSizes {
   readonly natsSync?: 'always' | 'periodic' | undefined;
+  /** Returns whether the previous release may still return. */
+  readonly isUpgrading?: () => boolean;
   readonly dependents?: (() => readonly number[]) | undefined;
 }
 
@@ -126,7 +133,7 @@ async function createBuckets(
   url: string,
   access: ServerAccess,
   log: Log,
-  sizes: StorageSizes,
+  options: EmbeddedNatsOptions,
 ): Promise<Result<unknown>> {
   const { cluster } = access;
   const keySeed = adminSeedOf(access);
@@ -134,12 +141,13 @@ async function createBuckets(
   if (!nats.ok) return nats;
   const { timers } = realPorts;
   const opening = { nats: nats.value, timers, log, cluster };
-  const budget = await applyStorageBudget({ ...opening, chosen: chosenLimits(sizes) });
+  const budget = await applyStorageBudget({ ...opening, chosen: chosenLimits(options) });
   const made: Result<unknown>[] = await Promise.all([
     ...Object.values(BUCKETS).map((name) => openJetStreamState({ ...opening, name })),
     openJetStreamObjects({ ...opening, name: PACKAGES_BUCKET }),
     openLogStreams(opening),
   ]);
+  if (!options.isUpgrading?.()) made.push(await liftHistoryLimits(nats.value, cluster));
   await nats.value.close();
   return made.find(({ ok }) => !ok) ?? budget;
 }

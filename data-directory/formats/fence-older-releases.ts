@@ -3,6 +3,7 @@
  * reads no format number from NATS, but it obeys halt orders before it hosts anything. The fence is
  * therefore an order that only older releases obey.
  */
+import { readClusterJson } from '../../cluster/index.ts';
 import {
   DATA_FORMAT,
   failure,
@@ -13,6 +14,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { FORMAT_ORDERS, HaltFolder, OLDER_RELEASES_ORDER, signOrder } from '../../sandbox/index.ts';
+import { liftHistoryLimits } from '../../store/index.ts';
 import { nodeDirsIn } from '../last-start.ts';
 import { openBucket } from './format-1/shared-state.ts';
 import type { ClusterContext, DiskContext, Migration, StepContext } from './migration.ts';
@@ -56,7 +58,17 @@ export async function fenceOlderReleases(context: ClusterContext): Promise<Resul
     context.signer,
   );
   const record = { id, order, release: null } as unknown as Json;
-  return halts.value.put(`order.${id}`, record).finally(() => halts.value.close());
+  const fenced = await halts.value.put(`order.${id}`, record).finally(() => halts.value.close());
+  if (fenced.ok) await upgradeBuckets(context);
+  return fenced;
+}
+
+/** Members may not change the streams of a managed server, whose keeper does this instead. */
+async function upgradeBuckets({ dataDir, nats, cluster, notice }: ClusterContext): Promise<void> {
+  const place = readClusterJson(dataDir);
+  if (!place.ok || place.value?.nats === undefined) return;
+  const lifted = await liftHistoryLimits(nats, cluster);
+  if (!lifted.ok) notice(lifted.error.message);
 }
 
 /**

@@ -57,7 +57,7 @@ export class PackageRetention {
     if (packages > 0) log.info('unused skill packages deleted from the cluster', { packages });
   }
 
-  /** Throws unless the owner of every partition answers, which one of an earlier release does not. */
+  /** Throws unless the owner of every partition answers. */
   async #inUse(): Promise<ReadonlySet<string>> {
     const { partitions, router, calls, ports } = this.#parts;
     const used = new Set<string>();

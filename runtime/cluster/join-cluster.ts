@@ -41,6 +41,7 @@ import {
 } from '../../contracts/index.ts';
 import {
   checkClusterFormat,
+  isUpgrading,
   nodeDirsIn,
   pendingFormat,
   prepareClusterState,
@@ -341,7 +342,8 @@ async function startServer(
 ): Promise<NatsServer> {
   const { dataDir, keySeed, log } = options;
   const access = { cluster, keySeed, members: members.allowed() };
-  const server = valueIn(await startEmbeddedNats(dataDir, access, log, options));
+  const settings = { ...options, isUpgrading: () => isUpgrading(dataDir) };
+  const server = valueIn(await startEmbeddedNats(dataDir, access, log, settings));
   members.onChange((allowed) => {
     const admitted = server.admit(allowed);
     if (!admitted.ok)

@@ -39,7 +39,7 @@ export class StreamCopy {
 
   /** Whether a write replaces the previous message of its subject, as in a bucket. */
   get isBucket(): boolean {
-    return this.config.max_msgs_per_subject === 1;
+    return this.config.max_msgs_per_subject === 1 || this.config.name.startsWith('KV_');
   }
 
   /** Listens to the writes that a bucket republishes, because a busy key is replaced before it can be read. */
@@ -113,7 +113,7 @@ export class StreamCopy {
     const sequences = this.#copied.get(subject) ?? [];
     sequences.push(sequence);
     this.#copied.set(subject, sequences);
-    const limit = this.config.max_msgs_per_subject;
+    const limit = this.isBucket ? 1 : this.config.max_msgs_per_subject;
     if (limit > 0 && sequences.length > limit) this.#obsolete.push(...sequences.splice(0, 1));
     this.#live.delete(sequence);
     this.#position = sequence;

@@ -100,10 +100,12 @@ async function createStreams(
   } finally {
     await releaseStorage(jsm, cluster);
   }
+  // If this start is refused, the previous release must be able to open the buckets.
+  const layout = isNewCluster ? {} : { history: 1 };
   const created = keys.map((key): Promise<Result<unknown>> => {
     const stream = { nats, cluster, replicas, name: key.toUpperCase() };
     if (isLog(key)) return openJetStreamLog(stream);
-    return key === 'packages' ? openJetStreamObjects(stream) : openBucket(jsm, stream);
+    return key === 'packages' ? openJetStreamObjects(stream) : openBucket(jsm, stream, layout);
   });
   for (const result of await Promise.all(created)) valueIn(result);
 }

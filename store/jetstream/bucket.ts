@@ -59,6 +59,8 @@ export interface BucketSize {
   readonly valueBytes?: number;
   /** The size limit of a new bucket that the cluster's budget does not cover. */
   readonly bytes?: number;
+  /** How many messages of a key JetStream keeps in a new bucket. With -1, Skein deletes the replaced ones. */
+  readonly history?: number;
 }
 
 /** The last three have keys for each node, which are purged when it is removed. */
@@ -72,6 +74,7 @@ export async function openBucket(
   {
     valueBytes = LIMITS.stateValueBytes,
     bytes = defaultStreamBytes(options.name),
+    history: max_msgs_per_subject = BUCKETS_WITHOUT_MARKERS.includes(options.name) ? -1 : 1,
   }: BucketSize = {},
 ): Promise<Result<Bucket>> {
   const { cluster, name, replicas } = options;
@@ -87,13 +90,14 @@ export async function openBucket(
   const changesPrefix = `${changesSubject(cluster)}.${name}.`;
   const republish = { src: `${subjectPrefix}>`, dest: `${changesPrefix}>` };
   try {
-    const wanted = { ...configOf(bucket, valueBytes), republish };
+    const wanted = { ...configOf(bucket, valueBytes), max_msgs_per_subject, republish };
     const limits = () => newStreamLimits(jsm, cluster, stream, bytes);
     const { config } = await ensureStream(jsm, wanted, replicas, limits);
     const { mirror, sources, max_msgs_per_subject: history, storage, max_bytes: maxBytes } = config;
     // A stream created by someone else could forward writes to a subject of their choice.
     const isPlain = config.republish?.dest === republish.dest && !mirror && !sources?.length;
-    const isOurs = history === 1 && storage === StorageType.File && isPlain;
+    const hasOurHistory = history === 1 || (history < 0 && BUCKETS_WITHOUT_MARKERS.includes(name));
+    const isOurs = hasOurHistory && storage === StorageType.File && isPlain;
     const traits = {
       removesDeleteMarkers: !config.deny_delete && BUCKETS_WITHOUT_MARKERS.includes(name),
       listsSubjects: name === BUCKETS.values,
@@ -121,7 +125,6 @@ const configOf = (
   subjects: [`$KV.${bucket}.>`],
   retention: RetentionPolicy.Limits,
   storage: StorageType.File,
-  max_msgs_per_subject: 1,
   max_msg_size: valueBytes + HEAD_BYTES,
   discard: DiscardPolicy.New,
   // One message with a rollup header could empty the whole bucket.

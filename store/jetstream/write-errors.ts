@@ -11,7 +11,7 @@ const INSUFFICIENT_RESOURCES = 10_023;
 const STORE_FAILED = 10_077;
 
 /** The server reports a full stream with the same code as a disk error, so the text decides. */
-const isStreamFull = (thrown: unknown): boolean =>
+export const isStreamFull = (thrown: unknown): boolean =>
   isApiError(thrown, STORE_FAILED) && /maximum (bytes|messages).* exceeded/.test(reasonOf(thrown));
 
 /**

@@ -30,8 +30,9 @@ import { BucketFeed } from '../jetstream/bucket-feed.ts';
 import { watchingElections } from '../jetstream/elections.ts';
 import { retryingDuringReloads } from '../jetstream/reloads.ts';
 import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
-import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
+import { isStreamFull, isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import { decodeValue, listKeys, type WatchedBucket, watchBucket } from './jetstream-watch.ts';
+import { ReplacedValues } from './replaced-values.ts';
 import type { SealedValues } from './sealed-values.ts';
 
 /** Names a JetStream bucket and the connection to it. */
@@ -66,13 +67,19 @@ export async function openJetStreamState(
     const feed = new BucketFeed({ nats, jsm, bucket: bucket.value, timers });
     const entries = new SequencedStream(jsm, bucket.value.stream);
     const parts = { nats, js, jsm, entries, feed, timers, log, values, reopen };
-    return success(stateOver({ ...parts, bucket: bucket.value }));
+    return success(
+      stateOver({ ...parts, bucket: bucket.value, replaced: new ReplacedValues(entries) }),
+    );
   } catch (thrown) {
     return failure('NATS_FAILED', { reason: reasonOf(thrown) });
   }
 }
 
-function stateOver(watched: WatchedBucket): SharedState {
+interface OpenBucket extends WatchedBucket {
+  readonly replaced: ReplacedValues;
+}
+
+function stateOver(watched: OpenBucket): SharedState {
   const { nats } = watched;
   const watches = new Set<() => void>();
   let isClosed = false;
@@ -100,7 +107,7 @@ function stateOver(watched: WatchedBucket): SharedState {
       call(request.operation, request.key, true, () =>
         request.expected === 'absent-or-deleted'
           ? create(watched, request)
-          : write(watched, request),
+          : write(watched, request).catch((thrown) => deleteIfFull(watched, request, thrown)),
       ),
     room: () =>
       call('room', '', false, async () => {
@@ -136,10 +143,11 @@ function stateOver(watched: WatchedBucket): SharedState {
 
 /** If this fails, the delete marker only wastes a little space. */
 const removeMarker = (
-  { entries, bucket }: Pick<WatchedBucket, 'entries' | 'bucket'>,
+  { replaced, bucket }: Pick<OpenBucket, 'replaced' | 'bucket'>,
   key: string,
   revision: number,
-): Promise<void> => entries.remove(bucket.subjectPrefix + key, revision).catch(() => undefined);
+): Promise<void> =>
+  replaced.removeUpTo(bucket.subjectPrefix + key, revision).catch(() => undefined);
 
 interface LastWrite {
   /** This is 0 if the key was never written. */
@@ -157,7 +165,7 @@ async function read(watched: WatchedBucket, key: string): Promise<LastWrite> {
 }
 
 async function write(
-  { js, entries, bucket, values }: WatchedBucket,
+  { js, entries, replaced, bucket, values }: OpenBucket,
   { key, text = '', operation, expected }: WriteRequest,
 ): Promise<Result<StateWrite>> {
   const head = headers();
@@ -171,16 +179,35 @@ async function write(
       return failure('JOURNAL_CONFLICT', { stream: key, expected, current: written.current });
     revision = written.sequence;
   } else revision = (await js.publish(subject, body, { headers: head })).seq;
-  if (operation === 'delete' && bucket.removesDeleteMarkers)
-    await removeMarker({ entries, bucket }, key, revision);
+  if (!bucket.removesDeleteMarkers) return success({ revision });
+  if (operation === 'delete') await removeMarker({ replaced, bucket }, key, revision);
+  else if (expected !== 0) void replaced.removeBefore(subject, revision);
   return success({ revision });
+}
+
+/** A full bucket has no room for a delete marker, so the value goes first. Any other error is thrown again. */
+async function deleteIfFull(
+  watched: OpenBucket,
+  request: WriteRequest,
+  thrown: unknown,
+): Promise<Result<StateWrite>> {
+  const { bucket, replaced } = watched;
+  const { key, operation, expected } = request;
+  if (operation !== 'delete' || !bucket.removesDeleteMarkers || !isStreamFull(thrown)) throw thrown;
+  const { revision } = await readBetween(watched, key);
+  if (typeof expected === 'number' && expected !== revision)
+    return failure('JOURNAL_CONFLICT', { stream: key, expected, current: revision });
+  await replaced.removeUpTo(bucket.subjectPrefix + key, revision);
+  // The marker tells the watchers, if there is room for it now.
+  const marked = await write(watched, { ...request, expected: 0 }).catch(() => undefined);
+  return marked?.ok ? marked : success({ revision });
 }
 
 /**
  * The server has no "absent or deleted" condition, so creating a deleted key takes a second write
  * with the revision of the delete.
  */
-async function create(watched: WatchedBucket, request: WriteRequest): Promise<Result<StateWrite>> {
+async function create(watched: OpenBucket, request: WriteRequest): Promise<Result<StateWrite>> {
   const first = await write(watched, { ...request, expected: 0 });
   if (first.ok || first.error.code !== 'JOURNAL_CONFLICT') return first;
   const { revision, entry } = await readBetween(watched, request.key);

@@ -53,8 +53,8 @@ const { values } = parseArgs({
   },
 });
 const SAMPLE_MS = 7_000;
-/** Beyond the retention period, deletion waits for the copies of moved runs, which stay for three minutes. */
-const ERASE_MS = 240_000;
+/** Beyond the retention period, deletion waits for the cached copies of moved actors, which stay for ten minutes. */
+const ERASE_MS = 620_000;
 /** Every partition has moved its log into segments after this long. */
 const SNAPSHOT_MS = 620_000;
 const durationMs = Number(values.seconds) * 1_000;
