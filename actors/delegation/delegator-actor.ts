@@ -38,7 +38,13 @@ import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
-import { absentNodeFor, nodesFor, nodesForReplica, restingNodeFor } from './placement.ts';
+import {
+  absentNodeFor,
+  needsCheckpoints,
+  nodesFor,
+  nodesForReplica,
+  restingNodeFor,
+} from './placement.ts';
 import { refusalByWorkers, type WorkerDelegations } from './workers.ts';
 
 export interface DelegatorArgs {
@@ -214,7 +220,7 @@ function nodesOf(state: DelegatorState, invocation: Invocation, self: NodeId): r
     task,
     place,
     canRunHere,
-    isBusyHere: state.activeHere.size >= state.capacity,
+    isBusyHere: state.activeHere.size >= state.capacity && !needsCheckpoints(invocation),
     avoid: avoidThreads.filter((thread) => thread.includes('/')).map(nodeOf),
   });
   if (replica === undefined || nodes[0] === self) return nodes;

@@ -9,6 +9,7 @@ import {
 } from '../../cluster/index.ts';
 import type { NodeId, StepPlace } from '../../contracts/index.ts';
 import { CONTESTED, OWN_OPERATOR } from '../../transport/index.ts';
+import type { Invocation } from '../execution.ts';
 
 export interface CallSite {
   readonly self: NodeId;
@@ -45,6 +46,15 @@ export function nodesFor(site: CallSite): readonly NodeId[] {
   if (!isFitHere) return moveToEnd(others, avoid);
   const free = others.filter((node) => loadOf(members, node) < BUSY_LOAD);
   return [...moveToEnd(free, avoid), self];
+}
+
+/**
+ * Returns whether only checkpoints keep a crash from doubling a call's asks and conditional writes.
+ * A delegated call takes none, so such a call stays on a busy node.
+ */
+export function needsCheckpoints({ skill, checkpointTo }: Invocation): boolean {
+  const { effects, capabilities: { kv, actor } = {} } = skill.manifest;
+  return checkpointTo !== undefined && effects === undefined && Boolean(kv || actor);
 }
 
 /** Returns another node that could run a call if it took work. */

@@ -44,6 +44,7 @@ export function checkpointSink(
   return {
     isAtMostOnce: request.reach !== undefined,
     isAnnounced: toAnnounce(request) !== undefined,
+    isResumed: request.resumes !== undefined,
     save: (checkpoint) =>
       sender
         .ask(run as RunRef, 'checkpoint', { ...attempt, ...checkpoint }, options)

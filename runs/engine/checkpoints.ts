@@ -38,7 +38,11 @@ export function mayRecover(call: Attempt, record: Partial<CallRecord> = {}): boo
   const { held, checkpoints = [], isInDoubt, recoveries = 0 } = record;
   const hasLog = held !== undefined || checkpoints.length > 0;
   const isSafe = !isOnce(call.skill) || isInDoubt === false;
-  return hasLog && isSafe && recoveries < RECOVERIES_MAX && takesCheckpoints(call);
+  // A delegated call has no log, but the keys of its asks are valid only in the same attempt.
+  const mayHaveAsked = !isOnce(call.skill) && call.skill.manifest.capabilities?.actor !== undefined;
+  return (
+    (hasLog || mayHaveAsked) && isSafe && recoveries < RECOVERIES_MAX && takesCheckpoints(call)
+  );
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
  * Reports the effect log of a skill while it executes, so that it resumes after a crash without
- * repeating its completed effects. A skill that ends after its only effect reports nothing.
+ * repeating its completed effects. A skill that ends after its only effect reports nothing,
+ * unless that effect is keyed.
  */
 import { type Result, success } from '../../contracts/index.ts';
 import { WAIT } from '../capabilities/call-table.ts';
@@ -22,6 +23,8 @@ export interface CheckpointSink {
   readonly isAtMostOnce: boolean;
   /** The first host call is announced, which puts an at-most-once skill in doubt. */
   readonly isAnnounced: boolean;
+  /** The execution resumes, so its run already has an effect log, which may be empty. */
+  readonly isResumed?: boolean;
   /** Settles when the checkpoint is durable. Never rejects. */
   readonly save: (checkpoint: Checkpoint) => Promise<Result<null>>;
 }
@@ -51,6 +54,7 @@ export class Checkpoints {
   #hasUnsavedEffect = false;
   #hasUnstorableEffect = false;
   #isInDoubt: boolean;
+  #hasLog: boolean;
   #latest: Promise<Result<null>> = Promise.resolve(success(null));
   #isSaving = false;
   #isStopped = false;
@@ -58,15 +62,22 @@ export class Checkpoints {
   constructor(sink: CheckpointSink, recorder: EffectRecorder, logBytes: () => number) {
     this.#sink = sink;
     this.#isInDoubt = sink.isAnnounced;
+    this.#hasLog = sink.isResumed === true;
     this.#recorder = recorder;
     this.#logBytes = logBytes;
     this.#saved = this.#storable = this.#examined = recorder.answers.length;
   }
 
-  /** Notes a call that the recorder has. If it returns a promise, the call may be served only once that succeeds. */
-  beforeCall(name: string): Promise<Result<null>> | undefined {
+  /**
+   * Notes a call that the recorder has. If it returns a promise, the call may be served only once that succeeds.
+   * The receiver of a keyed call recognises only an exact repeat, so every answer that led to it is saved first.
+   */
+  beforeCall(name: string, isKeyed = false): Promise<Result<null>> | undefined {
     this.update();
-    return this.#sink.isAtMostOnce && isExternal({ name }) ? this.#latest : undefined;
+    if (this.#sink.isAtMostOnce) return isExternal({ name }) ? this.#latest : undefined;
+    if (!isKeyed || this.#isStopped) return undefined;
+    if (!this.#hasLog || this.#saved < this.#storable) this.#save(true);
+    return this.#latest;
   }
 
   /** Saves what is new, if the skill is waiting for a host call. */
@@ -102,6 +113,7 @@ export class Checkpoints {
     this.#saved = this.#storable;
     this.#hasUnsavedEffect = false;
     this.#isInDoubt = isInDoubt;
+    this.#hasLog = true;
     this.#isSaving = true;
     this.#latest = this.#sink.save({ from, effects, logBytes: this.#logBytes(), isInDoubt });
     void this.#latest.then(({ ok }) => {

@@ -20,13 +20,18 @@ export const canResume = ({ entry, skill, grants }: RunRequest): boolean =>
   skill.manifest.sandbox !== false &&
   !grants.secret?.reveal;
 
-/** Identifies a skill's call within its attempt. A retry of the step makes new calls, and gets new replies. */
-export function writerOf(call: HostCall, request: RunRequest): string | undefined {
-  const { task, attempt, correlationId, skill } = request;
+/** Returns whether a skill's call carries a key by which its receiver recognises a repeat. */
+export function isKeyed(call: HostCall, request: RunRequest): boolean {
+  const { task, skill } = request;
   // Such a skill starts over after an outage, and may then make other calls.
   const startsOver = skill.manifest.capabilities?.fs || skill.manifest.reuseContext;
-  if (!needsWriter(call) || task === undefined || !canResume(request) || startsOver)
-    return undefined;
+  return needsWriter(call) && task !== undefined && canResume(request) && !startsOver;
+}
+
+/** Identifies a skill's call within its attempt. A retry of the step makes new calls, and gets new replies. */
+export function writerOf(call: HostCall, request: RunRequest): string | undefined {
+  if (!isKeyed(call, request)) return undefined;
+  const { task, attempt, correlationId } = request;
   return hash('sha256', JSON.stringify([correlationId, task, attempt, call.seq, call.args]));
 }
 

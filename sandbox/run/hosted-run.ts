@@ -40,6 +40,7 @@ import {
 import { CallHold } from './call-hold.ts';
 import { callsWithin } from './call-rate.ts';
 import { Checkpoints } from './checkpoints.ts';
+import { isKeyed } from './doubtful-calls.ts';
 import {
   type EffectAnswer,
   EffectRecorder,
@@ -511,7 +512,7 @@ export class HostedRun implements HostJob {
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
     const { result, endWallMs } = await this.#hostCalls.serve(
       call,
-      this.#checkpoints?.beforeCall(call.name),
+      this.#checkpoints?.beforeCall(call.name, isKeyed(call, this.request)),
     );
     if (this.#hold?.passes(call, result) !== false)
       this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));

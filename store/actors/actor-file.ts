@@ -76,7 +76,11 @@ export function openActorTable({ file, mode, onRecovered }: ActorFileOptions): R
     database.exec(`PRAGMA cache_size = -${CACHE_KIB}`);
     if (mode === 'cache') database.exec('PRAGMA synchronous = NORMAL');
     return success(
-      new ActorTable(database, file, mode === 'cache' ? undefined : writeAheadLog(file)),
+      new ActorTable(
+        database,
+        file,
+        mode === 'cache' ? { isCache: true } : { log: writeAheadLog(file) },
+      ),
     );
   } catch (thrown) {
     return openFailure(thrown);

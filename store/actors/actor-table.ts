@@ -12,6 +12,7 @@ const SYNCED = Promise.resolve(success(undefined));
 /** An open file of actor rows. */
 export class ActorTable {
   readonly file: string;
+  readonly isCache: boolean;
   readonly #database: DatabaseSync;
   readonly #transactions: Transactions;
   readonly #statements = new Map<string, StatementSync>();
@@ -28,7 +29,12 @@ export class ActorTable {
   #syncError: Error | undefined;
 
   /** `log` is given for a file that is the only copy of its rows. */
-  constructor(database: DatabaseSync, file: string, log?: WriteAheadLog) {
+  constructor(
+    database: DatabaseSync,
+    file: string,
+    { log, isCache = false }: { readonly log?: WriteAheadLog; readonly isCache?: boolean } = {},
+  ) {
+    this.isCache = isCache;
     this.file = file;
     this.#log = log;
     this.#database = database;

@@ -5,8 +5,8 @@
  */
 import type { SQLInputValue, StatementSync } from 'node:sqlite';
 import { crc32 } from 'node:zlib';
-import { type Result, SkeinException, skeinError } from '../../contracts/index.ts';
-import { readFailure } from '../sqlite/errors.ts';
+import { type Result, type SkeinError, SkeinException, skeinError } from '../../contracts/index.ts';
+import { readFailure, unavailable } from '../sqlite/errors.ts';
 import { limitClause } from '../sqlite/limit.ts';
 
 /**
@@ -46,6 +46,8 @@ export interface DueRow {
 /** The database that holds the rows. */
 export interface RowDatabase {
   readonly file: string;
+  /** The rows can be rebuilt from the cluster's logs, so damage to them is only an outage. */
+  readonly isCache: boolean;
   readonly statement: (sql: string) => StatementSync;
   readonly transaction: (write: () => void) => Result<void>;
 }
@@ -270,16 +272,20 @@ export class PartitionRows {
 
   #checked([key, field, value, checksum]: readonly [...Columns, ...unknown[]]): string | null {
     if (checksumOf(key, field, value) === checksum) return value;
-    this.isDamaged = true;
     const reason = `a row of ${this.name} with the key ${JSON.stringify(key)} does not match its checksum`;
-    throw new SkeinException(
+    throw this.#damaged(
       skeinError('JOURNAL_CORRUPT', { file: this.#table.file, sequence: 1, reason }),
     );
   }
 
   #unreadable(thrown: unknown): SkeinException {
     const { error } = readFailure(thrown, { file: this.#table.file, sequence: 1 });
-    this.isDamaged ||= error.code === 'JOURNAL_CORRUPT';
-    return new SkeinException(error);
+    return error.code === 'JOURNAL_CORRUPT' ? this.#damaged(error) : new SkeinException(error);
+  }
+
+  #damaged(error: SkeinError): SkeinException {
+    this.isDamaged = true;
+    const { file, isCache } = this.#table;
+    return new SkeinException(isCache ? unavailable(`the cache ${file} is damaged`).error : error);
   }
 }

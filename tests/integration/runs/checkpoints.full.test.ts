@@ -53,9 +53,17 @@ const PRELUDE = () => `
   };`;
 
 /** Kills a node in the middle of a skill, once `isReady` holds for its durable events, and restarts it. */
-async function crash(effects: string, body: string, isReady: (events) => boolean) {
+async function crash(
+  effects: string | undefined,
+  body: string,
+  isReady: (events) => boolean,
+  requested: object = capabilities,
+) {
   const dataDir = mkdtempSync(join(skills.root, 'data-'));
-  const skill = skills.make({ effects, capabilities }, { 'index.js': handlerOf(PRELUDE() + body) });
+  const skill = skills.make(
+    { effects, capabilities: requested },
+    { 'index.js': handlerOf(PRELUDE() + body) },
+  );
   const grants = { ...capabilities, http: { ...http, privateAddresses: true } };
   const request = { target: { kind: 'skill', skill }, grants };
   const options = { dataDir, threads: 1, control: false, effects: { secretsFile } };
@@ -63,7 +71,17 @@ async function crash(effects: string, body: string, isReady: (events) => boolean
   writeFileSync(
     program,
     `import { startNode } from '${root}start.ts';
-    const { value: node } = await startNode(${JSON.stringify(options)});
+    import { realNode } from '${root}runtime/node-ports.ts';
+    // A write of the value 101 takes effect, and is never answered.
+    const openStores = async (...args) => {
+      const { value: stores } = await realNode.openStores(...args);
+      const put = async (...given) => {
+        const written = await stores.keyValue.put(...given);
+        return given.includes(101) ? new Promise(() => process.send({ type: 'written' })) : written;
+      };
+      return { ok: true, value: { ...stores, keyValue: { ...stores.keyValue, put } } };
+    };
+    const { value: node } = await startNode(${JSON.stringify(options)}, { ...realNode, openStores });
     await node.execute({ ...${JSON.stringify(request)}, runId: '${RUN}' }, (event) => process.send(event));`,
   );
   const victim = spawn(process.execPath, ['--no-warnings', program], { stdio: [0, 1, 2, 'ipc'] });
@@ -98,6 +116,18 @@ it('an idempotent skill repeats only the request that was in flight, and can be 
   const replay = new Replay(recording, sandbox);
   expect((await replay.repeat(recording.calls[0])).verdict).toBe('same');
   replay.close();
+}, 120_000);
+
+it('a conditional write whose answer was not recorded takes effect once', async () => {
+  const { outcome } = await crash(
+    undefined,
+    `const { value, revision } = await ctx.kv.entry('count');
+    await ctx.kv.set('count', (value ?? 100) + 1, { revision });
+    return ctx.kv.get('count');`,
+    (events) => events.some(({ type }) => type === 'written'),
+    { kv: true },
+  );
+  expect(outcome).toMatchObject({ ok: true, value: 101, attempts: 1 });
 }, 120_000);
 
 it('an at-most-once skill that was waiting between its effects repeats none', async () => {

@@ -317,6 +317,25 @@ describe('a partition in a cluster', () => {
   });
 });
 
+it('damage to the cache of a member is an outage, which ends when the rows are rebuilt', async () => {
+  const dataDir = newDirectory();
+  const made = await boxes({ dataDir });
+  const { set, read, model, join, kill, run, time } = made;
+  await set(made, [['a', 'first value']]);
+  await run(made.actors.handOverAll());
+  kill(made);
+  const file = pathOf(dataDir, 'actor-partitions.db');
+  const bytes = fs.readFileSync(file);
+  bytes.write('F', bytes.indexOf('first value'));
+  fs.writeFileSync(file, bytes);
+  const again = await join('n-1', [box]);
+  expect(await run(again.actors.get(box, 'a').ask('get'))).toMatchObject({
+    error: { code: 'JOURNAL_UNAVAILABLE' },
+  });
+  await time.advance(5_000);
+  expect(await read(again)).toEqual(model);
+});
+
 describe('the file of a standalone node', () => {
   beforeEach(blockOnFsync);
 

@@ -1,12 +1,14 @@
 import { setImmediate as tick } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { needsCheckpoints } from '../../../actors/delegation/placement.ts';
 import { success } from '../../../contracts/index.ts';
+import { mayRecover } from '../../../runs/engine/checkpoints.ts';
 import { Checkpoints } from '../../../sandbox/run/checkpoints.ts';
 import { EffectRecorder } from '../../../sandbox/run/effect-log.ts';
 
 /** Drives the calls of one execution. A checkpoint is durable only once `commit` has been called. */
-function execution(isAtMostOnce: boolean, isAnnounced = isAtMostOnce) {
+function execution(isAtMostOnce: boolean, isAnnounced = isAtMostOnce, isResumed = false) {
   const recorder = new EffectRecorder();
   const [sent, durable, pending, performed] = [[], [], [], []];
   const save = (checkpoint) =>
@@ -14,7 +16,11 @@ function execution(isAtMostOnce: boolean, isAnnounced = isAtMostOnce) {
       sent.push(checkpoint);
       pending.push(() => resolve(success(durable.push(checkpoint))));
     });
-  const checkpoints = new Checkpoints({ isAtMostOnce, isAnnounced, save }, recorder, () => 0);
+  const checkpoints = new Checkpoints(
+    { isAtMostOnce, isAnnounced, isResumed, save },
+    recorder,
+    () => 0,
+  );
   const served = [];
   let calls = 0;
   return {
@@ -25,9 +31,9 @@ function execution(isAtMostOnce: boolean, isAnnounced = isAtMostOnce) {
     call: (name) => {
       const seq = ++calls;
       recorder.called({ seq, name, args: [] });
-      void Promise.resolve(checkpoints.beforeCall(name)).then(() => {
+      void Promise.resolve(checkpoints.beforeCall(name, name === 'actor.ask')).then(() => {
         served.push(seq);
-        if (name === 'http.request') performed.push(seq);
+        if (name === 'http.request' || name === 'actor.ask') performed.push(seq);
       });
     },
     answer: (pick = 0) => {
@@ -65,6 +71,43 @@ it('a skill that may be repeated never waits, and has one checkpoint in flight',
     [0, 1],
     [1, 3],
   ]);
+});
+
+it.each([[[]], [['kv.entry']], [['kv.set', 'kv.entry']]])(
+  'a keyed call waits until the answers before it are durable: %j',
+  async (before) => {
+    const run = execution(false);
+    for (const name of [...before, 'actor.ask']) {
+      run.answer();
+      run.call(name);
+      await tick();
+    }
+    do {
+      expect(run.performed).toEqual([]);
+      run.commit();
+      await tick();
+    } while (run.durable.length < run.sent.length);
+    expect(run.performed).toEqual([before.length + 1]);
+    expect(run.durable.flatMap(({ effects }) => effects.map(({ name }) => name))).toEqual(before);
+  },
+);
+
+it('the repeat of a keyed call saves nothing, so it does not count as progress', async () => {
+  const run = execution(false, false, true);
+  run.call('actor.ask');
+  await tick();
+  expect([run.sent, run.performed]).toEqual([[], [1]]);
+});
+
+it.each([
+  [{ capabilities: { actor: {} } }, true, true],
+  [{ capabilities: { kv: true } }, true, false],
+  [{ capabilities: { actor: {} }, effects: 'idempotent' }, false, true],
+  [{ capabilities: { actor: {} }, effects: 'once' }, false, false],
+  [{ capabilities: { http: {} } }, false, false],
+])('%j stays on a busy node: %s; keeps its attempt without a log: %s', (manifest, stays, keeps) => {
+  const call = { skill: { manifest }, step: { id: 'a' }, checkpointTo: {} };
+  expect([needsCheckpoints(call), mayRecover(call)]).toEqual([stays, keeps]);
 });
 
 it('a resumed at-most-once skill is in doubt only from its next effect, which waits for that', async () => {
