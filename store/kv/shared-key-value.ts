@@ -113,11 +113,13 @@ export class SharedKeyValue implements KeyValue {
             expiresAtMs: this.#options.clock.wallMs() + expiresInMs,
           }),
         };
-        if (expected === undefined) return state.put(stateKey, next);
+        // A new key is created, because a put also has to look for replaced values.
+        if (expected === undefined && revision !== 0) return state.put(stateKey, next);
         const written = await (revision === 0
           ? state.create(stateKey, next)
           : state.update(stateKey, next, revision));
         if (written.ok || written.error.code !== 'JOURNAL_CONFLICT') return written;
+        if (expected === undefined) return state.put(stateKey, next);
         // The first try may have arrived only now.
         const latest = writer === undefined ? found : await this.#read(state, stateKey);
         if (!latest.ok) return latest;
