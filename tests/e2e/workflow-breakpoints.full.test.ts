@@ -25,6 +25,8 @@ const FILES = {
   'order.test.mjs': `${IMPORT} it('runs', () => ${TEST}, 0);`,
 };
 
+const ENABLE_ID = -1;
+
 /** Sets a breakpoint on line 5. Returns the line and the value of `total` at the first `count` stops in the file. */
 async function stopsOf(child: ChildProcess, root: string, count: number): Promise<string[]> {
   onTestFinished(() => void child.kill());
@@ -44,6 +46,8 @@ async function stopsOf(child: ChildProcess, root: string, count: number): Promis
   const stops: string[] = [];
   socket.onmessage = ({ data }) => {
     const { id, method, params, result } = JSON.parse(data);
+    // The scripts that are loaded already come before this reply, so their breakpoints are set in time.
+    if (id === ENABLE_ID) send('Runtime.runIfWaitingForDebugger');
     if (id > 0 && stops.push(`${id}: ${result.result.value}`) === count) socket.close();
     // Pausing at every script from the start would take a round trip for each dependency of Skein.
     if (params?.url?.endsWith('vm-sandbox.ts'))
@@ -68,8 +72,7 @@ async function stopsOf(child: ChildProcess, root: string, count: number): Promis
     if (line) send('Debugger.evaluateOnCallFrame', { callFrameId, expression: 'total' }, line);
     send('Debugger.resume');
   };
-  send('Debugger.enable');
-  send('Runtime.runIfWaitingForDebugger');
+  send('Debugger.enable', {}, ENABLE_ID);
   expect((await exited)[0], output).toBe(0);
   return stops;
 }
