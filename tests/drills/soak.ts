@@ -53,8 +53,10 @@ const { values } = parseArgs({
   },
 });
 const SAMPLE_MS = 7_000;
-/** Beyond the retention period, deletion waits for the cached copies of moved actors, which stay for ten minutes. */
-const ERASE_MS = 620_000;
+/** Beyond the retention period, deletion waits for the copies of moved runs, which stay for three minutes. */
+const ERASE_MS = 240_000;
+/** The cached copies of moved actors stay for ten minutes. */
+const ERASE_ACTORS_MS = 620_000;
 /** Every partition has moved its log into segments after this long. */
 const SNAPSHOT_MS = 620_000;
 const durationMs = Number(values.seconds) * 1_000;
@@ -204,8 +206,11 @@ async function checkLeftovers() {
       .flatMap(({ data }) => filesIn(data))
       .filter((file) => !file.endsWith('.partial') && fs.readFileSync(file).includes(MARKER));
   if (holding().length === 0) problems.push('the search finds no inputs even before they expire');
-  const endMs = performance.now() + Number(values.period) * 1_000 + ERASE_MS;
-  while (holding().length > 0 && performance.now() < endMs) await delay(SAMPLE_MS);
+  const expiryMs = performance.now() + Number(values.period) * 1_000;
+  const hasTime = (file) =>
+    performance.now() < expiryMs + (file.includes('actor-partitions') ? ERASE_ACTORS_MS : ERASE_MS);
+  for (let left = holding(); left.length > 0 && left.every(hasTime); left = holding())
+    await delay(SAMPLE_MS);
   problems.push(...holding().map((file) => `${file} still holds a deleted input`));
   if (!(await cluster.skein('audit', '--archive', archive, '--json')))
     problems.push('the audit archive is empty');
