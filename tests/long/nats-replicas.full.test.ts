@@ -5,6 +5,8 @@ import { afterEach, expect } from 'vitest';
 import type { Timers } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { openJetStreamState, ReplicaMonitor, type Replication } from '../../store/index.ts';
+import { managerOf } from '../../store/jetstream/replication.ts';
+import { untilSubscribed } from '../../store/jetstream/streams.ts';
 import { dialNats } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { dialTest, openTestState } from '../support/jetstream.ts';
@@ -41,6 +43,7 @@ withNats.it(
     const nats = await dialTest(url);
     open.push(nats.close);
     const state = await openTestState(nats, 'RUNS');
+    await untilSubscribed(await managerOf(nats), '$KV.SKEIN_test_RUNS.key');
     valueIn(await state.put('key', 'kept'));
     const dial = () => dialNats({ url, name: 'monitor', log });
     const monitor = new ReplicaMonitor({ dial, cluster: 'test', replicas: undefined, timers, log });
