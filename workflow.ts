@@ -361,7 +361,10 @@ export interface Workflow<Input = Untyped, Output = Untyped> extends WorkflowOpt
 }
 
 /** What `workflow` returns. */
-export interface DefinedWorkflow<Input, Output> extends Workflow<Input, Output> {
+export interface DefinedWorkflow<Input, Output, Name extends string = string>
+  extends Workflow<Input, Output> {
+  /** `skein/app` finds the types of the input and the result by this name. */
+  readonly name: Name;
   /** A unit test may call the code with a `ctx` that has only what it uses. */
   readonly run: (ctx: Untyped, input: Input) => Promise<Output>;
 }
@@ -374,11 +377,11 @@ export interface DefinedWorkflow<Input, Output> extends Workflow<Input, Output> 
  *   return ctx.call('hello', { name });
  * });
  */
-export function workflow<Input, Output, Calls = UntypedCalls>(
-  name: string,
+export function workflow<Input, Output, Calls = UntypedCalls, Name extends string = string>(
+  name: Name,
   run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
   options: WorkflowOptions<NoInfer<Input>> = {},
-): DefinedWorkflow<Input, Output> {
+): DefinedWorkflow<Input, Output, Name> {
   if (typeof name !== 'string' || typeof run !== 'function')
     throw new TypeError('workflow takes a name and an async function');
   return { ...options, name, run: run as Workflow<Input, Output>['run'] };

@@ -30,6 +30,7 @@ export async function serveEmbedded(
   const { startGateway } = await import('./http/index.ts');
   const gateway = await startGateway({
     ...listenOptions(dataDir, http),
+    ownKey: http.ownKey,
     direct: directRequests(node),
     extensions: await loadExtensions(),
     warn: (message) => log.warn(message),
@@ -38,7 +39,7 @@ export async function serveEmbedded(
     await control.value.close();
     return gateway;
   }
-  if (!gateway.value.hasKeys)
+  if (!gateway.value.hasKeys && !http.ownKey)
     log.warn(`the HTTP API has no keys yet; create one: skein keys create NAME --data ${dataDir}`);
   return success({
     httpUrl: gateway.value.url,

@@ -24,6 +24,7 @@ export { type Address, formatAddress, parseAddress } from './address.ts';
 export { adviceFor, requesterOf } from './advice.ts';
 export type { AgentProfile } from './agent-profile.ts';
 export { BUILT_IN_HASHES, equivalentHashes, isBuiltInHash } from './built-in-hashes.ts';
+export { CALLER_ID_LABEL, CALLER_ID_LENGTH_MAX, CALLER_ID_RULE, isCallerId } from './caller-id.ts';
 export {
   canonicalJson,
   checkedCanonicalJson,
@@ -290,6 +291,7 @@ export { encodeThrown, THROWN_LENGTH_MAX } from './thrown-values.ts';
 export { sleep, within } from './timeout.ts';
 export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';
 export { TokenBucket } from './token-bucket.ts';
+export { encodeToolResult } from './tool-results.ts';
 export type { TraceContext } from './trace-context.ts';
 export {
   readTraceHeaders,
@@ -298,6 +300,7 @@ export {
   traceparentFields,
 } from './trace-headers.ts';
 export { trimmedValue } from './trimmed-value.ts';
+export { thrownValueOf } from './workflow-errors.ts';
 export type {
   Activation,
   ActivationBatch,

@@ -5,6 +5,7 @@
 
 import Type, { type Static } from 'typebox';
 import { BudgetSchema, SPENDING } from './budget.ts';
+import { CALLER_ID_LENGTH_MAX } from './caller-id.ts';
 import { GrantSchema } from './ceiling.ts';
 import { closed } from './check.ts';
 import { LIMITS } from './limits.ts';
@@ -117,9 +118,10 @@ const LABELS_MAX = 32;
 
 /** Labels cannot contain references, so that a run's input cannot control where a step executes. */
 const label = { pattern: `^${LABEL}$`, takes: 'letters, digits and ". _ / -"' };
-const labels = (description: string) =>
+const anyText = { maxLength: CALLER_ID_LENGTH_MAX };
+const labels = (description: string, value: Type.TStringOptions = label) =>
   Type.Optional(
-    Type.Record(Type.String({ maxLength: 64 }), Type.String(label), {
+    Type.Record(Type.String({ maxLength: 64 }), Type.String(value), {
       maxProperties: LABELS_MAX,
       description,
     }),
@@ -265,7 +267,7 @@ export const PlanSchema = Type.Object(
   {
     plan: Type.String({ minLength: 1, maxLength: 200, description: 'The name of the plan.' }),
     description: Type.Optional(Type.String({ maxLength: 2_000, description: 'What it does.' })),
-    labels: labels('Labels for finding the runs of this plan.'),
+    labels: labels('Labels for finding the runs of this plan.', anyText),
     input: Type.Optional(
       Type.Unsafe<unknown>({
         description: 'Default input. The caller’s input overrides it.',

@@ -9,6 +9,15 @@ export interface Thrown extends ThrownDetails {
   thrown?: unknown;
 }
 
+/** Returns the JSON form of what a workflow or a tool threw, if the error reports that. */
+export const thrownValueOf = (error: {
+  readonly code: string;
+  readonly details: unknown;
+}): unknown =>
+  error.code === 'WORKFLOW_THREW' || error.code === 'TOOL_THREW'
+    ? (error.details as Thrown).thrown
+    : undefined;
+
 const CLOSED_CALLBACKS = {
   used: 'this URL has already been used',
   expired: 'this URL has expired',
@@ -29,6 +38,15 @@ export const WORKFLOW_ERRORS = {
     (d) =>
       `the code of workflow ${d.workflow} differs from the run’s history at step ${d.command}: it issues ${d.found}, but the history has ${d.expected}`,
     'A run can move only to code that makes the same calls with the same inputs, in the same order, up to where the run is now. The duration of a timer counts as its input. Change only what comes later, put the change behind `ctx.patched(name)`, or let the run move with `ctx.continueAsNew(state, { upgrade: true })`. To repeat a call of a finished run under the new code, use `skein fork ID --from STEP --new-skills`.',
+  ),
+  APP_CLOSED: row(
+    'input',
+    409,
+    2,
+    'final',
+  )<Record<string, never>>(
+    () => 'the application has closed its connection; its runs continue',
+    'A request came after `app.close()`, or a `result()` was still waiting then. Connect again, and find the run with `app.run(id)`.',
   ),
   UPGRADE_REFUSED: row(
     'run',

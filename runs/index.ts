@@ -118,6 +118,7 @@ export type { PeerRules } from './plan/remote-steps.ts';
 export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';
 export { analysePlan } from './plan/static-analysis.ts';
 export { deliverFromActor } from './requests/actor-requests.ts';
+export type { RunDeliveries } from './requests/delivery.ts';
 export type { Schedule, Schedules, ScheduleView } from './schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';

@@ -60,6 +60,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     host: true,
     names: true,
     behindProxy: true,
+    ownKey: true,
     tls: knownOptions<NonNullable<Nested<'http'>['tls']>>({
       cert: true,
       key: true,
@@ -158,6 +159,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   of: true,
   on: true,
   operation: true,
+  orContinuation: true,
   order: true,
   plan: true,
   prefix: true,

@@ -159,6 +159,8 @@ export interface HttpSettings {
   readonly behindProxy?: boolean;
   /** Host names to accept in addition to `host` and the loopback names. */
   readonly names?: readonly string[];
+  /** @internal The key with which `skein/app` acts as the admin of its own node. It is never stored. */
+  readonly ownKey?: string;
   /** PEM text. With `clientCa`, clients need a certificate from that CA as well as an API key. */
   readonly tls?: { readonly cert: string; readonly key: string; readonly clientCa?: string };
 }

@@ -121,12 +121,10 @@ export class RunningNode implements SkeinNode {
       isInCluster: opened.cluster !== undefined,
     });
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
-    this.gateway = new GatewaySupport(
-      tokenKey,
-      () => this.actors,
-      this.system,
-      () => parts.runs.reserveRunId(),
-    );
+    this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
+      reserveRunId: () => parts.runs.reserveRunId(),
+      deliver: (delivery) => parts.workflows.deliveries().deliver(delivery),
+    });
     this.members = new ClusterNodes({
       system: main.system,
       cluster: opened.cluster,

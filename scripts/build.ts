@@ -23,6 +23,22 @@ async function buildPortableEntries(): Promise<void> {
   });
 }
 
+/** `skein/app` shares no chunk with the node either, so that an application can bundle it. */
+async function buildAppEntry(): Promise<void> {
+  await build({
+    absWorkingDir: root,
+    entryPoints: ['app.ts'],
+    outdir: dist,
+    bundle: true,
+    packages: 'external',
+    format: 'esm',
+    platform: 'node',
+    target: 'node20',
+    define: { SKEIN_PACKAGE: '"skein"' },
+    logLevel: 'warning',
+  });
+}
+
 /** The check must run before any other module, and the bundler does not keep the order of imports across chunks. */
 function guardEntries(): void {
   for (const file of GUARDED_ENTRIES.map((name) => join(dist, name)))
@@ -48,5 +64,6 @@ run('types', process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconf
 await bundleInto(dist);
 // This replaces the bundle's actor.js, which imports a chunk.
 await buildPortableEntries();
+await buildAppEntry();
 guardEntries();
 copyAddon();

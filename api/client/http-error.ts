@@ -20,6 +20,10 @@ export class SkeinHttpError extends Error {
     readonly message: string;
     readonly code?: string;
   };
+  /** For WORKFLOW_THREW and TOOL_THREW, the whole error, in the form that `decodeValue` reads. */
+  declare readonly thrownValue?: unknown;
+  /** For status 429, how long the server has asked the client to wait. */
+  declare readonly retryAfterMs?: number;
 
   constructor(problem: {
     code: string;
@@ -29,6 +33,8 @@ export class SkeinHttpError extends Error {
     run?: string;
     last?: number;
     thrown?: SkeinHttpError['thrown'];
+    thrownValue?: unknown;
+    retryAfterMs?: number;
   }) {
     super(`${problem.code}: ${problem.detail}`);
     this.name = 'SkeinHttpError';
@@ -38,6 +44,8 @@ export class SkeinHttpError extends Error {
     if (problem.run !== undefined) this.run = problem.run;
     if (problem.last !== undefined) this.last = problem.last;
     if (problem.thrown) this.thrown = problem.thrown;
+    if (problem.thrownValue !== undefined) this.thrownValue = problem.thrownValue;
+    if (problem.retryAfterMs) this.retryAfterMs = problem.retryAfterMs;
   }
 }
 
@@ -46,7 +54,8 @@ export async function errorIn(response: Response): Promise<SkeinHttpError> {
   const { status, statusText: detail } = response;
   const problem = await response.json().catch(() => undefined);
   const fallback = { code: 'HTTP_STATUS', status, detail, retryable: status >= 500 };
-  return new SkeinHttpError({ ...fallback, ...(problem as object) });
+  const retryAfterMs = status === 429 ? Number(response.headers.get('retry-after')) * 1_000 : 0;
+  return new SkeinHttpError({ ...fallback, retryAfterMs, ...(problem as object) });
 }
 
 export const invalidArgument = (name: string, found: string, expected: string): SkeinHttpError =>

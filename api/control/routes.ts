@@ -12,6 +12,7 @@ import {
   failure,
   findMember,
   invariant,
+  isRunId,
   type Json,
   LIMITS,
   type Result,
@@ -160,6 +161,10 @@ const Run = closed({
   callerTrace: Type.Optional(TraceHeadersSchema),
 });
 const By = closed({ by: text(HALT_TEXT_MAX) });
+const Cancel = closed({
+  ...By.properties,
+  graceful: Type.Optional(closed({ tenant: viewer.tenant, idempotencyKey: text(255) })),
+});
 const Signal = closed({
   name: text(200),
   by: text(HALT_TEXT_MAX),
@@ -323,8 +328,17 @@ export const ROUTES: readonly Route[] = [
     group: ({ runs }, { name, write, signal }) =>
       runs.follow(name, (event) => write({ event }), signal),
   }),
-  post('/v1/runs/:id/cancel', By, {
-    node: ({ runs }, { name, body }) => runs.cancel(name, body.by),
+  post('/v1/runs/:id/cancel', Cancel, {
+    node: ({ runs, gateway }, { name, body: { by, graceful } }) =>
+      graceful && isRunId(name)
+        ? gateway.deliver({
+            action: 'cancel',
+            run: name,
+            by,
+            tenant: graceful.tenant as TenantId,
+            idempotencyKey: graceful.idempotencyKey,
+          })
+        : runs.cancel(name, by),
     group: owningNode,
   }),
   post('/v1/runs/:id/signal', Signal, {

@@ -1,7 +1,8 @@
 /** Starts the HTTP API of a data directory with its API keys, for `skein serve` and for `startNode`. */
-import { type Result, success } from '../../contracts/index.ts';
+import { hash, timingSafeEqual } from 'node:crypto';
+import { DEFAULT_TENANT, type Result, success } from '../../contracts/index.ts';
 import { realPorts, VERSION } from '../../host/index.ts';
-import { ApiKeys } from './api-keys.ts';
+import { ApiKeys, type Caller } from './api-keys.ts';
 import { type HttpServer, type HttpServerOptions, startHttpServer } from './server.ts';
 
 export interface GatewayOptions
@@ -9,13 +10,26 @@ export interface GatewayOptions
     HttpServerOptions,
     'dataDir' | 'host' | 'port' | 'names' | 'tls' | 'behindProxy' | 'extensions' | 'direct'
   > {
+  /** A further key, for the program that embeds the node. */
+  readonly ownKey?: string | undefined;
   /** Reports a problem that the operator must fix. The server keeps running. */
   readonly warn: (message: string) => void;
+}
+
+const OWN_CALLER: Caller = { id: '00000000', name: 'app', role: 'admin', tenant: DEFAULT_TENANT };
+
+function withOwnKey(keys: ApiKeys, ownKey: string): HttpServerOptions['keys'] {
+  const digest = hash('sha256', ownKey, 'buffer');
+  return {
+    callerOf: (key) =>
+      timingSafeEqual(hash('sha256', key, 'buffer'), digest) ? OWN_CALLER : keys.callerOf(key),
+  };
 }
 
 /** Fails with CONFIG_INVALID if the API keys are unreadable, or as `startHttpServer` does. */
 export async function startGateway({
   warn,
+  ownKey,
   ...options
 }: GatewayOptions): Promise<Result<HttpServer & { readonly hasKeys: boolean }>> {
   const keys = new ApiKeys(options.dataDir, realPorts, ({ message }) =>
@@ -25,7 +39,7 @@ export async function startGateway({
   if (!known.ok) return known;
   const started = await startHttpServer({
     ...options,
-    keys,
+    keys: ownKey ? withOwnKey(keys, ownKey) : keys,
     ports: realPorts,
     version: VERSION,
     onTrouble: ({ message }) =>

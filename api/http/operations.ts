@@ -5,11 +5,13 @@
 
 import Type, { type Static, type TSchema } from 'typebox';
 import {
+  CALLER_ID_LENGTH_MAX,
   closed,
   type Failure,
   generatedKey,
   type Plan,
   type Result,
+  readTraceHeaders,
   sleep,
   success,
 } from '../../contracts/index.ts';
@@ -32,11 +34,13 @@ import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './opera
 import { REMOTE_CONTROL } from './remote-control.ts';
 import { mayHaveActed, runContinues, withRepeatAdvice, withStartAdvice } from './repeat-advice.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
+import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
 import { SCHEDULE_OPERATIONS } from './schedules.ts';
 import { SKILL_OPERATIONS } from './skills.ts';
 import {
+  awaitedRun,
   latestRun,
   nameOf,
   refuseUnlisted,
@@ -44,7 +48,6 @@ import {
   targetFor,
   tenantRun,
   WaitSchema,
-  waitForRun,
 } from './tenant-runs.ts';
 
 const SIGNAL_BYTES = 1024 * 1024;
@@ -67,6 +70,19 @@ const CreateRun = Type.Object(
       }),
     ),
     input: Type.Optional(Type.Unknown({ description: 'Any JSON.', examples: [{ name: 'Ada' }] })),
+    id: Type.Optional(
+      Type.String({
+        maxLength: CALLER_ID_LENGTH_MAX,
+        description:
+          'Your own ID for the run, which every `/v1/runs/{id}` accepts. It replaces `Idempotency-Key`: a repeat with the same workflow and input returns the first run.',
+      }),
+    ),
+    trace: Type.Optional(
+      Type.Object(
+        { traceparent: Type.String(), tracestate: Type.Optional(Type.String()) },
+        { ...closed, description: 'Takes precedence over the headers of the same names.' },
+      ),
+    ),
     key: Type.Optional(BusinessKeySchema),
     signal: Type.Optional(StartSignalSchema),
     // The limit leaves room for the labels that the server adds.
@@ -98,6 +114,17 @@ const Fork = Type.Object(
     ),
     mayRepeat: Type.Optional(
       Type.Boolean({ description: 'Allows external side effects to be repeated.' }),
+    ),
+  },
+  closed,
+);
+const Cancel = Type.Object(
+  {
+    graceful: Type.Optional(
+      Type.Boolean({
+        description:
+          'Makes the request safe to repeat: it never cuts the clean-up of a workflow short, and it succeeds if the run has finished.',
+      }),
     ),
   },
   closed,
@@ -222,7 +249,13 @@ const OPERATIONS: readonly Operation[] = [
     takesIdempotencyKey: true,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
-    handle: async (request) => {
+    handle: async ({ body: { trace, ...body }, ...given }) => {
+      const request = {
+        ...given,
+        body,
+        idempotencyKey: body.id ?? given.idempotencyKey,
+        callerTrace: readTraceHeaders(trace) ?? given.callerTrace,
+      };
       const mayStart = await request.permit();
       const permitted =
         mayStart.ok && request.body.signal ? await request.permit('', 'signalRun') : mayStart;
@@ -264,18 +297,27 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     answer: RunSchema,
-    query: WaitSchema,
-    summary: 'Returns a run by its ID or correlation ID, with its output if it has succeeded.',
+    query: Type.Object(
+      {
+        ...WaitSchema.properties,
+        latest: Type.Optional(
+          Type.Literal('true', {
+            description: 'Returns the latest run of a workflow that has continued as new.',
+          }),
+        ),
+      },
+      closed,
+    ),
+    summary:
+      "Returns a run by its ID, the caller's ID or its correlation ID, with its output if it has succeeded.",
     handle: async (request) => {
-      const { waitMs } = request.query;
-      const found = await (waitMs ? latestRun : tenantRun)(request, request.name);
-      if (!found.ok) return found;
-      const { run, workflow } = found.value;
-      const isOver = run.elapsedMs !== null && !workflow?.continuedAs;
-      if (!waitMs || isOver) return success(viewOf(found.value));
-      return runView(request, await waitForRun(request, run.runId, waitMs));
+      const { waitMs, latest } = request.query;
+      if (!waitMs && !latest) return runView(request, request.name);
+      const found = await awaitedRun(request, request.name, waitMs);
+      return found.ok ? success(viewOf(found.value)) : found;
     },
   }),
+  ...RUN_RESULT_OPERATIONS,
   operation('followRun', {
     method: 'GET',
     path: '/v1/runs/{id}/events',
@@ -321,7 +363,13 @@ const OPERATIONS: readonly Operation[] = [
         : withStartAdvice(request, forked.error, forkId);
     },
   }),
-  runAction('cancel', 'Cancels a run and its running steps.', nothing),
+  runAction(
+    'cancel',
+    'Cancels a run and its running steps.',
+    Cancel,
+    ({ body, caller, idempotencyKey = generatedKey(realPorts.random) }) =>
+      body.graceful ? { graceful: { tenant: caller.tenant, idempotencyKey } } : {},
+  ),
   runAction('pause', 'Pauses a run: no further steps start until it is resumed.', nothing),
   runAction('resume', 'Resumes a paused run.', nothing),
   {

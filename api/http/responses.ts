@@ -7,6 +7,7 @@ import {
   ERROR_TABLE,
   type Json,
   type SkeinError,
+  thrownValueOf,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
@@ -28,6 +29,8 @@ export interface Problem {
   readonly last?: number;
   /** For WORKFLOW_THREW, the error that the code threw. */
   readonly thrown?: { readonly name: string; readonly message: string; readonly code?: string };
+  /** For WORKFLOW_THREW and TOOL_THREW, the whole error in its JSON form. */
+  readonly thrownValue?: unknown;
   /** For CODE_INVALID, the mistakes in the code. */
   readonly problems?: readonly CodeProblem[];
   /** For CODE_INVALID, the position of the first mistake, if it is known. */
@@ -73,6 +76,7 @@ export function sendJson(
 export function problemOf(error: SkeinError): Problem {
   const { code, retryable } = error;
   const { affectedRun: run, isUnrepeatable } = adviceOf(error);
+  const thrownValue = thrownValueOf(error);
   const status = isUnrepeatable ? UNREPEATABLE_STATUS : ERROR_TABLE[code].httpStatus;
   return {
     type: `https://skein.dev/errors/${code}`,
@@ -84,6 +88,7 @@ export function problemOf(error: SkeinError): Problem {
     ...(run && { run }),
     ...(code === 'EVENTS_EXPIRED' ? { last: (error.details as { last: number }).last } : {}),
     ...(code === 'WORKFLOW_THREW' ? thrownIn(error) : {}),
+    ...(thrownValue !== undefined && { thrownValue }),
     ...(code === 'CODE_INVALID' ? mistakesOf(error) : {}),
   };
 }

@@ -5,6 +5,8 @@ import { unescape as decodeLeniently } from 'node:querystring';
 const ID = '{id}';
 /** The limit on `{id}` in a path, in characters before decoding. */
 const ID_MAX = 200;
+/** A caller's ID for a run has up to 255 characters, each of up to three escaped bytes. */
+const RUN_ID_MAX = 255 * 9;
 
 /** A route that has a request's path. */
 export interface Match<Route> {
@@ -56,7 +58,9 @@ function idIn(path: string, { before, after }: Entry<unknown>): string | undefin
   if (path.length <= before.length + after.length) return undefined;
   if (!path.startsWith(before) || !path.endsWith(after)) return undefined;
   const id = path.slice(before.length, path.length - after.length);
-  return id.length <= ID_MAX && !id.includes('/') ? id : undefined;
+  return id.length <= (before === '/v1/runs/' ? RUN_ID_MAX : ID_MAX) && !id.includes('/')
+    ? id
+    : undefined;
 }
 
 /** Returns the path of a request, without its query. */

@@ -17,7 +17,7 @@ import { CursorSchema, cursorOf, pageStartOf } from './run-cursors.ts';
 import { ListedRunSchema, listedRunOf, RunSummarySchema } from './run-views.ts';
 import { timeRangeOf } from './time-range.ts';
 
-const label = Type.String({ pattern: '^[^=]+=.*$', maxLength: 200, examples: ['team=a'] });
+const label = Type.String({ pattern: '^[^=]+=', maxLength: 320, examples: ['team=a'] });
 const time = (description: string) => Type.String({ format: 'date-time', description });
 const flag = (description: string) => Type.Optional(Type.Literal('true', { description }));
 

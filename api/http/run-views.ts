@@ -3,7 +3,12 @@
  * internal types.
  */
 import Type, { type Static, type TProperties } from 'typebox';
-import { ERROR_TABLE, type ErrorCode, type SkeinError } from '../../contracts/index.ts';
+import {
+  CALLER_ID_LABEL,
+  ERROR_TABLE,
+  type ErrorCode,
+  type SkeinError,
+} from '../../contracts/index.ts';
 import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 import { adviceOf } from './repeat-advice.ts';
 
@@ -48,7 +53,18 @@ const summary = {
 
 export const RunSummarySchema = object(summary);
 
-export const ListedRunSchema = object({ ...summary, labels: Type.Record(text, text) });
+const callerId = Type.Optional(
+  Type.String({ description: 'The `id` with which the caller started the run.' }),
+);
+
+export const ThrownValueSchema = Type.Optional(
+  Type.Unknown({
+    description:
+      'For WORKFLOW_THREW and TOOL_THREW, the error with its properties and causes, in the JSON form of workflow values.',
+  }),
+);
+
+export const ListedRunSchema = object({ ...summary, callerId, labels: Type.Record(text, text) });
 
 const UsageSchema = object({
   cpuMs: Type.Number(),
@@ -105,6 +121,7 @@ export const WaitViewSchema = object({
 
 export const RunSchema = object({
   ...summary,
+  callerId,
   labels: Type.Record(text, text),
   steps: Type.Array(
     object({
@@ -164,6 +181,11 @@ export const ownLabels = (labels: Iterable<readonly [string, string]>) =>
   Object.fromEntries([...labels].filter(([name]) => !name.startsWith('skein/')));
 const pairOf = (label: string) => label.split(/=(.*)/s, 2) as [string, string];
 
+function callerIdIn(labels: readonly string[] = []): Pick<RunView, 'callerId'> {
+  const id = new Map(labels.map(pairOf)).get(CALLER_ID_LABEL);
+  return id === undefined ? {} : { callerId: id };
+}
+
 export const summaryOf = (run: RunSummary): RunSummaryView => ({
   id: run.runId,
   plan: run.plan,
@@ -177,6 +199,7 @@ export const summaryOf = (run: RunSummary): RunSummaryView => ({
 
 export const listedRunOf = (run: RunSummary): ListedRunView => ({
   ...summaryOf(run),
+  ...callerIdIn(run.labels),
   labels: ownLabels((run.labels ?? []).map(pairOf)),
 });
 
@@ -263,6 +286,7 @@ export function viewOf(report: RunReport): RunView {
   const code = (run.code ?? report.pauseCode ?? 'BUDGET_EXCEEDED') as ErrorCode;
   return {
     ...summaryOf(run),
+    ...callerIdIn(report.labels),
     labels: ownLabels(report.labels.map(pairOf)),
     steps: report.steps.map(({ attempts: tries, elapsedMs, needs, ...each }) => ({
       step: each.step,

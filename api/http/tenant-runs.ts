@@ -5,9 +5,12 @@
 
 import Type from 'typebox';
 import {
+  CALLER_ID_LABEL,
+  CALLER_ID_RULE,
   closed,
   type Failure,
   failure,
+  isCallerId,
   isRunId,
   type Json,
   type Plan,
@@ -32,7 +35,7 @@ import { nodeNames, renameNodes } from '../control/members.ts';
 import type { Caller } from './api-keys.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import type { Quotas } from './quotas.ts';
-import { failedStart, runContinues } from './repeat-advice.ts';
+import { failedStart, namingRun, runContinues } from './repeat-advice.ts';
 import { KEY_LABEL } from './run-views.ts';
 import { StartStream } from './start-stream.ts';
 
@@ -41,14 +44,29 @@ interface TenantAccess {
   readonly node: ControlClient;
 }
 
-/** Reads a run of the caller's tenant. Fails with RUN_NOT_FOUND or a journal error. */
-export const tenantRun = (
+const readRun = (
   { node, caller: { tenant } }: TenantAccess,
   run: string,
+  orContinuation?: true,
 ): Promise<Result<RunReport>> =>
-  coalescerFor(node).ask(`${tenant} ${run}`, () =>
-    node.postFrequent<RunReport>('/v1/queries', { kind: 'run', run, withOutput: true, tenant }),
+  coalescerFor(node).ask(`${tenant} ${orContinuation} ${run}`, () =>
+    node.postFrequent<RunReport>('/v1/queries', {
+      kind: 'run',
+      run,
+      withOutput: true,
+      tenant,
+      orContinuation,
+    }),
   );
+
+/**
+ * Reads a run of the caller's tenant by its run ID, the caller's own ID or its correlation ID. Fails with
+ * RUN_NOT_FOUND or a journal error.
+ */
+export async function tenantRun(access: TenantAccess, id: string): Promise<Result<RunReport>> {
+  const named = isCallerId(id) && (await readRun(access, runIdFor(access.caller, id), true));
+  return named && (named.ok || named.error.code !== 'RUN_NOT_FOUND') ? named : readRun(access, id);
+}
 
 /** A workflow can continue as new faster than its runs are read, so the search for the latest is bounded. */
 const HOPS_MAX = 10;
@@ -58,21 +76,33 @@ const HOPS_MAX = 10;
  * does.
  */
 export async function latestRun(access: TenantAccess, run: string): Promise<Result<RunReport>> {
-  let found = await tenantRun(access, run);
-  const isDeleted = !found.ok && found.error.code === 'RUN_NOT_FOUND' && isRunId(run);
-  if (found.ok ? !found.value.workflow?.continuedAs : !isDeleted) return found;
+  let found = await (isRunId(run) ? readRun(access, run, true) : tenantRun(access, run));
+  if (!found.ok || !found.value.workflow?.continuedAs) return found;
   // The label leads past a long chain, and past runs that retention has deleted.
-  const first = found.ok ? (found.value.workflow?.firstRun ?? found.value.run.runId) : run;
+  const first = found.value.workflow.firstRun ?? found.value.run.runId;
   const { tenant } = access.caller;
-  // Labels have no index, so an unknown ID would otherwise scan every retained run.
-  const scope = found.ok ? {} : { isOpen: true };
-  const query = { kind: 'runs', label: `${FIRST_LABEL}=${first}`, tenant, limit: 1, ...scope };
+  const query = { kind: 'runs', label: `${FIRST_LABEL}=${first}`, tenant, limit: 1 };
   const newest = await access.node.post<readonly RunSummary[]>('/v1/queries', query);
   if (!newest.ok) return newest;
   if (newest.value[0]) found = await tenantRun(access, newest.value[0].runId);
   for (let hops = 0; hops < HOPS_MAX && found.ok && found.value.workflow?.continuedAs; hops++)
     found = await tenantRun(access, found.value.workflow.continuedAs);
   return found;
+}
+
+/** Returns whether a run has ended without continuing as new. */
+export const isFinished = ({ run, workflow }: RunReport): boolean =>
+  run.elapsedMs !== null && !workflow?.continuedAs;
+
+/** Reads the latest run once it has finished or `waitMs` has passed. Fails as `tenantRun` does. */
+export async function awaitedRun(
+  access: TenantAccess & { readonly signal: AbortSignal },
+  id: string,
+  waitMs = 0,
+): Promise<Result<RunReport>> {
+  const found = await latestRun(access, id);
+  if (!found.ok || waitMs === 0 || isFinished(found.value)) return found;
+  return readRun(access, await waitForRun(access, found.value.run.runId, waitMs), true);
 }
 
 /** Coalesces concurrent reads, because many clients may watch the same run. */
@@ -91,6 +121,8 @@ export interface RunRequest {
   readonly plan?: Plan;
   readonly skill?: string;
   readonly input?: unknown;
+  /** The caller's own ID for the run. It makes the start idempotent, and is accepted wherever a run ID is. */
+  readonly id?: string;
   /** A business key. While the workflow has an unfinished run with this key, that run is used and no other starts. */
   readonly key?: string;
   /** A signal for the run that has `key`. A new run is recorded together with it. */
@@ -119,6 +151,8 @@ const starts = new IdempotentStarts(realPorts.timers);
  * that has continued as new by then, it is the ID of the latest run. Fails only if the run does not start.
  */
 export async function startRun(args: StartRequest): Promise<Result<RunId>> {
+  const refused = refuseCallerId(args.body);
+  if (refused) return refused;
   const target = args.target ? success(args.target) : targetFor(args);
   if (!target.ok) return target;
   const stream = new StartStream();
@@ -127,6 +161,17 @@ export async function startRun(args: StartRequest): Promise<Result<RunId>> {
     : startOnce(args, stream, args.idempotencyKey, target.value));
   const leftMs = await stream.watch(started.ok ? (args.query.waitMs ?? 0) : 0);
   return started.ok ? success(await waitForRun(args, started.value, leftMs)) : started;
+}
+
+function refuseCallerId({ id, key, labels = {} }: RunRequest): Failure | undefined {
+  const invalid = (argument: string, found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument, found, expected });
+  if (CALLER_ID_LABEL in labels)
+    return invalid('labels', CALLER_ID_LABEL, 'the field `id` instead');
+  if (id === undefined) return undefined;
+  if (key !== undefined) return invalid('id', 'both id and key', 'one of them');
+  const found = JSON.stringify(id.slice(0, 100));
+  return isCallerId(id) ? undefined : invalid('id', found, CALLER_ID_RULE);
 }
 
 /** The query of an operation that can wait for a run. */
@@ -170,20 +215,34 @@ export async function waitForRun(
 }
 
 /** Starts the run of an idempotency key unless it exists. Fails with IDEMPOTENCY_KEY_REUSED if the body differs. */
-const startOnce = (
+async function startOnce(
   args: StartRequest,
   stream: StartStream,
   key: string,
   target: ControlRun['target'],
-): Promise<Result<RunId>> =>
-  starts.startOnce({
+): Promise<Result<RunId>> {
+  const { id, plan, skill, input } = args.body;
+  const named = id !== undefined && { [CALLER_ID_LABEL]: id };
+  let existing: RunId | undefined;
+  const started = await starts.startOnce({
     tenant: args.caller.tenant,
     key,
-    body: args.body,
+    // Another version of the application may repeat a start with other labels and another deployment.
+    body: named ? { plan, skill, input } : args.body,
     signal: args.signal,
-    find: (runId) => tenantRun(args, runId),
-    start: (runId, labels) => start(args, stream, { target, runId, labels }),
+    find: async (runId) => {
+      const found = await readRun(args, runId, true);
+      if (found.ok) existing = found.value.run.runId;
+      return found;
+    },
+    start: (runId, labels) =>
+      start(args, stream, { target, runId, labels: { ...labels, ...named } }),
   });
+  if (started.ok) return success(existing ?? started.value);
+  if (!named || started.error.code !== 'IDEMPOTENCY_KEY_REUSED') return started;
+  const message = `the ID ${JSON.stringify(id)} belongs to ${existing}, which was started with another workflow or input`;
+  return namingRun({ ...started.error, message }, existing);
+}
 
 /** Derives a run ID from the caller's tenant and an idempotency key. */
 export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(tenant, key);

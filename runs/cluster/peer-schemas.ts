@@ -83,6 +83,7 @@ const QuerySchema = Type.Union([
   Type.Object({
     kind: Type.Literal('run'),
     run: text,
+    orContinuation: flag,
     withOutput: Type.Optional(Type.Boolean()),
     tenant: some,
   }),

@@ -27,6 +27,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunReport } from '../history/run-report.ts';
+import { FIRST_LABEL } from '../workflow/definition.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
 import type { RunControl } from './run-control.ts';
 import { readRequest } from './run-request.ts';
@@ -83,7 +84,9 @@ export class IdempotentStarts {
     const existing = async (): Promise<Result<RunId> | undefined> => {
       const found = await find(runId);
       if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? undefined : found;
-      const isRepeat = found.value.labels.includes(`${REQUEST_LABEL}=${request}`);
+      // A continuation stands for a first run that has been deleted, together with its request.
+      const marks = [`${REQUEST_LABEL}=${request}`, `${FIRST_LABEL}=${runId}`];
+      const isRepeat = marks.some((mark) => found.value.labels.includes(mark));
       return isRepeat ? success(runId) : keyReused(key);
     };
     return this.#mutex.take(runId, async (): Promise<Result<RunId>> => {

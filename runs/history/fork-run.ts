@@ -5,6 +5,7 @@
 
 import { hasSideEffects } from '../../actors/index.ts';
 import {
+  CALLER_ID_LABEL,
   canonicalJson,
   failure,
   type Journal,
@@ -184,8 +185,10 @@ export async function forkStarted(
     acceptedAtMs: _accepted,
     ...started
   }: RunStarted & { atMs?: number } = record.started;
+  const { [CALLER_ID_LABEL]: _id, ...labels } = started.labels ?? {};
   return success({
     ...started,
+    labels,
     runId,
     correlationId,
     node: system.node,

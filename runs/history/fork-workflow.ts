@@ -2,8 +2,16 @@
  * Forks the run of a workflow. The fork's history is the original's up to the point at which the code
  * issued a step, followed by the later results of the steps before that one. From there its code runs on.
  */
+
 import { hasSideEffects } from '../../actors/index.ts';
-import { CODE_LABEL, failure, NO_USAGE, type Result, success } from '../../contracts/index.ts';
+import {
+  CALLER_ID_LABEL,
+  CODE_LABEL,
+  failure,
+  NO_USAGE,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
 import type { WorkflowParts } from '../engine/run-args.ts';
 import { mergeInput } from '../plan/plan-file.ts';
@@ -91,7 +99,7 @@ export async function forkWorkflow(
       ([name]) =>
         name === FLOW_LABEL ||
         name === CODE_LABEL ||
-        !(ENGINE_LABELS.includes(name) || name === 'skein/request'),
+        !(ENGINE_LABELS.includes(name) || name === 'skein/request' || name === CALLER_ID_LABEL),
     ),
   );
   const { plan, input, runId: run } = original.definition;

@@ -11,6 +11,7 @@ import {
   type Result,
   type RunId,
   success,
+  thrownValueOf,
   type Usage,
   whyFailed,
 } from '../../contracts/index.ts';
@@ -52,6 +53,8 @@ export interface RunReport extends BudgetReport {
   } | null;
   /** The output of a successful run, if it was requested. */
   readonly output?: Json;
+  /** What the workflow or tool of a failed run threw, in the form that `decodeValue` reads. */
+  readonly thrown?: unknown;
   /** The input of the run. */
   readonly input: Json;
   /** The run and the step that this run was forked from, or null if it is not a fork. */
@@ -72,6 +75,8 @@ export interface RunReport extends BudgetReport {
 /** The options of a run report. */
 export interface ReportOptions {
   readonly withOutput?: boolean;
+  /** If retention has deleted the first run of a workflow, reports its latest continuation instead. */
+  readonly orContinuation?: boolean;
   /** Restricts the report to this tenant. A run of another tenant is not found. */
   readonly tenant?: string;
 }
@@ -84,9 +89,10 @@ export async function reportRun(
   id: string,
   journal: JournalReader,
   runs: RunTable,
-  { withOutput = false, tenant }: ReportOptions = {},
+  { withOutput = false, orContinuation, tenant }: ReportOptions = {},
 ): Promise<Result<RunReport>> {
-  const found = await runs.find(id);
+  let found = await runs.find(id);
+  if (orContinuation && found.ok && !found.value) found = await runs.newestInChain(id);
   if (!found.ok) return found;
   // The tenant is checked first, so that no work is done for a caller who may not see the run.
   if (tenant !== undefined && found.value?.tenant !== tenant)
@@ -138,6 +144,7 @@ async function reportOf(
     ? await reportWorkflow(loaded.value, record.workflow, journal)
     : await reportPlan(loaded.value);
   const { budget = record.started.budget } = record;
+  const thrown = outcome?.ok === false ? thrownValueOf(outcome.error) : undefined;
   const report: CachedReport = {
     run,
     budget,
@@ -148,6 +155,7 @@ async function reportOf(
     error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
     ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
+    ...(thrown !== undefined && { thrown }),
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.labels).map((pair) => pair.join('=')),

@@ -1,4 +1,5 @@
 /** What an HTTP gateway needs from a node to serve actor tokens and subscriptions. */
+
 import { hkdfSync } from 'node:crypto';
 import { splitModuleKey } from '../../actors/index.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
+import type { RunDeliveries } from '../../runs/index.ts';
 import { type ActorLocator, hasNoHost } from './actor-locator.ts';
 
 /** A long poll for the events of one actor. */
@@ -52,6 +54,8 @@ export const tokenKeyFrom = (secret: Uint8Array): Uint8Array =>
 export class GatewaySupport {
   /** Returns the ID for a run that the caller starts at once, so that its client can learn it first. */
   readonly reserveRunId: () => RunId;
+  /** Sends a request to a run as `ctx.runs` does, so that it takes effect once. */
+  readonly deliver: RunDeliveries['deliver'];
   readonly #tokenKey: Uint8Array;
   readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
@@ -63,9 +67,10 @@ export class GatewaySupport {
     tokenKey: Uint8Array,
     actors: () => ActorLocator,
     ports: Pick<Ports, 'clock' | 'timers'>,
-    reserveRunId: () => RunId,
+    runs: Pick<GatewaySupport, 'reserveRunId' | 'deliver'>,
   ) {
-    this.reserveRunId = reserveRunId;
+    this.reserveRunId = runs.reserveRunId;
+    this.deliver = runs.deliver;
     this.#tokenKey = tokenKey;
     this.#actors = actors;
     this.#ports = ports;

@@ -41,6 +41,7 @@ const finishedRuns: Scenario = async (api) => {
   const { id } = await api.record('createRun', { parameters, body }, 'skill');
   for (const operation of ['getRun', 'followRun', 'traceRun', 'listCalls', 'listLogs', 'getPlan'])
     await api.record(operation, at(id));
+  await api.record('getResult', at(id));
   await api.record('getReceipt', at(id));
   await api.record('listRuns', { parameters: { state: 'succeeded', limit: 10 } });
   await api.record('getRunStatistics', { parameters: { skill: 'hello' } });
@@ -53,6 +54,7 @@ const finishedRuns: Scenario = async (api) => {
 const controlledRuns: Scenario = async (api) => {
   const { id } = await api.record('createRun', { body: { plan: WAITING_PLAN } }, 'plan');
   await untilState(api, id, 'waiting');
+  await api.record('selectUnfinishedRuns', { body: { runs: [id] } });
   await api.record('pauseRun', at(id, {}));
   await api.record('resumeRun', at(id, {}));
   await untilState(api, id, 'waiting');

@@ -27,6 +27,12 @@ export const ENTRY_POINTS: Readonly<Record<string, EntryPoint>> = {
     introduction:
       'Defines a [durable actor](../actor-modules.md) in one file with [`defineDurableActor`](#definedurableactor), and types its\nclients.',
   },
+  'skein/app': {
+    file: 'app.ts',
+    page: 'app.md',
+    introduction:
+      'Connects an application to a cluster or to an embedded node with [`connect`](#connect).',
+  },
   'skein/client': {
     file: 'client.ts',
     page: 'client.md',

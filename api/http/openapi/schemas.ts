@@ -1,6 +1,8 @@
 /** The named schemas of the OpenAPI document: the problem document and the events. */
+
 import Type from 'typebox';
 import { runEventSchemas } from '../run-events.ts';
+import { ThrownValueSchema } from '../run-views.ts';
 import { schemaRef } from './parts.ts';
 
 const position = Type.Optional(
@@ -16,6 +18,7 @@ const Problem = Type.Object({
   run: Type.Optional(
     Type.String({ description: 'The run that the request has, or may have, started or changed.' }),
   ),
+  thrownValue: ThrownValueSchema,
   thrown: Type.Optional(
     Type.Object(
       { name: Type.String(), message: Type.String(), code: Type.Optional(Type.String()) },

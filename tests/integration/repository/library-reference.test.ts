@@ -83,6 +83,7 @@ const CONTEXT: Readonly<Record<string, string>> = {
       kind: 'account',
       methods: { deposit: (_own, _deposit: { amount: number }) => {} },
     });`,
+  'skein/app': 'declare const app: App;',
   'skein/client': `${ROOM}
     declare const skein: SkeinClient, run: RunView, key: string, keyFile: string;`,
   'skein/plan': `

@@ -1,0 +1,90 @@
+/**
+ * The node that `connect({ dataDir })` starts. A web framework evaluates a module again for each bundle
+ * and after each edit, so the connections to one directory share a node, which has the newest tools.
+ */
+import type { Result } from '../../contracts/index.ts';
+import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
+import type { Tools } from '../../workflow.ts';
+import { SkeinHttpError } from '../client/http-error.ts';
+import type { EmbeddedOptions } from './options.ts';
+import { processMap } from './process-state.ts';
+import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
+import { Slots } from './slots.ts';
+
+/** The build defines this as the package's name, which resolves from an application's bundle too. */
+declare const SKEIN_PACKAGE: string | undefined;
+
+/** One connection's use of a node. */
+export interface NodeLease {
+  readonly url: string;
+  readonly key: string;
+  /** Stops the node, unless another connection uses it. */
+  readonly release: () => Promise<void>;
+}
+
+/** Bundlers must not follow this import, because a node loads its threads and addons by path. */
+const load = <Module>(specifier: string): Promise<Module> =>
+  import(/* webpackIgnore: true */ /* turbopackIgnore: true */ /* @vite-ignore */ specifier);
+
+/** Rejects with the error of `startNode`, as a `SkeinHttpError`. */
+export async function embedNode(options: EmbeddedOptions): Promise<NodeLease> {
+  const { resolve } = await load<typeof import('node:path')>('node:path');
+  const dataDir = resolve(options.dataDir);
+  const nodes = processMap<SharedNode>('nodes');
+  const shared = nodes.get(dataDir) ?? new SharedNode();
+  nodes.set(dataDir, shared);
+  return shared.lease({ ...options, dataDir });
+}
+
+class SharedNode {
+  readonly #turns = new Slots(1);
+  readonly #key = `${crypto.randomUUID()}${crypto.randomUUID()}`;
+  #node: SkeinNode | undefined;
+  #tools: Tools = {};
+  #url = '';
+  #leases = 0;
+
+  lease(options: EmbeddedOptions): Promise<NodeLease> {
+    return this.#turns.use(async () => {
+      const { tools = this.#tools } = options;
+      if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
+      this.#tools = tools;
+      this.#node ??= await this.#start(options);
+      this.#url = this.#node.httpUrl ?? '';
+      this.#leases++;
+      return { url: this.#url, key: this.#key, release: () => this.#release() };
+    });
+  }
+
+  #release(): Promise<void> {
+    return this.#turns.use(async () => {
+      if (--this.#leases > 0) return;
+      await this.#stop();
+      this.#tools = {};
+    });
+  }
+
+  async #start({ dataDir, node = {} }: EmbeddedOptions): Promise<SkeinNode> {
+    const { startNode } = await load<{
+      startNode(options: NodeOptions): Promise<Result<SkeinNode>>;
+    }>(typeof SKEIN_PACKAGE === 'string' ? SKEIN_PACKAGE : '../../index.ts');
+    // Earlier connections keep their URL when the node restarts.
+    const port = this.#leases > 0 ? Number(new URL(this.#url).port) : (node.http?.port ?? 0);
+    const started = await startNode({
+      ...node,
+      dataDir,
+      tools: forwardingTools(() => this.#tools),
+      http: { ...node.http, port, ownKey: this.#key },
+    });
+    if (started.ok) return started.value;
+    this.#tools = {};
+    const { code, message: detail, retryable } = started.error;
+    throw new SkeinHttpError({ code, detail, retryable, status: retryable ? 503 : 400 });
+  }
+
+  async #stop(): Promise<void> {
+    const node = this.#node;
+    this.#node = undefined;
+    await node?.close();
+  }
+}

@@ -1,0 +1,100 @@
+/** The options of `connect`, and their validation. */
+import type { NodeOptions } from '../../runtime/index.ts';
+import type { Tools } from '../../workflow.ts';
+import { invalidArgument, refuseUnknown } from '../client/http-error.ts';
+
+interface CommonOptions {
+  /** The functions that workflows can call. */
+  readonly tools?: Tools;
+  /** The folder of the workflows and actors to deploy, or a deployment that was built ahead of time. */
+  readonly workflows?: string | URL | object;
+  /** The name of the application and of its deployment. */
+  readonly name?: string;
+  /** The most tool calls that this replica executes at once. An embedded node has no such limit. */
+  readonly concurrency?: number;
+  /** How long a request is retried while the nodes are unavailable or busy. Default 60,000. */
+  readonly timeoutMs?: number;
+  /** Receives the errors that no call can report, such as a lost connection. */
+  readonly onError?: (error: Error) => void;
+}
+
+/** Connects to a node or a cluster. */
+export interface RemoteOptions extends CommonOptions {
+  /** The base URL of the HTTP API, or those of several nodes of one cluster. */
+  readonly url: string | readonly string[];
+  /** An API key from `skein keys create`. `undefined`, as from a variable that is not set, is an error. */
+  readonly key: string | undefined;
+  readonly dataDir?: undefined;
+}
+
+/** Starts a node in this process. */
+export interface EmbeddedOptions extends CommonOptions {
+  /** The node's data directory, created if it is missing. */
+  readonly dataDir: string;
+  /** Further options of `startNode`. By default, the HTTP API has a free port on loopback. */
+  readonly node?: Omit<NodeOptions, 'dataDir' | 'tools'>;
+  readonly url?: undefined;
+}
+
+/** The options of {@link connect}. */
+export type ConnectOptions = RemoteOptions | EmbeddedOptions;
+
+const COMMON = ['tools', 'workflows', 'name', 'concurrency', 'timeoutMs', 'onError'];
+
+export const shown = (value: unknown): string =>
+  typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : String(value).slice(0, 100);
+
+/** Throws ARGUMENT_INVALID unless `options` is an object with only the known fields. */
+export function checkFields(of: string, options: unknown, known: readonly string[]): void {
+  if (typeof options !== 'object' || options === null)
+    throw invalidArgument('options', shown(options), `an object with the options of ${of}`);
+  refuseUnknown(of, options, known);
+}
+
+/** Throws ARGUMENT_INVALID unless the value is a string that is not empty. */
+export function checkText(name: string, value: unknown): void {
+  if (typeof value !== 'string' || value === '')
+    throw invalidArgument(name, shown(value), 'a string that is not empty');
+}
+
+/** Throws ARGUMENT_INVALID. Tools and workflows are checked where they are read. */
+export function checkOptions(options: ConnectOptions): void {
+  checkFields('connect', options, [...COMMON, 'url', 'key', 'dataDir', 'node']);
+  const { url, dataDir, name, concurrency, timeoutMs, onError } = options;
+  if ((url === undefined) === (dataDir === undefined)) {
+    const found = url === undefined ? 'neither url nor dataDir' : 'both url and dataDir';
+    throw invalidArgument('options', found, 'url and key, or dataDir for an embedded node');
+  }
+  for (const [field, value] of Object.entries({ name, dataDir }))
+    if (value !== undefined) checkText(field, value);
+  for (const [field, value] of Object.entries({ concurrency, timeoutMs }))
+    if (value !== undefined && !(Number.isInteger(value) && value > 0))
+      throw invalidArgument(field, shown(value), 'a positive integer');
+  if (onError !== undefined && typeof onError !== 'function')
+    throw invalidArgument('onError', shown(onError), 'a function');
+  if (options.url === undefined) checkEmbedded(options);
+  else checkRemote(options);
+}
+
+function checkEmbedded(options: EmbeddedOptions): void {
+  refuseUnknown('connect with dataDir', options, [...COMMON, 'dataDir', 'node']);
+  if (options.dataDir === 'memory')
+    throw invalidArgument('dataDir', '"memory"', 'a directory, such as a temporary one');
+}
+
+/** Neither a key nor a URL is shown in an error, because a URL can hold a password. */
+function checkRemote(options: RemoteOptions): void {
+  refuseUnknown('connect with url', options, [...COMMON, 'url', 'key']);
+  const { url, key } = options;
+  if (![url].flat().every(isBaseUrl)) {
+    const expected = 'a URL such as https://skein.example.com, or an array of them';
+    throw invalidArgument('url', 'a value that is not a plain HTTP or HTTPS URL', expected);
+  }
+  if (typeof key !== 'string' || !/^[!-~]+$/.test(key.trim())) {
+    const found = key ? 'a value that is not a key' : 'no key';
+    throw invalidArgument('key', found, 'an API key from `skein keys create`');
+  }
+}
+
+const isBaseUrl = (url: unknown): boolean =>
+  typeof url === 'string' && /^https?:\/\/[^\s@?#,]+$/i.test(url) && URL.canParse(url);

@@ -1,0 +1,117 @@
+/** Starts the runs of an application, and creates their handles. */
+import { CALLER_ID_RULE, isCallerId } from '../../contracts/caller-id.ts';
+import { invalidArgument } from '../client/http-error.ts';
+import type { RunView } from '../http/run-views.ts';
+import { activeTrace } from './caller-trace.ts';
+import { checkFields, checkText, shown } from './options.ts';
+import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
+import { Results } from './results.ts';
+import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
+import { decodeValue, encodeArgument, ownErrorOf } from './values.ts';
+
+/** An update that takes longer is sent again under its key, so that a silent node is noticed. */
+const UPDATE_HOLD_MS = 10_000;
+
+function keyOf(method: string, options: MessageOptions): string {
+  checkFields(method, options, ['idempotencyKey']);
+  const { idempotencyKey = newIdempotencyKey() } = options;
+  return idempotencyKey;
+}
+
+export class AppRuns {
+  readonly #requests: Requests;
+  readonly #results: Results;
+
+  constructor(requests: Requests) {
+    this.#requests = requests;
+    this.#results = new Results(requests);
+  }
+
+  /** Implements `App.start`. `deployment` has the form `NAME@VERSION`. */
+  async start(
+    { name, deployment }: { readonly name: string; readonly deployment?: string | undefined },
+    input: unknown,
+    options: StartOptions = {},
+  ): Promise<RunHandle> {
+    checkText('name', name);
+    checkFields('start', options, ['id', 'labels', 'key', 'signal']);
+    const { id, labels, key, signal } = options;
+    if (id !== undefined && !isCallerId(id)) throw invalidArgument('id', shown(id), CALLER_ID_RULE);
+    if (signal instanceof AbortSignal)
+      throw invalidArgument('signal', 'an AbortSignal', 'a signal for the run: { name, value }');
+    const body = {
+      skill: name,
+      deployment,
+      input: encodeArgument('input', input),
+      id,
+      labels,
+      key,
+      signal: signal && { ...signal, value: encodeArgument('signal', signal.value) },
+      // An instrumented HTTP client adds the header itself, and two of them would be invalid.
+      trace: activeTrace(),
+    };
+    const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
+    const run = await this.#requests.send<RunView>({ path: '/v1/runs', body, idempotencyKey });
+    return this.handle(id ?? run.id);
+  }
+
+  /** Implements `App.run`. */
+  handle(id: string): RunHandle {
+    if (!/^run-[0-9a-f]{16}$/.test(id) && !isCallerId(id))
+      throw invalidArgument('id', shown(id), 'the ID of a run, as a string');
+    const requests = this.#requests;
+    const path = `/v1/runs/${encodeURIComponent(id)}`;
+    return {
+      id,
+      result: async (options = {}) => {
+        checkFields('result', options, ['signal']);
+        if (options.signal !== undefined && !(options.signal instanceof AbortSignal))
+          throw invalidArgument('signal', shown(options.signal), 'an AbortSignal');
+        return this.#results.of(id, options.signal);
+      },
+      signal: async (name, value, options = {}) => {
+        await requests.send({
+          path: `${path}/signal`,
+          body: { name, value: encodeArgument('signal', value) },
+          idempotencyKey: keyOf('signal', options),
+        });
+      },
+      query: async (name, input) =>
+        this.#ask({ path: `${path}/query`, body: { name, input: encodeArgument('query', input) } }),
+      update: async (name, value, options = {}) => {
+        const holdMs = Math.min(UPDATE_HOLD_MS, requests.timeoutMs);
+        return this.#ask({
+          path: `${path}/update`,
+          body: { name, value: encodeArgument('update', value), timeoutMs: holdMs },
+          idempotencyKey: keyOf('update', options),
+          holdMs,
+        });
+      },
+      cancel: async () => {
+        await requests.send({
+          path: `${path}/cancel`,
+          body: { graceful: true },
+          idempotencyKey: newIdempotencyKey(),
+        });
+      },
+      status: async () => {
+        const run = await requests.send<RunView>({ path: `${path}?latest=true` });
+        return { ...run, input: decodeValue(run.input), output: decodeValue(run.output) };
+      },
+    };
+  }
+
+  /** Ends the waits for results, and resolves when the other requests have settled. */
+  close(): Promise<void> {
+    this.#results.close();
+    return this.#requests.close();
+  }
+
+  async #ask<Value>(request: AppRequest): Promise<Value> {
+    try {
+      return decodeValue((await this.#requests.send<{ value: unknown }>(request)).value) as Value;
+    } catch (thrown) {
+      throw ownErrorOf(thrown);
+    }
+  }
+}

@@ -1,0 +1,100 @@
+/** The types of a connected application. */
+import type { ActorClient, AnyDurableActor } from '../../actor.ts';
+import type { Workflow } from '../../workflow.ts';
+import type { RunView } from '../http/run-views.ts';
+
+/** Lists the workflows among definitions and modules, each with its name. */
+type EntriesOf<Source> = Source extends Workflow
+  ? { name: Source['name']; definition: Source }
+  : { [Key in keyof Source]: EntryOf<Source[Key]> }[keyof Source];
+type EntryOf<Export> = Export extends Workflow
+  ? { name: Export['name']; definition: Export }
+  : never;
+type NameOf<Source> = EntriesOf<Source> extends { name: infer Name extends string } ? Name : never;
+type DefinitionOf<Source, Name> =
+  Extract<EntriesOf<Source>, { name: Name }> extends infer Exact
+    ? [Exact] extends [never]
+      ? Workflow
+      : Exact extends { definition: infer Definition }
+        ? Definition
+        : never
+    : never;
+type InputOf<Definition> = Definition extends { run: (ctx: never, input: infer Input) => unknown }
+  ? Input
+  : never;
+type OutputOf<Definition> = Definition extends { run: (...all: never[]) => infer Output }
+  ? Awaited<Output>
+  : never;
+type StartArguments<Input> = undefined extends Input
+  ? [input?: Input, options?: StartOptions]
+  : [input: Input, options?: StartOptions];
+
+/** The options of {@link App.start}. */
+export interface StartOptions {
+  /**
+   * Your own ID for the run, of up to 255 characters. A repeat with the same workflow and input returns
+   * the first run for as long as that is retained. Any other rejects with IDEMPOTENCY_KEY_REUSED.
+   */
+  readonly id?: string;
+  /** Texts by which the run can be found. */
+  readonly labels?: Readonly<Record<string, string>>;
+  /** A business key, instead of `id`. While the workflow has an unfinished run with this key, that run is returned. */
+  readonly key?: string;
+  /** A signal for the run that has `key`. A new run is recorded together with it. */
+  readonly signal?: { readonly name: string; readonly value?: unknown };
+}
+
+/** The options of a signal or an update. */
+export interface MessageOptions {
+  /** Makes your own repeats count once, such as those of a webhook. The client's retries need none. */
+  readonly idempotencyKey?: string;
+}
+
+/** A run and its continuations. Every method rejects with RUN_NOT_FOUND if the tenant has no such run. */
+export interface RunHandle<Output = unknown> {
+  /** The ID that you gave to the run, or else the one that Skein generated. */
+  readonly id: string;
+  /**
+   * Waits for the result, also through outages. Rejects with the error that the workflow threw, or with a
+   * `SkeinHttpError` such as RUN_CANCELLED. `signal` ends the wait, but not the run.
+   */
+  result(options?: { readonly signal?: AbortSignal }): Promise<Output>;
+  /** Sends a signal, and resolves when it is durable. */
+  signal(name: string, value?: unknown, options?: MessageOptions): Promise<void>;
+  /** Reads the workflow's state through a handler of `ctx.query`. */
+  query<Value = unknown>(name: string, input?: unknown): Promise<Value>;
+  /** Calls a handler of `ctx.on`, and settles as that does. Rejects with ASK_TIMEOUT after the app's `timeoutMs`. */
+  update<Reply = unknown>(name: string, value?: unknown, options?: MessageOptions): Promise<Reply>;
+  /** Asks the run to cancel, unless it has finished. It never cuts the run's clean-up short. */
+  cancel(): Promise<void>;
+  /** Returns the state, labels, steps and waits of the latest run. */
+  status(): Promise<RunView>;
+}
+
+/** A connected application. `Workflows` is the type of a module of workflows or of one workflow, or a union of those. */
+export interface App<Workflows = Workflow> extends AsyncDisposable {
+  /** The base URL of the HTTP API and the console. */
+  readonly url: string;
+  /**
+   * Starts a workflow, and resolves when the run is durable.
+   * @example
+   * const run = await app.start('order', { sku: 'tea' }, { id: 'order-1234' });
+   * console.log(await run.result());
+   */
+  start<Name extends NameOf<Workflows>>(
+    name: Name,
+    ...start: StartArguments<InputOf<DefinitionOf<Workflows, Name>>>
+  ): Promise<RunHandle<OutputOf<DefinitionOf<Workflows, Name>>>>;
+  /**
+   * Returns the handle of a run, given your ID or Skein's. It sends no request.
+   * @example
+   * await app.run('order-1234').signal('approval', true);
+   */
+  run<Name extends NameOf<Workflows> = NameOf<Workflows>>(
+    id: string,
+  ): RunHandle<OutputOf<DefinitionOf<Workflows, Name>>>;
+  /** Returns the typed client of a durable actor. */
+  actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor>;
+  /** Finishes the tool calls and requests in flight, and disconnects. A `result` that still waits rejects with APP_CLOSED. */
+  close(): Promise<void>;
+}

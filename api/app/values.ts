@@ -1,0 +1,26 @@
+/** Converts the values and errors that an application exchanges with its workflows. */
+import { decodeValue, encodeValue, UnsupportedValueError } from '../../contracts/rich-values.ts';
+import { SkeinHttpError } from '../client/http-error.ts';
+
+export { decodeValue };
+
+/** Returns the JSON form of a value, or undefined for none. Throws VALUE_UNSUPPORTED. */
+export function encodeArgument(name: string, value: unknown): unknown {
+  try {
+    return value === undefined ? undefined : encodeValue(value);
+  } catch (thrown) {
+    if (!(thrown instanceof UnsupportedValueError)) throw thrown;
+    const detail = `in the ${name}, ${thrown.message}; pass plain data instead`;
+    throw new SkeinHttpError({ code: thrown.code, status: 400, detail, retryable: false });
+  }
+}
+
+/** Returns the error that a workflow or its tool threw, if a failure reports one, or else the failure. */
+export function ownErrorOf(failure: unknown): unknown {
+  if (!(failure instanceof SkeinHttpError)) return failure;
+  const own = decodeValue(failure.thrownValue);
+  if (!(own instanceof Error)) return failure;
+  // The failure has the position in the workflow, which says more than the frames of the decoder.
+  own.stack = `${own.name}: ${own.message}\n    in ${failure.run ?? 'a run'}, ${failure.message}`;
+  return own;
+}

@@ -1,0 +1,68 @@
+/** The operations with which a client waits for the results of runs. */
+import Type, { type Static } from 'typebox';
+import { closed, success } from '../../contracts/index.ts';
+import type { RunReport, RunSummary } from '../../runs/index.ts';
+import { type Operation, operation } from './operation.ts';
+import { RunSummarySchema, ThrownValueSchema, viewOf } from './run-views.ts';
+import { awaitedRun, isFinished, WaitSchema } from './tenant-runs.ts';
+
+const runId = RunSummarySchema.properties.id;
+const RunIds = Type.Object({ runs: Type.Array(runId, { maxItems: 1_000 }) }, closed);
+
+const RunResultSchema = Type.Object(
+  {
+    run: runId,
+    isFinished: Type.Boolean(),
+    output: Type.Optional(Type.Unknown({ description: 'Present if the run succeeded.' })),
+    error: Type.Optional(
+      Type.Object(
+        { code: Type.String(), detail: Type.String(), thrownValue: ThrownValueSchema },
+        { ...closed, description: 'Present if the run failed.' },
+      ),
+    ),
+  },
+  closed,
+);
+/** The result of a run, or of its latest continuation. */
+export type RunResultView = Static<typeof RunResultSchema>;
+
+function resultOf(report: RunReport): RunResultView {
+  const run = report.run.runId;
+  if (!isFinished(report)) return { run, isFinished: false };
+  const { output, error } = viewOf(report);
+  if (error) return { run, isFinished: true, error: { ...error, thrownValue: report.thrown } };
+  // A run that is being retried has no outcome, although its row may still say that it has failed.
+  return { run, isFinished: output !== undefined, output };
+}
+
+export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
+  operation('getResult', {
+    method: 'GET',
+    path: '/v1/runs/{id}/result',
+    role: 'reader',
+    status: 200,
+    summary: 'Returns the output or the error of a run, or of its latest continuation.',
+    query: WaitSchema,
+    answer: RunResultSchema,
+    handle: async (request) => {
+      const found = await awaitedRun(request, request.name, request.query.waitMs);
+      return found.ok ? success(resultOf(found.value)) : found;
+    },
+  }),
+  operation('selectUnfinishedRuns', {
+    method: 'POST',
+    path: '/v1/unfinished-runs',
+    role: 'reader',
+    status: 200,
+    summary: 'Returns those of up to 1,000 run IDs whose runs have not finished.',
+    body: RunIds,
+    answer: RunIds,
+    isReadOnly: true,
+    handle: async ({ node, caller: { tenant }, body: { runs } }) => {
+      const limit = Math.max(1, runs.length);
+      const query = { kind: 'runs', of: runs, tenant, isOpen: true, isWhole: true, limit };
+      const open = await node.postFrequent<readonly RunSummary[]>('/v1/queries', query);
+      return open.ok ? success({ runs: open.value.map((run) => run.runId) }) : open;
+    },
+  }),
+];

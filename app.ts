@@ -1,0 +1,8 @@
+/**
+ * `skein/app`: connects an application to Skein. It loads no part of a node unless it is asked to embed
+ * one. See docs/guides/applications.md.
+ */
+export { connect } from './api/app/connect.ts';
+export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from './api/app/options.ts';
+export type { App, MessageOptions, RunHandle, StartOptions } from './api/app/types.ts';
+export { SkeinHttpError } from './api/client/http-error.ts';
