@@ -303,8 +303,8 @@ const SCHEMA: Rule = [
 
 const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   kind: [
-    'up to 64 lowercase letters, digits, - and _, starting with a letter',
-    (value) => typeof value === 'string' && /^[a-z][a-z0-9_-]{0,63}$/.test(value),
+    'up to 64 letters, digits, - and _, starting with a lowercase letter',
+    (value) => typeof value === 'string' && /^[a-z][A-Za-z0-9_-]{0,63}$/.test(value),
   ],
   description: ofType('string'),
   state: FUNCTION,

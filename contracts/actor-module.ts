@@ -181,7 +181,7 @@ export const TurnOutputSchema = Type.Object(
       Type.Array(
         Type.Object(
           {
-            kind: Type.String({ pattern: '^[a-z][a-z0-9_-]{0,63}$' }),
+            kind: Type.String({ pattern: '^[a-z][A-Za-z0-9_-]{0,63}$' }),
             key: Type.String({ minLength: 1, maxLength: LIMITS.stateKeyLength }),
             type: messageType,
             payload: Type.Optional(json),

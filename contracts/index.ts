@@ -49,6 +49,14 @@ export { KeyedMutex, limitConcurrency, RequestCoalescer } from './concurrency.ts
 export { counted } from './counted.ts';
 export { jsonWithoutCredentials, withoutCredentials } from './credentials.ts';
 export { type DecodedText, decodeText, encodingOf, firstInvalidByte } from './decode-text.ts';
+export {
+  type BuiltDeployment,
+  DEPLOYMENT_LABEL,
+  type DeploymentSummary,
+  type DeploymentVersion,
+  formatDeployment,
+  parseDeployment,
+} from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export {

@@ -167,6 +167,15 @@ export const LIMITS = {
    * times their size.
    */
   packageBytes: 32 * MIB,
+  /** One version of a deployment as it is uploaded, and its bundles without compression. */
+  deploymentBytes: 8 * MIB,
+  deploymentSourceBytes: 64 * MIB,
+  deploymentWorkflows: 200,
+  deploymentActors: 20,
+  /** The stored versions of all deployments of one tenant. */
+  tenantDeploymentBytes: 64 * MIB,
+  /** The actor kinds of all tenants' deployments. The rest of `virtualKinds` is the operator's. */
+  deployedActorKinds: 60,
   packageSignatures: 16,
   /** Keys in trusted-signers.yaml. */
   trustedSigners: 1_000,

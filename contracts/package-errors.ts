@@ -57,6 +57,24 @@ export const PACKAGE_ERRORS = {
     (d) => `version ${d.skill}@${d.version} was rejected: ${d.reason}`,
     'Changed content needs a new version that is higher than the existing ones; in the file of an actor, set `packageVersion`, and in that of a workflow, the option `version`. --allow-older publishes a lower version, and `skein skills remove` deletes a version that was added from a folder.',
   ),
+  DEPLOYMENT_NOT_FOUND: row(
+    'input',
+    404,
+    2,
+    'final',
+  )<{ deployment: string }>(
+    (d) => `the tenant has no deployment ${d.deployment}`,
+    'List the versions with `skein skills deployments`. An unused version is deleted; deploy its code again, or retry the run with `--new-skills`.',
+  ),
+  DEPLOYMENT_REFUSED: row(
+    'input',
+    409,
+    2,
+    'final',
+  )<{ deployment: string; reason: string }>(
+    (d) => `deployment ${d.deployment} was refused: ${d.reason}`,
+    'Nothing has changed. `skein skills deployments` and `skein skills ls` show the names that are in use.',
+  ),
   SKILL_BUILD_FAILED: row(
     'input',
     422,

@@ -9,6 +9,7 @@ export { BudgetSchema } from './budget.ts';
 export { CeilingSchema, commonGrants, GrantSchema, grantsFrom, smaller } from './ceiling.ts';
 export { checkManifest, invalidJson } from './check-manifest.ts';
 export { CODE_WALL_MS, CodeBudgetSchema, CodeLimitsSchema } from './code-limits.ts';
+export { DeploymentIdSchema, DeployRequestSchema } from './deployment-schemas.ts';
 export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';

@@ -8,6 +8,7 @@ import { ActorModuleSchema } from './actor-module.ts';
 import { AuthorSchema } from './author-schema.ts';
 import { BudgetSchema } from './budget.ts';
 import { closed } from './check.ts';
+import type { PackageDeployment } from './deployment.ts';
 import { LIMITS } from './limits.ts';
 
 /** A host with an optional port, without a scheme or path. */
@@ -300,8 +301,8 @@ export const ManifestSchema = Type.Object(
   {
     $schema: Type.Optional(Type.String()),
     name: Type.String({
-      pattern: '^[a-z][a-z0-9_-]{0,63}$',
-      description: 'Lower case; unique in a registry.',
+      pattern: '^[a-z][A-Za-z0-9_-]{0,63}$',
+      description: 'Starts with a lowercase letter; unique in a registry.',
       examples: ['word_count'],
     }),
     version: VersionSchema,
@@ -377,6 +378,8 @@ export interface SkillPackage {
   readonly folder?: string;
   /** The peer cluster that has the skill. Only the skill's name is known locally. */
   readonly peer?: string;
+  /** Set if a tenant has uploaded the code. */
+  readonly deployment?: PackageDeployment;
 }
 
 /**

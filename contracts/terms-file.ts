@@ -12,7 +12,7 @@ const units = (description: string) =>
   Type.Optional(Type.Integer({ minimum: 0, maximum: 1e12, description }));
 const bySkill = <S extends TSchema>(each: S) =>
   Type.Optional(
-    Type.Record(Type.String({ pattern: '^(\\*|[a-z][a-z0-9_-]{0,63})$' }), each, closed),
+    Type.Record(Type.String({ pattern: '^(\\*|[a-z][A-Za-z0-9_-]{0,63})$' }), each, closed),
   );
 const calls = Type.Optional(Type.Integer({ minimum: 1, maximum: 1e9 }));
 

@@ -25,6 +25,7 @@ export { isResult } from './cluster/peer-calls.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approvals.ts';
 export { undoName } from './engine/compensation.ts';
+export type { DeploymentLookup } from './engine/deployments.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
 export { isCallFailureCode } from './engine/failure-rules.ts';
 export {

@@ -38,6 +38,7 @@ export {
 } from './configuration/config-files.ts';
 export type { NodeReach } from './configuration/config-peers.ts';
 export { misnamedFilesIn } from './configuration/misnamed-files.ts';
+export type { DeploymentReport } from './deployments/node-deployments.ts';
 export type {
   AttachedFeature,
   FeatureContext,

@@ -225,6 +225,7 @@ export class NodeLifecycle {
     const actors = new NodeActors({
       system: main.system,
       registry: opened.skills.registry,
+      deployments: parts.deployments.lookup,
       pool,
       log: opened.log,
       virtual: virtual.actors,

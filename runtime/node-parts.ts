@@ -47,6 +47,8 @@ import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { NodeConfig } from './configuration/node-config.ts';
 import { RegistryItems } from './configuration/registry-items.ts';
 import { openSecretCipher } from './configuration/secret-cipher.ts';
+import type { NodeDeployments } from './deployments/node-deployments.ts';
+import { openDeployments } from './deployments/open-deployments.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
@@ -95,6 +97,7 @@ export class NodeParts {
   readonly trace: Trace;
   readonly traces: StoredTraces;
   readonly flow: FlowControl;
+  readonly deployments: NodeDeployments;
   readonly workflows: WorkflowParts;
   readonly runs: NodeRuns;
   readonly clusterRuns: ClusterRuns | undefined;
@@ -181,7 +184,9 @@ export class NodeParts {
       collect,
       share: history && ((run, spans) => void history.addSpans(run, spans)),
     });
+    this.deployments = openDeployments(base, this.services, () => this.actors);
     this.#prepare = {
+      deployments: this.deployments.lookup,
       registry: opened.skills.registry,
       policy: options.policy,
       hasPolicyFile: () => rules.hasFile,
@@ -245,6 +250,7 @@ export class NodeParts {
       system: main.system,
       workflows: this.workflows,
       registry: opened.skills.registry,
+      deployments: this.deployments.lookup,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
       stopping: this.stopping.signal,
     });

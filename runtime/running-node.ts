@@ -63,6 +63,7 @@ export class RunningNode implements SkeinNode {
   readonly trace: SkeinNode['trace'];
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
+  readonly deployments: SkeinNode['deployments'];
   readonly gateway: GatewaySupport;
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
@@ -120,6 +121,7 @@ export class RunningNode implements SkeinNode {
       newRunId: () => parts.runs.newRunId(),
       isInCluster: opened.cluster !== undefined,
     });
+    this.deployments = parts.deployments;
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
     this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
       reserveRunId: () => parts.runs.reserveRunId(),

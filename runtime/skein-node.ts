@@ -37,6 +37,7 @@ import type {
 } from '../supervisor/index.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './configuration/config-control.ts';
+import type { NodeDeployments } from './deployments/node-deployments.ts';
 import type { BackedUp } from './features/feature-types.ts';
 import type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
@@ -118,6 +119,8 @@ export interface SkeinNode {
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
+  /** @internal The workflows and actors that tenants have uploaded. */
+  readonly deployments: NodeDeployments;
   /** @internal Serves the tokens and subscriptions of HTTP gateways. */
   readonly gateway: GatewaySupport;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */

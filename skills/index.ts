@@ -1,6 +1,15 @@
 /** Skill packages: loading, bundling, signing, the registry, and the built-in skills. */
 
 export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-ins.ts';
+export { scanDeployment } from './deployments/build.ts';
+export { compress, decompress } from './deployments/bundles.ts';
+export {
+  type DefinedNames,
+  type DeployedPackages,
+  namesIn,
+  packagesOf,
+} from './deployments/packages.ts';
+export { type DeployedCode, readUpload } from './deployments/read-upload.ts';
 export { isActorFile } from './packages/actor-file.ts';
 export { manifestOfActor } from './packages/actor-manifest.ts';
 export { originOf } from './packages/build-origins.ts';

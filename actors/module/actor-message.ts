@@ -45,7 +45,7 @@ export interface ActorMessage {
 const check = checker(
   Type.Object(
     {
-      skill: Type.String({ pattern: '^[a-z][a-z0-9_-]{0,63}$' }),
+      skill: Type.String({ pattern: '^[a-z][A-Za-z0-9_-]{0,63}$' }),
       key: Type.String({ minLength: 1, maxLength: LIMITS.stateKeyLength }),
       type: Type.String({ minLength: 1, maxLength: 64 }),
       payload: Type.Optional(Type.Unknown()),

@@ -56,7 +56,7 @@ export async function runTurn(
   deps: TurnDependencies,
 ): Promise<Result<EndedTurn>> {
   const { address: actor, cause } = turn;
-  const found = deps.find(turn.skill);
+  const found = deps.find(turn.skill, turn);
   if (!found.ok) return found;
   const { manifest } = found.value;
   const { version } = manifest;
@@ -92,7 +92,7 @@ export async function runTurn(
   if (output.value.stopped?.reads) lane?.noteRead(cause);
   return (
     checkReadOnly(manifest, cause, output.value) ??
-    refuseUnknownWorkflows(output.value, deps.find) ??
+    refuseUnknownWorkflows(output.value, (name) => deps.find(name, turn)) ??
     success({ ...output.value, version, code: found.value })
   );
 }
@@ -123,7 +123,7 @@ async function runAlone(
   timeoutMs: number = askMsOf(skill),
 ): Promise<Result<Executed>> {
   const { tenant, task, cause, storage, trace, callerTrace, startByMs } = turn;
-  const contract = contractOf(skill.manifest, deps.terms(tenant));
+  const contract = contractOf(skill.manifest, deps.terms(tenant, skill));
   if (!contract.ok) return contract;
   if (hasSideEffects(skill.manifest)) await turn.committed?.();
   const call: PoolCall = {

@@ -13,6 +13,7 @@ import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
 import { type CallContract, type ContractTerms, resourcesOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import type { ModuleTurn } from './turn-request.ts';
 
 /** The node services that a turn depends on. */
 export interface TurnDependencies {
@@ -20,9 +21,9 @@ export interface TurnDependencies {
   /** The node's skill pool. */
   readonly pool: ActorRef;
   /** Returns the newest package of that name that can run on this node. */
-  readonly find: (skill: string) => Result<SkillPackage>;
+  readonly find: (skill: string, turn?: Pick<ModuleTurn, 'deployed'>) => Result<SkillPackage>;
   /** Returns the grants and limits for a tenant's actors. */
-  readonly terms: (tenant: TenantId) => ContractTerms;
+  readonly terms: (tenant: TenantId, code?: Pick<SkillPackage, 'deployment'>) => ContractTerms;
   /** Checks the kill switch for a turn that does not pass the pool. Default: nothing is halted. */
   readonly halted?: HaltCheck | undefined;
 }

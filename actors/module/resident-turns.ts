@@ -60,7 +60,7 @@ async function runBatch(
   chains: readonly TurnChain[],
   deps: TurnDependencies,
 ): Promise<Result<Executed | undefined>> {
-  const contract = contractOf(skill.manifest, deps.terms(tenant));
+  const contract = contractOf(skill.manifest, deps.terms(tenant, skill));
   if (!contract.ok) return success(undefined);
   const batch = chains.flatMap(({ turns }) =>
     turns.map(({ input: { cause }, seed }, at) => ({

@@ -19,6 +19,8 @@ import type { ModuleTurn } from './turn-request.ts';
 export interface RunMessage {
   readonly request: RunsRequest;
   readonly sender: RunsSender;
+  /** Set for a start by a deployed actor, whose run gets no more than that actor's grants. */
+  readonly deployment?: SkillPackage['deployment'];
   readonly callerTrace?: TraceHeaders | undefined;
 }
 
@@ -74,6 +76,8 @@ export function sendRunRequests(
       request,
       sender,
       callerTrace,
+      ...(request.action === 'start' &&
+        code.deployment && { deployment: { ...code.deployment, workflows: [] } }),
     } satisfies RunMessage);
   }
 }

@@ -17,7 +17,7 @@ const EXECUTIONS_MAX = 16;
 /** Returns the function that executes the turns of packages in the sandbox. */
 export function sandboxedTurns(deps: KindDependencies): TurnRunner {
   const execute: TurnRunner = async (turn, state, ctx) => {
-    const found = deps.find(turn.skill);
+    const found = deps.find(turn.skill, turn);
     if (!found.ok) return found;
     const storage = readableIn(ctx);
     const reads: [string, string][] = [];
@@ -60,7 +60,7 @@ async function authorize(
   output: TurnOutput,
   deps: KindDependencies,
 ): Promise<Result<unknown>> {
-  const found = deps.find(turn.skill);
+  const found = deps.find(turn.skill, turn);
   if (!found.ok) return found;
   const refused = checkMessages(found.value.manifest, output);
   if (refused) return refused;

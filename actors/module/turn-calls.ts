@@ -56,7 +56,7 @@ export class TurnCalls {
     const { tenant, task, trace, callerTrace } = this.#turn;
     const skill = this.#skill;
     const idempotencyKey = `${task}/${++this.#count}`;
-    const contract = contractOf(skill.manifest, terms(tenant));
+    const contract = contractOf(skill.manifest, terms(tenant, skill));
     if (!contract.ok) return contract;
     const { grants, withheld } = contract.value;
     const policyGeneration = services?.policyGeneration?.() ?? 0;

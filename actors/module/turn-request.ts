@@ -20,6 +20,8 @@ export interface ModuleTurn {
   readonly skill: string;
   readonly tenant: TenantId;
   readonly key: string;
+  /** The packages of the version that executes the turn, if the tenant has deployed the actor. */
+  readonly deployed?: ReadonlyMap<string, SkillPackage> | undefined;
   /** The actor's address, for error messages. */
   readonly address: string;
   readonly cause: TurnCause;

@@ -1,12 +1,15 @@
 /** Connects an application: reaches or starts a node, deploys the workflows and serves the tools. */
+
+import { formatDeployment } from '../../contracts/deployment.ts';
 import type { Workflow } from '../../workflow.ts';
 import { actorClient } from '../client/actor-client.ts';
 import { Connection } from '../client/connection.ts';
+import { deploy, isNotDeployed } from './deploy.ts';
 import { embedNode } from './embedded-node.ts';
 import { type ConnectOptions, checkOptions } from './options.ts';
 import { Requests } from './requests.ts';
 import { AppRuns } from './runs.ts';
-import type { App } from './types.ts';
+import type { App, StartOptions } from './types.ts';
 
 /**
  * Connects to Skein with `url` and `key`, or starts a node in this process with `dataDir`. Resolves once
@@ -39,9 +42,23 @@ export async function connect<Workflows = Workflow>(
 
   try {
     await requests.send({ path: '/v1/caller' });
+    const { workflows } = options;
+    let deployed =
+      workflows === undefined
+        ? undefined
+        : await deploy(requests, { workflows, name: options.name });
+    const start = async (name: string, input: unknown, how?: StartOptions) => {
+      const attempt = () =>
+        runs.start({ name, deployment: deployed && formatDeployment(deployed) }, input, how);
+      return attempt().catch(async (thrown: unknown) => {
+        if (!deployed || !isNotDeployed(thrown)) throw thrown;
+        deployed = await deployed.redeploy();
+        return attempt();
+      });
+    };
     const app: App = {
       url: connection.url,
-      start: (name, ...[input, how]) => runs.start({ name }, input, how) as never,
+      start: (name, ...[input, how]) => start(name, input, how) as never,
       run: (id) => runs.handle(id) as never,
       actor: (kind, actorKey) => actorClient(connection, kind, actorKey),
       close,

@@ -23,6 +23,7 @@ import {
 import {
   BusinessKeySchema,
   CeilingSchema,
+  DeployRequestSchema,
   GrantSchema,
   PlanSchema,
   StartSignalSchema,
@@ -142,7 +143,7 @@ const Target = Type.Union([
     plan: Type.Unknown(),
     folder: Type.Optional(Type.String()),
   }),
-  closed({ kind: Type.Literal('skill'), skill: text() }),
+  closed({ kind: Type.Literal('skill'), skill: text(), deployment: Type.Optional(text()) }),
   CodeTargetSchema,
 ]);
 const Run = closed({
@@ -481,6 +482,15 @@ export const ROUTES: readonly Route[] = [
   post('/v1/contracts', closed({ skill: text(), profile: Type.Optional(CeilingSchema) }), {
     node: (node, { body: { skill, profile } }) =>
       node.resourceContract(skill, profile ? { profile } : {}),
+    group: anyNode,
+  }),
+
+  get('/v1/tenants/:name/deployments', {
+    node: ({ deployments }, { name }) => deployments.list(name),
+    group: anyNode,
+  }),
+  post('/v1/tenants/:name/deployments', DeployRequestSchema, {
+    node: ({ deployments }, { name, body }) => deployments.deploy(name, body),
     group: anyNode,
   }),
 

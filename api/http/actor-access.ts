@@ -55,7 +55,7 @@ const Subscription = Type.Object(
 );
 
 function checkKind(kind: string): Failure | undefined {
-  if (/^[a-z][a-z0-9_-]{0,63}$/.test(kind)) return undefined;
+  if (/^[a-z][A-Za-z0-9_-]{0,63}$/.test(kind)) return undefined;
   const expected = 'up to 64 lowercase letters, digits, - and _, starting with a letter';
   return failure('ARGUMENT_INVALID', { argument: 'kind', found: kind.slice(0, 100), expected });
 }

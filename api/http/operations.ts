@@ -15,7 +15,12 @@ import {
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { BusinessKeySchema, PlanSchema, StartSignalSchema } from '../../contracts/schemas.ts';
+import {
+  BusinessKeySchema,
+  DeploymentIdSchema,
+  PlanSchema,
+  StartSignalSchema,
+} from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import { type Forked, forkIdForKey, type RunReport, readPlan } from '../../runs/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
@@ -25,6 +30,7 @@ import { ADMIN_OPERATIONS } from './admin.ts';
 import { CLUSTER_OPERATIONS } from './cluster.ts';
 import { CLUSTER_LOGS } from './cluster-logs.ts';
 import { CODE_OPERATIONS } from './code.ts';
+import { DEPLOYMENT_OPERATIONS } from './deployments.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
@@ -69,6 +75,7 @@ const CreateRun = Type.Object(
         description: '`name` or `name@range`.',
       }),
     ),
+    deployment: Type.Optional(DeploymentIdSchema),
     input: Type.Optional(Type.Unknown({ description: 'Any JSON.', examples: [{ name: 'Ada' }] })),
     id: Type.Optional(
       Type.String({
@@ -479,6 +486,7 @@ const OPERATIONS: readonly Operation[] = [
     handle: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
   ...SKILL_OPERATIONS,
+  ...DEPLOYMENT_OPERATIONS,
 ];
 
 /** Returns the built-in operations, followed by those of the extensions. */

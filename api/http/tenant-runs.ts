@@ -120,6 +120,8 @@ export const nameOf = ({ name, id }: Caller): string => `${name} (key ${id})`;
 export interface RunRequest {
   readonly plan?: Plan;
   readonly skill?: string;
+  /** The `NAME@VERSION` that has the workflow. A repeat of a start may name another version. */
+  readonly deployment?: string;
   readonly input?: unknown;
   /** The caller's own ID for the run. It makes the start idempotent, and is accepted wherever a run ID is. */
   readonly id?: string;
@@ -228,7 +230,7 @@ async function startOnce(
     tenant: args.caller.tenant,
     key,
     // Another version of the application may repeat a start with other labels and another deployment.
-    body: named ? { plan, skill, input } : args.body,
+    body: named ? { plan, skill, input } : { ...args.body, deployment: undefined },
     signal: args.signal,
     find: async (runId) => {
       const found = await readRun(args, runId, true);
@@ -388,7 +390,7 @@ export function refuseGrants(
 export function targetFor(
   args: Pick<StartRequest, 'body' | 'quotas' | 'caller'>,
 ): Result<ControlRun['target']> {
-  const { plan, skill } = args.body;
+  const { plan, skill, deployment } = args.body;
   if ((plan === undefined) === (skill === undefined)) {
     const found = plan === undefined ? 'neither plan nor skill' : 'both plan and skill';
     return failure('ARGUMENT_INVALID', {
@@ -397,7 +399,16 @@ export function targetFor(
       expected: 'exactly one of them',
     });
   }
-  if (skill !== undefined) return refuseFile(skill) ?? success({ kind: 'skill', skill });
+  if (skill !== undefined)
+    return (
+      refuseFile(skill) ?? success({ kind: 'skill', skill, ...(deployment && { deployment }) })
+    );
+  if (deployment !== undefined)
+    return failure('ARGUMENT_INVALID', {
+      argument: 'deployment',
+      found: 'a plan',
+      expected: 'a `skill` to start',
+    });
   const { grants, steps } = Object(plan) as Partial<Plan>;
   const ungranted = refuseGrants(args, grants);
   if (ungranted) return ungranted;

@@ -31,10 +31,14 @@ export interface DeployedCodeParts extends PrepareParts {
  * release, or the folder in which the run was started. Fails as `findSkills` does.
  */
 export async function findDeployed(
-  { plan, folder, workDir, skills }: Pick<RunDefinition, 'plan' | 'folder' | 'workDir' | 'skills'>,
-  parts: DeployedCodeParts,
+  run: Pick<RunDefinition, 'plan' | 'folder' | 'workDir' | 'skills' | 'tenant'>,
+  nodeParts: DeployedCodeParts,
   requester?: NodeId,
 ): Promise<Result<Skills>> {
+  const { plan, folder, workDir, skills } = run;
+  // A run keeps its grants, so one of the operator's code must not move to an upload of the same name.
+  const isUploaded = [...skills.values()].some(({ deployment }) => deployment);
+  const parts = { ...nodeParts, tenant: isUploaded ? run.tenant : undefined };
   const paths = plan.steps
     .flatMap(skillsOf)
     .filter((key) => isFolder(key) && !skills.get(key)?.peer);

@@ -412,6 +412,7 @@ export class NodeRuns {
       related: this.related,
       lookup: {
         registry,
+        deployments: this.#parts.deployments,
         findElsewhere,
         findCode: (next: RelatedDefinition) => findDeployed(next, this.#parts),
       },

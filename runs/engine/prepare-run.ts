@@ -11,6 +11,7 @@ import {
   type Json,
   type Log,
   type Plan,
+  parseDeployment,
   type ResourceLimits,
   type Result,
   type RunId,
@@ -41,6 +42,7 @@ import {
   workflowPlan,
 } from '../workflow/definition.ts';
 import { undoName } from './compensation.ts';
+import { type DeploymentLookup, findByName, type NameScope } from './deployments.ts';
 import { inThisRelease } from './release-paths.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
@@ -69,7 +71,8 @@ export interface ExecuteRequest {
      * Default: the working directory.
      */
     | { readonly kind: 'plan'; readonly plan: unknown; readonly folder?: string }
-    | { readonly kind: 'skill'; readonly skill: string }
+    /** `deployment` is the `NAME@VERSION` that has the workflow. Default: the current version. */
+    | { readonly kind: 'skill'; readonly skill: string; readonly deployment?: string }
     | CodeTarget;
   /** The run's input, which is merged over the default input of the plan. */
   readonly input?: Json;
@@ -111,6 +114,7 @@ export interface ExecuteRequest {
 /** The dependencies of `prepare`. */
 export interface PrepareParts {
   readonly registry: SkillRegistry;
+  readonly deployments?: DeploymentLookup | undefined;
   /** Its log receives warnings about the request. */
   readonly system?: { readonly log: Log };
   /** The operator's resource limits for every run. */
@@ -161,14 +165,19 @@ export async function prepare(
   if (target.kind === 'code')
     return prepareCode({ target, input: request.input, labels, ceilings }, parts);
   const plan = { ...whole.value, ...(Object.keys(labels).length > 0 ? { labels } : {}) };
-  const skills = await findSkills(plan, folder, parts);
+  const named = target.kind === 'skill' ? target.deployment : undefined;
+  const deployment = named === undefined ? undefined : parseDeployment(named);
+  const skills = await findSkills(plan, folder, { ...parts, tenant, deployment });
   if (!skills.ok) return skills;
   const input = mergeInput(plan.input, request.input);
   const problem = analysePlan(plan, input, skills.value);
   if (problem) return problem;
   const isLeftToPolicy =
     hasPolicyFile?.() === true && plan.grants === undefined && grants === undefined;
-  const given = isLeftToPolicy ? 'to-policy' : { ...grantsFrom(plan.grants), ...grants };
+  const deployed = target.kind === 'skill' ? skills.value.get(target.skill)?.deployment : undefined;
+  const given = isLeftToPolicy
+    ? 'to-policy'
+    : { ...grantsFrom(plan.grants), ...(grants ?? deployed?.grants) };
   const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
   const workDir = [...skills.value.keys()].some(isFolder) ? process.cwd() : undefined;
   const prepared = { plan, input, folder, workDir, skills: skills.value, terms };
@@ -185,9 +194,10 @@ export async function prepare(
 export async function findSkills(
   plan: Plan,
   folder: string,
-  { registry, findElsewhere, peers }: PrepareParts,
+  parts: PrepareParts & NameScope,
   locate = (path: string): string => pathOf(folder, path),
 ): Promise<Result<ReadonlyMap<string, SkillPackage>>> {
+  const { registry, findElsewhere, peers } = parts;
   const skills = new Map<string, SkillPackage>();
   const steps = plan.steps.flatMap(({ undo, ...step }) => [
     ...skillsOf(step).map((skill) => ({ ...step, skill })),
@@ -208,7 +218,7 @@ export async function findSkills(
     }
     const held = isFolder(step.skill)
       ? await registry.read(locate(step.skill))
-      : registry.find(step.skill);
+      : await findByName(step.skill, parts);
     const isMissing = !held.ok && held.error.code === 'SKILL_NOT_FOUND';
     const found = isMissing ? await findElsewhere?.(step.skill) : held;
     const skill = found?.ok ? found : held;

@@ -29,6 +29,7 @@ import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
+import { type DeploymentLookup, withDeploymentLabel } from './deployments.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-definition.ts';
@@ -136,6 +137,7 @@ export interface RunArgs extends RunDefinition, RunParts {
   /** Where a workflow finds the skills that it calls by name. */
   readonly lookup: {
     readonly registry: Pick<SkillRegistry, 'find'>;
+    readonly deployments?: DeploymentLookup | undefined;
     readonly findElsewhere?: ((wanted: string) => Promise<Result<SkillPackage>>) | undefined;
     /** Resolves the current version of a workflow's own code, and of the paths that it calls. */
     readonly findCode: (run: RelatedDefinition) => Promise<Result<RunDefinition['skills']>>;
@@ -197,7 +199,7 @@ export function runStarted(
     plan: plan.plan,
     steps: plan.steps.length,
     budget: plan.budget ?? {},
-    labels: plan.labels ?? {},
+    labels: withDeploymentLabel(plan.labels ?? {}, skills),
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),

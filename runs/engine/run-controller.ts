@@ -42,7 +42,7 @@ import { pendingCompensation } from './compensation.ts';
 import { type DeployedCodeParts, findDeployed } from './deployed-code.ts';
 import { earlierFork, forkIdForKey, idempotencyOfFork } from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
-import { type Prepared, planOf, prepare } from './prepare-run.ts';
+import { planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
 import type { RunControl } from './run-control.ts';
 import { RunRetries } from './run-retries.ts';
@@ -362,7 +362,9 @@ export class RunController implements RunControl {
     if (next.value?.workflow !== undefined)
       return refusePlan('a workflow', 'a plan, because the run is that of a plan');
     const skills =
-      how.skills || next.value ? await this.#skillsOf(next.value ?? run.definition) : success({});
+      how.skills || next.value
+        ? await this.#skillsOf({ ...run.definition, ...next.value })
+        : success({});
     return skills.ok
       ? forkRun(run, how, { ...parts, skills: skills.value, next: next.value })
       : skills;
@@ -497,7 +499,7 @@ export class RunController implements RunControl {
   }
 
   async #skillsOf(
-    run: Prepared,
+    run: LoadedRun['definition'],
     requester?: NodeId,
   ): Promise<Result<Readonly<Record<string, StoredValue>>>> {
     const skills = await findDeployed(run, this.#parts, requester);

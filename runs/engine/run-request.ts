@@ -28,6 +28,7 @@ import {
   CeilingSchema,
   CodeBudgetSchema,
   CodeLimitsSchema,
+  DeploymentIdSchema,
   GrantSchema,
   grantsFrom,
   PlanSchema,
@@ -69,7 +70,14 @@ const RequestSchema = Type.Object(
         { kind: Type.Literal('plan'), plan: Type.Unknown(), folder: Type.Optional(word) },
         closed,
       ),
-      Type.Object({ kind: Type.Literal('skill'), skill: Type.String() }, closed),
+      Type.Object(
+        {
+          kind: Type.Literal('skill'),
+          skill: Type.String(),
+          deployment: Type.Optional(DeploymentIdSchema),
+        },
+        closed,
+      ),
       CodeTargetSchema,
     ]),
     input: Type.Optional(Type.Unknown()),

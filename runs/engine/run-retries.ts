@@ -21,6 +21,7 @@ import { applyEvent, type RunRecord, waitsIn } from '../history/run-record.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
 import { type Replay, rewound, WithdrawnInputs } from '../workflow/withdrawn-inputs.ts';
 import type { Forwarded } from './deployed-code.ts';
+import { labelsAfterStoredMove } from './deployments.ts';
 import { idempotencyOfRetry } from './keyed-actions.ts';
 import type { NodeRuns } from './node-runs.ts';
 import type { RetryRun } from './run-control.ts';
@@ -138,6 +139,10 @@ export class RunRetries {
       ? await currentSkills(rewound(run, withdrawn.value), requester)
       : success(undefined);
     if (!skills.ok) return skills;
+    const labels =
+      skills.value &&
+      (await labelsAfterStoredMove(run.past.record.labels, skills.value, this.#parts.journal));
+    if (labels?.ok === false) return labels;
     const kept = output === undefined ? success(undefined) : await store(output);
     if (!kept.ok) return kept;
     return success({
@@ -146,6 +151,7 @@ export class RunRetries {
       budget,
       output: kept.value,
       skills: skills.value,
+      labels: labels?.value,
       withdrawn: workflow && withdrawn.value,
     });
   }

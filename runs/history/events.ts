@@ -145,6 +145,8 @@ export type RunEvent =
       readonly output?: StoredValue;
       /** A budget that replaces the plan's, such as what a requesting peer cluster has left. */
       readonly budget?: Budget;
+      /** All labels of the run, if its code is that of a deployment. */
+      readonly labels?: Readonly<Record<string, string>>;
       /** Skills that replace the original ones, keyed by their names in the plan. */
       readonly skills?: Readonly<Record<string, StoredValue>>;
     }

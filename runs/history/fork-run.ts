@@ -19,6 +19,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { undoName } from '../engine/compensation.ts';
+import { labelsAfterStoredMove } from '../engine/deployments.ts';
 import type { ExecuteRequest, Prepared } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { beginTrace } from '../engine/run-request.ts';
@@ -186,9 +187,11 @@ export async function forkStarted(
     ...started
   }: RunStarted & { atMs?: number } = record.started;
   const { [CALLER_ID_LABEL]: _id, ...labels } = started.labels ?? {};
+  const moved = await labelsAfterStoredMove(labels, skills, journal);
+  if (!moved.ok) return moved;
   return success({
     ...started,
-    labels,
+    labels: moved.value ?? labels,
     runId,
     correlationId,
     node: system.node,

@@ -7,6 +7,7 @@ import { hasSideEffects } from '../../actors/index.ts';
 import {
   CALLER_ID_LABEL,
   CODE_LABEL,
+  DEPLOYMENT_LABEL,
   failure,
   NO_USAGE,
   type Result,
@@ -114,10 +115,12 @@ export async function forkWorkflow(
   const forkOf = { run, from: from.value, by: how.by };
   const started = await forkStarted(record, definition, forkOf, { ...parts, skills });
   if (!started.ok) return started;
+  const version = started.value.labels[DEPLOYMENT_LABEL];
+  const allLabels = { ...labels, ...(version && { [DEPLOYMENT_LABEL]: version }) };
   const { runId } = parts;
   const appended = await appendEvents(
     runId,
-    [{ ...started.value, labels, inherited }, ...events],
+    [{ ...started.value, labels: allLabels, inherited }, ...events],
     parts,
   );
   return appended.ok ? success({ runId, kept: [...ended], steps }) : appended;

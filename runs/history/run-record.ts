@@ -371,6 +371,7 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       return startCompensation(record, event);
     case 'run.retried':
       record.skills = { ...record.skills, ...event.skills };
+      record.labels = event.labels ?? record.labels;
       dropCutOffProgress(record);
       endBackoffs(record);
       record.paused = undefined;
@@ -389,6 +390,7 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       return;
     case 'run.upgraded':
       record.skills = { ...record.skills, ...event.skills };
+      record.labels = event.labels ?? record.labels;
       for (const step of event.dropped ?? []) record.steps.delete(step);
       if (event.dropped) record.paused = undefined;
       return dropCutOffProgress(record);

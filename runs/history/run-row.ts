@@ -33,6 +33,9 @@ export interface RunRow {
 const labelsColumn = (labels: RunStarted['labels'] | undefined): string =>
   JSON.stringify(Object.entries(labels ?? {}).map((pair) => pair.join('=')));
 
+const labelsIn = (event: RunEvent): Partial<RunRow> =>
+  'labels' in event && event.labels ? { labels: labelsColumn(event.labels) } : {};
+
 /** Returns the row of a run that has just started. */
 export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   correlation: event.correlationId,
@@ -67,7 +70,9 @@ export function rowChanges(
     case 'run.approval':
     case 'run.cancelling':
     case 'run.upgraded':
-      return state() === 'waiting' ? { wake: changed, changed } : { changed };
+      return state() === 'waiting'
+        ? { wake: changed, changed, ...labelsIn(event) }
+        : { changed, ...labelsIn(event) };
     case 'run.queued':
     case 'run.admitted':
       return { arriving: null };
@@ -83,7 +88,14 @@ export function rowChanges(
       return { state: event.isPaused ? 'paused' : 'running', code: null, wake: null, changed };
     case 'run.undoing':
     case 'run.retried':
-      return { state: 'running', code: null, elapsed: null, wake: null, changed };
+      return {
+        state: 'running',
+        code: null,
+        elapsed: null,
+        wake: null,
+        changed,
+        ...labelsIn(event),
+      };
     case 'run.completed': {
       const { outcome } = event;
       const code = outcome.ok ? null : outcome.error.code;

@@ -111,5 +111,7 @@ export type WorkflowEvent =
       readonly by: string;
       /** The last steps, which waited for a tool without ever beginning, and which this code does not issue. */
       readonly dropped?: readonly string[];
+      /** All labels of the run, if its code is that of a deployment. */
+      readonly labels?: Readonly<Record<string, string>>;
       readonly skills: Readonly<Record<string, StoredValue>>;
     };

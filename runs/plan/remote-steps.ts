@@ -19,7 +19,7 @@ import { PEER_NAME } from '../../contracts/schemas.ts';
 import { checkPlan } from './plan-file.ts';
 
 const OF_PEER = new RegExp(`^(${PEER_NAME}):(.*)$`);
-const SKILL = /^([a-z][a-z0-9_-]{0,63})(@[^/]*)?$/;
+const SKILL = /^([a-z][A-Za-z0-9_-]{0,63})(@[^/]*)?$/;
 /** The skill name that stands for a whole plan. */
 const PLAN = 'plan';
 

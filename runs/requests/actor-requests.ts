@@ -3,6 +3,7 @@ import type { ContractTerms, RunMessage } from '../../actors/index.ts';
 import { failure, type Result, success, type TenantId } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
+import { type DeploymentLookup, findByName } from '../engine/deployments.ts';
 import type { WorkflowParts } from '../engine/run-args.ts';
 import { isDelay, type Sending, sendStart, sendToRun } from './send-request.ts';
 
@@ -10,8 +11,9 @@ export interface ActorRequestParts {
   readonly system: ActorSystem;
   readonly workflows: Pick<WorkflowParts, 'calls' | 'deliveries'>;
   readonly registry: Pick<SkillRegistry, 'find'>;
+  readonly deployments?: DeploymentLookup | undefined;
   /** Returns the grants and limits of a tenant's actors, which the runs that they start get too. */
-  readonly terms: (tenant: TenantId) => ContractTerms;
+  readonly terms: (tenant: TenantId, code?: Pick<RunMessage, 'deployment'>) => ContractTerms;
   readonly stopping: AbortSignal;
 }
 
@@ -44,8 +46,8 @@ export async function deliverFromActor(
 }
 
 async function send(
-  { request, sender, callerTrace }: RunMessage,
-  { system, workflows, registry, terms, stopping }: ActorRequestParts,
+  { request, sender, callerTrace, deployment }: RunMessage,
+  { system, workflows, registry, deployments, terms, stopping }: ActorRequestParts,
 ): Promise<Result<unknown>> {
   const sending: Sending = {
     system,
@@ -56,13 +58,17 @@ async function send(
       stopping.aborted ? STOPPING : workflows.deliveries().deliver(delivery),
   };
   if (request.action !== 'start') return sendToRun(request, sending);
-  const code = registry.find(request.workflow);
+  const scope = { registry, deployments, tenant: sender.tenant };
+  const own = await findByName(request.workflow, { ...scope, deployment });
+  // The actor's version may have been deleted while the request waited.
+  const isDeleted = !own.ok && own.error.code === 'DEPLOYMENT_NOT_FOUND';
+  const code = isDeleted ? await findByName(request.workflow, scope) : own;
   if (!code.ok) return code;
   const basis = {
     name: code.value.manifest.name,
     wanted: request.workflow,
     code: code.value,
-    terms: terms(sender.tenant),
+    terms: terms(sender.tenant, { deployment: code.value.deployment ?? deployment }),
     folder: process.cwd(),
     callerTrace,
   };

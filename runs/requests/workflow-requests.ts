@@ -11,7 +11,7 @@ import {
 import { readRunsRequest } from '../../contracts/schemas.ts';
 import { principalOf } from '../../sandbox/index.ts';
 import type { RunContext } from '../engine/run-context.ts';
-import { codeKeyOf, codeOf, skillKeyOf } from '../workflow/definition.ts';
+import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from '../workflow/definition.ts';
 import type { Command } from '../workflow/guest-output.ts';
 import { childStepOf, fieldOf } from '../workflow/request-order.ts';
 import type { Delivered, Delivery } from './delivery.ts';
@@ -41,7 +41,8 @@ export function requestOfWorkflow(
       return sent.ok ? success(null) : sent;
     });
   const { args } = run;
-  const isSibling = fieldOf(input, 'isSibling') === true;
+  const isSibling =
+    fieldOf(input, 'isSibling') === true && !isDeployedWith(codeOf(args), request.workflow);
   const code = isSibling ? success(codeOf(args)) : find(request.workflow);
   if (!code.ok) return code;
   const basis: StartBasis = {

@@ -37,10 +37,11 @@ import type { CommandRoute } from '../history/workflow-record.ts';
 import { requestOfWorkflow } from '../requests/workflow-requests.ts';
 import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
-import { codeKeyOf, codeOf, skillKeyOf } from './definition.ts';
+import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
+import { fieldOf } from './request-order.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
 
@@ -116,6 +117,7 @@ export class CallTargets {
     if (kind !== 'call') return kind === 'sibling' ? 'workflow' : kind;
     const { workflows, runId } = this.#run.args;
     if (this.knownTools.has(target) || workflows.tools.find(target, runId)) return 'tool';
+    if (isDeployedWith(this.#code, target)) return 'workflow';
     const found = this.#findLocally(target);
     return found.ok && found.value.manifest.workflow ? 'workflow' : 'skill';
   }
@@ -146,8 +148,11 @@ export class CallTargets {
     if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input);
     // The run has been admitted before its code started.
     if (via === 'gate') return this.#ofEngine(target, input, async () => success(true));
-    if (via === 'workflow') return this.#child(command, options);
-    if (via === 'runs' || via === 'labels') return this.#aboutRuns(command);
+    if (via === 'workflow') return this.#loadDeployed(target) ?? this.#child(command, options);
+    if (via === 'runs' || via === 'labels')
+      return (
+        this.#loadDeployed(via === 'runs' && fieldOf(input, 'workflow')) ?? this.#aboutRuns(command)
+      );
     const plain = plainInput(command);
     if (!plain.ok) return plain;
     if (via === 'callback') return this.#callback(plain.value);
@@ -207,6 +212,15 @@ export class CallTargets {
     return tool ? failure('SKILL_NOT_FOUND', { skill: target, nearest: tool }) : found;
   }
 
+  /** Loads a workflow of the run's own version, unless the run has it already. */
+  #loadDeployed(name: unknown): Promise<Result<SkillPackage>> | undefined {
+    const { deployment } = this.#code;
+    if (!deployment || typeof name !== 'string') return undefined;
+    if (!isDeployedWith(this.#code, name) || this.#skills.has(name)) return undefined;
+    const { lookup, tenant } = this.#run.args;
+    return lookup.deployments?.inVersion(tenant, name, deployment);
+  }
+
   /** Looks for a skill on other nodes. Fails with TOOL_MISSING if the name is that of a tool instead. */
   async #findElsewhere(target: string, unknown: Failure): Promise<Result<SkillPackage>> {
     const { lookup, workflows, input } = this.#run.args;
@@ -247,7 +261,7 @@ export class CallTargets {
         capability: 'child',
         reason: 'this code cannot start workflows',
       });
-    const isSibling = kind === 'sibling';
+    const isSibling = kind === 'sibling' && !isDeployedWith(this.#code, target);
     const found = isSibling ? success(this.#code) : this.#findLocally(target);
     if (!found.ok) return found;
     const wanted = isSibling ? codeKeyOf(this.#run.args) : this.#keyOf(target);

@@ -325,7 +325,8 @@ export class CommandSteps {
     run.after(target, (found) => {
       if (!found.ok)
         return isOutage(found.error) ? run.interrupt(found.error) : this.#call(live, found);
-      this.#targets.pin(command.target, found.value);
+      const { deployment, manifest } = found.value;
+      this.#targets.pin(deployment ? manifest.name : command.target, found.value);
       this.#start(step);
     });
   }

@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import {
   type Budget,
   CODE_LABEL,
+  DEPLOYMENT_LABEL,
   failure,
   type Json,
   LIMITS,
@@ -41,6 +42,7 @@ export const ENGINE_LABELS: readonly string[] = [
   GENERATION_LABEL,
   STARTED_BY_LABEL,
   CODE_LABEL,
+  DEPLOYMENT_LABEL,
 ];
 
 /** Returns the plan that stands for a workflow. Its only step names the package. */
@@ -173,3 +175,7 @@ export function continuationOf(
   const same = { terms, tenant, folder, workDir, workflow, callerTrace, awaitedBy };
   return { ...same, runId, input, plan: { ...plan, labels }, skills: new Map(own) };
 }
+
+/** Returns whether a name is that of a workflow in the same version of a deployment as `code`. */
+export const isDeployedWith = (code: SkillPackage, name: string): boolean =>
+  code.deployment?.workflows.includes(name) === true;

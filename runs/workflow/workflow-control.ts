@@ -16,6 +16,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { type DeployedCodeParts, type Forwarded, findDeployed } from '../engine/deployed-code.ts';
+import { labelsAfterMove } from '../engine/deployments.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl, Upgraded } from '../engine/run-control.ts';
@@ -167,6 +168,7 @@ export class WorkflowControl {
           by,
           skills: skills.value,
           dropped: shorter?.dropped,
+          labels: labelsAfterMove(run.value.past.record.labels, moved.value.definition.skills),
         });
       });
       runs.resume([runId]);
@@ -195,8 +197,16 @@ export class WorkflowControl {
       : await findDeployed(definition, this.#parts, requester);
     if (!found.ok) return found;
     const skills = new Map<string, SkillPackage>(found.value);
+    const { registry, deployments } = this.#parts;
+    const { deployment } = codeOf({ ...definition, skills });
     for (const wanted of definition.skills.keys()) {
-      const newest = skills.has(wanted) ? undefined : this.#parts.registry.find(wanted);
+      if (skills.has(wanted)) continue;
+      const isDeployed = deployment?.workflows.includes(wanted);
+      const newest =
+        deployment && isDeployed
+          ? await deployments?.inVersion(definition.tenant, wanted, deployment)
+          : registry.find(wanted);
+      if (isDeployed && newest?.ok === false) return newest;
       if (newest?.ok) skills.set(wanted, newest.value);
     }
     return success({ ...run, definition: { ...definition, skills } });

@@ -29,6 +29,7 @@ import {
   failure,
   type Json,
   knownOptions,
+  LIMITS,
   type Log,
   mayBeProcessed,
   type Result,
@@ -45,6 +46,7 @@ import { isHeldHere } from '../../contracts/schemas.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/index.ts';
 import type { TenantLimits } from '../config/tenants-file.ts';
+import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
 import {
@@ -104,6 +106,7 @@ interface Asker {
 export interface NodeActorsParts {
   readonly system: ActorSystem;
   readonly registry: SkillRegistry;
+  readonly deployments?: Pick<DeployedLookup, 'current' | 'kinds'>;
   readonly virtual: VirtualActors;
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
@@ -119,7 +122,7 @@ export interface NodeActorsParts {
 
 /**
  * Returns the grants and limits of a tenant's actors: the operator's, restricted by the tenant's
- * own.
+ * own. `actorGrants` is for the operator's code, so an upload does not get it.
  */
 export const termsOfActors =
   (
@@ -127,11 +130,15 @@ export const termsOfActors =
     { actorGrants, policy }: Pick<NodeOptions, 'actorGrants' | 'policy'>,
     hasPolicyFile: () => boolean,
   ): TurnDependencies['terms'] =>
-  (tenant) => ({
-    grants: actorGrants ?? (hasPolicyFile() ? 'to-policy' : { log: true }),
+  (tenant, { deployment } = {}) => ({
+    grants:
+      (deployment ? undefined : actorGrants) ??
+      (hasPolicyFile() ? 'to-policy' : (deployment?.grants ?? { log: true })),
     ceilings: [...(policy ? [policy] : []), tenants.ceilingOf(tenant)],
   });
 
+/** Tenants share a kind but not its limits. The sandbox enforces those of each turn. */
+const DEPLOYED_TURN_MS = LIMITS.skillWallMsMax + LIMITS.skillCpuMsMax;
 const PER_PACKAGE_ERRORS: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
 
 export class NodeActors {
@@ -152,7 +159,10 @@ export class NodeActors {
       terms,
       services,
       halted,
-      find: (skill) => this.#find(skill),
+      find: (skill, turn) => {
+        const deployed = turn?.deployed?.get(skill);
+        return deployed ? success(deployed) : this.#find(skill);
+      },
     };
   }
 
@@ -182,6 +192,31 @@ export class NodeActors {
       }
       return { ok: true, value: undefined };
     });
+  }
+
+  /**
+   * Hosts the kinds that any tenant has deployed, without loading their code.
+   * @internal
+   */
+  async hostDeployed(): Promise<Result<void>> {
+    const kinds = (await this.#parts.deployments?.kinds()) ?? success({});
+    if (!kinds.ok) return kinds;
+    return this.#serialised(async () => {
+      for (const [kind, idleMs] of Object.entries<number | null>(kinds.value)) {
+        if (this.#kinds.has(kind) || this.#isPlainKind(kind)) continue;
+        const hosted = await this.#hostSandboxed(kind, idleMs ?? undefined);
+        if (!hosted.ok && !PER_PACKAGE_ERRORS.has(hosted.error.code)) return hosted;
+      }
+      return success(undefined);
+    });
+  }
+
+  /**
+   * Returns whether the embedding program has registered a kind.
+   * @internal
+   */
+  isProgramKind(kind: string): boolean {
+    return this.#trusted.has(kind) || this.#isPlainKind(kind);
   }
 
   /**
@@ -319,6 +354,8 @@ export class NodeActors {
     // Another process may have added the package to the registry.
     const hosted = await this.#serialised(() => this.#hostPackage(kind));
     if (!hosted.ok) return hosted;
+    const deployed = this.#kinds.has(kind) ? hosted : await this.hostDeployed();
+    if (!deployed.ok) return deployed;
     const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
     return hosts.ok ? hosts : this.#explain(kind, hosts.error);
   }
@@ -364,12 +401,25 @@ export class NodeActors {
     const { actor, version } = held.value.manifest;
     if (!actor)
       return failure('SKILL_REFUSED', { skill, reason: `${skill}@${version} has no actor` });
-    const turnMs = (): number | undefined => {
-      const current = this.#world.find(skill);
-      return current.ok ? turnMsOf(current.value) : undefined;
+    return this.#hostSandboxed(skill, actor.passivateAfterIdleMs);
+  }
+
+  /** Each turn executes the registered package of the kind, or else the one that its tenant has deployed. */
+  #hostSandboxed(skill: string, passivateAfterIdleMs: number | undefined): Promise<Result<void>> {
+    const { deployments } = this.#parts;
+    const execute = sandboxedTurns(this.#world);
+    const executeDeployed: typeof execute = async (turn, state, ctx) => {
+      const found = await deployments?.current(turn.tenant, skill);
+      return found?.ok === false ? found : execute({ ...turn, deployed: found?.value }, state, ctx);
     };
-    const options = { pipelined: true, turnMs, passivateAfterIdleMs: actor.passivateAfterIdleMs };
-    const kind = moduleKind(skill, sandboxedTurns(this.#world), options, this.#isPlainKind);
+    const run: typeof execute = (...turn) =>
+      (this.#find(skill).ok ? execute : executeDeployed)(...turn);
+    const turnMs = (): number => {
+      const current = this.#find(skill);
+      return current.ok ? turnMsOf(current.value) : DEPLOYED_TURN_MS;
+    };
+    const options = { pipelined: true, turnMs, passivateAfterIdleMs };
+    const kind = moduleKind(skill, run, options, this.#isPlainKind);
     return this.#register(kind, PACKAGE_ACCESS);
   }
 

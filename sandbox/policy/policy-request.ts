@@ -19,10 +19,12 @@ export interface Principal {
  * permits of the registered skill with that name.
  */
 export function principalOf(
-  { manifest, contentHash, folder }: SkillPackage,
+  { manifest, contentHash, folder, deployment }: SkillPackage,
   tenant: TenantId,
 ): Principal {
-  const name = folder === undefined ? manifest.name : `./${manifest.name}`;
+  // Any tenant can upload any name, so a permit for one tenant's code must not match another's.
+  const scope = deployment ? `${tenant}/` : folder === undefined ? '' : './';
+  const name = scope + manifest.name;
   return { name, version: manifest.version, contentHash, tenant };
 }
 

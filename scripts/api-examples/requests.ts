@@ -7,6 +7,7 @@ import { invariant } from '../../contracts/index.ts';
 import { newEnvelope } from '../../features/federation/envelope.ts';
 import { bodiesOf } from '../../features/federation/messages.ts';
 import { realPorts } from '../../host/index.ts';
+import { exampleDeployment } from './example-deployment.ts';
 import type { ExampleNode } from './example-node.ts';
 import type { Recorder } from './recorder.ts';
 
@@ -153,6 +154,9 @@ const federation: Scenario = async (api, { federation: { peerKey, ownKey } }) =>
 };
 
 const administration: Scenario = async (api) => {
+  // The code of a real upload is too long for an example, and changes with each release.
+  await api.record('createDeployment', { body: await exampleDeployment() });
+  await api.record('listDeployments');
   for (const operation of ['getHealth', 'getCaller', 'getAccount']) await api.record(operation);
   await api.record('listSkills', { excerpt: only('skills', 'basket', 'hello') });
   await api.record('getClientModule', { excerpt: (script) => `${script.slice(0, 100)}…` });

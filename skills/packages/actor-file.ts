@@ -36,7 +36,7 @@ export function isActorFile(path: string): boolean {
 }
 
 /** The manifest of the bundle that reports a definition. */
-const REPORTER: SkillManifest = {
+export const REPORTER: SkillManifest = {
   name: 'definition',
   version: '1.0.0',
   description: 'Reports the definition of an actor.',
@@ -93,7 +93,7 @@ export async function bundleActorFile(
 }
 
 /** Returns the text of `skein/actor`, which is TypeScript in a checkout. */
-function actorModule(): Promise<string> {
+export function actorModule(): Promise<string> {
   const source = packageFile('actor.ts');
   return readFile(existsSync(source) ? source : packageFile('dist/actor.js'), 'utf8');
 }
@@ -102,10 +102,11 @@ function actorModule(): Promise<string> {
 const reports = new Map<string, Json>();
 const REPORTS_MAX = 50;
 
-async function report(
+/** Runs a bundle that reports definitions. Fails with SKILL_BUILD_FAILED, or as the sandbox does. */
+export async function report(
   source: string,
   file: string,
-  sandbox: DefinitionSandbox,
+  sandbox: Pick<DefinitionSandbox, 'evaluate'>,
 ): Promise<Result<Json>> {
   const skill = packageOf(REPORTER, source);
   const known = reports.get(skill.contentHash);

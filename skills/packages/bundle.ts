@@ -316,7 +316,7 @@ function outputProblem({ outputs }: Metafile, manifest: SkillManifest): string |
   return undefined;
 }
 
-function failedBuild(errors: readonly Message[]): Result<never> {
+export function failedBuild(errors: readonly Message[]): Result<never> {
   const [first, ...others] = errors;
   const { file = '', line, column = 0 } = first?.location ?? {};
   return failure('SKILL_BUILD_FAILED', {

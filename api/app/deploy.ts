@@ -1,0 +1,91 @@
+/** Deploys the workflows and actors of an application. The code is sent only if the cluster lacks its version. */
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { BuiltDeployment, DeploymentSummary } from '../../contracts/index.ts';
+import { invalidArgument, SkeinHttpError } from '../client/http-error.ts';
+import { BundlerProcess } from './bundler-process.ts';
+import type { Requests } from './requests.ts';
+
+export interface DeployOptions {
+  /** A folder, the file that `skein skills pack` has built from one, or that file's JSON. */
+  readonly workflows: string | URL | object;
+  /** Default: the name in the package.json that is nearest to the folder. */
+  readonly name?: string | undefined;
+}
+
+export interface Deployed extends DeploymentSummary {
+  /** Deploys again, after a start has failed with DEPLOYMENT_NOT_FOUND. Concurrent calls share one upload. */
+  redeploy(): Promise<Deployed>;
+}
+
+const EXPECTED = 'a folder, or a deployment that `skein skills pack` has built';
+/** The node evaluates an upload, and stores it, before it answers. */
+const UPLOAD_MS = 30_000;
+
+/** Resolves once every node can start the version. Rejects with a `SkeinHttpError`. */
+export async function deploy(
+  requests: Pick<Requests, 'send'>,
+  options: DeployOptions,
+): Promise<Deployed> {
+  const { workflows: given } = options;
+  const path = given instanceof URL ? fileURLToPath(given) : given;
+  if (path === '') throw invalidArgument('workflows', 'an empty path', EXPECTED);
+  const workflows = typeof path === 'string' ? resolve(path) : path;
+  const post = (body: object, holdMs = 0) =>
+    requests.send<DeploymentSummary>({ path: '/v1/deployments', body, holdMs });
+
+  async function upload(keepsCurrent: boolean): Promise<Deployed> {
+    const source = await open(workflows);
+    try {
+      const { name, version } = await source.scan();
+      const request = { name: options.name ?? name, version, keepsCurrent };
+      const summary = await post(request).catch(async (thrown: unknown) => {
+        if (!isNotDeployed(thrown)) throw thrown;
+        return post({ ...request, code: (await source.build()).code }, UPLOAD_MS);
+      });
+      return { ...summary, redeploy };
+    } finally {
+      await source.close();
+    }
+  }
+
+  let again: Promise<Deployed> | undefined;
+  function redeploy(): Promise<Deployed> {
+    again ??= upload(true).finally(() => {
+      again = undefined;
+    });
+    return again;
+  }
+  return upload(false);
+}
+
+/** Returns whether a request has named a version that the cluster does not have. */
+export const isNotDeployed = (thrown: unknown): boolean =>
+  thrown instanceof SkeinHttpError && thrown.code === 'DEPLOYMENT_NOT_FOUND';
+
+async function open(
+  given: string | object,
+): Promise<Pick<BundlerProcess, 'scan' | 'build' | 'close'>> {
+  if (typeof given === 'string' && !given.endsWith('.json')) return new BundlerProcess(given);
+  const built = builtIn(typeof given === 'string' ? await readJson(given) : given);
+  return { scan: async () => built, build: async () => built, close: async () => undefined };
+}
+
+async function readJson(file: string): Promise<unknown> {
+  try {
+    return JSON.parse(await readFile(file, 'utf8'));
+  } catch (thrown) {
+    const detail = `cannot read ${file}: ${(thrown as Error).message}`;
+    throw new SkeinHttpError({ code: 'FILE_UNREADABLE', status: 400, detail, retryable: false });
+  }
+}
+
+/** A dynamic import of the file has its JSON as the default export. */
+function builtIn(value: unknown): BuiltDeployment {
+  const fields = (value ?? {}) as Readonly<Record<string, unknown>>;
+  const { name, version, code } = (fields.default ?? fields) as typeof fields;
+  if (typeof name === 'string' && typeof version === 'string' && typeof code === 'string')
+    return { name, version, code };
+  throw invalidArgument('workflows', 'a value without name, version and code', EXPECTED);
+}

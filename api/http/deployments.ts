@@ -1,0 +1,57 @@
+/** The operations with which a tenant uploads and lists its deployments. */
+import Type from 'typebox';
+import { closed, LIMITS, success } from '../../contracts/index.ts';
+import { DeployRequestSchema } from '../../contracts/schemas.ts';
+import { type Operation, operation } from './operation.ts';
+
+const text = Type.String();
+const names = { workflows: Type.Array(text), actors: Type.Array(text) };
+
+const VersionSchema = Type.Object(
+  {
+    version: text,
+    deployedAt: Type.String({ format: 'date-time' }),
+    replicas: Type.Integer({ description: 'The connected replicas that run this version.' }),
+    ...names,
+  },
+  closed,
+);
+const DeploymentSchema = Type.Object(
+  {
+    name: text,
+    current: Type.String({ description: 'The version of actors, and of starts that name none.' }),
+    isPinned: Type.Boolean({ description: 'An operator has chosen the current version.' }),
+    versions: Type.Array(VersionSchema, { description: 'The newest comes first.' }),
+  },
+  closed,
+);
+
+export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
+  operation('createDeployment', {
+    method: 'POST',
+    path: '/v1/deployments',
+    role: 'runner',
+    status: 200,
+    summary: 'Deploys a version of workflows and actors. It is safe to repeat.',
+    body: DeployRequestSchema,
+    maxBodyBytes: LIMITS.deploymentBytes + 1024,
+    bodyAdvice: 'split the folder into several deployments',
+    answer: Type.Object({ name: text, version: text, ...names }, closed),
+    handle: async ({ node, caller, body, permit }) => {
+      const permitted = await permit(`${body.name}@${body.version}`);
+      return permitted.ok ? node.post(`/v1/tenants/${caller.tenant}/deployments`, body) : permitted;
+    },
+  }),
+  operation('listDeployments', {
+    method: 'GET',
+    path: '/v1/deployments',
+    role: 'reader',
+    status: 200,
+    summary: "Lists the deployments of the caller's tenant, with their versions.",
+    answer: Type.Object({ deployments: Type.Array(DeploymentSchema) }, closed),
+    handle: async ({ node, caller }) => {
+      const found = await node.get(`/v1/tenants/${caller.tenant}/deployments`);
+      return found.ok ? success({ deployments: found.value }) : found;
+    },
+  }),
+];

@@ -1,0 +1,45 @@
+/** The names and formats of deployments. An application loads this file, so it imports only types. */
+import type { CapabilityGrants } from './ceiling.ts';
+
+/** Holds the `NAME@VERSION` of the deployment whose code a run executes. */
+export const DEPLOYMENT_LABEL = 'skein/deployment';
+/** The pattern of a deployment's name. */
+export const DEPLOYMENT_NAME = '[A-Za-z0-9][A-Za-z0-9._-]{0,49}';
+/** The pattern of a version, which is the start of a hash of the code. */
+export const DEPLOYMENT_VERSION = '[0-9a-f]{12}';
+
+/** One version of a deployment. */
+export interface DeploymentVersion {
+  readonly name: string;
+  readonly version: string;
+}
+
+/** A folder of workflows and actors, as `skein skills pack` writes it. */
+export interface BuiltDeployment extends DeploymentVersion {
+  /** The compressed bundles. */
+  readonly code: string;
+}
+
+/** A version that a node has accepted, with the names that it defines. */
+export interface DeploymentSummary extends DeploymentVersion {
+  readonly workflows: readonly string[];
+  readonly actors: readonly string[];
+}
+
+/** What a package knows of the version that it belongs to. Only a node sets this. */
+export interface PackageDeployment extends DeploymentVersion {
+  /** The workflows that its code finds by name. */
+  readonly workflows: readonly string[];
+  /** What its code may do if neither a caller nor a policy file decides that. */
+  readonly grants: CapabilityGrants;
+}
+
+/** Returns `NAME@VERSION`. */
+export const formatDeployment = ({ name, version }: DeploymentVersion): string =>
+  `${name}@${version}`;
+
+/** Splits `NAME@VERSION`. */
+export function parseDeployment(text: string): DeploymentVersion {
+  const [name = '', version = ''] = text.split('@');
+  return { name, version };
+}

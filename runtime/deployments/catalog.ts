@@ -1,0 +1,88 @@
+/** The record of one tenant's deployments, and the rules that decide which version is current. */
+import {
+  type DeploymentVersion,
+  type Failure,
+  failure,
+  formatDeployment,
+} from '../../contracts/index.ts';
+import type { DefinedNames } from '../../skills/index.ts';
+
+/** The place of one upload's code. Its ID is random, so deleting it never touches a later upload of the same code. */
+export interface Upload {
+  readonly id: string;
+  readonly chunks: number;
+}
+
+export interface VersionRecord extends Upload {
+  readonly version: string;
+  readonly deployedAtMs: number;
+  /** No run can start from a retired version. It is deleted unless it turns out to be in use. */
+  retiredAtMs?: number;
+}
+
+export interface DeploymentRecord {
+  readonly name: string;
+  current: string;
+  /** The names that the current version defines. */
+  defines: DefinedNames;
+  /** An operator has chosen the current version. */
+  isPinned: boolean;
+  /** The newest comes first. */
+  versions: VersionRecord[];
+}
+
+export interface Catalog {
+  deployments: DeploymentRecord[];
+  /** The code of deleted versions, and of uploads that may never finish. */
+  garbage: (Upload & { readonly dueAtMs: number })[];
+}
+
+export const deploymentIn = (catalog: Catalog, name: string): DeploymentRecord | undefined =>
+  catalog.deployments.find((each) => each.name === name);
+
+export const versionIn = (catalog: Catalog, id: DeploymentVersion): VersionRecord | undefined =>
+  deploymentIn(catalog, id.name)?.versions.find(({ version }) => version === id.version);
+
+export const allNames = ({ workflows, actors }: DefinedNames): string[] => [
+  ...workflows,
+  ...actors,
+];
+
+/** Returns the deployment whose current version has a workflow or an actor. */
+export const ownerOf = (catalog: Catalog, name: string): DeploymentRecord | undefined =>
+  catalog.deployments.find(({ defines }) => allNames(defines).includes(name));
+
+/**
+ * Returns the version that should be current: the newest one that a replica runs. An old replica that
+ * restarts during a rollout then changes nothing, and a rollback applies once the newer replicas have left.
+ */
+export function wantedVersion(
+  { name, current, isPinned, versions }: DeploymentRecord,
+  running: readonly string[],
+): string {
+  const newest = versions.find(({ version }) =>
+    running.includes(formatDeployment({ name, version })),
+  );
+  return isPinned || !newest ? current : newest.version;
+}
+
+export const notDeployed = (id: DeploymentVersion): Failure =>
+  failure('DEPLOYMENT_NOT_FOUND', { deployment: id.version ? formatDeployment(id) : id.name });
+
+export const refused = (id: DeploymentVersion, reason: string): Failure =>
+  failure('DEPLOYMENT_REFUSED', { deployment: formatDeployment(id), reason });
+
+/** Business keys, limits and stored data belong to a tenant and a name, so two deployments cannot share a name. */
+export function refuseSharedNames(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  defines: DefinedNames,
+): Failure | undefined {
+  for (const name of allNames(defines)) {
+    const owner = ownerOf(catalog, name)?.name ?? id.name;
+    if (owner === id.name) continue;
+    const remedy = `Rename it, deploy under the name ${owner}, or run \`skein skills deployments ${owner} --remove\``;
+    return refused(id, `${name} belongs to the deployment ${owner}. ${remedy}`);
+  }
+  return undefined;
+}

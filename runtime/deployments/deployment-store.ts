@@ -1,0 +1,99 @@
+/**
+ * Stores deployments in the key-value store, which a cluster replicates and a backup includes. Each tenant
+ * has namespaces of its own. Every method rejects with a `SkeinException` if the store fails.
+ */
+import { type Json, type KeyValue, LIMITS, valueIn } from '../../contracts/index.ts';
+import type { DefinedNames } from '../../skills/index.ts';
+import type { Catalog, Upload } from './catalog.ts';
+
+/** Namespaces below `skill/` move with a node that joins a cluster, and no tenant's name starts with `_`. */
+const ROOT = 'skill/_deployments';
+const CHUNK_LENGTH = LIMITS.kvValueBytes - 2;
+const WRITES_MAX = 50;
+
+/** The idle time of each actor kind that any tenant has deployed, or null for the default. */
+export type DeployedKinds = Record<string, number | null>;
+
+const spaceOf = (tenant: string): string => `${ROOT}/${tenant}`;
+const chunkKeysOf = ({ id, chunks }: Upload): string[] =>
+  Array.from({ length: chunks }, (_, at) => `${id}.${at}`);
+const emptyCatalog = (): Catalog => ({ deployments: [], garbage: [] });
+
+export const chunksIn = (code: string): number => Math.ceil(code.length / CHUNK_LENGTH);
+
+export class DeploymentStore {
+  readonly #values: KeyValue;
+
+  constructor(values: KeyValue) {
+    this.#values = values;
+  }
+
+  async catalog(tenant: string): Promise<Catalog> {
+    return (await this.#read<Catalog>(spaceOf(tenant), 'catalog')) ?? emptyCatalog();
+  }
+
+  /** `change` edits a copy, and is called again if another node has written meanwhile. */
+  changeCatalog(tenant: string, change: (catalog: Catalog) => unknown): Promise<Catalog> {
+    return this.#change(spaceOf(tenant), 'catalog', emptyCatalog(), change);
+  }
+
+  async kinds(): Promise<DeployedKinds> {
+    return (await this.#read<DeployedKinds>(ROOT, 'kinds')) ?? {};
+  }
+
+  changeKinds(change: (kinds: DeployedKinds) => unknown): Promise<DeployedKinds> {
+    return this.#change(ROOT, 'kinds', {}, change);
+  }
+
+  async writeCode(
+    tenant: string,
+    upload: Upload,
+    code: string,
+    names: DefinedNames,
+  ): Promise<void> {
+    for (const [at, key] of chunkKeysOf(upload).entries()) {
+      const chunk = code.slice(at * CHUNK_LENGTH, (at + 1) * CHUNK_LENGTH);
+      valueIn(await this.#values.put(spaceOf(tenant), key, chunk));
+    }
+    valueIn(await this.#values.put(spaceOf(tenant), upload.id, names));
+  }
+
+  /** Returns undefined if the code has been deleted. */
+  async code(tenant: string, upload: Upload): Promise<string | undefined> {
+    const reads = chunkKeysOf(upload).map((key) => this.#read<string>(spaceOf(tenant), key));
+    const chunks = await Promise.all(reads);
+    return chunks.includes(undefined) ? undefined : chunks.join('');
+  }
+
+  names(tenant: string, { id }: Upload): Promise<DefinedNames | undefined> {
+    return this.#read(spaceOf(tenant), id);
+  }
+
+  async deleteCode(tenant: string, upload: Upload): Promise<void> {
+    for (const key of [upload.id, ...chunkKeysOf(upload)])
+      valueIn(await this.#values.delete(spaceOf(tenant), key));
+  }
+
+  async #read<T>(space: string, key: string): Promise<T | undefined> {
+    return valueIn(await this.#values.get(space, key))?.value as T | undefined;
+  }
+
+  async #change<T>(
+    space: string,
+    key: string,
+    empty: T,
+    change: (value: T) => unknown,
+  ): Promise<T> {
+    for (let writes = 1; ; writes++) {
+      const entry = valueIn(await this.#values.get(space, key));
+      const before = JSON.stringify(entry?.value ?? empty);
+      const value: T = JSON.parse(before);
+      await change(value);
+      if (JSON.stringify(value) === before) return value;
+      const expectedRevision = entry?.revision ?? 0;
+      const written = await this.#values.put(space, key, value as Json, { expectedRevision });
+      if (written.ok) return value;
+      if (written.error.code !== 'JOURNAL_CONFLICT' || writes === WRITES_MAX) valueIn(written);
+    }
+  }
+}

@@ -1,0 +1,285 @@
+/** Accepts, lists, pins and removes the deployments of tenants. */
+import {
+  type BuiltDeployment,
+  type DeploymentSummary,
+  type DeploymentVersion,
+  type Failure,
+  failure,
+  formatDeployment,
+  KeyedMutex,
+  LIMITS,
+  type Log,
+  type Ports,
+  type Result,
+  resultOf,
+  sleep,
+  valueIn,
+} from '../../contracts/index.ts';
+import { compress, type DefinedNames, type DeployedCode, namesIn } from '../../skills/index.ts';
+import {
+  type Catalog,
+  deploymentIn,
+  notDeployed,
+  refused,
+  refuseSharedNames,
+  type Upload,
+  versionIn,
+  wantedVersion,
+} from './catalog.ts';
+import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
+import { chunksIn, type DeploymentStore } from './deployment-store.ts';
+
+/** A connected replica, with the `NAME@VERSION` that it runs. */
+export interface RunningVersion {
+  readonly tenant: string;
+  readonly deployment: string;
+}
+
+/** A deployment with its versions, of which the newest comes first. */
+export interface DeploymentReport {
+  readonly name: string;
+  readonly current: string;
+  readonly isPinned: boolean;
+  readonly versions: readonly (DefinedNames & {
+    readonly version: string;
+    readonly deployedAt: string;
+    readonly replicas: number;
+  })[];
+}
+
+export interface DeployRequest extends DeploymentVersion {
+  readonly code?: string;
+  readonly keepsCurrent?: boolean;
+}
+
+export interface NodeDeploymentsParts {
+  readonly store: DeploymentStore;
+  readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
+  readonly log: Log;
+  readonly isInCluster: boolean;
+  /** Reads an upload in the sandbox, and applies the operator's rules to it. */
+  readonly admit: (tenant: string, upload: BuiltDeployment) => Promise<Result<DeployedCode>>;
+  /** Lists the replicas of the cluster, or those of one tenant. */
+  readonly replicas: (tenant?: string) => Promise<readonly RunningVersion[]>;
+}
+
+/** An upload that has not finished after this time is deleted. */
+const UPLOAD_MS_MAX = 600_000;
+/** The rest of a value stays free for the marks with which versions are deleted. */
+const CATALOG_LENGTH_MAX = LIMITS.kvValueBytes * 0.75;
+
+export class NodeDeployments {
+  readonly lookup: DeployedLookup;
+  /** The tenants whose catalogs this node has changed, until they have nothing left to delete. */
+  readonly changedTenants = new Set<string>();
+  readonly #parts: NodeDeploymentsParts;
+  /** Of the replicas that upload one version to this node at once, only the first has it evaluated. */
+  readonly #uploads = new KeyedMutex();
+
+  constructor(parts: NodeDeploymentsParts) {
+    this.#parts = parts;
+    this.lookup = new DeployedLookup(parts.store, parts.ports);
+  }
+
+  /**
+   * Stores a version unless it exists. Fails with DEPLOYMENT_NOT_FOUND if that needs `code`, with
+   * DEPLOYMENT_REFUSED, or as `admit` and the store do.
+   */
+  deploy(
+    tenant: string,
+    { code, keepsCurrent = false, ...id }: DeployRequest,
+  ): Promise<Result<DeploymentSummary>> {
+    return resultOf(async () => {
+      if (code !== undefined)
+        await this.#uploads.take(tenant, async () => {
+          const isStored = versionIn(await this.#parts.store.catalog(tenant), id);
+          if (!isStored) await this.#add(tenant, { ...id, code }, keepsCurrent);
+        });
+      const running = [formatDeployment(id), ...(await this.#running(tenant))];
+      const catalog = await this.#change(tenant, async (catalog) => {
+        delete stored(catalog, id).retiredAtMs;
+        if (!keepsCurrent) await this.#follow(tenant, catalog, id.name, running);
+      });
+      return { ...id, ...(await this.#namesOf(tenant, catalog, id)) };
+    });
+  }
+
+  list(tenant: string): Promise<Result<readonly DeploymentReport[]>> {
+    return resultOf(async () => {
+      const { store } = this.#parts;
+      const [catalog, running] = await Promise.all([store.catalog(tenant), this.#running(tenant)]);
+      const reports = catalog.deployments.map(async ({ name, current, isPinned, versions }) => {
+        const described = versions.map(async ({ version, deployedAtMs, ...upload }) => ({
+          version,
+          deployedAt: new Date(deployedAtMs).toISOString(),
+          replicas: running.filter((each) => each === formatDeployment({ name, version })).length,
+          ...((await store.names(tenant, upload)) ?? { workflows: [], actors: [] }),
+        }));
+        return { name, current, isPinned, versions: await Promise.all(described) };
+      });
+      return Promise.all(reports);
+    });
+  }
+
+  /** Makes a version current until a new one is uploaded. With null, the replicas decide again. */
+  pin(tenant: string, name: string, version: string | null): Promise<Result<unknown>> {
+    return resultOf(async () => {
+      const running = await this.#running(tenant);
+      await this.#change(tenant, async (catalog) => {
+        existing(catalog, name).isPinned = version !== null;
+        if (version === null) await this.#follow(tenant, catalog, name, running);
+        else await this.#makeCurrent(tenant, catalog, { name, version });
+      });
+      return {};
+    });
+  }
+
+  /** Deletes a deployment and frees its names. The state of its actors stays. */
+  remove(tenant: string, name: string): Promise<Result<unknown>> {
+    return resultOf(async () => {
+      await this.#change(tenant, (catalog) => {
+        const removed = existing(catalog, name);
+        catalog.deployments = catalog.deployments.filter((each) => each !== removed);
+        catalog.garbage.push(
+          ...removed.versions.map(({ id, chunks }) => ({ id, chunks, dueAtMs: 0 })),
+        );
+      });
+      return {};
+    });
+  }
+
+  /** Makes the newest of the `running` versions current, unless another has replaced the version `from`. */
+  async followReplicas(
+    tenant: string,
+    from: DeploymentVersion,
+    running: readonly string[],
+  ): Promise<void> {
+    await this.#change(tenant, async (catalog) => {
+      if (deploymentIn(catalog, from.name)?.current === from.version)
+        await this.#follow(tenant, catalog, from.name, running);
+    });
+  }
+
+  async #add(tenant: string, built: BuiltDeployment, keepsCurrent: boolean): Promise<void> {
+    const { store, ports, admit } = this.#parts;
+    const { name, version } = built;
+    const code = valueIn(await admit(tenant, built));
+    const [defines, text] = [namesIn(code), await compress(code)];
+    const id = Buffer.from(ports.random.bytes(12)).toString('base64url');
+    const upload: Upload = { id, chunks: chunksIn(text) };
+    const deployedAtMs = Math.floor(ports.clock.wallMs());
+    await this.#change(tenant, (catalog) => {
+      refuse(
+        refuseSharedNames(catalog, built, defines) ?? refuseFull(catalog, built, defines, upload),
+      );
+      catalog.garbage.push({ ...upload, dueAtMs: deployedAtMs + UPLOAD_MS_MAX });
+    });
+    await this.#addKinds(built, code);
+    await store.writeCode(tenant, upload, text, defines);
+    await this.#change(tenant, async (catalog) => {
+      // Another node has stored the same version meanwhile, so this copy stays garbage.
+      if (versionIn(catalog, built)) return;
+      if (ports.clock.wallMs() - deployedAtMs > UPLOAD_MS_MAX / 2)
+        refuse(failure('OVERLOADED', { reason: 'storing the deployment took too long' }));
+      catalog.garbage = catalog.garbage.filter((each) => each.id !== id);
+      if (!deploymentIn(catalog, name))
+        catalog.deployments.push({
+          name,
+          current: version,
+          defines,
+          isPinned: false,
+          versions: [],
+        });
+      const deployment = existing(catalog, name);
+      const record = { version, deployedAtMs, ...upload };
+      if (keepsCurrent && deployment.current !== version)
+        return void deployment.versions.push(record);
+      deployment.isPinned = false;
+      deployment.versions.unshift(record);
+      await this.#makeCurrent(tenant, catalog, built);
+    });
+  }
+
+  async #addKinds(id: DeploymentVersion, { definitions }: DeployedCode): Promise<void> {
+    await this.#parts.store.changeKinds((kinds) => {
+      for (const { name, actor } of definitions.map(({ manifest }) => manifest))
+        if (actor) kinds[name] = actor.passivateAfterIdleMs ?? null;
+      if (Object.keys(kinds).length > LIMITS.deployedActorKinds)
+        refuse(
+          refused(id, `a cluster hosts at most ${LIMITS.deployedActorKinds} deployed actor kinds`),
+        );
+    });
+  }
+
+  async #follow(
+    tenant: string,
+    catalog: Catalog,
+    name: string,
+    running: readonly string[],
+  ): Promise<void> {
+    const deployment = existing(catalog, name);
+    const version = wantedVersion(deployment, running);
+    if (version !== deployment.current) await this.#makeCurrent(tenant, catalog, { name, version });
+  }
+
+  async #makeCurrent(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<void> {
+    const defines = await this.#namesOf(tenant, catalog, id);
+    refuse(refuseSharedNames(catalog, id, defines));
+    delete stored(catalog, id).retiredAtMs;
+    Object.assign(existing(catalog, id.name), { current: id.version, defines });
+  }
+
+  /** Resolves once no node uses a version that the change has replaced as the current one. */
+  async #change(tenant: string, change: (catalog: Catalog) => unknown): Promise<Catalog> {
+    const { store, ports, log, isInCluster } = this.#parts;
+    const currentIn = ({ deployments }: Catalog): string[] =>
+      deployments.map(({ name, current }) => formatDeployment({ name, version: current }));
+    let before: readonly string[] = [];
+    const catalog = await store.changeCatalog(tenant, (draft) => {
+      before = currentIn(draft);
+      return change(draft);
+    });
+    this.changedTenants.add(tenant);
+    await this.lookup.refresh(tenant);
+    const after = currentIn(catalog);
+    for (const deployment of after)
+      if (!before.includes(deployment)) log.info('current version changed', { tenant, deployment });
+    if (isInCluster && before.some((each) => !after.includes(each)))
+      await sleep(ports.timers, CATALOG_VALID_MS);
+    return catalog;
+  }
+
+  async #namesOf(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DefinedNames> {
+    const names = await this.#parts.store.names(tenant, stored(catalog, id));
+    return names ?? valueIn<never>(notDeployed(id));
+  }
+
+  async #running(tenant: string): Promise<readonly string[]> {
+    return (await this.#parts.replicas(tenant)).map(({ deployment }) => deployment);
+  }
+}
+
+const stored = (catalog: Catalog, id: DeploymentVersion) =>
+  versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));
+
+const existing = (catalog: Catalog, name: string) =>
+  deploymentIn(catalog, name) ?? valueIn<never>(notDeployed({ name, version: '' }));
+
+function refuse(refusal: Failure | undefined): void {
+  if (refusal) valueIn(refusal);
+}
+
+function refuseFull(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  defines: DefinedNames,
+  upload: Upload,
+): Failure | undefined {
+  const versions = catalog.deployments.flatMap((each) => each.versions);
+  const chunks = [upload, ...versions].reduce((sum, each) => sum + each.chunks, 0);
+  const hasRoom =
+    chunks * LIMITS.kvValueBytes <= LIMITS.tenantDeploymentBytes &&
+    JSON.stringify([catalog, defines]).length <= CATALOG_LENGTH_MAX;
+  const reason = `the tenant's ${versions.length} versions fill its storage for deployments. Finish or upgrade the runs of old versions, or remove a deployment`;
+  return hasRoom ? undefined : refused(id, reason);
+}

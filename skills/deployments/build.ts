@@ -1,0 +1,91 @@
+/** Bundles a folder of workflows and actors. None of its code runs, so no sandbox is needed. */
+import { readFile } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import {
+  type BuiltDeployment,
+  type DeploymentVersion,
+  type Failure,
+  failure,
+  LIMITS,
+  type Result,
+  resultOf,
+  type SkillManifest,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import { REPORTER } from '../packages/actor-file.ts';
+import { bundleSkill, type GeneratedModules } from '../packages/bundle.ts';
+import { ImportBoundary } from '../packages/import-boundary.ts';
+import { ancestorsOf } from '../packages/npm-project.ts';
+import { type Bundles, compress, type DefinitionKind, versionOf } from './bundles.ts';
+import { definitionFiles } from './definition-files.ts';
+import { entryOf, reporterModules } from './entries.ts';
+
+/** The bundler reads only the kind of package from these. The node derives the real manifests. */
+const MANIFESTS: Readonly<Record<DefinitionKind, SkillManifest>> = {
+  workflow: { ...REPORTER, workflow: {} },
+  actor: { ...REPORTER, input: false, actor: { messages: {} } },
+};
+
+/** A folder whose version is known, which takes one build. */
+export interface ScannedFolder extends DeploymentVersion {
+  /** Builds each file. Fails with SKILL_BUILD_FAILED. */
+  readonly build: () => Promise<Result<BuiltDeployment>>;
+}
+
+export const noDefinitions = (file: string): Failure =>
+  failure('SKILL_BUILD_FAILED', {
+    file,
+    reason:
+      "no file exports a workflow or an actor. Write `export const order = workflow('order', …)`, with `workflow` from skein/workflow",
+  });
+
+/** Finds the default name and the version of a folder. Fails with FILE_UNREADABLE or SKILL_BUILD_FAILED. */
+export async function scanDeployment(path: string): Promise<Result<ScannedFolder>> {
+  const boundary = await ImportBoundary.of(resolve(path));
+  const { folder } = boundary;
+  const found = await definitionFiles(folder);
+  if (!found.ok) return found;
+  const names = [...new Set(found.value.map(({ file }) => file))];
+  if (names[0] === undefined) return noDefinitions(folder);
+  const bundle = (file: string, manifest: SkillManifest, generated: GeneratedModules) =>
+    bundleSkill(folder, join(folder, file), manifest, boundary, generated);
+  const reporter = await bundle(names[0], REPORTER, await reporterModules(names));
+  if (!reporter.ok) return reporter;
+  const id = { name: await defaultNameOf(folder), version: versionOf(reporter.value.source) };
+  const build = () =>
+    resultOf(async () => {
+      const building = found.value.map(async (each) => {
+        const built = await bundle(each.file, MANIFESTS[each.kind], { entry: entryOf(each) });
+        return { ...each, source: valueIn(built).source };
+      });
+      const bundles = { reporter: reporter.value.source, files: await Promise.all(building) };
+      return { ...id, code: valueIn(await encode(bundles, folder)) };
+    });
+  return success({ ...id, build });
+}
+
+async function encode(bundles: Bundles, file: string): Promise<Result<string>> {
+  const bytes = Buffer.byteLength(JSON.stringify(bundles));
+  const code = await compress(bundles);
+  const { deploymentBytes, deploymentSourceBytes } = LIMITS;
+  if (bytes <= deploymentSourceBytes && code.length <= deploymentBytes) return success(code);
+  const reason = `the bundles have ${bytes} bytes, or ${code.length} compressed, and the limits are ${deploymentSourceBytes} and ${deploymentBytes}. Split the folder into several deployments`;
+  return failure('SKILL_BUILD_FAILED', { file, reason });
+}
+
+/** Returns the name in the nearest package.json that has one, or else that of the folder. */
+async function defaultNameOf(folder: string): Promise<string> {
+  const usable = (name: string): string =>
+    name
+      .replace(/[^\w.-]+/g, '-')
+      .replace(/^[_.-]+/, '')
+      .slice(0, 50) || 'app';
+  for (const directory of ancestorsOf(folder)) {
+    const name: unknown = await readFile(join(directory, 'package.json'), 'utf8')
+      .then((text) => JSON.parse(text).name)
+      .catch(() => undefined);
+    if (typeof name === 'string') return usable(name);
+  }
+  return usable(basename(folder));
+}

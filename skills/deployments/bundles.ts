@@ -1,0 +1,38 @@
+/** The bundles of a deployment, and the compressed form in which they are uploaded and stored. */
+import { hash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
+import { LIMITS } from '../../contracts/index.ts';
+
+export type DefinitionKind = 'workflow' | 'actor';
+
+/** The code of one file. A run evaluates only that of its own file, so a heavy import slows no other. */
+export interface FileBundle {
+  readonly file: string;
+  readonly kind: DefinitionKind;
+  readonly source: string;
+}
+
+export interface Bundles {
+  /** Imports every file and reports what it exports, so its hash covers all the code. */
+  readonly reporter: string;
+  readonly files: readonly FileBundle[];
+}
+
+/** The node replaces this text in the bundle of an actor's file with the kind that a package serves. */
+export const KIND_PLACEHOLDER = '__skein_actor_kind__';
+
+export const versionOf = (reporter: string): string => hash('sha256', reporter).slice(0, 12);
+
+/** The large window stores a library once, however many of the bundles contain it. */
+export async function compress(value: object): Promise<string> {
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 5, [constants.BROTLI_PARAM_LGWIN]: 24 };
+  return (await promisify(brotliCompress)(JSON.stringify(value), { params })).toString('base64');
+}
+
+/** Rejects if the text is damaged, or expands beyond the limit. */
+export async function decompress(text: string): Promise<unknown> {
+  const options = { maxOutputLength: LIMITS.deploymentSourceBytes };
+  const bytes = await promisify(brotliDecompress)(Buffer.from(text, 'base64'), options);
+  return JSON.parse(bytes.toString());
+}

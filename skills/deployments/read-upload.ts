@@ -1,0 +1,143 @@
+/**
+ * Derives the manifests of an upload. Its report comes from untrusted code, so it can only request what
+ * the options of a workflow or an actor can.
+ */
+import Type, { type Static } from 'typebox';
+import type { AnyDurableActor } from '../../actor.ts';
+import {
+  type BuiltDeployment,
+  checker,
+  failure,
+  LIMITS,
+  type Mismatch,
+  type Result,
+  reasonOf,
+  type SkillManifest,
+  success,
+} from '../../contracts/index.ts';
+import { report } from '../packages/actor-file.ts';
+import { manifestOfActor } from '../packages/actor-manifest.ts';
+import type { DefinitionSandbox } from '../packages/definition-sandbox.ts';
+import { manifestOfWorkflow } from '../packages/workflow-manifest.ts';
+import { noDefinitions } from './build.ts';
+import {
+  type Bundles,
+  type DefinitionKind,
+  decompress,
+  type FileBundle,
+  versionOf,
+} from './bundles.ts';
+
+/** The code of a version, as a node stores it. `source` is a position in `sources`. */
+export interface DeployedCode {
+  readonly definitions: readonly { readonly manifest: SkillManifest; readonly source: number }[];
+  readonly sources: readonly string[];
+}
+
+const source = Type.String({ minLength: 1, maxLength: LIMITS.skillSourceBytes });
+const file = Type.String({ maxLength: 300 });
+const files = Type.Array(file, { maxItems: 1_000 });
+const checkBundles = checker(
+  Type.Object({
+    reporter: source,
+    files: Type.Array(Type.Object({ file, kind: Type.Enum(['workflow', 'actor']), source }), {
+      maxItems: 1_000,
+    }),
+  }),
+);
+const ReportSchema = Type.Object({
+  workflows: Type.Array(
+    Type.Object({
+      data: Type.Object({ name: Type.String() }),
+      options: Type.Array(Type.Tuple([Type.String(), Type.Array(Type.String())])),
+      files,
+    }),
+    { maxItems: LIMITS.deploymentWorkflows },
+  ),
+  actors: Type.Array(Type.Object({ data: Type.Object({ kind: Type.String() }), files }), {
+    maxItems: LIMITS.deploymentActors,
+  }),
+});
+const checkReport = checker(ReportSchema);
+type Report = Static<typeof ReportSchema>;
+
+const GATES: readonly string[] = ['concurrency', 'rateLimit', 'debounce'];
+
+/** Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SKILL_BUILD_FAILED, MANIFEST_INVALID, or as the sandbox does. */
+export async function readUpload(
+  { name, version, code }: BuiltDeployment,
+  sandbox: Pick<DefinitionSandbox, 'evaluate'>,
+): Promise<Result<DeployedCode>> {
+  const file = `deployment ${name}`;
+  const invalid = (mismatch: Mismatch) => failure('PACKAGE_INVALID', { ...mismatch, file });
+  const bundles = await decompress(code).then(checkBundles, (thrown) => ({
+    ok: false as const,
+    mismatch: { pointer: '/code', found: reasonOf(thrown), expected: 'a built deployment' },
+  }));
+  if (!bundles.ok) return invalid(bundles.mismatch);
+  if (versionOf(bundles.value.reporter) !== version)
+    return failure('PACKAGE_TAMPERED', { package: name, reason: `its version is not ${version}` });
+  const reported = await report(bundles.value.reporter, file, sandbox);
+  if (!reported.ok) return reported;
+  const checked = checkReport(reported.value);
+  return checked.ok ? codeOf(checked.value, bundles.value, file) : invalid(checked.mismatch);
+}
+
+function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<DeployedCode> {
+  const byName = new Map<string, { manifest: SkillManifest; bundle: FileBundle }>();
+  for (const [manifest, bundle] of manifestsOf(reported, bundles)) {
+    if (!manifest.ok) return manifest;
+    const { name, workflow } = manifest.value;
+    const refuse = (reason: string) => failure('SKILL_BUILD_FAILED', { file: bundle.file, reason });
+    const twin = byName.get(name)?.bundle;
+    if (twin)
+      return refuse(`the ${bundle.kind} ${name} has the name of a ${twin.kind} in ${twin.file}`);
+    if (workflow?.uses)
+      return refuse(
+        `a deployed workflow cannot call the path ${workflow.uses[0]}. Import the code, or call it by name`,
+      );
+    byName.set(name, { manifest: manifest.value, bundle });
+  }
+  const all = [...byName.values()];
+  if (all.length === 0) return noDefinitions(deployment);
+  // Each package is hashed and stored by itself, even if it shares its file with others.
+  const length = all.reduce((sum, { bundle }) => sum + bundle.source.length, 0);
+  if (length > LIMITS.deploymentSourceBytes) {
+    const reason = `the packages have ${length} bytes, over the limit of ${LIMITS.deploymentSourceBytes} bytes`;
+    return failure('SKILL_BUILD_FAILED', { file: deployment, reason });
+  }
+  const used = [...new Set(all.map(({ bundle }) => bundle))];
+  return success({
+    definitions: all.map(({ manifest, bundle }) => ({ manifest, source: used.indexOf(bundle) })),
+    sources: used.map((bundle) => bundle.source),
+  });
+}
+
+function* manifestsOf(
+  { workflows, actors }: Report,
+  bundles: Bundles,
+): Generator<readonly [Result<SkillManifest>, FileBundle]> {
+  // A file that re-exports a definition contains more code than the one that makes it.
+  const smallest = (kind: DefinitionKind, files: readonly string[]): FileBundle | undefined =>
+    bundles.files
+      .filter((each) => each.kind === kind && files.includes(each.file))
+      .sort((a, b) => a.source.length - b.source.length)[0];
+  // A workflow that no file exports runs as a child, from the package of its parent.
+  const unexported = workflows.filter(({ files }) => files.length === 0);
+  for (const workflow of workflows) {
+    const bundle = smallest('workflow', workflow.files);
+    if (!bundle) continue;
+    const members = [workflow, ...unexported];
+    const definition = {
+      ...workflow.data,
+      all: members.map(({ data }) => data),
+      options: members.map(({ data, options }) => [data.name, options]),
+      hasGates: members.some(({ options }) => options.some(([name]) => GATES.includes(name))),
+    };
+    yield [manifestOfWorkflow(definition, bundle.source, bundle.file), bundle];
+  }
+  for (const { data, files } of actors) {
+    const bundle = smallest('actor', files);
+    if (bundle) yield [manifestOfActor(data as AnyDurableActor, bundle.file), bundle];
+  }
+}
