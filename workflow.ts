@@ -69,11 +69,13 @@ export interface ToolContext {
   readonly attempt: number;
   readonly runId: string;
   readonly tenant: string;
-  /** Aborts when the call times out or is cancelled, or its run stops on this node. */
+  /** The run's correlation ID, for logs. Skein always sets it. */
+  readonly correlationId?: string;
+  /** Aborts when the call times out or is cancelled. For an embedded tool, also when its run stops on this node. */
   readonly signal: AbortSignal;
 }
 
-/** A function of the program that starts a node, with facts about it. */
+/** A function of your application, with facts about it. */
 export interface Tool<Input = never, Output = unknown> {
   /** Executes one attempt, in the program's own process. */
   readonly run: (input: Input, ctx: ToolContext) => Output | Promise<Output>;
@@ -88,7 +90,7 @@ export interface Tool<Input = never, Output = unknown> {
   readonly input?: StandardSchema<unknown, unknown>;
   /** Gives the result its type in the declarations for submitted code. The result is not validated. */
   readonly output?: StandardSchema<unknown, unknown>;
-  /** Lets the code that any tenant submits by HTTP or MCP call this tool of `startNode`. Default: false. */
+  /** Lets the code that any tenant submits by HTTP or MCP call this tool. Default: false. */
   readonly isPublic?: boolean;
 }
 

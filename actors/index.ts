@@ -124,12 +124,13 @@ export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
 export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
 export {
-  type LocalCall,
   LocalCalls,
   type LocalCallsParts,
   type RunsSender,
 } from './workflow/local-calls.ts';
-export { isToolName, readTools, ToolRegistry, type ToolSet } from './workflow/tool-registry.ts';
+export { isToolName, TOOL_NAME, type ToolSet } from './workflow/tool-definitions.ts';
+export { type LocalCall, resultOfToolReply, toolRequestOf } from './workflow/tool-messages.ts';
+export { readTools, ToolRegistry } from './workflow/tool-registry.ts';
 export {
   WorkflowLanes,
   type WorkflowSandbox,

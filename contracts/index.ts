@@ -299,6 +299,15 @@ export { encodeThrown, THROWN_LENGTH_MAX } from './thrown-values.ts';
 export { sleep, within } from './timeout.ts';
 export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';
 export { TokenBucket } from './token-bucket.ts';
+export {
+  type FromReplica,
+  type ReplicaHello,
+  type ServedTool,
+  TOOL_PROTOCOL,
+  type ToolReply,
+  type ToolRequest,
+  type ToReplica,
+} from './tool-protocol.ts';
 export { encodeToolResult } from './tool-results.ts';
 export type { TraceContext } from './trace-context.ts';
 export {

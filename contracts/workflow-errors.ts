@@ -95,7 +95,7 @@ export const WORKFLOW_ERRORS = {
   ),
   TOOL_THREW: runError<Thrown & { tool: string }>(
     (d) => `${d.tool} threw ${thrownText(d)}`,
-    'A function of the program that started the node threw this error. The call’s `retry` option applies, unless the error has `retryable: false` or the tool declares `effects: "once"`.',
+    'A function of your application threw this error. The call’s `retry` option applies, unless the error has `retryable: false` or the tool declares `effects: "once"`.',
   ),
   TOOL_TIMEOUT: row(
     'run',
@@ -108,6 +108,6 @@ export const WORKFLOW_ERRORS = {
   ),
   TOOL_MISSING: runError<{ tool: string }>(
     (d) => `the run needs the tool ${d.tool}, which this node does not have`,
-    'The run is paused, and nothing is lost. Start the program with this function in `startNode({ tools })`, on every node of a cluster. The run then continues by itself.',
+    'The run waits, and nothing is lost. Start a replica with this function in `connect({ tools })`, or embed it in every node of the cluster. The run then continues by itself.',
   ),
 } as const;

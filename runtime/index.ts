@@ -17,6 +17,7 @@ export {
   type Role,
   readKeys,
   readRevokedKeys,
+  ServesSchema,
 } from './config/api-keys-file.ts';
 export { readEffects } from './config/effects-file.ts';
 export { readCeiling } from './config/resource-limits-file.ts';

@@ -102,6 +102,7 @@ export class NodeLifecycle {
       parts.runs.close(graceMs),
       place && within(ports.timers, graceMs, place.delegation.idle()),
     ]);
+    parts.connected.close();
     await parts.config.close();
     rules.close();
     await parts.traces.settle();

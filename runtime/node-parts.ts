@@ -15,6 +15,7 @@ import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
 import {
   type ClusterRuns,
+  type ConnectedTools,
   deliverFromActor,
   FlowControl,
   failureRules,
@@ -68,7 +69,7 @@ import { NodeCleanup } from './services/node-cleanup.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
 import { type NodeActors, termsOfActors } from './services/package-actors.ts';
 import { abandonCalls, probeSandboxes } from './services/sandbox-managers.ts';
-import { openWorkflows } from './services/workflow-services.ts';
+import { openConnectedTools, openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
@@ -107,6 +108,7 @@ export class NodeParts {
   readonly retention: Retention;
   readonly cleanup: NodeCleanup;
   readonly names: NameRegistry;
+  readonly connected: ConnectedTools;
   readonly partitioned: PartitionedRuns | undefined;
   /** These four are set during startup. */
   endpoints: NodeEndpoints | undefined;
@@ -202,8 +204,11 @@ export class NodeParts {
       index: this.index,
       resumesRuns: options.resumesRuns,
     });
+    this.connected = openConnectedTools(base, this);
     this.workflows = {
       ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),
+      // No replica can reach a temporary node outside a cluster.
+      connected: options.resumesRuns === false && !opened.cluster ? undefined : this.connected,
       flow: this.flow,
       deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
@@ -217,6 +222,7 @@ export class NodeParts {
       traces: this.traces,
       approvals: rules.approvals,
       approvalsRef: rules.refs.approvals,
+      tools: this.connected.methods,
       query: (query) => this.answer(query as Query),
       onAcquired: () => {
         void this.flow.hostIfNeeded();

@@ -162,6 +162,10 @@ export class RunningNode implements SkeinNode {
     return this.#closeGuard.guardFeature(this.#parts.features.load('accounts'), ['wrongStepsOf']);
   }
 
+  get replicas(): SkeinNode['replicas'] {
+    return this.#parts.connected;
+  }
+
   get workers(): SkeinNode['workers'] {
     return this.#parts.features.load('workers');
   }

@@ -19,6 +19,7 @@ import type {
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type { ToolDescription } from '../runs/code/index.ts';
 import type {
+  ConnectedTools,
   ExecuteRequest,
   NodeApprovals,
   PartitionStatus,
@@ -171,6 +172,8 @@ export interface SkeinNode {
   readonly alerts: AlertsApi;
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
+  /** @internal Accepts and lists the replicas of applications. */
+  readonly replicas: Pick<ConnectedTools, 'accept' | 'list' | 'publicTools'>;
   /** @internal Accepts and lists workers. */
   readonly workers: WorkersApi;
   /** Injects faults for a live chaos experiment. */

@@ -7,19 +7,14 @@ import {
   type CapabilityGrants,
   type CorrelationId,
   decodeValue,
-  encodeThrown,
-  encodeValue,
+  encodeToolResult,
   failure,
   type Json,
   type Log,
   type Result,
-  type RunId,
-  reasonOf,
-  type SkillPackage,
   success,
   type TenantId,
   type TraceContext,
-  type TraceHeaders,
   traceHeadersOf,
   UnsupportedValueError,
   within,
@@ -36,35 +31,19 @@ import {
   principalOf,
   runPolicyOf,
   strayErrorText,
-  thrownDetails,
 } from '../../sandbox/index.ts';
 import type { Tool } from '../../workflow.ts';
 import type { ActorMessage } from '../module/actor-message.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import { CallerContexts } from './caller-contexts.ts';
+import { validateInput } from './tool-input.ts';
+import { CANCELLED, factsOfCall, isCancellation, type LocalCall, threw } from './tool-messages.ts';
 
 /** The dependencies of `LocalCalls`. */
 export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
   readonly system: ActorSystem;
   readonly halted?: HaltCheck | undefined;
   readonly askActor: (message: ActorMessage, trace?: TraceContext) => Promise<Result<Json>>;
-}
-
-/** One attempt of a call. */
-export interface LocalCall {
-  /** The calling workflow, which is the principal for the policy. */
-  readonly caller: SkillPackage;
-  readonly grants: CapabilityGrants;
-  readonly runId: RunId;
-  readonly tenant: TenantId;
-  readonly correlationId: CorrelationId;
-  readonly trace: TraceContext | undefined;
-  readonly callerTrace?: TraceHeaders | undefined;
-  /** Identifies the call across its attempts. */
-  readonly task: string;
-  readonly attempt: number;
-  readonly timeoutMs: number;
-  readonly abort: AbortController;
 }
 
 /** A workflow or an actor that uses `ctx.runs`. */
@@ -115,16 +94,13 @@ export class LocalCalls {
     input: Json | undefined,
     call: LocalCall,
   ): Promise<Result<Json>> {
-    const { halted, system } = this.#parts;
-    const { tenant, timeoutMs, abort } = call;
-    const error = halted?.({ skill: name, tenant });
-    if (error) return { ok: false, error };
-    const valid = await validInput(name, tool, decodeValue(input));
-    if (!valid.ok) return valid;
-    const request = requestOf('tool.call', [name, input ?? null], call);
-    const allowed = await guardedToolCall(request, await this.#policyContext(call));
+    const { system } = this.#parts;
+    const { timeoutMs, abort } = call;
+    const valid = await validateInput(tool, decodeValue(input));
+    if ('invalidInput' in valid)
+      return failure('INPUT_INVALID', { of: name, ...valid.invalidInput });
+    const allowed = await this.authorizeTool(name, input, call);
     if (!allowed.ok) return allowed;
-    if (abort.signal.aborted) return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
     const result = await within(
       system.timers,
       timeoutMs,
@@ -133,6 +109,19 @@ export class LocalCalls {
     if (result !== 'late') return result;
     abort.abort();
     return failure('TOOL_TIMEOUT', { tool: name, timeoutMs });
+  }
+
+  /** Checks a call of a tool. Fails with HALTED, POLICY_DENIED, APPROVAL_* or RUN_CANCELLED. */
+  async authorizeTool(
+    name: string,
+    input: Json | undefined,
+    call: LocalCall,
+  ): Promise<Result<unknown>> {
+    const error = this.#parts.halted?.({ skill: name, tenant: call.tenant });
+    if (error) return { ok: false, error };
+    const request = requestOf('tool.call', [name, input ?? null], call);
+    const allowed = await guardedToolCall(request, await this.#policyContext(call));
+    return allowed.ok && call.abort.signal.aborted ? CANCELLED : allowed;
   }
 
   /** Calls a method of an actor, with a key that makes a repeat harmless. Never rejects. */
@@ -207,56 +196,28 @@ const requestOf = (name: string, args: readonly Json[], call: LocalCall) => ({
   onEgress: () => undefined,
 });
 
-interface Validated {
-  readonly value?: unknown;
-  readonly issues?: readonly { readonly message: string; readonly path?: readonly unknown[] }[];
-}
-
-async function validInput(of: string, tool: Tool, input: unknown): Promise<Result<unknown>> {
-  if (!tool.input) return success(input);
-  try {
-    const { value, issues = [] } = (await tool.input['~standard'].validate(input)) as Validated;
-    if (!issues[0]) return success(value);
-    // A schema whose fields are all optional needs no argument.
-    if (input === undefined) return validInput(of, tool, {});
-    const { message, path = [] } = issues[0];
-    const expected = `one that the schema accepts (${message})`;
-    const pointer = path.map((part) => `/${String(Object(part).key ?? part)}`).join('');
-    return failure('INPUT_INVALID', { of, pointer, found: 'an invalid value', expected });
-  } catch (thrown) {
-    const found = `a value for which the schema threw ${reasonOf(thrown)}`;
-    return failure('INPUT_INVALID', { of, pointer: '', found, expected: 'a valid value' });
-  }
-}
-
 async function invoke(
   name: string,
   tool: Tool,
   input: unknown,
-  { task: idempotencyKey, attempt, runId, tenant, abort, correlationId, caller }: LocalCall,
+  call: LocalCall,
   log: Log,
 ): Promise<Result<Json>> {
-  const ctx = {
-    idempotencyKey,
-    attempt,
-    runId,
-    tenant,
-    signal: signalInThisContext(abort.signal),
-  };
+  const { attempt, runId, tenant, abort, correlationId, caller } = call;
+  const ctx = { ...factsOfCall(call), signal: signalInThisContext(abort.signal) };
   const origin = { run: runId, correlationId, tenant, tool: name };
   let output: unknown;
   try {
     output = await contained(strayLog(log, origin), () => tool.run(input as never, ctx));
   } catch (thrown) {
-    if (abort.signal.aborted && diagnostics.read(thrown, 'name') === 'AbortError')
-      return failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
+    if (isCancellation(thrown, call)) return CANCELLED;
     // The stack has this program's paths, so only its own log gets it, and the run does not.
     const { stack } = diagnostics.describe(thrown);
     log.warn('a tool threw', { ...origin, attempt, stack });
     return threw(name, thrown, caller);
   }
   try {
-    return success(encodeValue(output));
+    return success(encodeToolResult(output));
   } catch (thrown) {
     if (!(thrown instanceof UnsupportedValueError)) return threw(name, thrown, caller);
     const { pointer, found } = thrown;
@@ -278,24 +239,3 @@ const strayLog =
   (log: Log, origin: Readonly<Record<string, unknown>>) =>
   (thrown: unknown): void =>
     log.error(strayErrorText(thrown), origin);
-
-/** Submitted code is not trusted, so it gets no more of an error than logs show. */
-function asLogged(thrown: unknown): Error {
-  const { name, message, properties } = thrownDetails(thrown);
-  const status = diagnostics.read(thrown, 'status');
-  const own = { ...Object(properties), name, ...(typeof status === 'number' && { status }) };
-  return Object.assign(new Error(message), own);
-}
-
-function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
-  const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
-  const { error } = failure('TOOL_THREW', {
-    tool,
-    ...thrownDetails(thrown),
-    ...(stored !== undefined && { thrown: stored }),
-  });
-  return {
-    ok: false,
-    error: { ...error, retryable: diagnostics.read(thrown, 'retryable') !== false },
-  };
-}

@@ -9,6 +9,7 @@ import { embedNode } from './embedded-node.ts';
 import { type ConnectOptions, checkOptions } from './options.ts';
 import { Requests } from './requests.ts';
 import { AppRuns } from './runs.ts';
+import { serveTools, toolSetOf } from './tools/serve-tools.ts';
 import type { App, StartOptions } from './types.ts';
 
 /**
@@ -25,6 +26,7 @@ export async function connect<Workflows = Workflow>(
   options: ConnectOptions,
 ): Promise<App<Workflows>> {
   checkOptions(options);
+  const tools = toolSetOf(options.tools);
   const { url, key, release } =
     options.url === undefined
       ? await embedNode(options)
@@ -56,6 +58,21 @@ export async function connect<Workflows = Workflow>(
         return attempt();
       });
     };
+    // An embedded node calls the tools itself.
+    if (!release && (tools.size > 0 || deployed)) {
+      const { name = deployed?.name ?? 'app', concurrency, onError } = options;
+      const { timeoutMs } = requests;
+      const replica = await serveTools(connection, {
+        key,
+        tools,
+        name,
+        deployment: deployed && formatDeployment(deployed),
+        concurrency,
+        timeoutMs,
+        onError,
+      });
+      closers.unshift(() => replica.close());
+    }
     const app: App = {
       url: connection.url,
       start: (name, ...[input, how]) => start(name, input, how) as never,

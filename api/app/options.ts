@@ -10,11 +10,11 @@ interface CommonOptions {
   readonly workflows?: string | URL | object;
   /** The name of the application and of its deployment. */
   readonly name?: string;
-  /** The most tool calls that this replica executes at once. An embedded node has no such limit. */
+  /** The most tool calls that this replica executes at once. Default 100. An embedded node has no such limit. */
   readonly concurrency?: number;
   /** How long a request is retried while the nodes are unavailable or busy. Default 60,000. */
   readonly timeoutMs?: number;
-  /** Receives the errors that no call can report, such as a lost connection. */
+  /** Receives what connected tools throw, and reports of a lost connection. By default they go to stderr. */
   readonly onError?: (error: Error) => void;
 }
 

@@ -309,17 +309,17 @@ export class ControlClient {
 
   /**
    * Opens the connection of a worker to the node, or to the nodes of a group in turn. Returns
-   * undefined if no node accepts it.
+   * undefined if no node accepts it. A replica's connection has another `path`.
    */
-  async openWorkerStream(origin: URLSearchParams): Promise<Duplex | undefined> {
+  async openWorkerStream(
+    origin: URLSearchParams,
+    path = WORKER_STREAM_PATH,
+  ): Promise<Duplex | undefined> {
     const nodes = this.#nodes().map((name) => join(this.#dataDir, 'nodes', name));
     const first = this.#workerStreams++ % Math.max(1, nodes.length);
     for (const dataDir of [...nodes.slice(first), ...nodes.slice(0, first), this.#dataDir]) {
       if (!(await this.#isAlive(dataDir)).ok) continue;
-      const stream = await upgradeConnection(
-        controlSocket(dataDir).path,
-        `${WORKER_STREAM_PATH}?${origin}`,
-      );
+      const stream = await upgradeConnection(controlSocket(dataDir).path, `${path}?${origin}`);
       if (stream) return stream;
     }
     return undefined;

@@ -33,6 +33,8 @@ export const MULTIPLEX_PATH = '/v1/multiplex';
 
 /** A gateway upgrades a request to this path into the connection of a worker. Its query says whose it is. */
 export const WORKER_STREAM_PATH = '/v1/worker-stream';
+/** The same for a replica of an application. */
+export const REPLICA_STREAM_PATH = '/v1/replica-stream';
 
 /** Checks the policy for a client of the HTTP API, and then sends its message to an actor. */
 export const ACTOR_CALLS_PATH = '/v1/actor-calls';

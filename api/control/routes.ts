@@ -463,6 +463,13 @@ export const ROUTES: readonly Route[] = [
     group: anyNode,
   }),
   get('/v1/tools', { node: (node) => success(node.publicTools()), group: anyNode }),
+  post('/v1/tools', closed({ tenant: Type.String() }), {
+    node: (node, { body }) => {
+      const all = [...node.publicTools(), ...node.replicas.publicTools(body.tenant)];
+      return success([...new Map(all.map((tool) => [tool.name, tool])).values()]);
+    },
+    group: oneNode,
+  }),
   get('/v1/skills/:name', { node: (node, { name }) => node.describe(name), group: anyNode }),
   post('/v1/skills', closed({ folder: text(), ...OptionalBy }), {
     node: async (node, { body }) => {
@@ -527,6 +534,10 @@ export const ROUTES: readonly Route[] = [
     group: owningNode,
   }),
 
+  post('/v1/replicas', closed({ tenant: Type.String() }), {
+    node: ({ replicas }, { body }) => success(replicas.list(body.tenant)),
+    group: oneNode,
+  }),
   get('/v1/workers', { node: ({ workers }) => workers.list(), group: anyNode }),
 
   get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),

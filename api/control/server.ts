@@ -10,7 +10,14 @@ import type { ChannelHandler } from './channel.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
-import { controlSocket, type DirectRequest, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
+import {
+  controlSocket,
+  type DirectRequest,
+  REPLICA_STREAM_PATH,
+  unknownRoute,
+  WORKER_STREAM_PATH,
+  WORKING_DIR_HEADER,
+} from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
@@ -74,7 +81,19 @@ async function serveNode(
     answer,
     nextSupervisor,
     channelHandler((route, call) => route.node?.(node, call)),
-    (stream, origin) => node.workers.accept(stream, origin),
+    new Map([
+      [WORKER_STREAM_PATH, (stream, origin) => node.workers.accept(stream, origin)],
+      [
+        REPLICA_STREAM_PATH,
+        (stream, origin) =>
+          node.replicas.accept(stream, {
+            key: origin.get('key') ?? '',
+            tenant: origin.get('tenant') ?? '',
+            tools: origin.get('tools')?.match(/\S+/g) ?? [],
+            tenants: origin.get('tenants')?.match(/\S+/g) ?? [],
+          }),
+      ],
+    ]),
   );
   if (!listening.ok) return listening;
   let closed: Promise<void> | undefined;

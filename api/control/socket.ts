@@ -34,7 +34,6 @@ import {
   folderProblem,
   MULTIPLEX_PATH,
   SUPERVISE_PATH,
-  WORKER_STREAM_PATH,
 } from './protocol.ts';
 
 const UPGRADED = 'Connection: Upgrade\r\nUpgrade: skein';
@@ -53,14 +52,14 @@ export type NextSupervisor = () => ((stream: ByteStream) => void) | undefined;
 /**
  * Listens on the control socket, replacing a stale socket file. Fails with NODE_RUNNING if a live
  * process answers there, or with CONFIG_INVALID or FILE_UNWRITABLE. By default no supervisor may
- * attach, and no channel or worker is served.
+ * attach, and no channel or relayed stream is served.
  */
 export async function listenForControl(
   dataDir: string,
   serve: (request: IncomingMessage, response: ServerResponse) => Promise<void>,
   nextSupervisor: NextSupervisor = () => undefined,
   onChannelRequest?: ChannelHandler,
-  onWorker?: (stream: ByteStream, origin: URLSearchParams) => void,
+  streams: ReadonlyMap<string, (stream: ByteStream, origin: URLSearchParams) => void> = new Map(),
 ): Promise<Result<ControlServer>> {
   const socket = controlSocket(dataDir);
   const { folder, path } = socket;
@@ -81,13 +80,18 @@ export async function listenForControl(
   });
   const upgraded = new Set<Duplex>();
   const receiverOf = (url = ''): ((socket: Socket) => void) | undefined => {
-    const [route, query] = url.split('?');
+    const [route = '', query] = url.split('?');
     if (route === MULTIPLEX_PATH)
       return (socket) => new Multiplexer(socket, (each) => server.emit('connection', each));
     if (route === CHANNEL_PATH && onChannelRequest)
       return (socket) => serveChannel(socket, onChannelRequest);
-    if (route === WORKER_STREAM_PATH && onWorker)
-      return (socket) => onWorker(streamOver(socket), new URLSearchParams(query));
+    const onStream = streams.get(route);
+    if (onStream)
+      return (socket) => {
+        // The sockets of an HTTP server stay half open when the other side closes.
+        socket.once('end', () => socket.destroy());
+        onStream(streamOver(socket), new URLSearchParams(query));
+      };
     const attach = route === SUPERVISE_PATH ? nextSupervisor() : undefined;
     return attach && ((socket) => attach(streamOver(socket)));
   };
@@ -98,8 +102,6 @@ export async function listenForControl(
     upgraded.add(socket);
     socket.once('close', () => upgraded.delete(socket));
     take(socket as Socket);
-    // The sockets of an HTTP server stay half open when the other side closes.
-    if (url?.startsWith(WORKER_STREAM_PATH)) socket.once('end', () => socket.destroy());
   });
   try {
     await new Promise<void>((listening, failed) => {

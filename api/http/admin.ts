@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import { closed, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { ConfigView, NodeReach } from '../../runtime/index.ts';
+import { type ConfigView, type NodeReach, ServesSchema } from '../../runtime/index.ts';
 import { type ApiKey, ApiKeys, keyItemName, ROLES } from './api-keys.ts';
 import { INPUT_BYTES, type Operation, operation, type Session } from './operation.ts';
 import { nameOf } from './tenant-runs.ts';
@@ -31,6 +31,7 @@ const KeySchema = Type.Object(
     name: text,
     tenant: text,
     role: Type.Enum([...ROLES]),
+    serves: Type.Optional(ServesSchema),
     created: time,
     expires: Type.Union([time, Type.Null()]),
   },
@@ -38,11 +39,12 @@ const KeySchema = Type.Object(
 );
 
 const timeOf = (atMs: number): string => new Date(atMs).toISOString();
-const viewOf = ({ id, name, tenant, role, createdAtMs, expiresAtMs }: ApiKey) => ({
+const viewOf = ({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: ApiKey) => ({
   id,
   name,
   tenant,
   role,
+  ...(serves && { serves }),
   created: timeOf(createdAtMs),
   expires: expiresAtMs === null ? null : timeOf(expiresAtMs),
 });
@@ -139,6 +141,7 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
         name: Type.String({ minLength: 1, maxLength: 64 }),
         tenant: Type.String({ minLength: 1, maxLength: 64 }),
         role: Type.Enum([...ROLES]),
+        serves: Type.Optional(ServesSchema),
         forMs: Type.Optional(
           Type.Integer({
             minimum: 1,

@@ -39,7 +39,7 @@ const SECRET_BYTES = 32;
 export const keyItemName = (key: string): string => `keys/${key.split('_')[1] ?? key}`;
 
 /** The identity behind an authenticated request. */
-export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role'> {
+export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role' | 'serves'> {
   readonly tenant: TenantId;
   /** Set if the caller has an actor token. The other fields then describe the key that created it. */
   readonly scope?: TokenScope;
@@ -106,7 +106,9 @@ export class ApiKeys {
    * Returns the new key, which cannot be retrieved later. Fails with ARGUMENT_INVALID,
    * FILE_UNWRITABLE, or as `list` does.
    */
-  create(options: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'expiresAtMs'>): Result<string> {
+  create(
+    options: Pick<ApiKey, 'name' | 'tenant' | 'role' | 'serves' | 'expiresAtMs'>,
+  ): Result<string> {
     return this.#exclusively(() => this.#create(options));
   }
 
@@ -138,7 +140,7 @@ export class ApiKeys {
     const checked = checkKeys({ keys: [...this.#own, created] });
     if (!checked.ok) {
       const { pointer = '', found, expected } = checked.mismatch;
-      const argument = pointer.split('/').at(-1) || 'keys';
+      const argument = pointer.split('/').findLast((part) => /\D/.test(part)) ?? 'keys';
       return failure('ARGUMENT_INVALID', { argument, found, expected });
     }
     const written = this.#write(checked.value.keys);
@@ -175,7 +177,8 @@ export class ApiKeys {
     if (!found || !this.#isKeyOf(key, found)) return undefined;
     if (found.expiresAtMs !== null && found.expiresAtMs <= this.#ports.clock.wallMs())
       return undefined;
-    return { id: found.id, name: found.name, role: found.role, tenant: found.tenant as TenantId };
+    const { name, role, tenant, serves } = found;
+    return { id, name, role, tenant: tenant as TenantId, ...(serves && { serves }) };
   }
 
   #isKeyOf(key: string, found: ApiKey): boolean {

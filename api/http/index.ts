@@ -9,6 +9,7 @@ export type {
   SocketExchange,
 } from './extension.ts';
 export { startGateway } from './gateway.ts';
+export { KeyedSockets } from './keyed-sockets.ts';
 export { refuseTooComplex } from './limits.ts';
 export {
   type DescribedRoute,

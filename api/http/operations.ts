@@ -39,6 +39,7 @@ import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
 import { REMOTE_CONTROL } from './remote-control.ts';
 import { mayHaveActed, runContinues, withRepeatAdvice, withStartAdvice } from './repeat-advice.ts';
+import { LIST_REPLICAS } from './replicas.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
@@ -487,6 +488,7 @@ const OPERATIONS: readonly Operation[] = [
   }),
   ...SKILL_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,
+  LIST_REPLICAS,
 ];
 
 /** Returns the built-in operations, followed by those of the extensions. */

@@ -69,10 +69,13 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     ...ofCall,
     approval,
   }),
-  'step.paused': event('A call waits for a timer, a signal, a child run or a peer cluster.', {
-    ...ofCall,
-    waitsFor: WaitViewSchema,
-  }),
+  'step.paused': event(
+    'A call waits for a timer, a signal, a child run, a replica or a peer cluster.',
+    {
+      ...ofCall,
+      waitsFor: WaitViewSchema,
+    },
+  ),
   'step.verified': event('A call was re-executed to verify its result.', {
     ...ofCall,
     agreeing: count('The number of executions that agreed.'),

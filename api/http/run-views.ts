@@ -37,7 +37,7 @@ const summary = {
   code: orNull(
     Type.String({
       description:
-        'The error code of a failed run, or TOOL_MISSING while it waits for a tool; see docs/reference/errors.md.',
+        'The error code of a failed run, or TOOL_MISSING or OVERLOADED while it waits for a tool; see docs/reference/errors.md.',
     }),
   ),
   correlationId: Type.String({ description: "Identifies the run's trace and log lines." }),
@@ -105,12 +105,12 @@ const WorkflowSchema = object(
 /** What a run or a call waits for. */
 export const WaitViewSchema = object({
   kind: Type.String({
-    description: '`approval`, `time`, `signal`, `child`, `peer` or `nats`.',
+    description: '`approval`, `time`, `signal`, `child`, `tool`, `peer` or `nats`.',
   }),
   name: orNull(
     Type.String({
       description:
-        'The name of the signal or peer cluster, or the ID of the approval or child run.',
+        'The name of the signal, tool or peer cluster, or the ID of the approval or child run.',
     }),
   ),
   question: Type.Optional(

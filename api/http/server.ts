@@ -22,6 +22,7 @@ import type { HttpExtension } from './extension.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
+import { replicaRoute } from './replicas.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
 import { SocketRoutes } from './socket-routes.ts';
 import { WebSocketSubscriptions } from './subscription-websocket.ts';
@@ -79,7 +80,7 @@ const LIMITS = {
  * exceeds the idle timeouts of common load balancers, which are up to 10 minutes.
  */
 const PROXY_KEEP_ALIVE_MS = 620_000;
-/** Subscriptions to actors and the connections of workers do not count. */
+/** Subscriptions to actors and the connections of workers and replicas do not count. */
 const CONNECTIONS_MAX = 4_000;
 
 /** Starts the HTTP API for a data directory. Fails with ARGUMENT_INVALID or PORT_UNAVAILABLE. */
@@ -103,7 +104,10 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     longLived[kind] = open;
     server.maxConnections = CONNECTIONS_MAX + longLived.subscriptions + longLived.sockets;
   };
-  const socketRoutes = mounted.flatMap((each) => each.socketRoutes ?? []);
+  const socketRoutes = [
+    replicaRoute(node, ports),
+    ...mounted.flatMap((each) => each.socketRoutes ?? []),
+  ];
   const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
   const subscriptions = new Subscriptions({
     node,

@@ -63,7 +63,7 @@ export async function toolsOfCode({
     const reason = `it is not among the \`skills\` that tenants.yaml allows for tenant ${tenant}`;
     return failure('CAPABILITY_DENIED', { capability: `skill ${CODE_RUNNER}`, reason });
   }
-  const found = await node.get<readonly ToolDescription[]>('/v1/tools');
+  const found = await node.post<readonly ToolDescription[]>('/v1/tools', { tenant });
   return found.ok ? success(found.value.filter(({ name }) => isAllowed(name))) : found;
 }
 

@@ -56,6 +56,10 @@ export function addGatewayCommands(program: CliCommand): void {
 
 function addKeys(program: CliCommand): void {
   const commands = () => import('./keys.ts');
+  const names = (text: string, before: readonly string[] = []) => [
+    ...before,
+    ...text.split(/\s*,\s*/),
+  ];
   const keys = program
     .add('keys', 'List and manage API keys')
     .remote()
@@ -74,6 +78,16 @@ function addKeys(program: CliCommand): void {
       )
         .choices(['reader', 'runner', 'operator', 'admin', 'worker'])
         .default('runner'),
+    )
+    .option(
+      '--tools <names>',
+      "tools that the key may serve, e.g. 'charge,mail.*' or '*' (default: none)",
+      names,
+    )
+    .option(
+      '--tool-tenants <names>',
+      "tenants for which it serves them, or '*' (default: its own)",
+      names,
     )
     .option('--for <time>', 'lifetime, e.g. 90d (default: valid until revoked)', timeSpan)
     .handle(async (options: CreateKeyOptions, name: string) =>

@@ -9,7 +9,7 @@ import { remoteOf } from '../shared/remote.ts';
 
 export type ListedKey = Omit<ApiKey, 'hash'>;
 
-interface NewKey extends Pick<ApiKey, 'name' | 'tenant' | 'role'> {
+interface NewKey extends Pick<ApiKey, 'name' | 'tenant' | 'role' | 'serves'> {
   /** The lifetime. Undefined means until it is revoked. */
   readonly forMs: number | undefined;
 }
@@ -49,7 +49,7 @@ function localStore(dataDir: string): KeyStore {
   };
 }
 
-interface KeyView extends Pick<ApiKey, 'id' | 'name' | 'tenant' | 'role'> {
+interface KeyView extends Pick<ApiKey, 'id' | 'name' | 'tenant' | 'role' | 'serves'> {
   readonly created: string;
   readonly expires: string | null;
 }

@@ -1,6 +1,6 @@
 /** `skein keys` creates, lists and revokes API keys. */
 import type { ApiKey } from '../../api/http/index.ts';
-import { printable } from '../../contracts/index.ts';
+import { printable, skeinError } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import {
   bold,
@@ -18,11 +18,24 @@ import { keyStoreOf, type ListedKey } from './key-store.ts';
 
 export interface CreateKeyOptions extends GlobalOptions, Pick<ApiKey, 'tenant' | 'role'> {
   readonly for?: number;
+  readonly tools?: string[];
+  readonly toolTenants?: string[];
 }
 
 export async function createKeyCommand(name: string, options: CreateKeyOptions): Promise<number> {
-  const { data, json, tenant, role, for: forMs } = options;
-  const created = await keyStoreOf(data).create({ name, tenant, role, forMs });
+  const { data, json, tenant, role, for: forMs, tools, toolTenants: tenants } = options;
+  if (tenants && !tools) {
+    const mismatch = { argument: '--tool-tenants', found: 'no --tools', expected: 'both options' };
+    return reportError(skeinError('ARGUMENT_INVALID', mismatch), json);
+  }
+  const serves = tools && { tools, ...(tenants && { tenants }) };
+  const created = await keyStoreOf(data).create({
+    name,
+    tenant,
+    role,
+    forMs,
+    ...(serves && { serves }),
+  });
   if (!created.ok) return reportError(created.error, json);
   const { key, reach } = created.value;
   if (json) printJson({ key, nodes: reach.nodes });
@@ -45,13 +58,15 @@ export async function listKeysCommand({ data, json }: GlobalOptions): Promise<nu
   return 0;
 }
 
-function keyRow({ id, name, tenant, role, createdAtMs, expiresAtMs }: ListedKey): Row {
+function keyRow({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: ListedKey): Row {
   const isExpired = expiresAtMs !== null && expiresAtMs <= realPorts.clock.wallMs();
   const expiry = expiresAtMs === null ? 'never' : datedTime(expiresAtMs, realPorts.clock.wallMs());
   return [
     bold(id),
     printable(name),
-    role,
+    serves
+      ? `${role}, serves ${serves.tools}${serves.tenants ? ` for ${serves.tenants}` : ''}`
+      : role,
     tenant,
     shortTime(createdAtMs),
     isExpired ? red(`expired ${expiry}`) : expiry,

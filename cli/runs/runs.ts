@@ -330,6 +330,8 @@ export function waitText(
   if (gate) return `for its turn under the option ${gate} (signal skein/${gate})`;
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
+  if (wait.kind === 'tool')
+    return `for a free replica that serves ${wait.name}${until && `, which none has ever served,${until}`}`;
   if (wait.kind === 'time' && wait.outage)
     return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
@@ -383,7 +385,7 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
   if (code === 'TOOL_MISSING')
     return [
       '',
-      dim('The run continues once its node has the tool. After a rollback:'),
+      dim('The run continues once a replica or its node has the tool. After a rollback:'),
       dim(`  skein runs upgrade ${runId}   # move it to the deployed code`),
     ];
   if (code === 'EFFECT_UNKNOWN')

@@ -132,6 +132,8 @@ export class WorkflowProgress {
   #paused({ step, wait }: EventOf<'step.paused'>): void {
     if (wait.kind === 'child')
       this.#throttled(`${step}: started ${wait.isDetached ? 'detached ' : ''}child ${wait.run}`);
+    else if (wait.kind === 'tool')
+      this.#throttled(`${step}: waiting for a replica that serves ${wait.name}`);
     else if (wait.untilMs !== null)
       this.#throttled(
         `${step}: waiting until ${new Date(wait.untilMs).toISOString().slice(0, -5)}Z`,

@@ -47,7 +47,7 @@ export const clusterObserverOf = (self: NodeId, place: Membership | undefined): 
 async function missingToolIn(node: ObserverParts['node']): Promise<MissingTool | undefined> {
   const found = await node.query({
     kind: 'runs',
-    state: 'paused',
+    isOpen: true,
     code: 'TOOL_MISSING',
     order: 'oldest',
     limit: 1_000,
@@ -55,7 +55,9 @@ async function missingToolIn(node: ObserverParts['node']): Promise<MissingTool |
   const runs = found.ok ? found.value.map(({ runId }) => runId) : [];
   if (runs[0] === undefined) return undefined;
   const first = await node.query({ kind: 'run', run: runs[0] });
-  return { runs, reason: first.ok ? first.value.error : null };
+  if (!first.ok) return { runs, reason: null };
+  const wait = first.value.waits.find((each) => each.kind === 'tool');
+  return { runs, reason: wait ? `no replica serves the tool ${wait.name}` : first.value.error };
 }
 
 /** Returns a function that observes the node, and the cluster if that is this node's task. */

@@ -37,6 +37,8 @@ import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import { describeUsage, type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
+import type { ConnectedTools } from '../tools/connected-tools.ts';
+import type { CallNode } from '../tools/peer-messages.ts';
 import type { RuleDifference } from './access-rules.ts';
 import { clusterApprovals } from './cluster-approvals.ts';
 import { ClusterRules, type RuleSources } from './cluster-rules.ts';
@@ -87,6 +89,7 @@ export interface LocalEngine {
   readonly traces: StoredTraces;
   readonly approvals: NodeApprovals;
   readonly approvalsRef: ActorRef;
+  readonly tools: ConnectedTools['methods'];
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   /** Called within seconds after the node has acquired one or more partitions. */
@@ -232,6 +235,7 @@ export class PartitionedRuns {
         subscriptions,
         forwarded,
         offers,
+        tools: engine.tools,
         approvals: { list, vote: (vote) => approvals.vote(vote) },
         query,
         isOwn,
@@ -304,6 +308,14 @@ export class PartitionedRuns {
       isFull: this.isFull,
       outage: this.outage() ?? null,
     };
+  }
+
+  readonly callNode: CallNode = async (...call) =>
+    this.#attached?.calls.call(...call) ?? clusterUnavailable('the node is starting');
+
+  /** Returns the other nodes that may be running. */
+  others(): readonly NodeId[] {
+    return this.#parts.others();
   }
 
   readonly findOnNode: DeployedCodeParts['findOnNode'] = async (node, origin) =>

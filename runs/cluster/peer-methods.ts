@@ -14,6 +14,7 @@ import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { Delivery } from '../requests/delivery.ts';
+import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { RuleSources } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
@@ -34,6 +35,7 @@ export interface PeerMethodParts {
   readonly subscriptions: Subscriptions;
   readonly forwarded: ForwardedRuns;
   readonly offers: CodeOffers;
+  readonly tools: ConnectedTools['methods'];
   readonly approvals: Pick<NodeApprovals, 'list' | 'vote'>;
   readonly rules: RuleSources['own'];
   /** Answers a query from this node's own data. */
@@ -61,6 +63,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     return readsFiles && isForeign(from) ? refuseFork(run) : owned.steer(operation, run, args);
   };
   const served: Record<MethodName, PeerMethod['serve']> = {
+    ...parts.tools,
     start: ({ run, isRepeat }: { readonly run: ForwardedRun; readonly isRepeat: boolean }, from) =>
       subscriptions.open(async (onEvent, left): Promise<Result<StructuredOutcome>> => {
         const unpacked = await forwarded.unpack(run, !isForeign(from));

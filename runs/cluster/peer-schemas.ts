@@ -15,6 +15,7 @@ import {
   TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
+import { TOOL_REQUESTS } from '../tools/peer-messages.ts';
 import type { ControlOperation } from './owned-runs.ts';
 
 /** The timeout of a request to one of many nodes, and of one that only the owner can answer. */
@@ -191,6 +192,7 @@ const DeliverySchema = Type.Union([
 
 /** Validates the request of each method. */
 export const REQUESTS = {
+  ...TOOL_REQUESTS,
   start: checker(Type.Object({ run: ForwardedRunSchema, isRepeat: Type.Boolean() })),
   follow: checker(Type.Object({ run, delivered: count })),
   poll: checker(text),

@@ -72,6 +72,7 @@ export interface RunCatalogParts {
 
 /** A run that needs attention when its partition changes hands. */
 export interface OpenRun {
+  readonly code: string | null;
   readonly run: RunId;
   readonly state: string;
   readonly approvals: number;
@@ -126,10 +127,10 @@ export class RunCatalog extends RunTable implements Catalog {
     return success(row && summaryOf(runId, row));
   }
 
-  /** Returns the runs of a partition that are running, are paused or have requested an approval. */
+  /** Returns the runs of a partition that are running, are paused, wait for a replica or have requested an approval. */
   toResume(partition: number): Promise<Result<readonly OpenRun[]>> {
-    const select = `SELECT run, state, approvals FROM runs INDEXED BY unfinished
-      WHERE part = ? AND ${OPEN} AND (state <> 'waiting' OR approvals) ORDER BY +started`;
+    const select = `SELECT run, state, code, approvals FROM runs INDEXED BY unfinished
+      WHERE part = ? AND ${OPEN} AND (state <> 'waiting' OR code IS NOT NULL OR approvals) ORDER BY +started`;
     return this.query(() => this.sql(select).all(partition) as unknown as readonly OpenRun[]);
   }
 

@@ -46,8 +46,8 @@ export class RunOwnership {
     if (running.length > 0)
       system.log.info('resuming the runs of a partition', { partition, runs: running.length });
     runs.resume(running);
-    // This node may have a tool that the previous owner lacked.
-    runs.resume(open.flatMap(({ run, state }) => (state === 'paused' ? run : [])));
+    // This node may have a tool that the previous owner lacked, and must queue the calls that wait for a replica.
+    runs.resume(open.flatMap(({ run, state, code }) => (state === 'paused' || code ? run : [])));
     void runs.wakeDue();
     for (const { run, approvals } of open) if (approvals) await runs.approvals.restore(run);
     // A workspace is kept only while the node's own journal has its run. Reading the run caches it there.

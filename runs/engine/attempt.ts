@@ -67,7 +67,7 @@ export interface Attempt {
   readonly isSingleEffect?: true;
   /** An attempt that ended by throwing may be retried, although one that was cut off may not. */
   readonly retriesThrown?: true;
-  /** The call executes a function of the embedding program. */
+  /** The call executes a function of an application. */
   readonly isTool?: true;
 }
 

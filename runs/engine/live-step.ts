@@ -1,6 +1,6 @@
 /** A step in progress: its calls, their concurrency limit, and their results in order. */
 import { basename } from 'node:path';
-import type { Execution } from '../../actors/index.ts';
+import type { Execution, LocalCall } from '../../actors/index.ts';
 import {
   type Clock,
   type Json,
@@ -13,6 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
+import type { Slot, WantedTool } from '../tools/replica-slots.ts';
 import type { Attempt } from './attempt.ts';
 import { type Item, readsFiles } from './step-items.ts';
 import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './tool-calls.ts';
@@ -24,8 +25,25 @@ export interface LiveCall extends Attempt {
   readonly wanted: string;
   /** Executes an attempt in place of the skill pool. Never rejects. */
   readonly perform?: (attempt: Attempt) => Promise<Execution>;
+  /** Set for a tool that replicas serve. */
+  readonly connected?: ConnectedTarget;
   /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
   readonly child?: { readonly name?: string; readonly isDetached?: boolean };
+}
+
+/** A call of a tool that replicas serve. */
+export interface ConnectedTarget {
+  readonly wanted: WantedTool;
+  /** Undefined if the code passed no argument. */
+  readonly input: Json | undefined;
+  /** Set if no replica has ever served the tool. The call fails with it unless one does soon. */
+  readonly unknown?: SkeinError | undefined;
+  /** Describes the call as the chosen replica has declared it. */
+  readonly withEffects: (effects: Slot['effects']) => Pick<Attempt, 'skill' | 'retriesThrown'>;
+  readonly perform: (
+    attempt: Attempt,
+    execute: (call: LocalCall) => Promise<Result<Json>>,
+  ) => Promise<Execution>;
 }
 
 /** What a driver decides about a call. Without `contract`, the skill's manifest determines it. */
@@ -35,6 +53,7 @@ export type CallTarget = Pick<
   | 'input'
   | 'wanted'
   | 'perform'
+  | 'connected'
   | 'child'
   | 'executes'
   | 'fetch'

@@ -225,9 +225,12 @@ export class ResumeQueue {
     const { workflows, index } = this.#parts;
     const { tool } = (cause as SkeinError<'TOOL_MISSING'>).details;
     if (workflows.tools.find(tool, runId)) return true;
-    // Data format 4 did not index the cause. Such a run pauses again, so that alerts can find it.
     const found = await index.find(runId);
-    return found.ok && found.value?.code === null;
+    if (!found.ok || !found.value) return false;
+    const { tenant, code } = found.value;
+    if (workflows.connected?.slots.candidates({ tool, tenant }).length) return true;
+    // Data format 4 did not index the cause. Such a run pauses again, so that alerts can find it.
+    return code === null;
   }
 
   /** Returns undefined if the run has got an actor, and otherwise why not. */

@@ -130,11 +130,11 @@ export function decideRetry(
     return { retryInMs: 0, pausedBy: 'its budget' };
   const found = ruleFor(failureRules(), error, skill.manifest.name);
   const retryInMs = retryDelayMs(call, error, before, system, found);
-  // The tool may be what crashes its nodes, so an operator decides whether it runs again.
-  if (!found && retryInMs === null && call.isTool && isInterruption(error))
+  // The tool may be what crashes its nodes or replicas, so an operator decides whether it runs again.
+  if (!found && retryInMs === null && call.isTool && isLost(error))
     return {
       retryInMs: 0,
-      pausedBy: `repeated node losses during the tool ${skill.manifest.name}`,
+      pausedBy: `repeated ${isInterruption(error) ? 'node' : 'replica'} losses during the tool ${skill.manifest.name}`,
     };
   if (!found) return { retryInMs };
   const { id: rule, ask, value } = found;

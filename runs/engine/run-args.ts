@@ -28,6 +28,7 @@ import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
+import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
 import { type DeploymentLookup, withDeploymentLabel } from './deployments.ts';
 import type { FailureRule } from './failure-rules.ts';
@@ -90,7 +91,9 @@ export interface WorkflowParts {
   readonly tools: ToolRegistry;
   /** Without it, a run waits only for the tools that its node had when it started. */
   readonly deployedTools?: DeployedTools | undefined;
-  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'actor' | 'authorize'>;
+  readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'authorizeTool' | 'actor' | 'authorize'>;
+  /** Without it, no application can serve tools to this node. */
+  readonly connected?: ConnectedTools | undefined;
   readonly deliveries: () => RunDeliveries;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;

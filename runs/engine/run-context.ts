@@ -41,6 +41,8 @@ export interface RunContext {
   /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void;
   pause(by: string, why?: { readonly spent: SkeinError }): void;
+  /** Starts nothing more in this incarnation. */
+  rest(): void;
   /** Ends this incarnation. The next one resumes from the event history. */
   interrupt(error: SkeinError): void;
   /** Waits until the call's start is durable. Returns an error if the call must not be made. */

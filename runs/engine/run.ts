@@ -61,6 +61,7 @@ import {
   isResolvingOpenCalls,
   pendingCompensation,
 } from './compensation.ts';
+import { ConnectedCalls, isConnected } from './connected-calls.ts';
 import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
@@ -106,6 +107,7 @@ export class Run implements RunContext {
   readonly #driver: RunDriver;
   readonly #backoffs: Backoffs;
   readonly #pacing: RunPacing;
+  readonly #connected: ConnectedCalls | undefined;
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
   #events: RunEvent[] = [];
@@ -128,6 +130,8 @@ export class Run implements RunContext {
     this.#ctx = ctx;
     this.#backoffs = new Backoffs(this, ctx, (call) => this.#afterBackoff(call));
     this.#pacing = new RunPacing(this, ctx);
+    const { connected } = args.workflows;
+    this.#connected = connected && new ConnectedCalls(this, ctx, connected);
     this.record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.record, ctx.clock);
     this.#driver = this.record.workflow ? new WorkflowDriver(this) : new PlanDriver(this);
@@ -156,6 +160,7 @@ export class Run implements RunContext {
   get isWaiting(): boolean {
     if (this.#outcome || this.#scheduled.length > 0 || this.#pending > 0) return false;
     if (this.isResting) return true;
+    if (this.#connected?.keepsAwake) return false;
     return !this.#pacing.isQueued && !this.#backoffs.keepsAwake && !this.children.starts.keepsAwake;
   }
 
@@ -251,7 +256,8 @@ export class Run implements RunContext {
       : contractOf(skill.manifest, skill.peer ? NO_TERMS : termsNow(this.args));
     if (!contract.ok) return this.completeCall(live, index, contract);
     const before = this.recordOf(step.id, index);
-    const asked = skill.peer || target.perform ? undefined : waitOf(skill, input, this.nowMs);
+    const asked =
+      skill.peer || target.perform || target.isTool ? undefined : waitOf(skill, input, this.nowMs);
     // A recorded wait keeps its deadline, even if its input is not valid in this release.
     const wait = asked && before?.waitsFor ? success(before.waitsFor) : asked;
     if (wait?.ok === false) return this.completeCall(live, index, wait);
@@ -279,12 +285,19 @@ export class Run implements RunContext {
     if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.poll(call);
     switch (before.state) {
       case 'waiting':
-        return this.checkApproval(call);
+        if (before.waitsFor?.kind !== 'tool') return this.checkApproval(call);
+        if (isConnected(call)) return this.#schedule(call);
+        // The tool has been embedded since.
+        if (this.#endIfCancelled(call)) return;
+        this.emit({ type: 'attempt.recovered', ...placeOf(call) });
+        return this.#schedule(call);
       case 'checking':
         return resumeVerification(this, call, () => {
           if (!this.#endIfCancelled(call)) this.#attempt(call);
         });
       case 'running':
+        if (before.delivery && isConnected(call))
+          return this.#connected?.recover(call, before.delivery);
         return this.#cutOff(call, interruptedExecution(call));
       default:
         return this.#backoffs.resume(call);
@@ -319,6 +332,12 @@ export class Run implements RunContext {
     const call = nextAttempt(before, granted, this.nowMs);
     this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
     if (call.skill.peer) this.#forwarding.poll(call);
+    else this.#schedule(call);
+  }
+
+  /** Executes an attempt once this turn's events are durable. */
+  #schedule(call: LiveCall): void {
+    if (isConnected(call)) this.#connected?.dispatch(call);
     else this.#scheduled.push(call);
   }
 
@@ -375,7 +394,7 @@ export class Run implements RunContext {
       if (!resumes.ok) return this.interrupt(resumes.error);
       if (!resumes.value || isStopped()) return this.#failedAsRecorded(call, execution);
       this.emit({ type: 'attempt.recovered', ...placeOf(call) });
-      this.#scheduled.push({ ...call, resumes: resumes.value });
+      this.#schedule({ ...call, resumes: resumes.value });
     });
   }
 
@@ -391,7 +410,7 @@ export class Run implements RunContext {
       this.emit({ type: 'attempt.recovered', ...placeOf(call) });
       if (!resumes.value) return this.#failed(call, interruptedExecution(call), true);
       const hasProgress = resumes.value.effects.length > 0;
-      this.#scheduled.push({ ...call, resumes: hasProgress ? resumes.value : undefined });
+      this.#schedule({ ...call, resumes: hasProgress ? resumes.value : undefined });
     });
   }
 
@@ -549,7 +568,7 @@ export class Run implements RunContext {
       if (error) return this.completeCall(live, index, { ok: false, error });
       const approval = this.#approvalOf(call);
       this.emit({ type: 'step.resumed', step: step.id, call: index, approval });
-      this.#scheduled.push({ ...call, resumes: held.value });
+      this.#schedule({ ...call, resumes: held.value });
     });
   }
 
@@ -611,8 +630,11 @@ export class Run implements RunContext {
     const wakeAtMs =
       this.#driver.queuedUntilMs ??
       earliest(mayPark ? [...waitsIn(this.record), nextCheck, nextTimer] : []);
-    if (mayPark && !this.isResting) this.#driver.suspend?.();
-    if (mayPark && !this.isResting) this.emit({ type: 'run.parked', wakeAtMs });
+    if (mayPark && !this.isResting) {
+      this.#driver.suspend?.();
+      const code = this.#connected?.waitCode;
+      this.emit({ type: 'run.parked', wakeAtMs, ...(code && { code }) });
+    }
     const [events, begun] = [this.#events, this.#scheduled];
     this.#events = [];
     this.#scheduled = [];
@@ -679,6 +701,7 @@ export class Run implements RunContext {
 
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
     this.#forwarding.stop();
+    this.#connected?.release(writeError ? 'cut' : end.kind);
     this.#driver.release?.();
     if (!writeError && end.kind === 'over') this.args.related.ended(this.record);
     if (!writeError) this.#finished.resolve(end);

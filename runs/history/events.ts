@@ -18,6 +18,7 @@ import type {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
+import type { ToolDelivery } from '../tools/deliveries.ts';
 import type { InheritedIdentity, RecordedCommand, WorkflowEvent } from './workflow-events.ts';
 
 /** The first event of a run. */
@@ -173,8 +174,8 @@ export type RunEvent =
        */
       readonly inputHash?: string;
     } & OfAttempt)
-  /** The attempt may cause side effects from here on. Their outcome is unknown until it ends. */
-  | ({ readonly type: 'attempt.reached' } & OfAttempt)
+  /** The attempt may cause side effects from here on. Their outcome is unknown until it ends, except to the replica in `delivery`. */
+  | ({ readonly type: 'attempt.reached'; readonly delivery?: ToolDelivery } & OfAttempt)
   /** The attempt has completed further host calls. `tape` lists them, after the first `from`. */
   | ({
       readonly type: 'attempt.checkpoint';
@@ -283,7 +284,12 @@ export type RunEvent =
    * The run is suspended and holds no actor. It wakes at `wakeAtMs`, or only on an external event
    * if that is null.
    */
-  | { readonly type: 'run.parked'; readonly wakeAtMs: number | null }
+  | {
+      readonly type: 'run.parked';
+      readonly wakeAtMs: number | null;
+      /** Set if a call waits for a replica, because none has its tool or all are busy. */
+      readonly code?: 'TOOL_MISSING' | 'OVERLOADED';
+    }
   | ({
       readonly type: 'step.verified';
       readonly skill: string;

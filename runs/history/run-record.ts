@@ -15,6 +15,7 @@ import {
 } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
+import type { ToolDelivery } from '../tools/deliveries.ts';
 import {
   type AdmissionRecord,
   applyToAdmission,
@@ -74,6 +75,8 @@ export interface CallRecord {
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
   readonly retryAtMs?: number | undefined;
   readonly forwarded?: Forwarded;
+  /** Set while a `running` call is assigned to a replica. */
+  readonly delivery?: (ToolDelivery & { readonly atMs: number }) | undefined;
 }
 
 /** The state of a call that a peer cluster executes, as one remote run for all its attempts. */
@@ -259,6 +262,8 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return change(record, event, { attempt, startWallMs, hasReached, state: 'running' });
     }
     case 'attempt.reached':
+      if (event.delivery)
+        return change(record, event, { state: 'running', delivery: { ...event.delivery, atMs } });
       return change(record, event, { hasReached: true, isInDoubt: true });
     case 'attempt.checkpoint': {
       const { checkpoints = [] } = callIn(record, event) ?? {};
@@ -268,7 +273,7 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     case 'attempt.delayed':
       return applyDelay(record, event, atMs);
     case 'attempt.recovered':
-      if (callIn(record, event)?.isDelayed)
+      if (callIn(record, event)?.isDelayed || callIn(record, event)?.state === 'waiting')
         return change(record, event, { state: 'running', isDelayed: false });
       return change(record, event, { recoveries: (callIn(record, event)?.recoveries ?? 0) + 1 });
     case 'attempt.failed': {
@@ -447,7 +452,8 @@ function change(
   changes: Partial<CallRecord>,
 ): void {
   const before = callIn(record, place) ?? NOT_STARTED;
-  record.steps.get(place.step)?.called.set(place.call, { ...before, ...changes });
+  const ended = before.delivery && changes.state && { delivery: undefined };
+  record.steps.get(place.step)?.called.set(place.call, { ...before, ...ended, ...changes });
 }
 
 /** Drops what an earlier execution of a call has recorded of its host calls. */

@@ -63,7 +63,7 @@ export function rowChanges(
 ): Partial<RunRow> | undefined {
   switch (event.type) {
     case 'run.parked':
-      return { state: 'waiting', wake: event.wakeAtMs, changed };
+      return { state: 'waiting', code: event.code ?? null, wake: event.wakeAtMs, changed };
     // The event may have arrived while no node was executing the run. Making the run due lets the
     // next one resume it.
     case 'run.signalled':

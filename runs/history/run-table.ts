@@ -182,8 +182,18 @@ export abstract class RunTable {
 
   /** Counts the runs that wait for a missing tool. */
   async countMissingTool(): Promise<Result<number>> {
-    const select = `SELECT count(*) AS runs FROM runs WHERE ${OPEN} AND state = 'paused' AND code = 'TOOL_MISSING' AND ${this.scope}`;
+    const select = `SELECT count(*) AS runs FROM runs WHERE ${OPEN} AND code = 'TOOL_MISSING' AND ${this.scope}`;
     return this.query(() => Number(this.sql(select).get()?.runs));
+  }
+
+  /** Returns the runs that are paused because their node lacks an embedded tool. */
+  async pausedForTool(): Promise<Result<readonly RunId[]>> {
+    const select = `SELECT run FROM runs WHERE ${OPEN} AND state = 'paused' AND code = 'TOOL_MISSING' AND ${this.scope}`;
+    return this.query(() =>
+      this.sql(select)
+        .all()
+        .map(({ run }) => run as RunId),
+    );
   }
 
   /** Counts the unfinished runs by state. */
@@ -217,9 +227,9 @@ export abstract class RunTable {
     });
   }
 
-  /** Returns the unfinished runs that are not suspended, oldest first. A paused one may have waited for a tool. */
+  /** Returns the unfinished runs that are not suspended or wait for a replica, oldest first. A paused one may have waited for a tool. */
   async unfinished(): Promise<Result<readonly RunId[]>> {
-    const select = `SELECT run FROM runs WHERE ${OPEN} AND state <> 'waiting' AND ${this.scope} ORDER BY +started`;
+    const select = `SELECT run FROM runs WHERE ${OPEN} AND (state <> 'waiting' OR code IS NOT NULL) AND ${this.scope} ORDER BY +started`;
     return this.query(() =>
       this.sql(select)
         .all()

@@ -122,6 +122,9 @@ class RunSpans {
       case 'attempt.delayed':
         this.#wait(event, atMs, `for an outage to end (${event.error.code})`);
         break;
+      case 'attempt.reached':
+        if (event.delivery) this.#endWait(event, atMs);
+        break;
       case 'attempt.recovered':
       case 'step.resumed':
       case 'peer.reached':
@@ -364,6 +367,7 @@ const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
   if (wait.kind === 'approval') return `for approval ${wait.approval}`;
   if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
+  if (wait.kind === 'tool') return `for a replica that serves ${wait.name}`;
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   return `until ${new Date(wait.untilMs).toISOString()}`;
 };

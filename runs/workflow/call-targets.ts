@@ -16,7 +16,6 @@ import {
   type Json,
   LIMITS,
   NO_USAGE,
-  nearest,
   plainCopy,
   type Result,
   type SkillManifest,
@@ -29,7 +28,7 @@ import {
 import { isHeldHere } from '../../contracts/schemas.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
-import type { CallTarget } from '../engine/live-step.ts';
+import type { CallTarget, ConnectedTarget } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
@@ -37,6 +36,7 @@ import type { CommandRoute } from '../history/workflow-record.ts';
 import { requestOfWorkflow } from '../requests/workflow-requests.ts';
 import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
+import { ConnectedNames } from './connected-names.ts';
 import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
@@ -93,6 +93,7 @@ export function effectsOfHostCall(
 export class CallTargets {
   /** The tools that the node had when the run started. One that is gone now pauses the run. */
   knownTools: ReadonlySet<string> = new Set();
+  readonly connected: ConnectedNames;
   readonly #run: RunContext;
   readonly #code: SkillPackage;
   readonly #skills: Map<string, SkillPackage>;
@@ -101,6 +102,7 @@ export class CallTargets {
 
   constructor(run: RunContext) {
     this.#run = run;
+    this.connected = new ConnectedNames(run);
     this.#code = codeOf(run.args);
     this.#skills = new Map(run.args.skills);
   }
@@ -117,20 +119,23 @@ export class CallTargets {
     if (kind !== 'call') return kind === 'sibling' ? 'workflow' : kind;
     const { workflows, runId } = this.#run.args;
     if (this.knownTools.has(target) || workflows.tools.find(target, runId)) return 'tool';
+    if (this.connected.isServed(target)) return 'tool';
     if (isDeployedWith(this.#code, target)) return 'workflow';
     const found = this.#findLocally(target);
     return found.ok && found.value.manifest.workflow ? 'workflow' : 'skill';
   }
 
   /**
-   * Returns the target of a command, at once unless other nodes must be asked. Fails with the error of
+   * Returns the target of a command, at once unless other nodes must be asked. They may know its
+   * package, or that it is a tool. Fails with the error of
    * the call, or with TOOL_MISSING or PUBLIC_URL_MISSING.
    */
   of(
     via: CommandRoute,
     issued: Command,
     options: CommandOptions,
-  ): Result<CallTarget> | Promise<Result<SkillPackage>> {
+    step: string,
+  ): Result<CallTarget> | Promise<Result<SkillPackage | 'tool'>> {
     const command = sortsKeys(this.#run.record.started.behaviour) ? withSortedKeys(issued) : issued;
     const { target, input } = command;
     const needsSkill = options.verify ?? options.place;
@@ -145,7 +150,7 @@ export class CallTargets {
         expected: `that only for a ${expected}`,
       });
     }
-    if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input);
+    if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input, step);
     // The run has been admitted before its code started.
     if (via === 'gate') return this.#ofEngine(target, input, async () => success(true));
     if (via === 'workflow') return this.#loadDeployed(target) ?? this.#child(command, options);
@@ -201,15 +206,14 @@ export class CallTargets {
   #findLocally(target: string): Result<SkillPackage> {
     const known = this.#skills.get(this.#keyOf(target));
     if (known) return success(known);
-    const { lookup, workflows, runId } = this.#run.args;
+    const { lookup } = this.#run.args;
     if (target.includes('/')) {
       const reason =
         'a path must be a literal in a workflow that runs from its file; otherwise add the skill and call it by name';
       return failure('SKILL_REFUSED', { skill: target, reason });
     }
     const found = lookup.registry.find(target);
-    const tool = found.ok ? undefined : nearest(target, workflows.tools.names(runId));
-    return tool ? failure('SKILL_NOT_FOUND', { skill: target, nearest: tool }) : found;
+    return found.ok ? found : (this.connected.misspelt(target) ?? found);
   }
 
   /** Loads a workflow of the run's own version, unless the run has it already. */
@@ -221,11 +225,14 @@ export class CallTargets {
     return lookup.deployments?.inVersion(tenant, name, deployment);
   }
 
-  /** Looks for a skill on other nodes. Fails with TOOL_MISSING if the name is that of a tool instead. */
-  async #findElsewhere(target: string, unknown: Failure): Promise<Result<SkillPackage>> {
+  /** Looks for a skill on other nodes. Fails with TOOL_MISSING if the name is that of an embedded tool instead. */
+  async #findElsewhere(target: string, unknown: Failure): Promise<Result<SkillPackage | 'tool'>> {
     const { lookup, workflows, input } = this.#run.args;
     const skill = await lookup.findElsewhere?.(target);
     if (skill?.ok) return skill;
+    const isAwaited = await this.connected.lookUp(target);
+    if (!isAwaited.ok) return isAwaited;
+    if (isAwaited.value) return success('tool');
     const isTool = this.#code.manifest.workflow?.sealed
       ? success((input as unknown as CodeInput).tools.includes(target))
       : await workflows.deployedTools?.has(target);
@@ -270,17 +277,35 @@ export class CallTargets {
     return success({ skill: found.value, input, wanted, child });
   }
 
-  #tool(name: string, input: Json | undefined): Result<CallTarget> {
+  #tool(name: string, input: Json | undefined, step: string): Result<CallTarget> {
     const { workflows, runId } = this.#run.args;
     const tool = workflows.tools.find(name, runId);
-    if (!tool) return failure('TOOL_MISSING', { tool: name });
-    return success({
-      skill: described(name, tool.effects ?? 'once'),
+    const withEffects: ConnectedTarget['withEffects'] = (effects) => ({
+      skill: described(name, effects ?? 'once'),
+      ...(effects === undefined && { retriesThrown: true }),
+    });
+    const target: CallTarget = {
+      ...withEffects(tool?.effects),
       input: input ?? null,
       wanted: name,
       isSingleEffect: true,
       isTool: true,
-      ...(tool.effects === undefined && { retriesThrown: true }),
+    };
+    const isDelivered = workflows.connected && this.#run.recordOf(step, 0)?.delivery;
+    if (isDelivered || (!tool && this.connected.isAwaited(name))) {
+      const connected: ConnectedTarget = {
+        wanted: this.connected.wanted(name),
+        input,
+        unknown: this.knownTools.has(name) ? undefined : this.connected.whyUnknown(name),
+        withEffects,
+        perform: (attempt, execute) =>
+          this.#perform(attempt, ATTEMPT_MS, async (call) => storable(name, await execute(call))),
+      };
+      return success({ ...target, connected });
+    }
+    if (!tool) return failure('TOOL_MISSING', { tool: name });
+    return success({
+      ...target,
       perform: (attempt) =>
         this.#perform(attempt, ATTEMPT_MS, async (call) =>
           storable(name, await workflows.calls.tool(name, tool, input, call)),

@@ -34,7 +34,7 @@ import { warn } from './warnings.ts';
 
 interface OpenStep {
   readonly seq: number;
-  readonly via: CommandRoute;
+  via: CommandRoute;
   readonly command: Command;
   readonly options: Result<CommandOptions>;
   readonly live: LiveStep;
@@ -314,7 +314,7 @@ export class CommandSteps {
     const error = before ? before.state === 'failed' && before.error : live.cancellation;
     if (error) return this.complete(live, { ok: false, error });
     if (!options.ok) return this.complete(live, options);
-    const target = this.#targets.of(via, command, options.value);
+    const target = this.#targets.of(via, command, options.value, live.step.id);
     if (!(target instanceof Promise)) {
       if (!target.ok || !isHttpRequest(command)) return this.#call(live, target);
       return this.#call(
@@ -325,8 +325,13 @@ export class CommandSteps {
     run.after(target, (found) => {
       if (!found.ok)
         return isOutage(found.error) ? run.interrupt(found.error) : this.#call(live, found);
-      const { deployment, manifest } = found.value;
-      this.#targets.pin(deployment ? manifest.name : command.target, found.value);
+      if (found.value === 'tool') {
+        step.via = 'tool';
+        run.emit({ type: 'workflow.routed', step: live.step.id, via: step.via });
+      } else {
+        const { deployment, manifest } = found.value;
+        this.#targets.pin(deployment ? manifest.name : command.target, found.value);
+      }
       this.#start(step);
     });
   }

@@ -252,6 +252,8 @@ export class WorkflowDriver implements RunDriver {
     const tools = await log.load(this.#history.tools ?? { value: [] });
     if (!tools.ok) return tools;
     await this.#targets.restoreTools(tools.value as readonly string[]);
+    const names = await this.#targets.connected.load();
+    if (names?.ok === false) return names;
     const inherited: (readonly [string, Command])[] = [];
     for (const [id, { stored }] of this.#history.commands) {
       if (record.steps.get(id)?.state !== 'running') continue;
@@ -287,8 +289,10 @@ export class WorkflowDriver implements RunDriver {
       run.emit({ type: 'workflow.activated', inputs: length, nowMs, ...tools });
       if (activated === 0) warnOfOptions(run);
     }
+    const advance = () => this.#withRetries(() => this.#instance.advance(length));
+    const names = this.#targets.connected.load();
     this.#work(
-      this.#withRetries(() => this.#instance.advance(length)),
+      names?.then(async (loaded) => (loaded.ok ? advance() : loaded)) ?? advance(),
       (progress) => (progress.ok ? this.#apply(progress.value) : this.#fail(progress.error)),
     );
   }

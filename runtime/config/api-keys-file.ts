@@ -25,6 +25,25 @@ export type Role = (typeof ROLES)[number];
 export const hasRole = (role: Role, needed: Role): boolean =>
   ROLES.indexOf(role) >= ROLES.indexOf(needed);
 
+/** The tools that the holder of a key may serve. Both lists must fit in one request line. */
+export const ServesSchema = Type.Object(
+  {
+    tools: Type.Array(Type.String({ pattern: '^([A-Za-z_][\\w.-]{0,63}\\*?|\\*)$' }), {
+      minItems: 1,
+      maxItems: 100,
+      description: 'The names of tools. A trailing `*` matches any rest.',
+    }),
+    tenants: Type.Optional(
+      Type.Array(Type.String({ pattern: '^([A-Za-z0-9][A-Za-z0-9._-]{0,63}|\\*)$' }), {
+        minItems: 1,
+        maxItems: 100,
+        description: 'The tenants whose calls it gets, or `*` for all. Default: its own.',
+      }),
+    ),
+  },
+  closed,
+);
+
 const KeySchema = Type.Object(
   {
     id: Type.String({ pattern: '^[0-9a-f]{8}$' }),
@@ -32,6 +51,7 @@ const KeySchema = Type.Object(
     name: Type.String({ minLength: 1, maxLength: 64 }),
     tenant: Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }),
     role: Type.Unsafe<Role>({ type: 'string', enum: ROLES }),
+    serves: Type.Optional(ServesSchema),
     /** The SHA-256 of the whole key, in hex. Keys are random enough to need no slow hash. */
     hash: Type.String({ pattern: '^[0-9a-f]{64}$' }),
     createdAtMs: Type.Number(),

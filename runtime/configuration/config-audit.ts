@@ -21,5 +21,16 @@ export function auditEventOf(
   // A key that was only deleted from a file is valid again if a file lists it.
   const ended = entry.origin === null ? 'key.revoked' : 'key.removed';
   const type = text === null ? ended : before?.text ? 'key.changed' : 'key.created';
-  return { type, body: { key: idOf(name), name: keyName, role, tenant, expiresAtMs, by } };
+  return {
+    type,
+    body: {
+      key: idOf(name),
+      name: keyName,
+      role,
+      tenant,
+      expiresAtMs,
+      ...(key.serves && { serves: key.serves }),
+      by,
+    },
+  };
 }

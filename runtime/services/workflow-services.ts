@@ -7,7 +7,14 @@ import {
   WorkflowLanes,
 } from '../../actors/index.ts';
 import { failure, LIMITS, valueIn } from '../../contracts/index.ts';
-import { DeployedTools, type WorkflowParts } from '../../runs/index.ts';
+import {
+  ConnectedTools,
+  DeployedTools,
+  type NodeRuns,
+  type PartitionedRuns,
+  type RunTable,
+  type WorkflowParts,
+} from '../../runs/index.ts';
 import type { NodeBase, NodeServices } from './node-services.ts';
 import type { NodeActors } from './package-actors.ts';
 
@@ -43,4 +50,36 @@ export function openWorkflows(
         : new DeployedTools(opened.values, system.timers, stopping),
     calls,
   };
+}
+
+interface EngineParts {
+  readonly runs: NodeRuns;
+  readonly index: Pick<RunTable, 'find' | 'pausedForTool'>;
+  readonly partitioned: PartitionedRuns | undefined;
+  readonly stopping: AbortController;
+}
+
+/** `engine.runs` is read only once a replica has connected. */
+export function openConnectedTools(
+  { opened, main: { system } }: NodeBase,
+  engine: EngineParts,
+): ConnectedTools {
+  const { index, partitioned } = engine;
+  return new ConnectedTools({
+    system,
+    values: opened.values,
+    stopping: engine.stopping.signal,
+    others: () => partitioned?.others() ?? [],
+    callOther: partitioned?.callNode ?? (async (peer) => failure('PEER_AWAY', { peer })),
+    isCutOff: () => partitioned?.isIsolated === true || partitioned?.outage() !== undefined,
+    onConnected: async () => {
+      const paused = await index.pausedForTool();
+      if (paused.ok) engine.runs.resume(paused.value);
+    },
+    wake: async (runId) => {
+      engine.runs.resume([runId]);
+      const found = await index.find(runId);
+      return found.ok && (found.value?.state === 'waiting' || found.value?.state === 'running');
+    },
+  });
 }

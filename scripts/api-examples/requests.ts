@@ -3,7 +3,7 @@
  * `api.record` to the scenario that has the data it needs, and run `npm run contracts`.
  */
 
-import { invariant } from '../../contracts/index.ts';
+import { invariant, TOOL_PROTOCOL } from '../../contracts/index.ts';
 import { newEnvelope } from '../../features/federation/envelope.ts';
 import { bodiesOf } from '../../features/federation/messages.ts';
 import { realPorts } from '../../host/index.ts';
@@ -170,11 +170,30 @@ const administration: Scenario = async (api) => {
   await api.record('sendCommand', { body: { method: 'GET', path: '/v1/schedules' } });
 };
 
-const workers: Scenario = async (api, { apiKeys, startWorker }) => {
+const workers: Scenario = async (api, { url, apiKeys, startWorker }) => {
   await using _worker = await startWorker();
   await api.until('listWorkers', {}, ({ workers }) => workers.length > 0);
   await api.record('listWorkers');
   await api.recordUpgrade('connectWorker', apiKeys.worker);
+  const body = { name: 'billing', tenant: 'default', role: 'runner', serves: { tools: ['*'] } };
+  const { key } = await api.prepare('createKey', { body });
+  const socket = new WebSocket(`${url.replace('http', 'ws')}${TOOL_PROTOCOL.path}`, {
+    headers: { authorization: `Bearer ${key}` },
+  });
+  const identity = {
+    instance: 'billing-1',
+    name: 'billing',
+    concurrency: 100,
+    tools: { charge: {} },
+  };
+  socket.onopen = () =>
+    socket.send(
+      JSON.stringify({ type: 'hello', protocol: 1, connection: 1, calls: [], ...identity }),
+    );
+  await api.until('listReplicas', {}, ({ replicas }) => replicas.length > 0);
+  await api.record('listReplicas');
+  socket.close();
+  await api.recordUpgrade('connectReplica', key);
 };
 
 const nodes: Scenario = async (api) => {

@@ -161,6 +161,11 @@ withNats.describe('a request of another member', () => {
     approvals: () => [{}],
     vote: () => [{ vote: { approval: 'a', by: 'eve', signature: '', verdict: 'maybe' } }],
     packages: () => [{}, 'not-a-run'],
+    replicas: () => [[{ id: 'a', connection: 1, state: 'ready', load: 0, offer: { tools: null } }]],
+    toolCall: () => [
+      { replica: 'a', id: 'b', timeoutMs: -1, isCancelled: false, withdraws: false },
+    ],
+    toolAcks: () => [{ replica: 'a', ids: 'all' }],
     lacking: () => [[{ run: suspended, length: -1 }]],
     restore: () => [
       copy(),

@@ -64,7 +64,8 @@ function patientTime() {
 /**
  * `skills` return a `Result`. `packages` are workflows by name. `tenants` has the form of tenants.yaml.
  * `beforeActivation` can delay workflow code. `actors` are durable actors. `onWrite` is called after each
- * write to the journal and each turn of an actor, and may restart the engine.
+ * write to the journal and each turn of an actor, and may restart the engine. `connect` returns the
+ * `ConnectedTools` of each incarnation.
  */
 export function simulatedEngine({
   skills = {},
@@ -77,6 +78,7 @@ export function simulatedEngine({
   showApproval = undefined,
   heapBytes = 2 ** 32,
   waitingCalls = undefined,
+  connect = undefined,
 } = {}) {
   const time = patientTime();
   const journal = memoryJournal(time);
@@ -158,6 +160,7 @@ export function simulatedEngine({
     });
     const workflows = {
       flow,
+      connected: connect?.({ time, system, life, index, runs: () => runs }),
       sandbox: { open },
       deliveries: () => control,
       tools: new ToolRegistry(new Map(toolSet)),

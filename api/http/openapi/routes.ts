@@ -1,5 +1,6 @@
 /** Lists the routes of the OpenAPI document, and describes those that are not in the table of operations. */
 import Type from 'typebox';
+import { TOOL_PROTOCOL } from '../../../contracts/index.ts';
 import { CLIENT_MODULE_PATH } from '../client-module.ts';
 import type { HttpExtension } from '../extension.ts';
 import { operationsWith } from '../operations.ts';
@@ -109,6 +110,15 @@ const BUILT_IN_ROUTES: readonly DescribedRoute[] = [
       },
       ...PROBLEM_RESPONSES,
     },
+  },
+  {
+    method: 'GET',
+    path: TOOL_PROTOCOL.path,
+    role: 'reader',
+    operationId: 'connectReplica',
+    summary:
+      'Serves the tools that the key allows over a WebSocket; see docs/reference/tool-protocol.md.',
+    responses: { 101: { description: 'The connection is now a WebSocket.' }, ...PROBLEM_RESPONSES },
   },
 ];
 

@@ -6,29 +6,23 @@ import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { type Duplex, pipeline } from 'node:stream';
 import { WORKER_OPERATOR } from '../../../actors/index.ts';
-import { type HttpContext, permit, type SocketExchange } from '../../../api/http/index.ts';
 import {
-  DEFAULT_TENANT,
-  failure,
-  type Result,
-  success,
-  TokenBucket,
-} from '../../../contracts/index.ts';
+  type HttpContext,
+  KeyedSockets,
+  permit,
+  type SocketExchange,
+} from '../../../api/http/index.ts';
+import { DEFAULT_TENANT, failure, type Result, success } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import type { Origin } from '../protocol.ts';
 import { CHUNK_BYTES, chunked } from '../websocket-stream.ts';
 
 /** The most workers that one API key may have connected to one gateway. */
 const WORKERS_PER_KEY = 2_000;
-/** Each connection adds a record to the audit log. All workers of a key can still connect at once. */
-const CONNECTS_PER_KEY = { burst: WORKERS_PER_KEY, perSecond: 5 };
-/** How soon a revoked or expired key loses its connections. */
-const RECHECK_MS = 1_000;
 
 export class WorkerGateway {
   readonly #context: HttpContext;
-  /** By the ID of an API key. */
-  readonly #usage = new Map<string, { open: number; readonly connects: TokenBucket }>();
+  readonly #sockets = new KeyedSockets(realPorts, WORKERS_PER_KEY, 'workers');
 
   constructor(context: HttpContext) {
     this.#context = context;
@@ -37,14 +31,14 @@ export class WorkerGateway {
   /** Fails with API_KEY_REFUSED, ROLE_MISSING, POLICY_DENIED or NODE_AWAY. */
   async connect(exchange: SocketExchange): Promise<Result<void>> {
     const { node, behindProxy } = this.#context;
-    const { request, socket, authenticate } = exchange;
+    const { request, authenticate } = exchange;
     const authenticated = authenticate();
     if (!authenticated.ok) return authenticated;
     const caller = authenticated.value;
     // A stronger key is refused too, because it must never be handed to a worker's operator.
     if (caller.role !== 'worker')
       return failure('ROLE_MISSING', { role: 'worker', has: caller.role });
-    const counted = this.#count(caller.id, socket);
+    const counted = this.#sockets.admit(caller.id, exchange);
     if (!counted.ok) return counted;
     const address = addressOf(request, behindProxy);
     const permitted = await permit({ node, caller }, 'connectWorker', address);
@@ -59,22 +53,6 @@ export class WorkerGateway {
     await relay(exchange, hub);
     return success(undefined);
   }
-
-  #count(key: string, socket: Duplex): Result<void> {
-    const nowMs = realPorts.clock.monotonicMs();
-    const usage = this.#usage.get(key) ?? {
-      open: 0,
-      connects: new TokenBucket(CONNECTS_PER_KEY, nowMs),
-    };
-    this.#usage.set(key, usage);
-    if (usage.open >= WORKERS_PER_KEY)
-      return failure('NODE_AWAY', { reason: `the key has ${usage.open} workers connected` });
-    if (!usage.connects.take(nowMs))
-      return failure('NODE_AWAY', { reason: "the key's workers reconnect too often" });
-    usage.open++;
-    socket.once('close', () => usage.open--);
-    return success(undefined);
-  }
 }
 
 /** A proxy appends the address of its client, so only the last entry of the header can be believed. */
@@ -84,20 +62,12 @@ function addressOf({ headers, socket }: IncomingMessage, behindProxy = false): s
   return address.replace(/^::ffff:(?=\d+\.)/, '');
 }
 
-async function relay({ request, socket, head, authenticate }: SocketExchange, hub: Duplex) {
+async function relay({ request, socket, head }: SocketExchange, hub: Duplex) {
   hub.on('error', () => hub.destroy());
   // The library is loaded by the first worker, because most gateways have none.
   const { createWebSocketStream, WebSocketServer } = await import('ws');
   if (socket.destroyed) return void hub.destroy();
-  const recheck = (): void => {
-    if (authenticate().ok) timer = realPorts.timers.after(RECHECK_MS, recheck);
-    else socket.destroy();
-  };
-  let timer = realPorts.timers.after(RECHECK_MS, recheck);
-  socket.once('close', () => {
-    timer.cancel();
-    hub.destroy();
-  });
+  socket.once('close', () => hub.destroy());
   const settings = { noServer: true, clientTracking: false, autoPong: false };
   const server = new WebSocketServer({ ...settings, maxPayload: CHUNK_BYTES });
   server.handleUpgrade(request, socket, head, (webSocket) => {

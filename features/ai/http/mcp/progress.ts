@@ -78,6 +78,8 @@ function describeWait(wait: RunReport['waits'][number]): string {
       return `Waiting for the signal ${wait.name}.`;
     case 'time':
       return `Waiting until ${new Date(wait.untilMs).toISOString()}.`;
+    case 'tool':
+      return `Waiting for a replica that serves ${wait.name}.`;
     case 'peer':
       return `Waiting for the peer cluster ${wait.peer}.`;
     default:

@@ -1,0 +1,105 @@
+/** What a tool is told about a call, and what its answer means for the run. It is the same for embedded and connected tools. */
+import {
+  type CapabilityGrants,
+  type CorrelationId,
+  decodeValue,
+  encodeThrown,
+  type Failure,
+  failure,
+  type Json,
+  type Result,
+  type RunId,
+  type SkillPackage,
+  success,
+  type TenantId,
+  type ToolReply,
+  type ToolRequest,
+  type TraceContext,
+  type TraceHeaders,
+  traceHeadersOf,
+  VALUE_TAG,
+} from '../../contracts/index.ts';
+import { diagnostics, thrownDetails } from '../../sandbox/index.ts';
+
+/** One attempt of a call. */
+export interface LocalCall {
+  /** The calling workflow, which is the principal for the policy. */
+  readonly caller: SkillPackage;
+  readonly grants: CapabilityGrants;
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+  readonly correlationId: CorrelationId;
+  readonly trace: TraceContext | undefined;
+  readonly callerTrace?: TraceHeaders | undefined;
+  /** Identifies the call across its attempts. */
+  readonly task: string;
+  readonly attempt: number;
+  readonly timeoutMs: number;
+  readonly abort: AbortController;
+}
+
+export const CANCELLED: Failure = failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
+
+/** Returns the fields of a `ToolContext`, without its signal. */
+export const factsOfCall = ({ task, attempt, runId, tenant, correlationId }: LocalCall) => ({
+  idempotencyKey: task,
+  attempt,
+  runId,
+  tenant,
+  correlationId,
+});
+
+/** Returns a call as a replica receives it. */
+export const toolRequestOf = (
+  tool: string,
+  input: Json | undefined,
+  call: LocalCall,
+): ToolRequest => ({
+  tool,
+  ...(input !== undefined && { input }),
+  ...factsOfCall(call),
+  ...(call.trace && traceHeadersOf(call.trace, call.callerTrace)),
+});
+
+/** Returns the result of a call that a replica has answered. */
+export function resultOfToolReply(tool: string, reply: ToolReply, call: LocalCall): Result<Json> {
+  if ('output' in reply) return success(reply.output);
+  if ('invalidInput' in reply) return failure('INPUT_INVALID', { of: tool, ...reply.invalidInput });
+  if ('unsupportedOutput' in reply)
+    return failure('VALUE_UNSUPPORTED', {
+      of: `the result of ${tool}`,
+      ...reply.unsupportedOutput,
+    });
+  const thrown = decodeValue(
+    'thrown' in reply
+      ? reply.thrown
+      : { [VALUE_TAG]: 'Error', value: { name: 'Error', ...reply.error } },
+  );
+  return isCancellation(thrown, call) ? CANCELLED : threw(tool, thrown, call.caller);
+}
+
+/** Returns whether a tool has thrown because its signal was aborted. */
+export const isCancellation = (thrown: unknown, { abort }: LocalCall): boolean =>
+  abort.signal.aborted && diagnostics.read(thrown, 'name') === 'AbortError';
+
+/** Submitted code is not trusted, so it gets no more of an error than logs show. */
+function asLogged(thrown: unknown): Error {
+  const { name, message, properties } = thrownDetails(thrown);
+  const status = diagnostics.read(thrown, 'status');
+  const own = { ...Object(properties), name, ...(typeof status === 'number' && { status }) };
+  return Object.assign(new Error(message), own);
+}
+
+/** Returns the failure of a call whose tool has thrown. */
+export function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
+  const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
+  const { error } = failure('TOOL_THREW', {
+    tool,
+    ...thrownDetails(thrown),
+    ...(stored !== undefined && { thrown: stored }),
+  });
+  return {
+    ok: false,
+    error: { ...error, retryable: diagnostics.read(thrown, 'retryable') !== false },
+  };
+}

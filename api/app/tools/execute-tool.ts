@@ -1,0 +1,35 @@
+/** Executes one call of a tool in a connected application. */
+import { validateInput } from '../../../actors/workflow/tool-input.ts';
+import { decodeValue, UnsupportedValueError } from '../../../contracts/rich-values.ts';
+import { encodeThrown } from '../../../contracts/thrown-values.ts';
+import type { ToolReply, ToolRequest } from '../../../contracts/tool-protocol.ts';
+import { encodeToolResult } from '../../../contracts/tool-results.ts';
+import type { Tool } from '../../../workflow.ts';
+
+/** Never rejects. `onThrow` gets what the tool threw, because its stack is not sent to the run. */
+export async function executeTool(
+  tool: Tool,
+  { input, idempotencyKey, attempt, runId, tenant, correlationId }: ToolRequest,
+  signal: AbortSignal,
+  onThrow: (thrown: unknown) => void,
+): Promise<ToolReply> {
+  const ctx = { idempotencyKey, attempt, runId, tenant, correlationId, signal };
+  try {
+    const valid = await validateInput(tool, decodeValue(input));
+    if ('invalidInput' in valid) return valid;
+    signal.throwIfAborted();
+    return replyWith(await tool.run(valid.value as never, ctx));
+  } catch (thrown) {
+    if (!signal.aborted) onThrow(thrown);
+    return { thrown: encodeThrown(thrown) ?? null };
+  }
+}
+
+function replyWith(output: unknown): ToolReply {
+  try {
+    return { output: encodeToolResult(output) };
+  } catch (thrown) {
+    if (!(thrown instanceof UnsupportedValueError)) throw thrown;
+    return { unsupportedOutput: { pointer: thrown.pointer, found: thrown.found } };
+  }
+}

@@ -1,0 +1,123 @@
+/** Keeps one connection to the cluster open, and replaces it when it closes or falls silent. */
+import type { TimerHandle, Timers } from '../../../contracts/ports.ts';
+import {
+  type ReplicaHello,
+  TOOL_PROTOCOL,
+  type ToReplica,
+} from '../../../contracts/tool-protocol.ts';
+
+export interface SocketEvents {
+  readonly onOpen: () => void;
+  readonly onMessage: (text: string) => void;
+  readonly onClose: () => void;
+}
+
+export interface ReplicaSocket {
+  readonly send: (text: string) => void;
+  readonly close: () => void;
+}
+
+export type Refusal = Extract<ToReplica, { readonly type: 'error' }>;
+
+export interface LinkPorts {
+  readonly timers: Pick<Timers, 'after'>;
+  /** Opens a socket to the next node. It reports no event before it has returned. */
+  readonly open: (events: SocketEvents) => ReplicaSocket;
+  readonly backoffMs: (failures: number) => number;
+  /** Called when a connection has ended, with the number that have ended since the last welcome. */
+  readonly onFailure: (failures: number, refusal: Refusal | undefined) => void;
+}
+
+interface LinkOwner {
+  readonly hello: (connection: number) => ReplicaHello;
+  readonly receive: (message: ToReplica) => void;
+}
+
+/** Ticks are counted instead of time, so that a tool that blocks the event loop does not end the connection. */
+const TICK_MS = 1_000;
+const SILENT_TICKS = (4 * TOOL_PROTOCOL.pingMs) / TICK_MS;
+const CONNECT_TICKS = 5;
+const REFUSED_DELAY_MS = 5_000;
+
+export class ReplicaLink {
+  readonly #ports: LinkPorts;
+  readonly #owner: LinkOwner;
+  #socket: ReplicaSocket | undefined;
+  #timer: TimerHandle | undefined;
+  #isWelcomed = false;
+  #ticksLeft = 0;
+  #connections = 0;
+  #failures = 0;
+
+  constructor(ports: LinkPorts, owner: LinkOwner) {
+    this.#ports = ports;
+    this.#owner = owner;
+    this.#connect();
+  }
+
+  get isOpen(): boolean {
+    return this.#isWelcomed;
+  }
+
+  /** A message is dropped while there is no connection. */
+  send(text: string): void {
+    if (this.#isWelcomed) this.#socket?.send(text);
+  }
+
+  close(): void {
+    const socket = this.#socket;
+    this.#socket = undefined;
+    this.#isWelcomed = false;
+    this.#timer?.cancel();
+    socket?.close();
+  }
+
+  /** A replaced socket is ignored. A call from it would be missing in the `hello` of its successor. */
+  #connect(): void {
+    const socket: ReplicaSocket = this.#ports.open({
+      onOpen: () => {
+        if (socket !== this.#socket) return;
+        this.#ticksLeft = SILENT_TICKS;
+        socket.send(JSON.stringify(this.#owner.hello(++this.#connections)));
+      },
+      onMessage: (text) => socket === this.#socket && this.#receive(text),
+      onClose: () => socket === this.#socket && this.#reconnect(),
+    });
+    this.#socket = socket;
+    this.#ticksLeft = CONNECT_TICKS;
+    this.#tick();
+  }
+
+  #tick(): void {
+    if (this.#ticksLeft-- === 0) this.#reconnect();
+    else this.#timer = this.#ports.timers.after(TICK_MS, () => this.#tick());
+  }
+
+  #receive(text: string): void {
+    const message = parse(text);
+    this.#ticksLeft = SILENT_TICKS;
+    if (!message || message.type === 'error') return this.#reconnect(message);
+    if (message.type === 'ping') return this.send('{"type":"pong"}');
+    if (message.type === 'welcome') {
+      this.#isWelcomed = true;
+      this.#failures = 0;
+    }
+    this.#owner.receive(message);
+  }
+
+  #reconnect(refusal?: Refusal): void {
+    const { timers, backoffMs, onFailure } = this.#ports;
+    this.close();
+    const delayMs = refusal?.retryable === false ? REFUSED_DELAY_MS : backoffMs(this.#failures);
+    this.#timer = timers.after(delayMs, () => this.#connect());
+    onFailure(++this.#failures, refusal);
+  }
+}
+
+function parse(text: string): ToReplica | undefined {
+  try {
+    return JSON.parse(text) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}

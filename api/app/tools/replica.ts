@@ -1,0 +1,154 @@
+/** Executes the calls that arrive, and keeps each result until a node has recorded it. */
+import type { TimerHandle } from '../../../contracts/ports.ts';
+import {
+  type ReplicaHello,
+  TOOL_PROTOCOL,
+  type ToolReply,
+  type ToolRequest,
+  type ToReplica,
+} from '../../../contracts/tool-protocol.ts';
+import { type LinkPorts, ReplicaLink } from './replica-link.ts';
+
+export interface ReplicaParts extends LinkPorts {
+  readonly identity: Pick<
+    ReplicaHello,
+    'instance' | 'name' | 'deployment' | 'concurrency' | 'tools'
+  >;
+  /** Never rejects. */
+  readonly execute: (request: ToolRequest, signal: AbortSignal) => Promise<ToolReply>;
+  readonly onWelcome: () => void;
+}
+
+/** How long `close` waits for results to be recorded, which outlasts a failover. */
+const LAST_RESULTS_MS = 20_000;
+/** Without results, it waits only to tell the cluster that it has none. */
+const FAREWELL_MS = 2_000;
+
+export class Replica {
+  readonly #parts: ReplicaParts;
+  readonly #link: ReplicaLink;
+  readonly #executing = new Map<string, AbortController>();
+  readonly #results = new Map<string, { readonly text: string; readonly expiry: TimerHandle }>();
+  /** The results that `close` waits for. An older one has reached a node, and its acknowledgement was lost. */
+  readonly #recent = new Map<string, TimerHandle>();
+  #closing: PromiseWithResolvers<void> | undefined;
+  #deadline: TimerHandle | undefined;
+  /** The node sends no more calls. */
+  #isDrained = false;
+
+  constructor(parts: ReplicaParts) {
+    this.#parts = parts;
+    this.#link = new ReplicaLink(parts, {
+      hello: (connection) => this.#hello(connection),
+      receive: (message) => this.#receive(message),
+    });
+  }
+
+  /** Takes no more calls, and settles when those in flight have finished and are recorded. */
+  close(): Promise<void> {
+    if (this.#closing) return this.#closing.promise;
+    this.#closing = Promise.withResolvers();
+    this.#link.send('{"type":"drain"}');
+    this.#leaveIfIdle();
+    return this.#closing.promise;
+  }
+
+  /** Disconnects for good. */
+  leave(): void {
+    this.#link.send('{"type":"bye"}');
+    this.#link.close();
+    this.#deadline?.cancel();
+    for (const id of this.#results.keys()) this.#drop(id);
+    this.#closing?.resolve();
+  }
+
+  #hello(connection: number): ReplicaHello {
+    this.#isDrained = this.#closing !== undefined;
+    return {
+      type: 'hello',
+      protocol: TOOL_PROTOCOL.version,
+      ...this.#parts.identity,
+      connection,
+      calls: [...this.#executing.keys(), ...this.#results.keys()],
+      isDraining: this.#isDrained,
+    };
+  }
+
+  #receive(message: ToReplica): void {
+    switch (message.type) {
+      case 'welcome':
+        for (const [id, { text }] of this.#results) this.#sendResult(id, text);
+        if (this.#closing && !this.#isDrained) this.#link.send('{"type":"drain"}');
+        this.#parts.onWelcome();
+        break;
+      case 'call':
+        this.#deadline?.cancel();
+        this.#deadline = undefined;
+        void this.#execute(message.id, message);
+        break;
+      case 'cancel':
+        this.#executing.get(message.id)?.abort();
+        break;
+      case 'ack':
+        for (const id of message.ids) this.#drop(id);
+        break;
+      case 'drained':
+        this.#isDrained = true;
+        break;
+      default:
+    }
+    this.#leaveIfIdle();
+  }
+
+  async #execute(id: string, request: ToolRequest): Promise<void> {
+    const { execute, timers } = this.#parts;
+    const cancellation = new AbortController();
+    this.#executing.set(id, cancellation);
+    const reply = await execute(request, cancellation.signal);
+    if (!this.#executing.delete(id)) return;
+    const text = resultMessage(id, reply);
+    this.#results.set(id, {
+      text,
+      expiry: timers.after(TOOL_PROTOCOL.resultKeptMs, () => this.#drop(id)),
+    });
+    this.#sendResult(id, text);
+    this.#leaveIfIdle();
+  }
+
+  #sendResult(id: string, text: string): void {
+    this.#link.send(text);
+    this.#recent.get(id)?.cancel();
+    this.#recent.set(
+      id,
+      this.#parts.timers.after(LAST_RESULTS_MS, () => this.#recent.delete(id)),
+    );
+  }
+
+  #drop(id: string): void {
+    this.#executing.get(id)?.abort();
+    this.#executing.delete(id);
+    this.#results.get(id)?.expiry.cancel();
+    this.#results.delete(id);
+    this.#recent.get(id)?.cancel();
+    this.#recent.delete(id);
+  }
+
+  #leaveIfIdle(): void {
+    if (!this.#closing || this.#executing.size > 0) return;
+    if (this.#recent.size === 0 && this.#isDrained && this.#link.isOpen) return this.leave();
+    const waitMs = this.#results.size > 0 || this.#link.isOpen ? LAST_RESULTS_MS : FAREWELL_MS;
+    this.#deadline ??= this.#parts.timers.after(waitMs, () => this.leave());
+  }
+}
+
+/** A result that is too large would close every connection that it is sent over. */
+function resultMessage(id: string, reply: ToolReply): string {
+  let found = `more than ${TOOL_PROTOCOL.messageBytes} bytes`;
+  try {
+    const text = JSON.stringify({ type: 'result', id, ...reply });
+    if (Buffer.byteLength(text) <= TOOL_PROTOCOL.messageBytes) return text;
+  } catch (thrown) {
+    found = `a value that cannot be sent (${thrown})`;
+  }
+  return JSON.stringify({ type: 'result', id, unsupportedOutput: { pointer: '', found } });
+}

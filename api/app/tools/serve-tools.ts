@@ -1,0 +1,174 @@
+/** Serves the tools of an application over a WebSocket. */
+import { hostname } from 'node:os';
+import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
+import {
+  type ServedTool,
+  TOOL_PROTOCOL,
+  type ToolRequest,
+} from '../../../contracts/tool-protocol.ts';
+import { inEmptyContext } from '../../../host/async-context.ts';
+import { describeFunction } from '../../../runs/code/describe-function.ts';
+import type { Tool, Tools } from '../../../workflow.ts';
+import type { Connection } from '../../client/connection.ts';
+import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
+import { backoffMs } from '../../client/waiting.ts';
+import { inTraceOf } from '../caller-trace.ts';
+import { executeTool } from './execute-tool.ts';
+import { Replica } from './replica.ts';
+import type { LinkPorts, Refusal, ReplicaSocket, SocketEvents } from './replica-link.ts';
+
+export interface ServeOptions {
+  readonly key: string;
+  readonly tools: ToolSet;
+  readonly name: string;
+  readonly deployment?: string | undefined;
+  readonly concurrency?: number | undefined;
+  /** How long the first connection may take. Later ones are retried without a limit. */
+  readonly timeoutMs: number;
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+const DEFAULT_CONCURRENCY = 100;
+/** A node that restarts or is replaced is not worth a report. A longer outage is reported about once a minute. */
+const REPORTS = { first: 6, every: 80 };
+const PROBE_MS = 5_000;
+
+/** These timers keep the process alive while it reconnects. */
+const TIMERS: LinkPorts['timers'] = {
+  after: (delayMs, fire) => {
+    const timer = setTimeout(fire, delayMs);
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
+
+/** Throws ARGUMENT_INVALID. */
+export function toolSetOf(tools: Tools | undefined): ToolSet {
+  const checked = checkTools(tools);
+  if ('tools' in checked) return checked.tools;
+  throw invalidArgument(`tools${checked.pointer ?? ''}`, checked.found, checked.expected);
+}
+
+/** Resolves once the cluster sends calls to this replica. Rejects with a `SkeinHttpError`. */
+export async function serveTools(
+  connection: Connection,
+  options: ServeOptions,
+): Promise<Pick<Replica, 'close'>> {
+  if (typeof WebSocket === 'undefined')
+    throw invalidArgument(
+      'runtime',
+      `Node.js ${process.version}`,
+      'Node.js 22 or newer, which has WebSocket',
+    );
+  const { urls } = connection;
+  const welcomed = Promise.withResolvers<void>();
+  const deadlineMs = performance.now() + options.timeoutMs;
+  let hasConnected = false;
+  // Replicas start at different nodes, so that no single one relays all calls.
+  let turn = Math.floor(Math.random() * urls.length);
+  const url = (): string => urls[turn % urls.length] ?? '';
+  const onFailure = async (failures: number, refusal: Refusal | undefined): Promise<void> => {
+    const isLate = !hasConnected && performance.now() > deadlineMs;
+    const isRefused = !hasConnected && refusal?.retryable === false;
+    if (!isLate && !isRefused && failures % REPORTS.every !== REPORTS.first) return;
+    const error = refusal
+      ? new SkeinHttpError(refusal)
+      : await explain(connection, url(), options.key);
+    if (!hasConnected && (isLate || !error.retryable)) welcomed.reject(error);
+    else report(options, error);
+  };
+  // A program may connect while it serves a request, whose async context the tools must not inherit.
+  const replica = inEmptyContext(
+    () =>
+      new Replica({
+        identity: identityOf(options),
+        timers: TIMERS,
+        backoffMs,
+        open: (events) => {
+          turn++;
+          return openSocket(url(), options.key, events);
+        },
+        execute: (request, signal) => inEmptyContext(() => execute(options, request, signal)),
+        onFailure,
+        onWelcome: () => {
+          hasConnected = true;
+          welcomed.resolve();
+        },
+      }),
+  );
+  await welcomed.promise.catch((error: unknown) => {
+    replica.leave();
+    throw error;
+  });
+  return replica;
+}
+
+function identityOf({ name, deployment, tools, concurrency = DEFAULT_CONCURRENCY }: ServeOptions) {
+  const host = hostname()
+    .replace(/[^\w.-]/g, '-')
+    .slice(0, 63);
+  return {
+    instance: `${host}-${process.pid}-${crypto.randomUUID().slice(-12)}`,
+    name,
+    ...(deployment && { deployment }),
+    concurrency,
+    tools: Object.fromEntries([...tools].map(([each, tool]) => [each, declarationOf(each, tool)])),
+  };
+}
+
+function declarationOf(name: string, tool: Tool): ServedTool {
+  const effects = tool.effects && { effects: tool.effects };
+  if (!tool.isPublic) return { ...effects };
+  const { description, input, output } = describeFunction(name, tool);
+  return { ...effects, public: { description, input, output } };
+}
+
+function execute(options: ServeOptions, request: ToolRequest, signal: AbortSignal) {
+  const { tool: name, runId, attempt } = request;
+  const onThrow = (cause: unknown): void =>
+    report(
+      options,
+      new Error(`the tool ${name} threw in attempt ${attempt} of ${runId}`, { cause }),
+    );
+  return inTraceOf(request, () =>
+    executeTool(options.tools.get(name) as Tool, request, signal, onThrow),
+  );
+}
+
+/** A handler that throws must not lose the result of a call. */
+function report({ onError = printError }: ServeOptions, error: Error): void {
+  (async () => onError(error))().catch(() => printError(error));
+}
+
+/** The properties of a cause are left out, because those of HTTP clients hold credentials. */
+function printError({ message, cause }: Error): void {
+  process.stderr.write(`skein: ${message}${cause instanceof Error ? `\n${cause.stack}` : ''}\n`);
+}
+
+function openSocket(
+  url: string,
+  key: string,
+  { onOpen, onMessage, onClose }: SocketEvents,
+): ReplicaSocket {
+  const address = `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
+  const socket = new WebSocket(address, { headers: { authorization: `Bearer ${key}` } });
+  socket.onopen = onOpen;
+  socket.onmessage = ({ data }) => onMessage(String(data));
+  socket.onerror = onClose;
+  socket.onclose = onClose;
+  return { send: (text) => socket.send(text), close: () => socket.close() };
+}
+
+/** A WebSocket does not say why it has failed, but an ordinary request does. */
+async function explain(connection: Connection, url: string, key: string): Promise<SkeinHttpError> {
+  const request = { path: '/v1/replicas', signal: AbortSignal.timeout(PROBE_MS) };
+  const reason = await connection
+    .sendTo(url, key, request)
+    .then((response) => response.text())
+    .then(
+      () => 'answers requests but accepts no WebSocket; a proxy must pass on the Upgrade header',
+      (thrown: unknown) => (thrown instanceof SkeinHttpError ? thrown : 'is unreachable'),
+    );
+  if (typeof reason !== 'string') return reason;
+  const detail = `this replica cannot connect, because ${url} ${reason}`;
+  return new SkeinHttpError({ code: 'API_UNREACHABLE', status: 503, detail, retryable: true });
+}

@@ -1,0 +1,135 @@
+/**
+ * Connects and lists the replicas of applications. The gateway checks a replica's API key, and then
+ * relays its messages to a node as lines.
+ */
+import type { Duplex } from 'node:stream';
+import Type from 'typebox';
+import type { WebSocket } from 'ws';
+import {
+  closed,
+  failure,
+  type Ports,
+  type Result,
+  type SkeinError,
+  success,
+  TOOL_PROTOCOL,
+} from '../../contracts/index.ts';
+import { type ConnectedReplica, readLines, refusalOfReplica } from '../../runs/index.ts';
+import type { ControlClient } from '../control/client.ts';
+import { REPLICA_STREAM_PATH } from '../control/protocol.ts';
+import { type Caller, hasRole } from './api-keys.ts';
+import { permit } from './auth.ts';
+import type { SocketExchange, SocketRoute } from './extension.ts';
+import { KeyedSockets } from './keyed-sockets.ts';
+import { type Operation, operation } from './operation.ts';
+import { withNodeNames } from './tenant-runs.ts';
+
+const ReplicaSchema = Type.Object(
+  {
+    id: Type.String(),
+    name: Type.String({ description: 'The name of the application.' }),
+    node: Type.String({ description: 'The node that it is connected to.' }),
+    deployment: Type.Union([Type.String(), Type.Null()]),
+    tools: Type.Array(Type.String()),
+    concurrency: Type.Integer(),
+    active: Type.Integer({ description: 'The calls that it is executing.' }),
+    connectedAt: Type.String({ format: 'date-time' }),
+    isDraining: Type.Boolean(),
+  },
+  closed,
+);
+
+export const LIST_REPLICAS: Operation = operation('listReplicas', {
+  method: 'GET',
+  path: '/v1/replicas',
+  role: 'reader',
+  status: 200,
+  summary:
+    "Lists the connected replicas of the tenant's applications, with the tools that they serve.",
+  answer: Type.Object({ replicas: Type.Array(ReplicaSchema) }, closed),
+  handle: async ({ node, caller: { tenant } }) => {
+    const found = await node.post<readonly ConnectedReplica[]>('/v1/replicas', { tenant });
+    return found.ok ? success({ replicas: await withNodeNames(node, found.value) }) : found;
+  },
+});
+
+/** The most replicas that one API key may have connected to one gateway. */
+const REPLICAS_PER_KEY = 1_000;
+
+/** Returns the route through which replicas connect to a server. */
+export function replicaRoute(
+  node: ControlClient,
+  ports: Pick<Ports, 'clock' | 'timers'>,
+): SocketRoute {
+  const sockets = new KeyedSockets(ports, REPLICAS_PER_KEY, 'replicas');
+  const handle = async (exchange: SocketExchange): Promise<Result<void>> => {
+    const { request, socket, head, authenticate } = exchange;
+    const caller = authenticate();
+    if (!caller.ok) return caller;
+    const { role, serves } = caller.value;
+    // Replicas decide which version of a deployment is current, which a mere reader must not.
+    if (!serves && !hasRole(role, 'runner'))
+      return failure('ROLE_MISSING', { role: 'runner', has: role });
+    const counted = sockets.admit(caller.value.id, exchange);
+    if (!counted.ok) return counted;
+    const { WebSocketServer } = await import('ws');
+    const hub = await openHub(node, caller.value);
+    const endHub = (): void => void (hub.ok && hub.value.end());
+    if (socket.destroyed) return success(endHub());
+    socket.once('close', endHub);
+    const settings = { noServer: true, clientTracking: false, autoPong: false };
+    const server = new WebSocketServer({ ...settings, maxPayload: TOOL_PROTOCOL.messageBytes });
+    server.handleUpgrade(request, socket, head, (replica) => {
+      replica.on('error', () => socket.destroy());
+      if (hub.ok) relay(replica, socket, hub.value);
+      else refuse(replica, hub.error);
+    });
+    return success(undefined);
+  };
+  return { path: TOOL_PROTOCOL.path, handle };
+}
+
+/** Fails with POLICY_DENIED or NODE_AWAY. */
+async function openHub(node: ControlClient, caller: Caller): Promise<Result<Duplex>> {
+  const { id: key, tenant } = caller;
+  const { tools = [], tenants = [tenant] } = caller.serves ?? {};
+  const permitted = await permit({ node, caller }, 'connectReplica', tenant);
+  if (!permitted.ok && permitted.error.code === 'POLICY_DENIED') return permitted;
+  const grant = new URLSearchParams({
+    key,
+    tenant,
+    tools: tools.join(' '),
+    tenants: tenants.join(' '),
+  });
+  const hub = permitted.ok && (await node.openWorkerStream(grant, REPLICA_STREAM_PATH));
+  if (!hub) return failure('NODE_AWAY', { reason: 'no node accepts replicas now' });
+  return success(hub.on('error', () => hub.destroy()));
+}
+
+/** A standard WebSocket client cannot read an HTTP error, so the reason is a message. */
+function refuse(replica: WebSocket, error: SkeinError): void {
+  replica.send(JSON.stringify(refusalOfReplica(error)));
+  replica.close();
+}
+
+function relay(replica: WebSocket, socket: Duplex, hub: Duplex): void {
+  // Automatic pongs would pile up for a client that pings and never reads.
+  replica.on('ping', (data) => socket.writableNeedDrain || replica.pong(data));
+  replica.on('message', (data) => {
+    batchWrites(hub);
+    // In valid JSON, a line break is only white space.
+    if (!hub.write(`${String(data).replaceAll('\n', '\r')}\n`)) replica.pause();
+  });
+  hub.on('drain', () => replica.resume());
+  hub.once('close', () => socket.end(() => socket.destroy()));
+  readLines({ onData: (receive) => hub.on('data', receive) }, (line) => {
+    batchWrites(socket);
+    replica.send(line);
+  });
+}
+
+/** Sends what is written during this callback in one system call. */
+function batchWrites(stream: Duplex): void {
+  stream.cork();
+  process.nextTick(() => stream.uncork());
+}

@@ -1,0 +1,173 @@
+/**
+ * The tools that applications serve over their connections. A replica connects to one node, and every
+ * node sends it calls through that one. See docs/internals/workflows.md#connected-tools.
+ */
+import {
+  type ByteStream,
+  failure,
+  type KeyValue,
+  type NodeId,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { PeerMethod } from '../cluster/peer-calls.ts';
+import type { ToolDescription } from '../code/declarations.ts';
+import { Deliveries } from './deliveries.ts';
+import type {
+  CallAcks,
+  CallNode,
+  CallPoll,
+  ReplicaOffer,
+  ReplicaStatus,
+  ToolMethod,
+} from './peer-messages.ts';
+import { ReplicaDirectory } from './replica-directory.ts';
+import { type ReplicaGrant, ReplicaHub } from './replica-hub.ts';
+import { ReplicaSlots, servesTenant } from './replica-slots.ts';
+import { ServedNames } from './served-names.ts';
+import { ToolQueue, type ToolQueueParts } from './tool-queue.ts';
+
+export interface ConnectedToolsParts extends Pick<ToolQueueParts, 'wake'> {
+  readonly system: Pick<ActorSystem, 'node' | 'clock' | 'timers' | 'log'>;
+  readonly values: KeyValue;
+  readonly others: () => readonly NodeId[];
+  readonly callOther: CallNode;
+  /** Returns whether the node cannot reach the rest of its cluster. */
+  readonly isCutOff: () => boolean;
+  /** Called when a replica has connected anywhere in the cluster. */
+  readonly onConnected: () => void;
+  readonly stopping: AbortSignal;
+}
+
+/** A replica that is connected to the cluster. */
+export interface ConnectedReplica {
+  readonly id: string;
+  readonly name: string;
+  readonly node: string;
+  readonly deployment: string | null;
+  readonly tools: readonly string[];
+  readonly concurrency: number;
+  readonly active: number;
+  readonly connectedAt: string;
+  readonly isDraining: boolean;
+}
+
+/** After this many seconds without its cluster, a node sends its replicas to another. */
+const CUT_OFF_TICKS = 3;
+
+/** Routes the calls of this node's runs to replicas, and holds the connections of some. */
+export class ConnectedTools {
+  readonly names: ServedNames;
+  readonly slots: ReplicaSlots;
+  readonly queue: ToolQueue;
+  readonly deliveries: Deliveries;
+  readonly #parts: ConnectedToolsParts;
+  readonly #hub: ReplicaHub;
+  readonly #directory: ReplicaDirectory;
+  #cutOffTicks = 0;
+
+  constructor(parts: ConnectedToolsParts) {
+    const { system, others, isCutOff, stopping, wake } = parts;
+    const call: CallNode = (node, method, request, timeoutMs) =>
+      node === system.node
+        ? this.methods[method](request as never, undefined)
+        : parts.callOther(node, method, request, timeoutMs);
+    const directory = new ReplicaDirectory({
+      system,
+      others,
+      call,
+      own: () => this.#hub.statuses(),
+      onChange: (added) => this.#onChange(added),
+      onTick: () => {
+        this.#cutOffTicks = isCutOff() ? this.#cutOffTicks + 1 : 0;
+        if (this.#cutOffTicks >= CUT_OFF_TICKS) this.#hub.disconnectAll();
+      },
+    });
+    const slots = new ReplicaSlots(directory, () => this.queue.advance());
+    this.#parts = parts;
+    this.#directory = directory;
+    this.#hub = new ReplicaHub({
+      system,
+      register: (offer) => this.#register(offer),
+      onChange: () => directory.announce(),
+    });
+    this.names = new ServedNames(parts.values);
+    this.slots = slots;
+    this.queue = new ToolQueue({
+      timers: system.timers,
+      take: (wanted) => slots.take(wanted),
+      wake,
+    });
+    this.deliveries = new Deliveries({ system, directory, slots, call, isCutOff, stopping });
+  }
+
+  /** The requests that this node serves for the owners of runs. */
+  readonly methods: Readonly<Record<ToolMethod, PeerMethod['serve']>> = {
+    replicas: async (statuses: readonly ReplicaStatus[], from) =>
+      success(from ? this.#directory.receive(from, statuses) : []),
+    toolCall: async (poll: CallPoll) => {
+      const status = await this.#hub.find(poll.replica)?.poll(poll);
+      return success(status ?? { state: poll.request ? 'unsent' : 'disconnected' });
+    },
+    toolAcks: async ({ replica, ids }: CallAcks) => {
+      const session = this.#hub.find(replica);
+      session?.acknowledge(ids);
+      return success(session !== undefined && session.status.state !== 'closed');
+    },
+  };
+
+  /** Takes the connection of a replica whose API key the gateway has checked. */
+  accept(stream: ByteStream, grant: ReplicaGrant): void {
+    this.#hub.accept(stream, grant);
+  }
+
+  /** Lists the replicas whose API keys belong to a tenant, or all. */
+  list(tenant?: string): readonly ConnectedReplica[] {
+    return this.#directory.all().flatMap(({ id, node, state, load, offer }) => {
+      if (!offer || (tenant ?? offer.tenant) !== offer.tenant) return [];
+      const { name, deployment = null, concurrency } = offer;
+      return {
+        id,
+        name,
+        node,
+        deployment,
+        tools: Object.keys(offer.tools).sort(),
+        concurrency,
+        active: Math.min(load, concurrency),
+        connectedAt: new Date(offer.connectedAtMs).toISOString(),
+        isDraining: state === 'draining',
+      };
+    });
+  }
+
+  /** Describes the tools that a tenant's submitted code may call. */
+  publicTools(tenant: string): readonly ToolDescription[] {
+    const found = new Map<string, ToolDescription>();
+    for (const { offer } of this.#directory.all())
+      for (const [name, tool] of Object.entries(
+        offer && servesTenant(offer, tenant) ? offer.tools : {},
+      ))
+        if (tool.public) found.set(name, { name, ...tool.public });
+    return [...found.values()];
+  }
+
+  /** Disconnects this node's replicas, which then connect to another. */
+  close(): void {
+    this.#hub.disconnectAll();
+    this.#directory.close();
+  }
+
+  async #register(offer: ReplicaOffer): Promise<Result<void>> {
+    const { isCutOff, stopping } = this.#parts;
+    if (stopping.aborted) return failure('NODE_AWAY', { reason: 'the node is stopping' });
+    if (isCutOff()) return failure('NODE_AWAY', { reason: 'the node cannot reach its cluster' });
+    return this.names.register(offer);
+  }
+
+  #onChange(added: readonly ReplicaOffer[]): void {
+    for (const { tenants } of added) this.names.invalidate(tenants);
+    this.queue.advance();
+    if (added.length > 0) this.#parts.onConnected();
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * Sends calls to replicas and follows them to their end, wherever the replica reconnects. A delivery is
+ * recorded in its run before it is sent, and is sent at most once.
+ */
+import { type Result, type ServedTool, sleep, type ToolRequest } from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import { type CallNode, type CallPoll, type CallStatus, checkCallStatus } from './peer-messages.ts';
+import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
+import type { ReplicaSlots, WantedTool } from './replica-slots.ts';
+
+/** The assignment of an attempt to a replica. */
+export interface ToolDelivery {
+  readonly id: string;
+  readonly replica: string;
+  /** What that replica has declared. */
+  readonly effects?: NonNullable<ServedTool['effects']>;
+}
+
+export interface DeliveriesParts {
+  readonly system: Pick<ActorSystem, 'node' | 'clock' | 'timers'>;
+  readonly directory: ReplicaDirectory;
+  readonly slots: ReplicaSlots;
+  readonly call: CallNode;
+  /** Returns whether this node, and not the replica, may be the one that is unreachable. */
+  readonly isCutOff: () => boolean;
+  readonly stopping: AbortSignal;
+}
+
+export interface FollowOptions {
+  readonly wanted: WantedTool;
+  /** Undefined if an earlier incarnation of the run has sent it, or may have. */
+  readonly request: ToolRequest | undefined;
+  readonly timeoutMs: number;
+  /** Asks the tool to stop. Its result still counts. */
+  readonly cancellation: AbortSignal;
+  /** Returns whether the run has stopped on this node. The tool then continues. */
+  readonly isDetached: () => boolean;
+  /** Returns whether the run starts no more calls. */
+  readonly isResting: () => boolean;
+}
+
+/** `detached`: the next incarnation of the run follows the delivery further. */
+export type DeliveryEnd =
+  | Extract<CallStatus, { readonly state: 'done' }>
+  | { readonly state: 'unsent' | 'timeout' | 'lost' | 'detached' };
+
+/** How long a replica may take to reconnect. A call that cannot be repeated would need a person, so it waits longer. */
+const RECONNECT_MS = { repeatable: 10_000, once: 60_000 };
+const RETRY_MS = 250;
+const POLL_TIMEOUT_MS = 60_000;
+const ACK_DELAY_MS = 10;
+const ACK_TRIES = 20;
+const ACK_RETRY_MS = 500;
+
+export class Deliveries {
+  readonly #parts: DeliveriesParts;
+  /** The acknowledgements that have not been sent yet, by replica. */
+  readonly #acks = new Map<string, string[]>();
+
+  constructor(parts: DeliveriesParts) {
+    this.#parts = parts;
+  }
+
+  /** Never rejects. */
+  async follow(delivery: ToolDelivery, options: FollowOptions): Promise<DeliveryEnd> {
+    const { system, slots, isCutOff, stopping } = this.#parts;
+    const { id, replica, effects = 'once' } = delivery;
+    const { wanted, cancellation, isDetached, isResting } = options;
+    let { request, timeoutMs } = options;
+    let [missingMs, isQueued] = [0, false];
+    while (!isDetached()) {
+      const startMs = system.clock.monotonicMs();
+      const withdraws = isQueued && (isResting() || slots.hasIdleBesides(replica, wanted));
+      const poll = { replica, id, timeoutMs, isCancelled: cancellation.aborted, withdraws };
+      const status = await this.#poll({ ...poll, ...(request && { request }) }, cancellation);
+      request = undefined;
+      if (status?.state === 'done') return status;
+      const state = status?.state;
+      if (state === 'unsent' || state === 'timeout' || state === 'lost') return { state };
+      isQueued = state === 'queued';
+      if (!isQueued)
+        timeoutMs = Math.max(RETRY_MS, timeoutMs - (system.clock.monotonicMs() - startMs));
+      missingMs = state === 'disconnected' && !isCutOff() ? missingMs + RETRY_MS : 0;
+      if (state !== 'disconnected') continue;
+      if (stopping.aborted) break;
+      if (missingMs > RECONNECT_MS[effects === 'once' ? 'once' : 'repeatable'])
+        return { state: 'lost' };
+      await sleep(system.timers, RETRY_MS);
+    }
+    return { state: 'detached' };
+  }
+
+  /** Lets the replica drop a call. The run must have recorded that it no longer needs it. */
+  acknowledge({ id, replica }: ToolDelivery): void {
+    const pending = this.#acks.get(replica);
+    if (pending) return void pending.push(id);
+    const ids = [id];
+    this.#acks.set(replica, ids);
+    this.#parts.system.timers.after(ACK_DELAY_MS, () => {
+      this.#acks.delete(replica);
+      void this.#sendAcks(replica, ids);
+    });
+  }
+
+  async #sendAcks(replica: string, ids: readonly string[]): Promise<void> {
+    const { system, directory, call, stopping } = this.#parts;
+    for (let tries = 0; tries < ACK_TRIES; tries++) {
+      const route = directory.find(replica);
+      const reply =
+        route && (await call(route.node, 'toolAcks', { replica, ids }, 10 * ACK_RETRY_MS));
+      if ((reply?.ok && reply.value === true) || stopping.aborted) return;
+      await sleep(system.timers, ACK_RETRY_MS);
+    }
+  }
+
+  /** Returns undefined if the poll must be repeated at once. */
+  async #poll(poll: CallPoll, cancellation: AbortSignal): Promise<CallStatus | undefined> {
+    const { system, directory, slots } = this.#parts;
+    const route = directory.find(poll.replica);
+    if (!route) return { state: poll.request ? 'unsent' : 'disconnected' };
+    const reply = await this.#ask(route, poll, cancellation);
+    if (!reply) return undefined;
+    const isValid = reply.ok && (route.node === system.node || checkCallStatus(reply.value).ok);
+    const isUnsent = poll.request && !reply.ok && reply.error.code === 'PEER_AWAY';
+    const status: CallStatus = isValid
+      ? (reply.value as CallStatus)
+      : { state: isUnsent ? 'unsent' : 'disconnected' };
+    if (!isValid || (status.state === 'unsent' && (poll.request || poll.withdraws)))
+      slots.avoid(route);
+    return status;
+  }
+
+  /** Stops waiting if the call is cancelled or the replica moves, because its previous node may be dead. */
+  async #ask(
+    { id, node, connection }: ListedReplica,
+    poll: CallPoll,
+    cancellation: AbortSignal,
+  ): Promise<Result<unknown> | undefined> {
+    const { directory, call } = this.#parts;
+    const { promise: interrupted, resolve } = Promise.withResolvers<undefined>();
+    const interrupt = (): void => resolve(undefined);
+    const unwatch = directory.watch(() => {
+      if (directory.find(id)?.connection !== connection) interrupt();
+    });
+    cancellation.addEventListener('abort', interrupt);
+    const reply = await Promise.race([call(node, 'toolCall', poll, POLL_TIMEOUT_MS), interrupted]);
+    cancellation.removeEventListener('abort', interrupt);
+    unwatch();
+    return reply;
+  }
+}

@@ -1,0 +1,83 @@
+/** What the owner of a run and the node that holds a replica's connection tell each other. */
+import Type, { type Static } from 'typebox';
+import { checker, type NodeId, type Result, type ToolReply } from '../../contracts/index.ts';
+import { ResultSchema, ToolsSchema } from './replica-messages.ts';
+
+const text = Type.String({ maxLength: 400 });
+const count = Type.Integer({ minimum: 0 });
+
+/** In a list of tenants, this stands for all of them. */
+export const ALL_TENANTS = '*';
+
+const OfferSchema = Type.Object({
+  name: text,
+  deployment: Type.Optional(text),
+  /** The tenant of the replica's API key. */
+  tenant: text,
+  /** The tenants whose calls it serves. */
+  tenants: Type.Array(text),
+  tools: ToolsSchema,
+  concurrency: count,
+  connectedAtMs: Type.Number(),
+});
+/** What does not change during a connection. */
+export type ReplicaOffer = Static<typeof OfferSchema>;
+
+const StatusSchema = Type.Object({
+  id: text,
+  connection: count,
+  /** A `silent` replica has missed heartbeats. A `closed` connection may still hold results. */
+  state: Type.Enum(['ready', 'silent', 'draining', 'closed']),
+  /** The calls that are executing or queued. */
+  load: count,
+  /** Left out if the receiver has it already. */
+  offer: Type.Optional(OfferSchema),
+});
+export type ReplicaStatus = Static<typeof StatusSchema>;
+
+const PollSchema = Type.Object({
+  replica: text,
+  id: text,
+  /** Only the first poll of a delivery has the request, so no call is sent twice. */
+  request: Type.Optional(Type.Object({ tool: text, tenant: text })),
+  /** How much longer the call may execute. */
+  timeoutMs: Type.Number({ minimum: 0, maximum: 2 ** 31 }),
+  isCancelled: Type.Boolean(),
+  /** Withdraws the call if it is still queued. */
+  withdraws: Type.Boolean(),
+});
+export type CallPoll = Static<typeof PollSchema>;
+
+const WITHOUT_REPLY = ['queued', 'running', 'unsent', 'timeout', 'disconnected', 'lost'] as const;
+/**
+ * `unsent`: the replica has not received the call, and never will. `disconnected`: it may reconnect with
+ * a result. `lost`: it has stopped during the call.
+ */
+export type CallStatus =
+  | { readonly state: (typeof WITHOUT_REPLY)[number] }
+  | { readonly state: 'done'; readonly reply: ToolReply };
+
+export const checkCallStatus = checker(
+  Type.Union([
+    Type.Object({ state: Type.Enum([...WITHOUT_REPLY]) }),
+    Type.Object({ state: Type.Literal('done'), reply: ResultSchema }),
+  ]),
+);
+
+const AcksSchema = Type.Object({ replica: text, ids: Type.Array(text) });
+export type CallAcks = Static<typeof AcksSchema>;
+
+export const TOOL_REQUESTS = {
+  replicas: checker(Type.Array(StatusSchema)),
+  toolCall: checker(PollSchema),
+  toolAcks: checker(AcksSchema),
+};
+export type ToolMethod = keyof typeof TOOL_REQUESTS;
+
+/** Calls a method on a node, which may be this one. Fails as `PeerCalls.call` does. */
+export type CallNode = (
+  node: NodeId,
+  method: ToolMethod,
+  request: unknown,
+  timeoutMs: number,
+) => Promise<Result<unknown>>;

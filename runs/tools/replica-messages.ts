@@ -1,0 +1,133 @@
+/** Reads the messages of replicas, which are not trusted. */
+import Type from 'typebox';
+import { TOOL_NAME } from '../../actors/index.ts';
+import {
+  checkedJson,
+  checker,
+  closed,
+  ERROR_TABLE,
+  type FromReplica,
+  failure,
+  jsonArgumentError,
+  parseJson,
+  type ReplicaHello,
+  type Result,
+  type SkeinError,
+  success,
+  TOOL_PROTOCOL,
+  type ToReplica,
+} from '../../contracts/index.ts';
+
+const TOOLS_MAX = 1_000;
+const HELLO_LENGTH_MAX = 4 * 1024 * 1024;
+
+const id = Type.String({ minLength: 1, maxLength: 64 });
+const phrase = Type.String({ maxLength: 4_000 });
+const name = Type.String({ pattern: '^[^\\p{C}]{1,200}$' });
+
+export const ToolsSchema = Type.Record(
+  Type.String({ pattern: TOOL_NAME.source }),
+  Type.Object(
+    {
+      effects: Type.Optional(Type.Enum(['none', 'read', 'idempotent', 'once'])),
+      public: Type.Optional(
+        Type.Object(
+          { description: Type.String(), input: Type.Unknown(), output: Type.Unknown() },
+          closed,
+        ),
+      ),
+    },
+    closed,
+  ),
+  { ...closed, maxProperties: TOOLS_MAX },
+);
+
+const checkHello = checker(
+  Type.Object({
+    type: Type.Literal('hello'),
+    protocol: Type.Literal(TOOL_PROTOCOL.version),
+    instance: Type.String({ pattern: '^[\\w.-]{8,100}$' }),
+    connection: Type.Integer({ minimum: 1 }),
+    name,
+    deployment: Type.Optional(name),
+    concurrency: Type.Integer({ minimum: 1, maximum: TOOL_PROTOCOL.concurrencyMax }),
+    tools: ToolsSchema,
+    calls: Type.Array(id, { maxItems: 10 * TOOL_PROTOCOL.concurrencyMax }),
+    isDraining: Type.Optional(Type.Boolean()),
+  }),
+);
+
+const result = { type: Type.Literal('result'), id };
+const place = { pointer: phrase, found: phrase };
+export const ResultSchema = Type.Union([
+  Type.Object({ ...result, output: Type.Unknown() }, closed),
+  Type.Object({ ...result, thrown: Type.Unknown() }, closed),
+  Type.Object({ ...result, error: Type.Object({ message: Type.String() }) }, closed),
+  Type.Object(
+    { ...result, invalidInput: Type.Object({ ...place, expected: phrase }, closed) },
+    closed,
+  ),
+  Type.Object({ ...result, unsupportedOutput: Type.Object(place, closed) }, closed),
+]);
+const checkResult = checker(ResultSchema);
+const checkEnvelope = checker(
+  Type.Union([Type.Object(result), Type.Object({ type: Type.Enum(['pong', 'drain', 'bye']) })]),
+);
+
+/** Fails with ARGUMENT_INVALID. */
+export function readHello(text: string): Result<ReplicaHello> {
+  if (text.length > HELLO_LENGTH_MAX) {
+    const [found, expected] = [`${text.length} characters`, `at most ${HELLO_LENGTH_MAX}`];
+    return failure('ARGUMENT_INVALID', { argument: 'hello', found, expected });
+  }
+  const parsed = storableJson(text, 'hello');
+  if (!parsed.ok) return parsed;
+  const checked = checkHello(parsed.value);
+  return checked.ok
+    ? success(checked.value)
+    : failure('ARGUMENT_INVALID', { argument: 'hello', ...checked.mismatch });
+}
+
+/**
+ * Reads a later message. An unusable result fails only its call, because the replica would send it
+ * again on every connection. Fails with ARGUMENT_INVALID.
+ */
+export function readMessage(text: string): Result<Exclude<FromReplica, ReplicaHello>> {
+  const parsed = storableJson(text, 'message');
+  const envelope = checkEnvelope(parsed.ok ? parsed.value : parseLeniently(text));
+  if (!envelope.ok)
+    return parsed.ok
+      ? failure('ARGUMENT_INVALID', { argument: 'message', ...envelope.mismatch })
+      : parsed;
+  const message = envelope.value;
+  if (message.type !== 'result' || (parsed.ok && checkResult(message).ok))
+    return success(message as Exclude<FromReplica, ReplicaHello>);
+  const found = parsed.ok
+    ? 'a result message that does not follow the protocol'
+    : (parsed.error as SkeinError<'ARGUMENT_INVALID'>).details.found;
+  return success({ type: 'result', id: message.id, unsupportedOutput: { pointer: '', found } });
+}
+
+function storableJson(text: string, argument: string): Result<unknown> {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return failure('ARGUMENT_INVALID', jsonArgumentError(argument, parsed.error));
+  const checked = checkedJson(parsed.value, argument);
+  return checked.ok ? parsed : checked;
+}
+
+function parseLeniently(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the message that tells a replica why its connection ends. */
+export const refusalOfReplica = ({ code, message, retryable }: SkeinError): ToReplica => ({
+  type: 'error',
+  code,
+  status: ERROR_TABLE[code].httpStatus,
+  detail: message,
+  retryable,
+});

@@ -1,0 +1,257 @@
+/**
+ * One connection of a replica. It knows exactly which calls the replica has: those of its `hello`, and
+ * those sent since. Every node's calls pass through it, so it also enforces the concurrency limit.
+ */
+import {
+  type Clock,
+  type FromReplica,
+  type ReplicaHello,
+  type TimerHandle,
+  type Timers,
+  TOOL_PROTOCOL,
+  type ToolReply,
+  type ToolRequest,
+  type ToReplica,
+  within,
+} from '../../contracts/index.ts';
+import type { CallPoll, CallStatus, ReplicaOffer, ReplicaStatus } from './peer-messages.ts';
+
+export interface SessionParts {
+  readonly id: string;
+  readonly offer: ReplicaOffer;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly send: (message: ToReplica) => void;
+  readonly disconnect: () => void;
+  /** Called when the state has changed. */
+  readonly onChange: () => void;
+}
+
+interface HeldCall {
+  readonly id: string;
+  /** Set once the call has ended for its run, although the replica may still execute it. */
+  ending?: CallStatus;
+  readonly polls: Set<() => void>;
+  timeout?: TimerHandle;
+  isCancelled?: true;
+  isAcknowledged?: true;
+  /** The monotonic time at which the call is dropped. */
+  expiresAtMs: number;
+}
+
+const QUEUED_POLL_MS = 500;
+const RUNNING_POLL_MS = 5_000;
+const SILENT_PINGS = 2;
+const MISSED_PINGS_MAX = 10;
+/** A tool that ignores its cancellation must not occupy its slot for ever. */
+const ABANDONED_MS = 60_000;
+const FENCED_MAX = 2 * TOOL_PROTOCOL.concurrencyMax;
+/** The most characters of results that a replica may bring from its earlier connections. */
+const INHERITED_LENGTH_MAX = 4 * TOOL_PROTOCOL.messageBytes;
+
+export class ReplicaSession {
+  readonly #parts: SessionParts;
+  readonly connection: number;
+  readonly #calls = new Map<string, HeldCall>();
+  readonly #queued = new Map<HeldCall, CallPoll>();
+  readonly #executing = new Set<HeldCall>();
+  /** The calls that were reported as unsent. A previous owner of their run may still try to send them. */
+  readonly #fenced = new Set<string>();
+  /** The receivers of the pongs that are due, in order. */
+  readonly #pings: (() => void)[] = [];
+  #missedPings = 0;
+  #inheritedLength = 0;
+  #isDraining = false;
+  #isClosed = false;
+  /** The replica has stopped for good, so this connection was its last. */
+  #hasLeft = false;
+
+  constructor(parts: SessionParts, { connection, calls, isDraining }: ReplicaHello) {
+    this.#parts = parts;
+    this.connection = connection;
+    this.#isDraining = isDraining === true;
+    for (const id of new Set(calls)) this.#executing.add(this.#hold(id));
+    this.#scheduleHeartbeat();
+  }
+
+  get status(): ReplicaStatus {
+    const { id, offer } = this.#parts;
+    const { connection } = this;
+    if (this.#isClosed) return { id, connection, state: 'closed', load: 0 };
+    const active = this.#missedPings >= SILENT_PINGS ? 'silent' : 'ready';
+    const load = this.#executing.size + this.#queued.size;
+    return { id, connection, state: this.#isDraining ? 'draining' : active, load, offer };
+  }
+
+  receive(message: Exclude<FromReplica, ReplicaHello>, length: number): void {
+    const wasSilent = this.#missedPings >= SILENT_PINGS;
+    this.#missedPings = 0;
+    if (wasSilent) this.#parts.onChange();
+    if (message.type === 'result') return this.#onResult(message.id, message, length);
+    if (message.type === 'pong') return this.#pings.shift()?.();
+    if (message.type === 'drain') return this.#drain();
+    this.#hasLeft = true;
+    this.close();
+  }
+
+  /** Sends a call if the poll has its request. Settles when the call has ended, or after a while. */
+  async poll(poll: CallPoll): Promise<CallStatus> {
+    const { id, request, isCancelled, withdraws } = poll;
+    if (request && !this.#calls.has(id)) {
+      if (!this.#accepts(id, request.tool)) return { state: 'unsent' };
+      this.#queued.set(this.#hold(id), poll);
+      this.#advance();
+    }
+    const call = this.#calls.get(id);
+    if (!call) return this.#confirmUnsent(id);
+    if (!call.isAcknowledged) call.expiresAtMs = this.#in(TOOL_PROTOCOL.resultKeptMs);
+    if (this.#queued.has(call) && (isCancelled || withdraws)) this.#withdraw(call);
+    if (this.#executing.has(call)) this.#limit(call, poll.timeoutMs);
+    if (isCancelled) this.#cancel(call);
+    if (!call.ending) {
+      const { promise: ended, resolve } = Promise.withResolvers<void>();
+      call.polls.add(resolve);
+      await within(
+        this.#parts.timers,
+        this.#queued.has(call) ? QUEUED_POLL_MS : RUNNING_POLL_MS,
+        ended,
+      );
+      call.polls.delete(resolve);
+    }
+    return call.ending ?? { state: this.#queued.has(call) ? 'queued' : 'running' };
+  }
+
+  /** Drops calls that their runs no longer need. One that is still executing is cancelled first. */
+  acknowledge(ids: readonly string[]): void {
+    const calls = ids.flatMap((id) => this.#calls.get(id) ?? []);
+    for (const call of calls) {
+      if (this.#queued.has(call)) this.#withdraw(call);
+      call.isAcknowledged = true;
+      call.expiresAtMs = this.#in(ABANDONED_MS);
+      this.#cancel(call);
+    }
+    this.#drop(calls.filter((call) => !this.#executing.has(call)));
+  }
+
+  /** Ends the connection. The results that have arrived stay available. */
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#parts.disconnect();
+    for (const call of this.#queued.keys()) this.#withdraw(call);
+    for (const call of this.#executing)
+      this.#end(call, { state: this.#hasLeft ? 'lost' : 'disconnected' });
+    this.#executing.clear();
+    for (const onPong of this.#pings.splice(0)) onPong();
+    this.#parts.onChange();
+  }
+
+  #accepts(id: string, tool: string): boolean {
+    const isServed = Object.hasOwn(this.#parts.offer.tools, tool);
+    return isServed && !this.#isClosed && !this.#isDraining && !this.#fenced.has(id);
+  }
+
+  #in(delayMs: number): number {
+    return this.#parts.clock.monotonicMs() + delayMs;
+  }
+
+  #hold(id: string): HeldCall {
+    const call: HeldCall = {
+      id,
+      polls: new Set(),
+      expiresAtMs: this.#in(TOOL_PROTOCOL.resultKeptMs),
+    };
+    this.#calls.set(id, call);
+    return call;
+  }
+
+  #advance(): void {
+    const { offer, send } = this.#parts;
+    for (const [call, { request, timeoutMs }] of this.#queued) {
+      if (this.#executing.size >= offer.concurrency) return;
+      this.#queued.delete(call);
+      this.#executing.add(call);
+      this.#limit(call, timeoutMs);
+      send({ ...(request as ToolRequest), type: 'call', id: call.id });
+    }
+  }
+
+  #limit(call: HeldCall, timeoutMs: number): void {
+    call.timeout ??= this.#parts.timers.after(timeoutMs, () => {
+      this.#cancel(call);
+      this.#end(call, { state: 'timeout' });
+    });
+  }
+
+  #cancel(call: HeldCall): void {
+    if (call.isCancelled || !this.#executing.has(call)) return;
+    call.isCancelled = true;
+    this.#parts.send({ type: 'cancel', id: call.id });
+  }
+
+  #withdraw(call: HeldCall): void {
+    this.#queued.delete(call);
+    this.#end(call, { state: 'unsent' });
+  }
+
+  #end(call: HeldCall, status: CallStatus): void {
+    call.ending ??= status;
+    call.timeout?.cancel();
+    for (const answer of call.polls) answer();
+  }
+
+  #onResult(id: string, reply: ToolReply, length: number): void {
+    const call = this.#calls.get(id);
+    if (!call || !this.#executing.delete(call)) return;
+    // Only a call that no run has asked for lacks a timeout.
+    if (!call.timeout) this.#inheritedLength += length;
+    this.#end(call, { state: 'done', reply });
+    if (call.isAcknowledged) this.#drop([call]);
+    if (this.#inheritedLength > INHERITED_LENGTH_MAX) this.close();
+    else this.#advance();
+  }
+
+  #drop(calls: readonly HeldCall[]): void {
+    if (calls.length === 0) return;
+    for (const call of calls) {
+      this.#end(call, { state: 'lost' });
+      this.#calls.delete(call.id);
+      this.#queued.delete(call);
+      this.#executing.delete(call);
+    }
+    this.#parts.send({ type: 'ack', ids: calls.map(({ id }) => id) });
+    this.#advance();
+  }
+
+  #drain(): void {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    for (const call of this.#queued.keys()) this.#withdraw(call);
+    this.#parts.send({ type: 'drained' });
+    this.#parts.onChange();
+  }
+
+  /** The replica may have received the call over a newer connection. A pong proves that there is none. */
+  async #confirmUnsent(id: string): Promise<CallStatus> {
+    const [oldest = ''] = this.#fenced;
+    if (this.#fenced.add(id).size > FENCED_MAX) this.#fenced.delete(oldest);
+    if (!this.#isClosed) await this.#ping();
+    return { state: this.#isClosed && !this.#hasLeft ? 'disconnected' : 'unsent' };
+  }
+
+  #ping(): Promise<void> {
+    this.#parts.send({ type: 'ping' });
+    return new Promise((resolve) => this.#pings.push(resolve));
+  }
+
+  #scheduleHeartbeat(): void {
+    this.#parts.timers.after(TOOL_PROTOCOL.pingMs, () => {
+      if (this.#isClosed || this.#missedPings++ >= MISSED_PINGS_MAX) return this.close();
+      if (this.#missedPings === SILENT_PINGS) this.#parts.onChange();
+      void this.#ping();
+      const nowMs = this.#parts.clock.monotonicMs();
+      this.#drop([...this.#calls.values()].filter(({ expiresAtMs }) => expiresAtMs <= nowMs));
+      this.#scheduleHeartbeat();
+    });
+  }
+}

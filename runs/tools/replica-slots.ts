@@ -1,0 +1,111 @@
+/**
+ * Chooses the replica for a call. A node assigns a replica no more calls than its limit. Several nodes
+ * together may, and the replica's session then queues the excess.
+ */
+import type { ServedTool } from '../../contracts/index.ts';
+import { ALL_TENANTS, type ReplicaOffer } from './peer-messages.ts';
+import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
+
+/** What decides which replicas can take a call. */
+export interface WantedTool {
+  readonly tool: string;
+  readonly tenant: string;
+  /** The run's deployment. While a replica of it has the tool, no other replica gets the call. */
+  readonly deployment?: string | undefined;
+  /** Submitted code may call only public tools. */
+  readonly isPublic?: boolean | undefined;
+}
+
+/** The right to send one call to a replica. */
+export interface Slot {
+  readonly replica: string;
+  readonly effects: ServedTool['effects'];
+  /** It may be called more than once. */
+  readonly release: () => void;
+}
+
+type OfferingReplica = ListedReplica & { readonly offer: ReplicaOffer };
+
+export const servesTenant = ({ tenants }: ReplicaOffer, tenant: string): boolean =>
+  tenants.includes(tenant) || tenants.includes(ALL_TENANTS);
+
+export class ReplicaSlots {
+  readonly #directory: ReplicaDirectory;
+  readonly #onRelease: () => void;
+  readonly #taken = new Map<string, number>();
+  /** The listings that a refusal has proved out of date. The next announcement replaces them. */
+  readonly #outdated = new WeakSet<ListedReplica>();
+  readonly #lastTurn = new WeakMap<ReplicaOffer, number>();
+  #turns = 0;
+
+  constructor(directory: ReplicaDirectory, onRelease: () => void) {
+    this.#directory = directory;
+    this.#onRelease = onRelease;
+  }
+
+  /** Returns the replicas that take such calls, whether or not they are busy. */
+  candidates({ tool, tenant, deployment, isPublic }: WantedTool): readonly OfferingReplica[] {
+    const all = this.#directory.all().filter((replica): replica is OfferingReplica => {
+      const { state, offer } = replica;
+      if (state !== 'ready' || !offer || !Object.hasOwn(offer.tools, tool)) return false;
+      return servesTenant(offer, tenant) && (!isPublic || offer.tools[tool]?.public !== undefined);
+    });
+    const same = all.filter(({ offer }) => deployment && offer.deployment === deployment);
+    return same.length > 0 ? same : all;
+  }
+
+  /** Takes a slot of the least busy replica, if one has any. */
+  take(wanted: WantedTool): Slot | undefined {
+    const turnOf = ({ offer }: OfferingReplica): number => this.#lastTurn.get(offer) ?? 0;
+    const [chosen] = this.#available(wanted).sort(
+      (a, b) =>
+        Number(isFull(a)) - Number(isFull(b)) ||
+        this.#shareOf(a) - this.#shareOf(b) ||
+        turnOf(a) - turnOf(b),
+    );
+    if (!chosen) return undefined;
+    this.#lastTurn.set(chosen.offer, ++this.#turns);
+    return this.occupy(chosen.id, chosen.offer.tools[wanted.tool]?.effects);
+  }
+
+  /** Counts a call that a replica has already. */
+  occupy(replica: string, effects: Slot['effects']): Slot {
+    this.#count(replica, 1);
+    let isReleased = false;
+    const release = (): void => {
+      if (isReleased) return;
+      isReleased = true;
+      this.#count(replica, -1);
+      this.#onRelease();
+    };
+    return { replica, effects, release };
+  }
+
+  /** Returns whether another replica could start a call at once. */
+  hasIdleBesides(replica: string, wanted: WantedTool): boolean {
+    return this.#available(wanted).some((each) => each.id !== replica && !isFull(each));
+  }
+
+  /** Gives a replica no calls until its node announces it again. */
+  avoid(replica: ListedReplica): void {
+    this.#outdated.add(replica);
+  }
+
+  #available(wanted: WantedTool): OfferingReplica[] {
+    return this.candidates(wanted).filter(
+      (each) => this.#shareOf(each) < 1 && !this.#outdated.has(each),
+    );
+  }
+
+  #shareOf({ id, offer }: OfferingReplica): number {
+    return (this.#taken.get(id) ?? 0) / offer.concurrency;
+  }
+
+  #count(replica: string, change: number): void {
+    const taken = (this.#taken.get(replica) ?? 0) + change;
+    if (taken > 0) this.#taken.set(replica, taken);
+    else this.#taken.delete(replica);
+  }
+}
+
+const isFull = ({ load, offer }: OfferingReplica): boolean => load >= offer.concurrency;
