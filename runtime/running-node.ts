@@ -47,6 +47,7 @@ import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import { RegistryCommands } from './services/registry-commands.ts';
+import { warnOfBareSignals } from './signal-warning.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 export class RunningNode implements SkeinNode {
@@ -108,6 +109,7 @@ export class RunningNode implements SkeinNode {
     this.trace = parts.trace;
     this.runs = parts.control;
     bindFollowers(this.runs);
+    warnOfBareSignals(this.runs, main.system.log);
     this.faults = {
       inject: (request) => parts.faults.inject(request),
       reach: (nodes, timeoutMs) => parts.faults.reach(nodes, timeoutMs),

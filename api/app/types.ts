@@ -19,10 +19,10 @@ type DefinitionOf<Source, Name> =
         ? Definition
         : never
     : never;
-type InputOf<Definition> = Definition extends { run: (ctx: never, input: infer Input) => unknown }
+type RunInput<Definition> = Definition extends { run: (ctx: never, input: infer Input) => unknown }
   ? Input
   : never;
-type OutputOf<Definition> = Definition extends { run: (...all: never[]) => infer Output }
+type RunOutput<Definition> = Definition extends { run: (...all: never[]) => infer Output }
   ? Awaited<Output>
   : never;
 type StartArguments<Input> = undefined extends Input
@@ -83,8 +83,8 @@ export interface App<Workflows = Workflow> extends AsyncDisposable {
    */
   start<Name extends NameOf<Workflows>>(
     name: Name,
-    ...start: StartArguments<InputOf<DefinitionOf<Workflows, Name>>>
-  ): Promise<RunHandle<OutputOf<DefinitionOf<Workflows, Name>>>>;
+    ...start: StartArguments<RunInput<DefinitionOf<Workflows, Name>>>
+  ): Promise<RunHandle<RunOutput<DefinitionOf<Workflows, Name>>>>;
   /**
    * Returns the handle of a run, given your ID or Skein's. It sends no request.
    * @example
@@ -92,7 +92,7 @@ export interface App<Workflows = Workflow> extends AsyncDisposable {
    */
   run<Name extends NameOf<Workflows> = NameOf<Workflows>>(
     id: string,
-  ): RunHandle<OutputOf<DefinitionOf<Workflows, Name>>>;
+  ): RunHandle<RunOutput<DefinitionOf<Workflows, Name>>>;
   /** Returns the typed client of a durable actor. */
   actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor>;
   /** Finishes the tool calls and requests in flight, and disconnects. A `result` that still waits rejects with APP_CLOSED. */

@@ -122,6 +122,9 @@ export const WaitViewSchema = object({
 export const RunSchema = object({
   ...summary,
   callerId,
+  deployment: Type.Optional(
+    Type.String({ description: 'The deployment whose code the run executes, as `NAME@VERSION`.' }),
+  ),
   labels: Type.Record(text, text),
   steps: Type.Array(
     object({
@@ -284,9 +287,11 @@ export function viewOf(report: RunReport): RunView {
   const { run, used, attempts, error, output } = report;
   // A node of an earlier release does not report the code of a pause.
   const code = (run.code ?? report.pauseCode ?? 'BUDGET_EXCEEDED') as ErrorCode;
+  const deployment = new Map(report.labels.map(pairOf)).get('skein/deployment');
   return {
     ...summaryOf(run),
     ...callerIdIn(report.labels),
+    ...(deployment && { deployment }),
     labels: ownLabels(report.labels.map(pairOf)),
     steps: report.steps.map(({ attempts: tries, elapsedMs, needs, ...each }) => ({
       step: each.step,

@@ -15,7 +15,7 @@ export function addObserveCommands(program: CliCommand): void {
     .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein logs --level warn --since 30m')
-    .option('--run <id>', 'filter by run ID or correlation ID', oneValue)
+    .option('--run <id>', "filter by run ID, caller's ID or correlation ID", oneValue)
     .option('--skill <name>', 'filter by skill', oneValue)
     .option('--node <name>', 'filter by the name or ID of a node', oneValue)
     .addOption(
@@ -43,7 +43,11 @@ export function addObserveCommands(program: CliCommand): void {
     .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein trace RUN_ID')
-    .argument('<id>', 'run ID, correlation ID, or - to read skein run --json from stdin')
+    .runArgument(
+      '<id>',
+      "run ID, caller's ID, correlation ID, or - to read skein run --json from stdin",
+      (text) => text === '-',
+    )
     .option('--explain', 'print only a summary')
     .option('--all', 'show every span, including messages between actors')
     .handle(async (options, id: string) => (await import('./trace.ts')).traceCommand(id, options));

@@ -4,6 +4,7 @@ import { isNodeId } from '../../api/control/members.ts';
 import {
   failure,
   findMember,
+  isCallerId,
   printable,
   type Result,
   type RunId,
@@ -13,6 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import type { LogFilter } from '../../telemetry/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
+import { resolveCallerId } from '../shared/caller-ids.ts';
 import { type GlobalOptions, printLine, printNote, reportError } from '../shared/output.ts';
 import { membersOf, nodesOf } from '../shared/running.ts';
 import { followLogs } from './follow-logs.ts';
@@ -98,5 +100,7 @@ async function warnOfDeadMembers(data: string): Promise<void> {
 }
 
 /** Looks up a run, because its log lines carry either its run ID or its correlation ID. */
-const findRun = (id: string, data: string) =>
-  askJournals(data, { kind: 'budget', runId: id as RunId });
+async function findRun(id: string, data: string) {
+  const run = isCallerId(id) ? await resolveCallerId(id, { data }) : success(id);
+  return run.ok ? askJournals(data, { kind: 'budget', runId: run.value as RunId }) : run;
+}

@@ -1,13 +1,14 @@
 /** Declares the commands that start, inspect, control and replay runs. */
+import { existsSync } from 'node:fs';
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import {
   addSettings,
   labelFilters,
-  labels,
   oneChoice,
   oneValue,
   RULES,
+  runLabels,
   timeSince,
   timeSpan,
   wholeNumber,
@@ -46,7 +47,7 @@ function addRun(program: CliCommand): void {
     )
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')
-    .option('--label <key=value...>', 'labels to attach to the run', labels)
+    .option('--label <key=value...>', 'labels to attach to the run', runLabels)
     .option('--tenant <name>', 'tenant that owns the run (default: default)')
     .addOption(
       new Option(
@@ -88,7 +89,11 @@ function addRuns(program: CliCommand): void {
     .remote()
     .helpGroup(HELP_GROUPS.common)
     .example('skein runs --state failed --since 1h')
-    .argument('[ids...]', 'show these runs, by run ID or correlation ID')
+    .runArgument(
+      '[ids...]',
+      "show these runs, by run ID, caller's ID or correlation ID",
+      (text) => text === 'ls' || text === 'list',
+    )
     .addOption(
       new Option('--limit <n>', 'maximum number of runs')
         .default(20)
@@ -126,7 +131,7 @@ function addRuns(program: CliCommand): void {
       return isList ? runsCommand(options) : showRuns(ids, subcommands, options);
     });
   const one = (name: string, description: string): CliCommand =>
-    runs.add(name, description).argument('<id>', 'run ID or correlation ID');
+    runs.add(name, description).runArgument('<id>', "run ID, caller's ID or correlation ID");
   one('show', 'Show the state, steps and errors of a run')
     .example(`skein runs show RUN_ID`)
     .option('--picture <file.svg>', 'also draw the run as an SVG graph')
@@ -144,7 +149,7 @@ function addRuns(program: CliCommand): void {
   const apply = (action: RunAction) => async (options: RunActionOptions, ids: readonly string[]) =>
     (await commands()).runActionCommand(action, ids, options);
   const some = (name: string, description: string, argument = '<ids...>'): CliCommand =>
-    runs.add(name, description).argument(argument, 'run IDs or correlation IDs');
+    runs.add(name, description).runArgument(argument, "run IDs, callers' IDs or correlation IDs");
   some('cancel', 'Cancel runs and their active calls')
     .example(`skein runs cancel RUN_ID`)
     .handle(apply('cancel'));
@@ -267,7 +272,11 @@ function addReplays(program: CliCommand): void {
     .add('replay', 'Replay a run from its history, without side effects')
     .helpGroup(HELP_GROUPS.runs)
     .example('skein replay RUN_ID --with ./greeter')
-    .argument('<run>', 'run ID, correlation ID, or a file from skein export')
+    .runArgument(
+      '<run>',
+      "run ID, caller's ID, correlation ID, or a file from skein export",
+      existsSync,
+    )
     .option('--step <id>', 'replay only this step')
     .option('--with <path>', 'use this skill folder or workflow file instead of the recorded one')
     .option('--keep', 'with --with: save calls that now succeed as tests of the skill')
@@ -279,7 +288,7 @@ function addReplays(program: CliCommand): void {
     .add('fork', 'Start a new run from a step of an earlier one')
     .helpGroup(HELP_GROUPS.runs)
     .example('skein fork RUN_ID --from charge')
-    .argument('<run>', 'run ID or correlation ID')
+    .runArgument('<run>', "run ID, caller's ID or correlation ID")
     .option(
       '--from <step>',
       'first step to re-execute, or STEP/CALL for a tool call (default: the failed step)',
@@ -296,8 +305,12 @@ function addReplays(program: CliCommand): void {
     .add('diff', 'Compare two runs')
     .helpGroup(HELP_GROUPS.runs)
     .example('skein diff RUN_ID OTHER_RUN_ID')
-    .argument('<one>', 'run ID, correlation ID, or a file from skein export')
-    .argument('<other>', 'the run to compare it with')
+    .runArgument(
+      '<one>',
+      "run ID, caller's ID, correlation ID, or a file from skein export",
+      existsSync,
+    )
+    .runArgument('<other>', 'the run to compare it with', existsSync)
     .handle(async (options: GlobalOptions, one: string, other: string) =>
       (await import('./diff.ts')).diffCommand(one, other, options),
     );
@@ -305,7 +318,7 @@ function addReplays(program: CliCommand): void {
     .add('export', 'Export a run to a file for replay elsewhere')
     .helpGroup(HELP_GROUPS.runs)
     .example('skein export RUN_ID run.json')
-    .argument('<run>', 'run ID or correlation ID')
+    .runArgument('<run>', "run ID, caller's ID or correlation ID")
     .argument('[file]', 'new file, or - for standard output (default: RUN_ID.json)')
     .handle(async (options: GlobalOptions, run: string, file?: string) =>
       (await commands()).exportCommand(run, file, options),

@@ -260,7 +260,13 @@ function reportLines(report: RunReport): readonly string[] {
     ['trace', correlationId],
     ['started', `${shortTime(startedAtMs)} on ${node}`],
   ];
-  if (labels.length > 0) fields.push(['labels', labels.join(' ')]);
+  if (labels.length > 0)
+    fields.push([
+      'labels',
+      printable(
+        labels.map((label) => (/\s/.test(label) ? JSON.stringify(label) : label)).join(' '),
+      ),
+    ]);
   if (error !== null) fields.push(['error', red(printable(error))]);
   const { via = 'skill' } = steps.find(({ step }) => step === failed?.step) ?? {};
   if (failed)

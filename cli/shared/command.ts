@@ -1,6 +1,8 @@
 /** The class with which every folder of `cli/` and every feature declares its commands. */
 import { existsSync, statSync } from 'node:fs';
 import { Command, Option } from 'commander';
+import { isCallerId } from '../../contracts/caller-id.ts';
+import type { Result } from '../../contracts/index.ts';
 import { keepAlive } from '../../host/keep-alive.ts';
 import type { GlobalOptions } from './output.ts';
 import { withRemote } from './remote.ts';
@@ -34,6 +36,8 @@ export class CliCommand extends Command {
   /** A complete command line, shown in the help. */
   exampleLine = '';
   #hasUrlOption = false;
+  /** The positions of the arguments that name runs, each with a test for the texts that do not. */
+  readonly #runArguments = new Map<number, (text: string) => boolean>();
 
   override createCommand(name?: string): CliCommand {
     return new CliCommand(name);
@@ -56,6 +60,12 @@ export class CliCommand extends Command {
     const url = new Option('--url <url>', 'use the HTTP API at this URL, not a data directory');
     const key = new Option('--key-file <file>', 'file with the API key; default: $SKEIN_API_KEY');
     return this.addOption(url.env('SKEIN_URL').helpGroup(group)).addOption(key.helpGroup(group));
+  }
+
+  /** Adds an argument that names runs. The handler gets the run ID in place of a caller's ID. */
+  runArgument(name: string, description: string, isOther = (_text: string) => false): this {
+    this.#runArguments.set(this.registeredArguments.length, isOther);
+    return this.argument(name, description);
   }
 
   /** Keeps the former flag of the option that was added last working, without showing it in help. */
@@ -83,9 +93,11 @@ export class CliCommand extends Command {
       );
       // Timers and connections may be unreferenced, which would let the process exit too early.
       const release = keepAlive();
-      const args = this.processedArgs as [...A];
-      const run = (data: string): Promise<number> =>
-        handler({ ...options, data, typed } as unknown as O, ...args);
+      const run = async (data: string): Promise<number> => {
+        const args = await this.#resolvedArguments({ data, tenant: options.tenant });
+        if (!args.ok) return (await import('./output.ts')).reportError(args.error, options.json);
+        return handler({ ...options, data, typed } as unknown as O, ...(args.value as [...A]));
+      };
       const exitCode = this.#isRemote(typed) ? this.#onRemote(run) : run(options.data);
       process.exitCode = await exitCode.finally(release);
     });
@@ -105,6 +117,21 @@ export class CliCommand extends Command {
         code: 'commander.unknownOption',
       });
     Reflect.get(Command.prototype, 'unknownOption').call(this, flag);
+  }
+
+  async #resolvedArguments(scope: { data: string; tenant?: string }): Promise<Result<unknown[]>> {
+    const args = [...this.processedArgs];
+    for (const [at, isOther] of this.#runArguments) {
+      const ids: string[] = [args[at]].flat();
+      for (const [place, id] of ids.entries()) {
+        if (!isCallerId(id) || isOther(id)) continue;
+        const run = await (await import('./caller-ids.ts')).resolveCallerId(id, scope);
+        if (!run.ok) return run;
+        ids[place] = run.value;
+      }
+      args[at] = Array.isArray(args[at]) ? ids : ids[0];
+    }
+    return { ok: true, value: args };
   }
 
   /** Returns the command's words after `skein`. */

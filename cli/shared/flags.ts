@@ -51,13 +51,25 @@ export function percentage(text: string): number {
   throw new InvalidArgumentError('Expected a number from 0 to less than 100, such as 99.5.');
 }
 
-/** Collects label filters such as `team=a`, from repeated flags and from lists with commas. */
+/**
+ * Collects labels such as `team=a` from repeated flags. A list such as `a=1,b=2` is split if each of its
+ * labels is plain. In any other text a comma is part of the value, and so is `\,`.
+ */
 export function labelFilters(text: string, before: readonly string[] = []): readonly string[] {
-  // A business key, or the address of an actor, may contain any character.
-  if (/^skein\/(business-key|started-by)=/.test(text)) return [...before, text];
-  labels(text);
-  return [...before, ...text.split(',')];
+  if (/^skein\/(business-key|started-by|id)=/.test(text)) return [...before, text];
+  if (!/^[^=]+=/.test(text)) throw new InvalidArgumentError('Expected key=value.');
+  const isList = settingOf('labels').kind.read(text) !== undefined;
+  return [...before, ...(isList ? text.split(',') : [text.replaceAll('\\,', ',')])];
 }
+
+/** Collects the labels of a run, which are written as for `labelFilters`. */
+export const runLabels = (
+  text: string,
+  before: Readonly<Record<string, string>> = {},
+): Readonly<Record<string, string>> => ({
+  ...before,
+  ...Object.fromEntries(labelFilters(text).map((label) => label.split(/=(.*)/s, 2))),
+});
 
 /** Parses a filter that takes one value. Commander would silently keep the last of several. */
 export function oneValue(text: string, before?: string): string {

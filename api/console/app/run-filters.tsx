@@ -1,11 +1,11 @@
 /** The filters of the run list, and their translation into a search. */
 import { useState } from 'preact/hooks';
-import type { RunSearch, RunTotalsView } from 'skein/client';
+import type { RunSearch, RunTotalsView, SkeinClient } from 'skein/client';
 import { ExperimentsChoice, Problem } from './components.tsx';
 import { whole } from './format.ts';
 import type { ParameterValues } from './parameters.ts';
 import { CANCELLED } from './run-state.tsx';
-import { idIn, textSearch } from './search-text.ts';
+import { idIn, namedRun, textSearch } from './search-text.ts';
 import { rangeNamed, startOf, TIME_RANGES } from './time-range.ts';
 
 const STATES = ['running', 'waiting', 'paused', 'succeeded', 'failed', 'cancelled'] as const;
@@ -129,7 +129,7 @@ function LabelFilter({ parameters, change }: FilterProps) {
       <input
         aria-label="Label"
         placeholder="Label, as name=value"
-        maxLength={200}
+        maxLength={320}
         value={text}
         onInput={(event) => setText(event.currentTarget.value)}
       />
@@ -152,13 +152,16 @@ function LabelFilter({ parameters, change }: FilterProps) {
 
 /** `counts` are those of all runs that match the filters other than the state. */
 export function RunFilters({
+  client,
   parameters,
   change,
   counts,
-}: FilterProps & { counts: RunTotalsView | undefined }) {
-  const openRun = (event: Event): void => {
+}: FilterProps & { client: SkeinClient; counts: RunTotalsView | undefined }) {
+  const openRun = async (event: Event): Promise<void> => {
     event.preventDefault();
-    const id = idIn(parameters);
+    // The list reports a search that fails.
+    const named = await namedRun(client, parameters).catch(() => undefined);
+    const id = named?.id ?? idIn(parameters);
     if (id) location.hash = `#/runs/${id}`;
   };
   const stateButton = (state: string, count: number | undefined) => (
@@ -179,7 +182,7 @@ export function RunFilters({
             type="search"
             placeholder="Plan, ID or error code"
             aria-label="Plan, ID or error code"
-            maxLength={198}
+            maxLength={255}
             value={parameters.get('search') ?? ''}
             onInput={({ currentTarget: { value } }) => {
               // A search takes only one plan filter, so a typed name replaces the chosen plan.

@@ -1,15 +1,25 @@
 /** The page of one run: its error, input, step graph, timeline and actions. */
+
+import { Fragment } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
 import { failedStepOf, Rerun } from './rerun.tsx';
+import { RunIdentity } from './run-identity.tsx';
 import { RunInput } from './run-input.tsx';
 import { durationOf, State } from './run-state.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
+import {
+  SignalWaits,
+  shownStateOf,
+  waitOfTimer,
+  waitsBeforeSteps,
+  withNamedWaits,
+} from './signal-waits.tsx';
 import { Detail } from './step-detail.tsx';
-import { axisOf, isWork, kindOf, Lane, Legend } from './time.tsx';
+import { axisOf, isWork, kindOf, Lane, Legend, Ruler } from './time.tsx';
 import { Causes } from './trace-page.tsx';
 import { QueryForm, Relatives, RunLink } from './workflow-facts.tsx';
 
@@ -80,6 +90,7 @@ function Steps({
 }) {
   const axis = useMemo(() => trace && axisOf(trace), [trace]);
   const parts = useMemo(() => partsOfSteps(trace?.spans ?? []), [trace]);
+  const waits = useMemo(() => waitsBeforeSteps(run, trace?.spans ?? []), [run, trace]);
   return (
     <section class="card" aria-label="steps">
       <div class="row">
@@ -93,45 +104,55 @@ function Steps({
           open or failed ones.
         </p>
       )}
+      {axis && run.steps.length + waits.size > 0 && <Ruler axis={axis} />}
       <ol class="steps">
         {run.steps.map((each) => {
-          const { step, skill, state, elapsedMs, via, source } = each;
+          const { step, skill, elapsedMs, via, source } = each;
+          const state = shownStateOf(each, run);
           // A tool executes outside Skein, so its attempts have no spans that show the call.
           const kindIn = (part: SpanView) =>
             via === 'tool' && part.name.startsWith('attempt ') ? 'calling' : kindOf(part);
           return (
-            <li key={step} id={`step-${step}`}>
-              <button
-                type="button"
-                aria-expanded={open === step}
-                onClick={() => toggle(open === step ? undefined : step)}
-              >
-                <span class={`state ${state}`}>
-                  <span class="sr">{state}</span>
-                </span>
-                <span class="name" title={skill}>
-                  {step}
-                </span>
-                {axis ? (
-                  <Lane
-                    axis={axis}
-                    parts={(parts.get(step) ?? []).map((each) => ({ ...each, kind: kindIn(each) }))}
-                  />
-                ) : (
-                  <span />
+            <Fragment key={step}>
+              {axis && <SignalWaits waits={waits.get(step)} axis={axis} />}
+              <li id={`step-${step}`}>
+                <button
+                  type="button"
+                  class="step-row"
+                  aria-expanded={open === step}
+                  onClick={() => toggle(open === step ? undefined : step)}
+                >
+                  <span class={`state ${state}`}>
+                    <span class="sr">{state}</span>
+                  </span>
+                  <span class="name" title={waitOfTimer(each) ? step : skill}>
+                    {waitOfTimer(each) ?? step}
+                  </span>
+                  {axis ? (
+                    <Lane
+                      axis={axis}
+                      parts={(parts.get(step) ?? []).map((each) => ({
+                        ...each,
+                        kind: kindIn(each),
+                      }))}
+                    />
+                  ) : (
+                    <span />
+                  )}
+                  <span class="dim">{span(elapsedMs)}</span>
+                </button>
+                {source && (
+                  <p class="source" title={`${source.at}\n${source.line}`}>
+                    <span class="dim">{source.at.replace(/:\d+$/, '')}</span>{' '}
+                    <code>{source.line}</code>
+                  </p>
                 )}
-                <span class="dim">{span(elapsedMs)}</span>
-              </button>
-              {source && (
-                <p class="source" title={`${source.at}\n${source.line}`}>
-                  <span class="dim">{source.at.replace(/:\d+$/, '')}</span>{' '}
-                  <code>{source.line}</code>
-                </p>
-              )}
-              {open === step && <Detail client={client} run={run} step={each} />}
-            </li>
+                {open === step && <Detail client={client} run={run} step={each} />}
+              </li>
+            </Fragment>
           );
         })}
+        {axis && <SignalWaits waits={waits.get(undefined)} axis={axis} />}
       </ol>
     </section>
   );
@@ -265,6 +286,10 @@ export function RunPage({
   if (!run) return <StaleNotice seen={query} />;
   const failed = failedStepOf(run);
   const moreWaits = run.waitsFor.length - WAITS_SHOWN + (run.workflow?.omittedWaits ?? 0);
+  const openTimers = run.steps.filter(
+    ({ via, elapsedMs }) => via === 'timer' && elapsedMs === null,
+  );
+  const timer = openTimers.length > 0 && openTimers.every(waitOfTimer) ? 'the timeout' : 'a timer';
   const show = (step: string): void => {
     setChosen({ step });
     document.getElementById(`step-${step}`)?.scrollIntoView({ block: 'center' });
@@ -279,6 +304,7 @@ export function RunPage({
           <span class="dim">{durationOf(run)}</span>
           <span class="end dim id">{run.id}</span>
         </div>
+        <RunIdentity run={run} />
         {run.forkOf && (
           <p>
             Forked from <a href={`#/runs/${run.forkOf.run}`}>another run</a> at step{' '}
@@ -298,7 +324,7 @@ export function RunPage({
         )}
         {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, until }) => (
           <p class="waits">
-            Waiting for {kind === 'time' ? 'a timer' : callbackOf(name) ? '' : `${kind} `}
+            Waiting for {kind === 'time' ? timer : callbackOf(name) ? '' : `${kind} `}
             {kind === 'child' && name ? <RunLink id={name} /> : (callbackOf(name) ?? name)}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (
@@ -336,7 +362,7 @@ export function RunPage({
               View trace
             </a>
           </div>
-          <Causes trace={trace} />
+          <Causes trace={withNamedWaits(trace, run)} />
         </section>
       )}
       <section class="card">

@@ -58,7 +58,9 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
           </button>
         ))}
       </td>
-      <td class="id dim optional">{id}</td>
+      <td class={`id dim optional ${run.callerId ? 'wraps' : ''}`} title={id}>
+        {run.callerId ?? id}
+      </td>
       <td class="right">
         {span(elapsedMs)}
         {elapsedMs !== null && totalMsOf(run) - elapsedMs > SUSPENDED_MS && (

@@ -14,7 +14,7 @@ import {
   withLabel,
 } from './run-filters.tsx';
 import { ORDERS, type Order, RunTable, type Selection } from './run-table.tsx';
-import { idIn } from './search-text.ts';
+import { idIn, namedRun } from './search-text.ts';
 import { useAction, useQuery } from './session.ts';
 
 const EVERY_MS = 2_000;
@@ -106,10 +106,12 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
   const page = useQuery(
     async () => {
       if (hasNoRange) return { runs: [], next: null, key: pageKey };
+      const named = cursor ? undefined : await namedRun(client, parameters);
       const found = id
-        ? { runs: [await client.get(id)], next: null }
+        ? { runs: [named ?? (await client.get(id))], next: null }
         : await client.list({ ...listSearch(parameters), order, cursor, limit: PAGE });
-      return { ...found, key: pageKey };
+      const others = found.runs.filter((run) => run.id !== named?.id);
+      return { runs: named ? [named, ...others] : others, next: found.next, key: pageKey };
     },
     EVERY_MS,
     [pageKey],
@@ -150,7 +152,7 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
 
   return (
     <>
-      <RunFilters parameters={parameters} change={change} counts={counts} />
+      <RunFilters client={client} parameters={parameters} change={change} counts={counts} />
       <StaleNotice seen={page.problem ? page : counted} />
       <section class="card runs-card scrolls" aria-busy={!isCurrent}>
         {runs.length > 0 && (

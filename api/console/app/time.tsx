@@ -1,5 +1,6 @@
 /** Timelines that show when a run was waiting, computing or calling out. */
 import type { SpanView, TraceView } from 'skein/client';
+import { span } from './session.ts';
 
 /** In drawing order, so that computing stays visible on top of concurrent waits. */
 const KINDS = ['waiting', 'overhead', 'computing', 'calling'] as const;
@@ -48,6 +49,8 @@ export interface Interval {
 /** Maps times to horizontal positions from 0 to 1. */
 export interface Axis {
   readonly at: (ms: number) => number;
+  /** The times at which the scale changes, including both ends. */
+  readonly bounds: readonly number[];
   /** Long waits that are drawn shortened. */
   readonly cut: readonly Interval[];
 }
@@ -73,7 +76,34 @@ export function axisOf({ path }: Pick<TraceView, 'path'>, within?: Interval): Ax
       return sum - passed * (each.elapsedMs - busyMs);
     }, ms - fromMs);
   const width = Math.max(offsetOf(fromMs + elapsedMs), 0.001);
-  return { cut, at: (ms) => Math.min(1, Math.max(0, offsetOf(ms) / width)) };
+  const bounds = [
+    fromMs,
+    ...cut.flatMap((each) => [each.atMs, each.atMs + each.elapsedMs]),
+    fromMs + elapsedMs,
+  ];
+  return { cut, bounds, at: (ms) => Math.min(1, Math.max(0, offsetOf(ms) / width)) };
+}
+
+/** The least distance between two ticks, as a share of the width. */
+const TICK_GAP = 0.19;
+
+/** Labels an axis with the time since the start of the run. A shortened wait has ticks only at its ends. */
+export function Ruler({ axis: { at, bounds, cut } }: { axis: Axis }) {
+  const [fromMs = 0, toMs = 0] = [bounds[0], bounds.at(-1)];
+  const inner =
+    cut.length > 0 ? bounds : [1, 2, 3].map((quarter) => fromMs + ((toMs - fromMs) * quarter) / 4);
+  const ticks = [fromMs];
+  for (const ms of inner)
+    if (at(ms) - at(ticks.at(-1) ?? fromMs) >= TICK_GAP && at(ms) <= 1 - TICK_GAP) ticks.push(ms);
+  return (
+    <div class="ruler dim" role="img" aria-label={`Time axis of ${span(toMs - fromMs)}`}>
+      {[...ticks, toMs].map((ms) => (
+        <span key={ms} style={{ left: `${100 * at(ms)}%` }}>
+          {ms === fromMs ? '0' : span(ms - fromMs)}
+        </span>
+      ))}
+    </div>
+  );
 }
 
 const LEAST = 1.5;

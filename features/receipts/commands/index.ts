@@ -9,7 +9,7 @@ export function addCommands(program: CliCommand): void {
     .add('receipt', 'Write a signed receipt for a run')
     .helpGroup(HELP_GROUPS.runs)
     .example('skein receipt RUN_ID order.receipt')
-    .argument('<run>', 'run ID or correlation ID')
+    .runArgument('<run>', "run ID, caller's ID or correlation ID")
     .argument('[file]', 'new file, or - for standard output (default: RUN_ID.receipt)')
     .option('--step <id>', 'cover only this step')
     .handle(async (options: ReceiptOptions, run: string, file?: string) =>

@@ -382,6 +382,34 @@ withChromium('the console', () => {
     expect(calls.match(/M/g)).toHaveLength(2);
   });
 
+  it("finds a run by its caller's ID, and shows its labels, time axis and signal waits", async () => {
+    const files = workflowFiles();
+    onTestFinished(files.remove);
+    const body = `await ctx.signal('paid');
+      await ctx.call('flaky', null, { retry: { attempts: 2 } });
+      await ctx.signal('approval', { timeout: '3d' });`;
+    valueIn(await node.register(valueIn(await node.describe(files.make(body, { name: 'order' })))));
+    const client = api.clientOf('shop');
+    const id = 'Order 12/34';
+    await client.run({ skill: 'order', id, labels: { customer: 'Zoë <z@example.com>' } });
+    const waitsFor = (name: string) =>
+      until(`it waits for ${name}`, async () => (await client.get(id)).waitsFor[0]?.name === name);
+    await waitsFor('paid');
+    await client.signal(id, 'paid');
+    await waitsFor('approval');
+
+    const page = await open(api.keyOf('shop'), '#/runs');
+    await page.getByRole('searchbox').fill(id);
+    await page.keyboard.press('Enter');
+    await page.getByRole('img', { name: /^Time axis/ }).waitFor();
+    expect(await page.locator('.identity .id').textContent()).toBe(id);
+    const names = await page.locator('.steps .name').allTextContents();
+    expect(names).toEqual(['signal paid', 'flaky-1', 'signal approval']);
+    await page.getByText('waiting for the signal approval').waitFor();
+    await page.getByRole('link', { name: 'customer=Zoë <z@example.com>' }).click();
+    await listed(page, [id]);
+  });
+
   it('shows the source of submitted code, and the line of each call', async () => {
     const source = 'const name = input.name;\nreturn tools.hello({ name });';
     const options = { skills: ['hello'], input: { name: 'Ada' }, tenant: 'code' };

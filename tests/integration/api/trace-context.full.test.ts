@@ -1,10 +1,13 @@
 /** W3C Trace Context, from the HTTP API to outbound requests and exported spans. */
+
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, expect, it, vi } from 'vitest';
 import { defineDurableActor } from '../../../actor.ts';
 import { startNode } from '../../../start.ts';
@@ -100,6 +103,24 @@ function parentOf(path: string): string | undefined {
   return collector.spans.find(({ traceId, spanId }) => traceparent === `00-${traceId}-${spanId}-01`)
     ?.name;
 }
+
+it('a run that skein/app starts joins the active trace of the application', async () => {
+  const program = `
+    import { context, propagation } from '@opentelemetry/api';
+    import { NodeSDK } from '@opentelemetry/sdk-node';
+    import { connect } from './app.ts';
+    new NodeSDK({ autoDetectResources: false }).start();
+    await using app = await connect({ url: '${node.httpUrl}', key: '${key}' });
+    const active = propagation.extract(context.active(), { traceparent: '${parentIn('e')}' });
+    await context.with(active, () => app.start('hello', { name: 'Ada' }));`;
+  const env = {
+    OTEL_TRACES_EXPORTER: 'console',
+    OTEL_METRICS_EXPORTER: 'none',
+    OTEL_LOGS_EXPORTER: 'none',
+  };
+  await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { env });
+  expect(await exported(traceIdOf('e'))).toMatchObject([{ parentSpanId: SPAN }]);
+});
 
 it('a run joins the caller’s trace, its request continues it, and it replays', async () => {
   const { id } = await run({ traceparent: parentIn('1'), tracestate: 'a=b' });

@@ -8,6 +8,7 @@ import { type App, connect } from '../../../app.ts';
 import { SkeinClient } from '../../../client.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { until } from '../../support/until.ts';
 import type probe from './probe-workflow.ts';
 
@@ -119,6 +120,31 @@ describe("a caller's ID", () => {
     },
   );
 
+  it('names the run in commands, unless several tenants use it', async () => {
+    const id = 'Zoë’s order, 1';
+    const run = await app.start('probe', { waits: true, rounds: 2 }, { id });
+    for (const args of [
+      ['runs', 'update', id, 'add', '1'],
+      ['runs', 'query', id, 'added'],
+      ['runs', 'pause', id],
+      ['runs', 'resume', id],
+      ['runs', 'signal', id, 'go', '2'],
+      ['runs', 'follow', id],
+      ['runs', 'show', id],
+      ['trace', id],
+      ['logs', '--run', id],
+      ['export', id, '-'],
+    ])
+      expect(await skeinInProcess(args, dataDir), args.join(' ')).toMatchObject({ code: 0 });
+    expect(await run.result()).toBe(2);
+
+    await using other = await connect({ url: app.url, key: otherKey });
+    const twin = await (await other.start('probe', {}, { id })).status();
+    expect((await skeinInProcess(['runs', 'cancel', id], dataDir)).stderr).toContain('2 tenants');
+    const shown = await skeinInProcess(['runs', '--tenant', 'acme', id], dataDir);
+    expect(shown.stdout).toContain(twin.id);
+  });
+
   it('is refused for another input, and is not passed to a fork', async () => {
     const run = await app.start('probe', { tool: 'version' }, { id: 'taken' });
     await expect(app.start('probe', {}, { id: 'taken' })).rejects.toMatchObject({
@@ -136,6 +162,8 @@ it('finds a run by labels of any text', async () => {
   const run = await app.start('probe', {}, { labels });
   const filter = Object.entries(labels).map((pair) => pair.join('='));
   expect((await client.list({ labels: filter })).runs).toMatchObject([{ id: run.id, labels }]);
+  const flags = filter.flatMap((label) => ['--label', label]);
+  expect((await skeinInProcess(['runs', ...flags], dataDir)).stdout).toContain(run.id);
 });
 
 it('waits for more results than a gateway has requests, across a restart of the node', async () => {

@@ -1,0 +1,24 @@
+/** `skein/app` takes names, inputs and results from the types of workflows. This file is only compiled. */
+import { connect } from '../../app.ts';
+import { workflow } from '../../workflow.ts';
+
+const order = workflow('order', async (_, { total }: { total: bigint }) => new Map([[1, total]]));
+const sweep = workflow('sweep', async () => 'done');
+const refund = workflow('refund', async (_, id: string) => id.length);
+type Module = { default: typeof order; cleanUp: typeof sweep; helper: () => void };
+
+await using app = await connect<Module | typeof refund>({ dataDir: '.skein' });
+(await (await app.start('order', { total: 1n })).result()) satisfies Map<number, bigint>;
+(await (await app.start('sweep')).result()) satisfies string;
+(await app.run<'refund'>('id').result()) satisfies number;
+// @ts-expect-error The result is a number.
+(await (await app.start('refund', 'id', { id: 'a' })).result()) satisfies string;
+// @ts-expect-error No workflow has this name.
+await app.start('helper');
+// @ts-expect-error The input is missing.
+await app.start('order');
+// @ts-expect-error This is the input of another workflow.
+await app.start('order', 'id');
+
+const untyped = await connect({ url: 'http://127.0.0.1:1', key: process.env.KEY });
+(await (await untyped.start('anything', 1)).result()).field;
