@@ -118,10 +118,17 @@ const LABELS_MAX = 32;
 
 /** Labels cannot contain references, so that a run's input cannot control where a step executes. */
 const label = { pattern: `^${LABEL}$`, takes: 'letters, digits and ". _ / -"' };
-const anyText = { maxLength: CALLER_ID_LENGTH_MAX };
-const labels = (description: string, value: Type.TStringOptions = label) =>
+/** A run's label is a plain word, as a node's is, or any other text. */
+const runLabel = Type.Unsafe<string>({
+  anyOf: [Type.String({ maxLength: CALLER_ID_LENGTH_MAX }), Type.String(label)],
+  takes: `a string of up to ${CALLER_ID_LENGTH_MAX} characters`,
+});
+const labels = (
+  description: string,
+  value: Type.TString | Type.TUnsafe<string> = Type.String(label),
+) =>
   Type.Optional(
-    Type.Record(Type.String({ maxLength: 64 }), Type.String(value), {
+    Type.Record(Type.String({ maxLength: 64 }), value, {
       maxProperties: LABELS_MAX,
       description,
     }),
@@ -267,7 +274,7 @@ export const PlanSchema = Type.Object(
   {
     plan: Type.String({ minLength: 1, maxLength: 200, description: 'The name of the plan.' }),
     description: Type.Optional(Type.String({ maxLength: 2_000, description: 'What it does.' })),
-    labels: labels('Labels for finding the runs of this plan.', anyText),
+    labels: labels('Labels for finding the runs of this plan.', runLabel),
     input: Type.Optional(
       Type.Unsafe<unknown>({
         description: 'Default input. The caller’s input overrides it.',

@@ -58,7 +58,8 @@ const way = relative('.', folder) || '.';
 console.log(`
 next:
   cd ${/\s/.test(way) ? JSON.stringify(way) : way}
-  npx skein run workflows/welcome.ts  # run a workflow
+  npm start                           # run app.ts, which starts a workflow (Node.js 24 or newer)
+  npx skein run workflows/welcome.ts  # run the workflow alone
   npm run dev                         # run and test it on every save
   see README.md for more`);
 process.exit(tested.status ?? 1);

@@ -6,6 +6,7 @@ import type { Result } from '../../contracts/index.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import type { Tools } from '../../workflow.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
+import { pause } from '../client/waiting.ts';
 import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
@@ -14,10 +15,15 @@ import { Slots } from './slots.ts';
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
 declare const SKEIN_PACKAGE: string | undefined;
 
+/** A call that takes longer still has the node's own grace period. */
+const FINISH_MS = 5_000;
+
 /** One connection's use of a node. */
 export interface NodeLease {
   readonly url: string;
   readonly key: string;
+  /** Waits for the tool calls in flight, which may still use the connection. */
+  readonly finishCalls: () => Promise<void>;
   /** Stops the node, unless another connection uses it. */
   readonly release: () => Promise<void>;
 }
@@ -39,6 +45,7 @@ export async function embedNode(options: EmbeddedOptions): Promise<NodeLease> {
 class SharedNode {
   readonly #turns = new Slots(1);
   readonly #key = `${crypto.randomUUID()}${crypto.randomUUID()}`;
+  readonly #calls = new Set<unknown>();
   #node: SkeinNode | undefined;
   #tools: Tools = {};
   #url = '';
@@ -52,8 +59,19 @@ class SharedNode {
       this.#node ??= await this.#start(options);
       this.#url = this.#node.httpUrl ?? '';
       this.#leases++;
-      return { url: this.#url, key: this.#key, release: () => this.#release() };
+      return {
+        url: this.#url,
+        key: this.#key,
+        finishCalls: () => this.#finishCalls(),
+        release: () => this.#release(),
+      };
     });
+  }
+
+  async #finishCalls(): Promise<void> {
+    const finished = new AbortController();
+    void Promise.allSettled(this.#calls).then(() => finished.abort());
+    await pause(FINISH_MS, finished.signal);
   }
 
   #release(): Promise<void> {
@@ -73,7 +91,7 @@ class SharedNode {
     const started = await startNode({
       ...node,
       dataDir,
-      tools: forwardingTools(() => this.#tools),
+      tools: forwardingTools(() => this.#tools, this.#calls),
       http: { ...node.http, port, ownKey: this.#key },
     });
     if (started.ok) return started.value;

@@ -17,7 +17,14 @@ import { CursorSchema, cursorOf, pageStartOf } from './run-cursors.ts';
 import { ListedRunSchema, listedRunOf, RunSummarySchema } from './run-views.ts';
 import { timeRangeOf } from './time-range.ts';
 
-const label = Type.String({ pattern: '^[^=]+=', maxLength: 320, examples: ['team=a'] });
+/** The second form is that of a value with several lines. */
+const label = Type.Union(
+  [
+    Type.String({ pattern: '^[^=]+=.*$', maxLength: 320 }),
+    Type.String({ pattern: '^[^=]+=', maxLength: 320 }),
+  ],
+  { examples: ['team=a'], takes: 'name=value, of up to 320 characters' },
+);
 const time = (description: string) => Type.String({ format: 'date-time', description });
 const flag = (description: string) => Type.Optional(Type.Literal('true', { description }));
 

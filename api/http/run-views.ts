@@ -5,6 +5,7 @@
 import Type, { type Static, type TProperties } from 'typebox';
 import {
   CALLER_ID_LABEL,
+  DEPLOYMENT_LABEL,
   ERROR_TABLE,
   type ErrorCode,
   type SkeinError,
@@ -287,7 +288,7 @@ export function viewOf(report: RunReport): RunView {
   const { run, used, attempts, error, output } = report;
   // A node of an earlier release does not report the code of a pause.
   const code = (run.code ?? report.pauseCode ?? 'BUDGET_EXCEEDED') as ErrorCode;
-  const deployment = new Map(report.labels.map(pairOf)).get('skein/deployment');
+  const deployment = new Map(report.labels.map(pairOf)).get(DEPLOYMENT_LABEL);
   return {
     ...summaryOf(run),
     ...callerIdIn(report.labels),

@@ -28,6 +28,10 @@ it('runs a built-in skill, the generated workflow and the generated actor', asyn
   expect((await skein('actors', 'ask', 'visits', 'ada', 'add')).trim()).toBe('1');
 });
 
+it('runs the generated application, which then exits', async () => {
+  expect((await run(['npm', 'start'])).stdout).toContain('Hello, Grace!');
+});
+
 it('generates a project that passes a check of its own tsconfig.json', async () => {
   expect(await attempt(['npx', 'tsc'])).toMatchObject({ code: 0, stdout: '' });
 });
@@ -92,7 +96,7 @@ describe('the shipped examples', () => {
     onTestFinished(() => fs.rmSync(join(machine.project, 'examples'), { recursive: true }));
     await run(['node', 'examples/11-durable-actor.ts']);
     await run(['npx', 'skein', 'run', 'examples/plans/hello.yaml']);
-    await run(['npx', 'skein', 'skills', 'test', 'examples/checkout/order.ts']);
+    await run(['npx', 'skein', 'skills', 'test', 'examples/checkout/workflows/order.ts']);
   });
 });
 

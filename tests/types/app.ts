@@ -20,5 +20,5 @@ await app.start('order');
 // @ts-expect-error This is the input of another workflow.
 await app.start('order', 'id');
 
-const untyped = await connect({ url: 'http://127.0.0.1:1', key: process.env.KEY });
+const untyped = await connect({ url: process.env.URL ?? '', key: process.env.KEY });
 (await (await untyped.start('anything', 1)).result()).field;

@@ -52,7 +52,7 @@ withNats.it(
     const tools = { charge: () => record('charge'), ship: { effects: 'idempotent', run } };
     const { value: node } = await startNode({ ...${JSON.stringify(options)}, tools });
     while (!node.facts().partitions?.owned.length) await new Promise((go) => setTimeout(go, 50));
-    const target = { kind: 'skill', skill: '${root}examples/checkout/order.ts' };
+    const target = { kind: 'skill', skill: '${root}examples/checkout/workflows/order.ts' };
     node.execute({ target, input: { total: 5, lines: ['tea', 'cups'] } }, (event) =>
       console.log(event.type, event.runId ?? event.step ?? ''));`,
     );

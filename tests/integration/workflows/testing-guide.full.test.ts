@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'vitest';
 import { testWorkflow } from '../../../testing.ts';
 
-const file = new URL('../../../examples/checkout/order.ts', import.meta.url);
+const file = new URL('../../../examples/checkout/workflows/order.ts', import.meta.url);
 const input = { total: 12, lines: ['tea', 'cups'] };
 const ship = (line: string) => `shipped ${line}`;
 const calls = { charge: () => 'payment-1', refund: () => 'refunded', ship };

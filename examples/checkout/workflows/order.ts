@@ -1,4 +1,4 @@
-// order.ts
+// workflows/order.ts
 import { workflow } from 'skein/workflow';
 
 export default workflow('order', async (ctx, order: { total: number; lines: string[] }) => {
