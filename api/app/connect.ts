@@ -1,16 +1,15 @@
 /** Connects an application: reaches or starts a node, deploys the workflows and serves the tools. */
 
-import { formatDeployment } from '../../contracts/deployment.ts';
 import type { Workflow } from '../../workflow.ts';
 import { actorClient } from '../client/actor-client.ts';
 import { Connection } from '../client/connection.ts';
-import { deploy, isNotDeployed } from './deploy.ts';
 import { embedNode } from './embedded-node.ts';
+import { publishWithReload } from './hot-reload.ts';
 import { type ConnectOptions, checkOptions } from './options.ts';
+import { publish } from './publication.ts';
 import { Requests } from './requests.ts';
 import { AppRuns } from './runs.ts';
-import { serveTools, toolSetOf } from './tools/serve-tools.ts';
-import type { App, StartOptions } from './types.ts';
+import type { App } from './types.ts';
 
 /**
  * Connects to Skein with `url` and `key`, or starts a node in this process with `dataDir`. Resolves once
@@ -26,68 +25,42 @@ export async function connect<Workflows = Workflow>(
   options: ConnectOptions,
 ): Promise<App<Workflows>> {
   checkOptions(options);
-  const tools = toolSetOf(options.tools);
-  const { url, key, release } =
-    options.url === undefined
-      ? await embedNode(options)
-      : { url: options.url, key: options.key?.trim() ?? '', release: undefined };
+  const { url, key, node } = await endpointOf(options);
   const connection = new Connection({ url, key });
-  const requests = new Requests(connection, key, options.timeoutMs);
-  const runs = new AppRuns(requests);
-  /** What `close` does, in this order. A tool that is finishing may still send requests. */
-  const closers = [() => runs.close(), release];
+  const publishOwn = () => publish(connection, key, options);
+  const publishing =
+    process.env.NODE_ENV === 'development' ? publishWithReload(options, publishOwn) : publishOwn();
+  const publication = await publishing.catch(async (thrown: unknown) => {
+    await node?.release();
+    throw thrown;
+  });
+  const runs = new AppRuns(new Requests(connection, key, options.timeoutMs), publication);
+
+  /** Requests end after the tools, because a tool that is finishing may still send some. */
+  const disconnect = async (): Promise<void> => {
+    await publication.close();
+    await node?.finishCalls();
+    await runs.close();
+    await node?.release();
+  };
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
-    closed ??= inOrder(closers);
+    closed ??= disconnect();
     return closed;
   };
-
-  try {
-    await requests.send({ path: '/v1/caller' });
-    const { workflows } = options;
-    let deployed =
-      workflows === undefined
-        ? undefined
-        : await deploy(requests, { workflows, name: options.name });
-    const start = async (name: string, input: unknown, how?: StartOptions) => {
-      const attempt = () =>
-        runs.start({ name, deployment: deployed && formatDeployment(deployed) }, input, how);
-      return attempt().catch(async (thrown: unknown) => {
-        if (!deployed || !isNotDeployed(thrown)) throw thrown;
-        deployed = await deployed.redeploy();
-        return attempt();
-      });
-    };
-    // An embedded node calls the tools itself.
-    if (!release && (tools.size > 0 || deployed)) {
-      const { name = deployed?.name ?? 'app', concurrency, onError } = options;
-      const { timeoutMs } = requests;
-      const replica = await serveTools(connection, {
-        key,
-        tools,
-        name,
-        deployment: deployed && formatDeployment(deployed),
-        concurrency,
-        timeoutMs,
-        onError,
-      });
-      closers.unshift(() => replica.close());
-    }
-    const app: App = {
-      url: connection.url,
-      start: (name, ...[input, how]) => start(name, input, how) as never,
-      run: (id) => runs.handle(id) as never,
-      actor: (kind, actorKey) => actorClient(connection, kind, actorKey),
-      close,
-      [Symbol.asyncDispose]: close,
-    };
-    return app as App<Workflows>;
-  } catch (thrown) {
-    await close();
-    throw thrown;
-  }
+  const app: App = {
+    url: connection.url,
+    start: (name, ...[input, how]) => runs.start(name, input, how) as never,
+    run: (id) => runs.handle(id) as never,
+    actor: (kind, actorKey) => actorClient(connection, kind, actorKey),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  return app as App<Workflows>;
 }
 
-async function inOrder(steps: readonly ((() => Promise<void>) | undefined)[]): Promise<void> {
-  for (const step of steps) await step?.();
+async function endpointOf(options: ConnectOptions) {
+  if (options.url !== undefined) return { url: options.url, key: options.key?.trim() ?? '' };
+  const node = await embedNode(options);
+  return { url: node.url, key: node.key, node };
 }

@@ -2,15 +2,17 @@
  * The node that `connect({ dataDir })` starts. A web framework evaluates a module again for each bundle
  * and after each edit, so the connections to one directory share a node, which has the newest tools.
  */
+
+import { resolve } from 'node:path';
 import type { Result } from '../../contracts/index.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
-import type { Tools } from '../../workflow.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { pause } from '../client/waiting.ts';
 import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
 import { Slots } from './slots.ts';
+import { toolSetOf } from './tools/serve-tools.ts';
 
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
 declare const SKEIN_PACKAGE: string | undefined;
@@ -34,7 +36,6 @@ const load = <Module>(specifier: string): Promise<Module> =>
 
 /** Rejects with the error of `startNode`, as a `SkeinHttpError`. */
 export async function embedNode(options: EmbeddedOptions): Promise<NodeLease> {
-  const { resolve } = await load<typeof import('node:path')>('node:path');
   const dataDir = resolve(options.dataDir);
   const nodes = processMap<SharedNode>('nodes');
   const shared = nodes.get(dataDir) ?? new SharedNode();
@@ -47,13 +48,13 @@ class SharedNode {
   readonly #key = `${crypto.randomUUID()}${crypto.randomUUID()}`;
   readonly #calls = new Set<unknown>();
   #node: SkeinNode | undefined;
-  #tools: Tools = {};
+  #tools = toolSetOf({});
   #url = '';
   #leases = 0;
 
   lease(options: EmbeddedOptions): Promise<NodeLease> {
     return this.#turns.use(async () => {
-      const { tools = this.#tools } = options;
+      const tools = options.tools ? toolSetOf(options.tools) : this.#tools;
       if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
       this.#tools = tools;
       this.#node ??= await this.#start(options);
@@ -78,7 +79,7 @@ class SharedNode {
     return this.#turns.use(async () => {
       if (--this.#leases > 0) return;
       await this.#stop();
-      this.#tools = {};
+      this.#tools = toolSetOf({});
     });
   }
 
@@ -95,7 +96,6 @@ class SharedNode {
       http: { ...node.http, port, ownKey: this.#key },
     });
     if (started.ok) return started.value;
-    this.#tools = {};
     const { code, message: detail, retryable } = started.error;
     throw new SkeinHttpError({ code, detail, retryable, status: retryable ? 503 : 400 });
   }

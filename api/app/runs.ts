@@ -3,7 +3,9 @@ import { CALLER_ID_RULE, isCallerId } from '../../contracts/caller-id.ts';
 import { invalidArgument } from '../client/http-error.ts';
 import type { RunView } from '../http/run-views.ts';
 import { activeTrace } from './caller-trace.ts';
+import { isNotDeployed } from './deploy.ts';
 import { checkFields, checkText, shown } from './options.ts';
+import type { Publication } from './publication.ts';
 import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
 import { Results } from './results.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
@@ -20,19 +22,17 @@ function keyOf(method: string, options: MessageOptions): string {
 
 export class AppRuns {
   readonly #requests: Requests;
+  readonly #publication: Publication;
   readonly #results: Results;
 
-  constructor(requests: Requests) {
+  constructor(requests: Requests, publication: Publication) {
+    this.#publication = publication;
     this.#requests = requests;
     this.#results = new Results(requests);
   }
 
-  /** Implements `App.start`. `deployment` has the form `NAME@VERSION`. */
-  async start(
-    { name, deployment }: { readonly name: string; readonly deployment?: string | undefined },
-    input: unknown,
-    options: StartOptions = {},
-  ): Promise<RunHandle> {
+  /** Implements `App.start`. */
+  async start(name: string, input: unknown, options: StartOptions = {}): Promise<RunHandle> {
     checkText('name', name);
     checkFields('start', options, ['id', 'labels', 'key', 'signal']);
     const { id, labels, key, signal } = options;
@@ -41,7 +41,6 @@ export class AppRuns {
       throw invalidArgument('signal', 'an AbortSignal', 'a signal for the run: { name, value }');
     const body = {
       skill: name,
-      deployment,
       input: encodeArgument('input', input),
       id,
       labels,
@@ -51,7 +50,19 @@ export class AppRuns {
       trace: activeTrace(),
     };
     const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
-    const run = await this.#requests.send<RunView>({ path: '/v1/runs', body, idempotencyKey });
+    const send = async (): Promise<RunView> => {
+      const deployment = await this.#publication.deployment();
+      return this.#requests.send({
+        path: '/v1/runs',
+        body: { ...body, deployment },
+        idempotencyKey,
+      });
+    };
+    const run = await send().catch(async (thrown: unknown) => {
+      if (!isNotDeployed(thrown)) throw thrown;
+      await this.#publication.redeploy();
+      return send();
+    });
     return this.handle(id ?? run.id);
   }
 

@@ -162,6 +162,12 @@ function Steps({
 const callbackOf = (signal: string | null): string | undefined =>
   /^skein\/(callback-\d+)@/.exec(signal ?? '')?.[1];
 
+/** Returns the words that precede the name of a wait. */
+function subjectOf(kind: string, name: string | null): string {
+  if (kind === 'tool') return 'a replica that serves ';
+  return callbackOf(name) ? '' : `${kind} `;
+}
+
 /** The form that sends a signal to a waiting step. */
 function Send({ name, send }: { name: string; send: (value: unknown) => Promise<unknown> }) {
   const [isOpen, open] = useState(false);
@@ -324,7 +330,7 @@ export function RunPage({
         )}
         {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, until }) => (
           <p class="waits">
-            Waiting for {kind === 'time' ? timer : callbackOf(name) ? '' : `${kind} `}
+            Waiting for {kind === 'time' ? timer : subjectOf(kind, name)}
             {kind === 'child' && name ? <RunLink id={name} /> : (callbackOf(name) ?? name)}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (

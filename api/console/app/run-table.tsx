@@ -43,7 +43,9 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
       </td>
       <td class="wraps of-plan">
         <a href={`#/runs/${id}`}>{plan}</a>{' '}
-        {code && code !== CANCELLED && <small class="error">{code}</small>}
+        {code && code !== CANCELLED && (
+          <small class={run.state === 'waiting' ? 'dim' : 'error'}>{code}</small>
+        )}
       </td>
       <td class="wraps optional">
         {labels.map((label) => (

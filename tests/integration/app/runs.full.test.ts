@@ -198,6 +198,21 @@ it('ends a wait on an abort and on close, and leaves the run alone', async () =>
   await until('it is suspended', async () => (await client.get(run.id)).state === 'waiting');
 });
 
+it('lets an embedded tool use the app while that closes', async () => {
+  const [called, closing] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const version = async () => {
+    called.resolve();
+    await closing.promise;
+    await own.run('closing').status();
+    return (await own.run('closing').status()).callerId;
+  };
+  const own = await connect({ dataDir, node, tools: { version } });
+  await own.start('probe', { tool: 'version' }, { id: 'closing' });
+  await called.promise;
+  await Promise.all([own.close(), closing.resolve()]);
+  expect(await app.run('closing').result()).toBe('closing');
+});
+
 it('refuses an unknown key', async () => {
   await expect(connect({ url: app.url, key: 'wrong' })).rejects.toMatchObject({
     code: 'API_KEY_REFUSED',

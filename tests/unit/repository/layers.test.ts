@@ -28,7 +28,7 @@ const DIRECT_IMPORTS = new Set([
   // `skein/plan` works on Node 20, and the whole of contracts/ does not.
   'runs/plan/builder/branches.ts > contracts/syntax-tree.ts',
   // The client runs in browsers, and the whole of contracts/ needs Node.
-  'api/app/connect.ts > contracts/deployment.ts',
+  'api/app/publication.ts > contracts/deployment.ts',
   'api/app/runs.ts > contracts/caller-id.ts',
   'api/app/values.ts > contracts/rich-values.ts',
   'actors/workflow/tool-definitions.ts > contracts/nearest.ts',
