@@ -16,6 +16,7 @@ const DRILLS = [
   'long-workflows',
   'workers',
   'clients',
+  'shop',
 ];
 
 const LONG = { timeout: 1_800_000 };
