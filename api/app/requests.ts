@@ -1,4 +1,5 @@
 /** Sends the requests of an application, and repeats them while nodes are unavailable or busy. */
+import { inEmptyContext } from '../../host/async-context.ts';
 import { type Connection, connectionError, isNodeFailure } from '../client/connection.ts';
 import { requestBody, SkeinHttpError } from '../client/http-error.ts';
 import { keyHeader } from '../client/request-parts.ts';
@@ -62,7 +63,8 @@ export class Requests {
   /** Resolves to the JSON of the response. Rejects with a `SkeinHttpError`, or with the reason of `until`. */
   async send<Answer>(request: AppRequest): Promise<Answer> {
     if (this.#isClosed) throw appClosed();
-    const answer = this.#repeat(request);
+    // In the context of a page, the `fetch` of Next.js may answer from a cache.
+    const answer = inEmptyContext(() => this.#repeat(request));
     this.#open.add(answer);
     return (await answer.finally(() => this.#open.delete(answer))) as Answer;
   }

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { writeTree } from '../support/file-tree.ts';
@@ -12,7 +13,11 @@ import { artifacts, machineWithNode } from './machines.ts';
 
 const { project, run, start, write } = machineWithNode(26);
 const NEXT = ['node', 'node_modules/next/dist/bin/next'];
-const OFFLINE = { NEXT_TELEMETRY_DISABLED: '1' };
+/** Next.js would otherwise report its usage, and look for newer versions. */
+const OFFLINE = {
+  NEXT_TELEMETRY_DISABLED: '1',
+  NODE_OPTIONS: `--import=${pathToFileURL(join(project, 'offline.mjs'))}`,
+};
 const WAIT_MS = 180_000;
 
 const toolsOf = (text: string, more = '') =>
@@ -33,6 +38,9 @@ const FILES = {
   'program.mjs': `import { skein } from './lib/skein.js';
     console.log(${RESULT});
     await (await skein()).close();`,
+  'offline.mjs': `const { fetch } = globalThis;
+    globalThis.fetch = async (to, init) =>
+      new URL(to.url ?? to).hostname === '127.0.0.1' ? fetch(to, init) : Promise.reject(new TypeError('offline'));`,
   'node.mjs': `import { startNode } from 'skein';
     console.log((await startNode({ dataDir: '../cluster', http: { port: 0 } })).value.httpUrl);`,
 };

@@ -29,6 +29,7 @@ const DIRECT_IMPORTS = new Set([
   'runs/plan/builder/branches.ts > contracts/syntax-tree.ts',
   // The client runs in browsers, and the whole of contracts/ needs Node.
   'api/app/publication.ts > contracts/deployment.ts',
+  'api/app/requests.ts > host/async-context.ts',
   'api/app/runs.ts > contracts/caller-id.ts',
   'api/app/values.ts > contracts/rich-values.ts',
   'actors/workflow/tool-definitions.ts > contracts/nearest.ts',
