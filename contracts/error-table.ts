@@ -138,7 +138,7 @@ export const ERROR_TABLE = {
   SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string }>(
     (d) =>
       `${d.step ? `step ${d.step}: ` : ''}no skill matches ${d.skill}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
-    'List the node’s skills with `skein skills ls`, or give the path of a folder that contains skill.json. If a workflow means a tool, first start the program that passes it to `startNode({ tools })`, on the same data directory.',
+    'List the node’s skills with `skein skills ls`, or give the path of a folder that contains skill.json. If a workflow means a tool, first start the program that passes it to `connect({ tools })`, on the same data directory.',
   ),
   REGISTRY_DAMAGED: row(
     'input',

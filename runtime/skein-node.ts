@@ -173,7 +173,7 @@ export interface SkeinNode {
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
   /** @internal Accepts and lists the replicas of applications. */
-  readonly replicas: Pick<ConnectedTools, 'accept' | 'list' | 'publicTools'>;
+  readonly replicas: Pick<ConnectedTools, 'accept' | 'queue' | 'list' | 'publicTools'>;
   /** @internal Accepts and lists workers. */
   readonly workers: WorkersApi;
   /** Injects faults for a live chaos experiment. */

@@ -77,7 +77,11 @@ export const METRICS = {
     'Deprecated name of skein_unfinished_runs. It is absent from the OpenMetrics format, where skein_runs_total has this name.',
     'state',
   ),
-  skein_runs_missing_tool: gauge('Runs of this node that wait for a tool which it does not have.'),
+  skein_runs_missing_tool: gauge(
+    'Runs of this node that wait for a tool which neither it nor a replica has.',
+  ),
+  skein_tool_calls_waiting: gauge('Calls of this node that wait for a free replica.'),
+  skein_replicas: gauge('Replicas of applications that are connected to this node.'),
   skein_midway_failures_total: counter(
     'Runs that failed halfway with an input error. They count against the success objective.',
   ),

@@ -17,6 +17,9 @@ listed have their defaults.
 | Temporal | a workflow with three activities | \`client.workflow.execute\`, by gRPC | the development server's SQLite write-ahead log, with \`fsync\`, on every commit (\`journal_mode=WAL\`, \`synchronous=FULL\`) |
 | DBOS | a workflow with three \`DBOS.runStep\` closures | a function call in the client's process | PostgreSQL's write-ahead log, with \`fdatasync\`, before a commit returns (\`fsync\` and \`synchronous_commit\` on) |
 
+In the rows "connected", an application starts a workflow of three tool calls with \`skein/app\` and awaits its result. It connects to
+\`skein up\` on the same machine, and its baseline has \`dataDir\` instead. Both use the packed package.
+
 The baselines execute their steps in the client's process. Temporal's development server is not built for throughput, so its
 figures do not describe a production deployment. All servers listen on loopback only, with telemetry off. Restate has no setting
 for its update check, so it runs in a network namespace where bubblewrap is installed.`;

@@ -1,6 +1,6 @@
 """Serves tools to Skein with the standard library alone. See docs/reference/tool-protocol.md.
 
-    SKEIN_URL=http://127.0.0.1:7420 SKEIN_KEY=skein_... python3 tools.py
+    SKEIN_URL=http://127.0.0.1:7420 SKEIN_API_KEY=skein_... python3 tools.py
 """
 
 import base64
@@ -194,4 +194,4 @@ def median(numbers: list, call: dict) -> float:
 
 if __name__ == "__main__":
     replica = Replica("statistics", {"median": ("none", median)})
-    replica.serve(os.environ["SKEIN_URL"].split(","), os.environ["SKEIN_KEY"])
+    replica.serve(os.environ["SKEIN_URL"].split(","), os.environ["SKEIN_API_KEY"])

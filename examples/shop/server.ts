@@ -5,11 +5,11 @@ import { createTables, db } from './database.ts';
 import { routesOf, type Workflows } from './routes.ts';
 import { tools } from './tools.ts';
 
-const { SKEIN_URL, SKEIN_KEY, HOST = '127.0.0.1', PORT = '3000' } = process.env;
+const { SKEIN_URL, SKEIN_API_KEY, HOST = '127.0.0.1', PORT = '3000' } = process.env;
 
 await createTables();
 const app = await connect<Workflows>({
-  ...(SKEIN_URL ? { url: SKEIN_URL.split(','), key: SKEIN_KEY } : { dataDir: '.skein' }),
+  ...(SKEIN_URL ? { url: SKEIN_URL.split(','), key: SKEIN_API_KEY } : { dataDir: '.skein' }),
   name: 'shop',
   tools,
   workflows: new URL('./workflows', import.meta.url),

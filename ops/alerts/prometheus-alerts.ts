@@ -153,7 +153,7 @@ export const ALERTS: readonly Rule[] = [
     ['sum(skein_runs_missing_tool) > 0', '10m'],
     [
       'Runs are waiting for a missing tool ({{ $value }})',
-      'skein alerts names the runs and the tool. Deploy it to every node, and the runs continue by themselves.',
+      'skein alerts names the runs and the tool. Start a replica that has it, and the runs continue by themselves.',
     ],
   ),
   alert(

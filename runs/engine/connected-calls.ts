@@ -199,7 +199,8 @@ export class ConnectedCalls {
         timeoutMs: Math.max(0, local.timeoutMs),
         cancellation: local.abort.signal,
         isDetached: () => this.#end !== undefined,
-        isResting: () => run.isResting,
+        isMoving: () => run.isResting && !run.record.paused,
+        losses: run.recordOf(call.step.id, call.call)?.lost ?? 0,
       });
       ({ state } = end);
       return resultOf(end, wanted.tool, delivery, local);

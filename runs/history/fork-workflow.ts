@@ -38,7 +38,7 @@ import {
   forkStarted,
 } from './fork-run.ts';
 import type { LoadedRun } from './load-run.ts';
-import { applyEvent, newRecord, type RunRecord } from './run-record.ts';
+import { applyEvent, isUndelivered, newRecord, type RunRecord } from './run-record.ts';
 import {
   type InheritedIdentity,
   type InputRecord,
@@ -253,7 +253,9 @@ async function mayHaveHadEffects(
     case 'labels':
       return false;
     case 'tool':
-      return !isHarmless(tools.find(target, definition.runId)?.effects);
+      return (
+        !isUndelivered(call) && !isHarmless((tools.find(target, definition.runId) ?? call).effects)
+      );
     case 'host': {
       const loaded = await loadValue(stored, journal);
       const { manifest } = codeOf(definition);

@@ -75,6 +75,8 @@ export interface CallRecord {
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
   readonly retryAtMs?: number | undefined;
   readonly forwarded?: Forwarded;
+  /** What the latest replica has declared about the tool. */
+  readonly effects?: ToolDelivery['effects'];
   /** Set while a `running` call is assigned to a replica. */
   readonly delivery?: (ToolDelivery & { readonly atMs: number }) | undefined;
 }
@@ -189,6 +191,10 @@ export const isLost = ({ code, details }: SkeinError): boolean =>
   code === 'ACTOR_RESTARTED' ||
   (code === 'SANDBOX_DIED' && String((details as { exit?: unknown }).exit).startsWith('killed by'));
 
+/** Returns whether a call still waits for the replica of its first attempt. */
+export const isUndelivered = ({ state, waitsFor, attempt }: CallRecord): boolean =>
+  state === 'waiting' && waitsFor?.kind === 'tool' && attempt === 1;
+
 /** Folds events into a run's state. Returns undefined if there is no `run.started` event. */
 export function recordOf(
   events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],
@@ -263,7 +269,11 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     }
     case 'attempt.reached':
       if (event.delivery)
-        return change(record, event, { state: 'running', delivery: { ...event.delivery, atMs } });
+        return change(record, event, {
+          state: 'running',
+          effects: event.delivery.effects,
+          delivery: { ...event.delivery, atMs },
+        });
       return change(record, event, { hasReached: true, isInDoubt: true });
     case 'attempt.checkpoint': {
       const { checkpoints = [] } = callIn(record, event) ?? {};

@@ -5,6 +5,7 @@
 import { type Result, type ServedTool, sleep, type ToolRequest } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type CallNode, type CallPoll, type CallStatus, checkCallStatus } from './peer-messages.ts';
+import { ReconnectWait } from './reconnect-wait.ts';
 import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
 import type { ReplicaSlots, WantedTool } from './replica-slots.ts';
 
@@ -35,8 +36,10 @@ export interface FollowOptions {
   readonly cancellation: AbortSignal;
   /** Returns whether the run has stopped on this node. The tool then continues. */
   readonly isDetached: () => boolean;
-  /** Returns whether the run starts no more calls. */
-  readonly isResting: () => boolean;
+  /** Returns whether the run waits for its calls so that it can move, or its node can stop. */
+  readonly isMoving: () => boolean;
+  /** How often the call has been lost before. */
+  readonly losses: number;
 }
 
 /** `detached`: the next incarnation of the run follows the delivery further. */
@@ -44,8 +47,6 @@ export type DeliveryEnd =
   | Extract<CallStatus, { readonly state: 'done' }>
   | { readonly state: 'unsent' | 'timeout' | 'lost' | 'detached' };
 
-/** How long a replica may take to reconnect. A call that cannot be repeated would need a person, so it waits longer. */
-const RECONNECT_MS = { repeatable: 10_000, once: 60_000 };
 const RETRY_MS = 250;
 const POLL_TIMEOUT_MS = 60_000;
 const ACK_DELAY_MS = 10;
@@ -65,12 +66,13 @@ export class Deliveries {
   async follow(delivery: ToolDelivery, options: FollowOptions): Promise<DeliveryEnd> {
     const { system, slots, isCutOff, stopping } = this.#parts;
     const { id, replica, effects = 'once' } = delivery;
-    const { wanted, cancellation, isDetached, isResting } = options;
+    const { wanted, cancellation, isDetached, isMoving, losses } = options;
     let { request, timeoutMs } = options;
-    let [missingMs, isQueued] = [0, false];
+    let isQueued = false;
+    const wait = new ReconnectWait({ isRepeatable: effects !== 'once', losses, timeoutMs });
     while (!isDetached()) {
       const startMs = system.clock.monotonicMs();
-      const withdraws = isQueued && (isResting() || slots.hasIdleBesides(replica, wanted));
+      const withdraws = isQueued && (isMoving() || slots.hasIdleBesides(replica, wanted));
       const poll = { replica, id, timeoutMs, isCancelled: cancellation.aborted, withdraws };
       const status = await this.#poll({ ...poll, ...(request && { request }) }, cancellation);
       request = undefined;
@@ -80,11 +82,11 @@ export class Deliveries {
       isQueued = state === 'queued';
       if (!isQueued)
         timeoutMs = Math.max(RETRY_MS, timeoutMs - (system.clock.monotonicMs() - startMs));
-      missingMs = state === 'disconnected' && !isCutOff() ? missingMs + RETRY_MS : 0;
+      if (state !== 'disconnected' || isCutOff()) wait.reset();
       if (state !== 'disconnected') continue;
-      if (stopping.aborted) break;
-      if (missingMs > RECONNECT_MS[effects === 'once' ? 'once' : 'repeatable'])
-        return { state: 'lost' };
+      if (stopping.aborted || isMoving()) break;
+      const hasOthers = slots.candidates(wanted).length > 0;
+      if (wait.pass(RETRY_MS, hasOthers || cancellation.aborted)) return { state: 'lost' };
       await sleep(system.timers, RETRY_MS);
     }
     return { state: 'detached' };

@@ -21,7 +21,7 @@ import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl, Upgraded } from '../engine/run-control.ts';
 import { type LoadedRun, loadRun, readRun } from '../history/load-run.ts';
-import { type RunRecord, recordOf } from '../history/run-record.ts';
+import { isUndelivered, type RunRecord, recordOf, waitsIn } from '../history/run-record.ts';
 import { actedLength, type WorkflowRecord } from '../history/workflow-record.ts';
 import { answerTo, stateOf, ticketWithToken } from './callbacks.ts';
 import { codeKeyOf, codeOf } from './definition.ts';
@@ -53,10 +53,13 @@ function withoutBlockedSteps(
   run: LoadedRun,
 ): { readonly run: LoadedRun; readonly dropped: readonly string[] } | undefined {
   const { record } = run.past;
-  if (!record.workflow || record.paused?.spent?.code !== 'TOOL_MISSING') return undefined;
+  const isBlocked =
+    record.paused?.spent?.code === 'TOOL_MISSING' ||
+    waitsIn(record).some(({ kind }) => kind === 'tool');
+  if (!record.workflow || !isBlocked) return undefined;
   const kept =
     [...record.steps.values()].findLastIndex(
-      ({ state, called }) => state !== 'running' || called.size > 0,
+      ({ state, called }) => state !== 'running' || !called.values().every(isUndelivered),
     ) + 1;
   const workflow = {
     ...record.workflow,

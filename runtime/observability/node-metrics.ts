@@ -249,7 +249,15 @@ export interface ObservedParts {
   readonly place: NodeCluster | undefined;
   readonly node: Pick<
     SkeinNode,
-    'system' | 'facts' | 'halts' | 'threads' | 'virtual' | 'gateway' | 'config' | 'members'
+    | 'system'
+    | 'facts'
+    | 'halts'
+    | 'replicas'
+    | 'threads'
+    | 'virtual'
+    | 'gateway'
+    | 'config'
+    | 'members'
   >;
   readonly failedStarts: FailedStarts | undefined;
   readonly isStateLost: () => boolean;
@@ -288,6 +296,11 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_active_runs', node.facts().activeRuns],
     ['skein_queued_runs', parts.queuedRuns()],
     ...(missingTool.ok ? [['skein_runs_missing_tool', missingTool.value] as const] : []),
+    ['skein_tool_calls_waiting', node.replicas.queue.size],
+    [
+      'skein_replicas',
+      node.replicas.list().filter((each) => each.node === node.system.node).length,
+    ],
     ['skein_halt_orders', node.halts.status().standing.length],
     ['skein_journal_writable', stores.journalProblem() === undefined ? 1 : 0],
     ['skein_approvals_waiting', waiting.length],

@@ -52,7 +52,7 @@ try {
     startShop(releases[release], {
       DATABASE_URL: postgres.url,
       SKEIN_URL: cluster.nodes.map(({ url }) => new URL(url).origin).join(),
-      SKEIN_KEY: key,
+      SKEIN_API_KEY: key,
     });
   replicas.push(...(await Promise.all(THREE.map(() => start('old')))));
   print(`three nodes and three replicas are ready; logs in ${folder}`);

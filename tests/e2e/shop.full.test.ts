@@ -24,7 +24,9 @@ describe.each(['embedded', 'connected'])('the shop, %s', { timeout: 120_000 }, (
     if (mode === 'connected') {
       const port = await freePort();
       env.SKEIN_URL = `http://127.0.0.1:${port}`;
-      env.SKEIN_KEY = (await skein(['keys', 'create', 'shop', '--tools', '*'], data.path)).stdout;
+      env.SKEIN_API_KEY = (
+        await skein(['keys', 'create', 'shop', '--tools', '*'], data.path)
+      ).stdout;
       running.node = await startSkeinUp(data.path, ['--threads', '1', '--http-port', `${port}`]);
     }
     running.shop = await startShop(installShop(join(data.path, 'shop')), env);

@@ -118,6 +118,7 @@ export function simulatedReplicas(options) {
       backoffMs: () => 50,
       open: (events) => {
         handle.link = open(via[handle.connections++ % via.length], events, grant, life);
+        handle.link.isBlackHole = handle.isUnreachable;
         return handle.link;
       },
       execute: (request, signal) =>

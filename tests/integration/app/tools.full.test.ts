@@ -148,7 +148,7 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
   });
 
   it('can be written in Python, and get the waiting calls of a node that has left', async () => {
-    const env = { ...process.env, SKEIN_URL: cluster.url, SKEIN_KEY: cluster.key };
+    const env = { ...process.env, SKEIN_URL: cluster.url, SKEIN_API_KEY: cluster.key };
     const startPython = () => {
       const python = spawn('python3', [join(root, 'examples/python/tools.py')], { env });
       onTestFinished(() => void python.kill('SIGKILL'));

@@ -169,6 +169,19 @@ describe('a call without a free replica', () => {
     expect(busy.most).toBe(1);
   });
 
+  it('is dropped by an upgrade to code that does not make it', async () => {
+    const deployed = { ...packages };
+    const { engine, connect, start, ending, slow, stop } = cluster({ packages: deployed });
+    await stop(await connect({ work: slow(1) }));
+    const run = await start();
+    await connect({ earlier: () => 'rolled back' });
+    deployed.flow = valueIn(
+      await loadSkillPackage(files.write('old/flow.ts', SOURCE.replace("'work'", "'earlier'"))),
+    );
+    await engine.must(engine.control.upgrade(run.runId, { by: 'ada' }));
+    expect(await ending(run)).toBe('rolled back');
+  });
+
   it('is skipped while its run is paused', async () => {
     const { engine, connect, start, ending, calls, slow, stop } = cluster();
     await stop(await connect({ work: slow(1) }));
@@ -252,6 +265,17 @@ describe('a call that is executed at most once', () => {
     }
   });
 
+  it('has its result after an outage of the load balancer', async () => {
+    const { connect, start, ending, calls, slow, time } = cluster();
+    const replica = await connect({ work: slow(1_000, 'once') });
+    const run = await start();
+    replica.isUnreachable = true;
+    replica.link.cut();
+    await time.advance(120_000);
+    replica.isUnreachable = false;
+    expect([await ending(run, 7_000), calls.length]).toEqual([1, 1]);
+  });
+
   it('is not repeated by a retry of the run that abandoned it', async () => {
     const { engine, time, connect, start, ending, calls, slow } = cluster();
     await connect({ work: slow(1_000, 'once') });
@@ -266,11 +290,11 @@ describe('a call that is executed at most once', () => {
 describe('a replica', () => {
   it('pauses a run whose tool keeps killing it', async () => {
     const { connect, start, summary, time } = cluster();
-    for (const _ of [1, 2, 3]) {
+    for (const _ of [1, 2, 3, 4]) {
       const replica = await connect({ work: { effects: 'read', run: () => replica.kill() } });
     }
     const run = await start();
-    await time.advance(35_000);
+    await time.advance(440_000);
     expect((await summary(run)).state).toBe('paused');
   });
 
