@@ -50,8 +50,8 @@ export class Requests {
   /** Held requests have slots of their own, because they may wait for a request that comes later. */
   readonly #heldSlots = new Slots(HELD_REQUESTS_MAX);
   readonly #open = new Set<Promise<unknown>>();
-  /** The error of the attempt that ended last, unless a node has accepted or rejected that for good. */
-  #outage: SkeinHttpError | undefined;
+  /** Set while every attempt fails with an error that is worth a retry. */
+  #outage: { readonly error: SkeinHttpError; readonly sinceMs: number } | undefined;
   #isClosed = false;
 
   constructor(connection: Connection, key: string, timeoutMs = DEFAULT_TIMEOUT_MS) {
@@ -79,14 +79,20 @@ export class Requests {
     const { path, holdMs = 0, until } = request;
     const body = request.body && requestBody(request.body);
     const headers = keyHeader(request.idempotencyKey);
-    const deadlineMs = until ? Number.POSITIVE_INFINITY : performance.now() + this.timeoutMs;
+    const calledMs = until ? Number.POSITIVE_INFINITY : performance.now();
+    let deadlineMs = calledMs + this.timeoutMs;
     const leftMs = (): number => deadlineMs - performance.now();
     let attemptMs = Math.min(FIRST_ATTEMPT_MS, this.timeoutMs);
 
-    const attempt = async (): Promise<unknown> => {
+    const attempt = async (queuedMs: number): Promise<unknown> => {
       until?.throwIfAborted();
-      // The time in the queue counts only during an outage, so that a large burst succeeds.
-      if (leftMs() <= 0 && this.#outage) throw this.#outage;
+      // The time in the queue counts only if an outage has lasted throughout, so that a large burst succeeds.
+      const outage = this.#outage;
+      if (outage && performance.now() - Math.max(calledMs, outage.sinceMs) >= this.timeoutMs) {
+        deadlineMs = 0;
+        throw outage.error;
+      }
+      deadlineMs += performance.now() - queuedMs;
       const { url } = this.#connection;
       const controller = new AbortController();
       const { signal } = controller;
@@ -109,7 +115,8 @@ export class Requests {
 
     for (let failures = 0; ; failures++)
       try {
-        return await (holdMs > 0 ? this.#heldSlots : this.#slots).use(attempt);
+        const queuedMs = performance.now();
+        return await (holdMs > 0 ? this.#heldSlots : this.#slots).use(() => attempt(queuedMs));
       } catch (thrown) {
         if (until?.aborted || !(thrown instanceof SkeinHttpError) || !mayRetry(thrown))
           throw thrown;
@@ -123,7 +130,8 @@ export class Requests {
     const error = thrown instanceof SkeinHttpError ? thrown : unreachable(url, thrown, signal);
     // An update that is still being handled says nothing about the node.
     if (isNodeFailure(error) && error.code !== 'ASK_TIMEOUT') this.#connection.failOver(url);
-    this.#outage = mayRetry(error) && error.code !== 'ASK_TIMEOUT' ? error : undefined;
+    const sinceMs = this.#outage?.sinceMs ?? performance.now();
+    this.#outage = mayRetry(error) && error.code !== 'ASK_TIMEOUT' ? { error, sinceMs } : undefined;
     return error;
   }
 }

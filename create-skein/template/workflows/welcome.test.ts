@@ -6,6 +6,12 @@ test('greets every guest, wherever the node crashes', async () => {
   const file = new URL('./welcome.ts', import.meta.url);
   const run = await testWorkflow(file, {
     input: { guests: ['Ada', 'Grace'] },
+    calls: {
+      hello: {
+        effects: 'none',
+        run: ({ name }: { name: string }) => ({ greeting: `Hello, ${name}!` }),
+      },
+    },
     crash: 'everywhere',
   });
   for (const { value } of [run, ...run.crashes])

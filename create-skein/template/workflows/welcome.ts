@@ -4,7 +4,8 @@ import { workflow } from 'skein/workflow';
 export default workflow('welcome', async (ctx, { guests = ['world'] }: { guests?: string[] }) => {
   const greetings: string[] = [];
   for (const name of guests) {
-    const { greeting } = await ctx.call('../skills/greeter', { name }, { retry: { attempts: 3 } });
+    // This calls a built-in skill. The tools of app.ts are called in the same way.
+    const { greeting } = await ctx.call('hello', { name }, { retry: { attempts: 3 } });
     greetings.push(greeting);
     await ctx.sleep('1s'); // The run survives a restart here, or at any other line.
   }

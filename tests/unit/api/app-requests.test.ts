@@ -57,6 +57,22 @@ it('gives up on a request after timeoutMs, but not on a result', async () => {
   expect(await result).toBe(7);
 });
 
+it('lets a burst outlast timeoutMs and a lost request, but not an outage', async () => {
+  let [count, isUp] = [0, true];
+  const app = await appWith(async () => {
+    await new Promise((resolve) => setTimeout(resolve, 4_000));
+    return isUp && ++count !== 400 ? Response.json({}) : refused();
+  });
+  const burst = async () => {
+    const sent = Promise.allSettled(Array.from({ length: 450 }, () => app.run(RUN).signal('go')));
+    await vi.advanceTimersByTimeAsync(40_000);
+    return [...new Set((await sent).map(({ status }) => status))];
+  };
+  expect(await burst()).toEqual(['fulfilled']);
+  isUp = false;
+  expect(await burst()).toEqual(['rejected']);
+});
+
 it('leaves no timer behind when it closes during waits', async () => {
   const app = await appWith((url) =>
     Response.json(url.includes('/result') ? { run: RUN } : { runs: [RUN] }),
