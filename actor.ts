@@ -92,7 +92,7 @@ type LimitName =
 
 /** The definition of a durable actor. Each key identifies one actor of this kind. */
 export interface DurableActor<Kind extends string, State, Methods, Input, Events> {
-  /** The name of the actor type: up to 64 lowercase letters, digits, `-` and `_`, starting with a letter. */
+  /** The name of the actor type: up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
   readonly kind: Kind;
   /** Shown by `skein skills ls`. */
   readonly description?: string;

@@ -12,6 +12,7 @@ import { keyHeader, queryOf } from './api/client/request-parts.ts';
 import type { ActorDetailView, ActorPageView, ActorTypeView } from './api/http/actor-inspection.ts';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
 import type { ClusterLogLineView } from './api/http/cluster-logs.ts';
+import type { DeploymentView } from './api/http/deployments.ts';
 import type {
   ExperimentCheckView,
   ExperimentSummaryView,
@@ -20,6 +21,7 @@ import type {
 import type { ForecastView } from './api/http/forecasts.ts';
 import type { ApprovalOfCaller } from './api/http/governance.ts';
 import type { NodeDetailView } from './api/http/nodes.ts';
+import type { ReplicaView } from './api/http/replicas.ts';
 import type { LogLineView } from './api/http/run-details.ts';
 import type { RunStatisticsView, RunTotalsView } from './api/http/run-search.ts';
 import type { CallView, ListedRunView, RunSummaryView, RunView } from './api/http/run-views.ts';
@@ -38,6 +40,7 @@ export type {
   ClientOptions,
   ClusterLogLineView,
   ConnectionOptions,
+  DeploymentView,
   ExperimentCheckView,
   ExperimentSummaryView,
   ExperimentView,
@@ -46,6 +49,7 @@ export type {
   LogLineView,
   NodeDetailView,
   NodeView,
+  ReplicaView,
   RunRequest,
   RunStatisticsView,
   RunSummaryView,
@@ -524,6 +528,17 @@ export class SkeinClient {
   /** Lists the skills that the tenant can run. */
   async skills(): Promise<readonly SkillView[]> {
     return (await this.#request<{ skills: readonly SkillView[] }>('/v1/skills')).skills;
+  }
+
+  /** Lists the tenant's deployments with their versions. */
+  async deployments(): Promise<readonly DeploymentView[]> {
+    return (await this.#request<{ deployments: readonly DeploymentView[] }>('/v1/deployments'))
+      .deployments;
+  }
+
+  /** Lists the connected replicas of the tenant's applications, with the tools that they serve. */
+  async replicas(): Promise<readonly ReplicaView[]> {
+    return (await this.#request<{ replicas: readonly ReplicaView[] }>('/v1/replicas')).replicas;
   }
 
   /** Lists the nodes with their activity and readiness. Requires the operator role. */

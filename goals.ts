@@ -11,7 +11,9 @@ import type { ExecuteRequest } from './runs/index.ts';
 import type { SkeinNode } from './runtime/index.ts';
 
 /** A node, or a stand-in for one. A goal sends no updates. */
-type GoalNode = Omit<SkeinNode, 'runs'> & { readonly runs: Omit<SkeinNode['runs'], 'update'> };
+type GoalNode = Omit<SkeinNode, 'runs' | 'deployments' | 'replicas'> & {
+  readonly runs: Omit<SkeinNode['runs'], 'update'>;
+};
 
 /**
  * Turns a goal into a plan or into code, with the planner that the profile selects, and does not run

@@ -356,7 +356,7 @@ export interface WorkflowOptions<Input = Untyped> {
 
 /** The definition of a workflow. */
 export interface Workflow<Input = Untyped, Output = Untyped> extends WorkflowOptions<Input> {
-  /** Up to 64 lowercase letters, digits, `-` and `_`, starting with a letter. */
+  /** Up to 64 letters, digits, `-` and `_`, starting with a lowercase letter. */
   readonly name: string;
   /** The workflow's code. Only the engine calls it. */
   readonly run: (ctx: WorkflowContext<Untyped>, input: Input) => Promise<Output>;

@@ -1,5 +1,4 @@
-/** The names and formats of deployments. An application loads this file, so it imports only types. */
-import type { CapabilityGrants } from './ceiling.ts';
+/** The names and formats of deployments. An application loads this file, so it imports nothing. */
 
 /** Holds the `NAME@VERSION` of the deployment whose code a run executes. */
 export const DEPLOYMENT_LABEL = 'skein/deployment';
@@ -26,12 +25,24 @@ export interface DeploymentSummary extends DeploymentVersion {
   readonly actors: readonly string[];
 }
 
+/**
+ * The tools that uploaded code may call, from the least to the most. Any key gives it the public ones, a key that
+ * serves tools also the tenant's connected ones, and an admin key also those of the nodes.
+ */
+export const TOOL_ACCESS = ['public', 'connected', 'all'] as const;
+/** One of `TOOL_ACCESS`. */
+export type ToolAccess = (typeof TOOL_ACCESS)[number];
+
 /** What a package knows of the version that it belongs to. Only a node sets this. */
 export interface PackageDeployment extends DeploymentVersion {
   /** The workflows that its code finds by name. */
   readonly workflows: readonly string[];
   /** What its code may do if neither a caller nor a policy file decides that. */
-  readonly grants: CapabilityGrants;
+  readonly grants: Readonly<Record<'log' | 'kv' | 'random' | 'clock', true>> & {
+    readonly http?: { readonly hosts: readonly string[]; readonly methods: readonly string[] };
+    readonly actor?: { readonly kinds: readonly string[] };
+  };
+  readonly access: ToolAccess;
 }
 
 /** Returns `NAME@VERSION`. */

@@ -55,7 +55,10 @@ export {
   type DeploymentSummary,
   type DeploymentVersion,
   formatDeployment,
+  type PackageDeployment,
   parseDeployment,
+  TOOL_ACCESS,
+  type ToolAccess,
 } from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';

@@ -176,6 +176,8 @@ export const LIMITS = {
   tenantDeploymentBytes: 64 * MIB,
   /** The actor kinds of all tenants' deployments. The rest of `virtualKinds` is the operator's. */
   deployedActorKinds: 60,
+  /** Of those, the kinds that only one tenant has, in any of its stored versions. */
+  tenantActorKinds: 30,
   packageSignatures: 16,
   /** Keys in trusted-signers.yaml. */
   trustedSigners: 1_000,

@@ -300,11 +300,17 @@ const WorkflowSchema = Type.Object(
 export const ManifestSchema = Type.Object(
   {
     $schema: Type.Optional(Type.String()),
-    name: Type.String({
-      pattern: '^[a-z][A-Za-z0-9_-]{0,63}$',
-      description: 'Starts with a lowercase letter; unique in a registry.',
-      examples: ['word_count'],
-    }),
+    name: Type.Union(
+      [
+        Type.String({ pattern: '^[a-z][A-Za-z0-9_-]{0,63}$', examples: ['word_count'] }),
+        // The pattern of earlier releases shows a schema comparison that their names stay valid.
+        Type.String({ pattern: '^[a-z][a-z0-9_-]{0,63}$' }),
+      ],
+      {
+        description: 'Starts with a lowercase letter; unique in a registry.',
+        examples: ['word_count'],
+      },
+    ),
     version: VersionSchema,
     description: Type.String({ minLength: 1, maxLength: 500, description: 'What the skill does.' }),
     entry: Type.Optional(

@@ -240,6 +240,7 @@ export class NodeLifecycle {
       system: main.system,
       members: parts.members,
       virtual: virtual.actors,
+      hiddenKinds: (tenant) => actors.hiddenKinds(tenant),
     });
     opened.skills.onTaken(() => actors.host());
     return this.#deferDuringLoss(() => actors.host());

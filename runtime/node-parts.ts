@@ -50,6 +50,7 @@ import { RegistryItems } from './configuration/registry-items.ts';
 import { openSecretCipher } from './configuration/secret-cipher.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
 import { openDeployments } from './deployments/open-deployments.ts';
+import type { DeploymentUpkeep } from './deployments/upkeep.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
@@ -186,7 +187,12 @@ export class NodeParts {
       collect,
       share: history && ((run, spans) => void history.addSpans(run, spans)),
     });
-    this.deployments = openDeployments(base, this.services, () => this.actors);
+    const { deployments, upkeep } = openDeployments(base, this.services, {
+      actors: () => this.actors,
+      replicas: () => this.connected.versions(),
+      searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
+    });
+    this.deployments = deployments;
     this.#prepare = {
       deployments: this.deployments.lookup,
       registry: opened.skills.registry,
@@ -236,7 +242,7 @@ export class NodeParts {
     base.main.tree.start('peers', WITNESS, witnessActor, { receipts });
     this.names = openNodeNames(system, opened.cluster, this.membership);
     this.retention = this.#openRetention();
-    this.cleanup = this.#openCleanup();
+    this.cleanup = this.#openCleanup(upkeep);
   }
 
   readonly members = (): readonly MemberReport[] => this.membership?.members() ?? [];
@@ -508,11 +514,20 @@ export class NodeParts {
     });
   }
 
-  #openCleanup(): NodeCleanup {
+  #openCleanup(deployments: DeploymentUpkeep): NodeCleanup {
     const { options, ports, opened, main } = this.base;
     const { isGuest } = this.config;
     const others = () => this.partitioned?.runningNodes();
-    return new NodeCleanup({ options, opened, ports, log: main.system.log, isGuest, others });
+    return new NodeCleanup({
+      options,
+      opened,
+      ports,
+      log: main.system.log,
+      isGuest,
+      others,
+      deployments,
+      actors: () => this.actors,
+    });
   }
 
   #openRetention(): Retention {

@@ -19,6 +19,7 @@ export { bundleLineOf, debugMapOf } from './packages/debug-map.ts';
 export { DefinitionSandbox } from './packages/definition-sandbox.ts';
 export { earlierBuildOf, withLegacyBuild } from './packages/earlier-build.ts';
 export { ImportBoundary } from './packages/import-boundary.ts';
+export { splitDefinitionPath } from './packages/named-exports.ts';
 export {
   encodePackage,
   fileHashOf,

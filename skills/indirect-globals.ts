@@ -15,6 +15,8 @@ export function indirectGlobalsIn(bundle: string, names: readonly string[]): rea
   const read = GLOBAL_OBJECT.test(code)
     ? String.raw`\.${name}\b|["']${name}["']|[{,]\s+${name}(?=[,:]|\s+[}=])`
     : String.raw`\bglobalThis\??\.${name}\b`;
-  const found = new Set(code.matchAll(new RegExp(read, 'g')).flatMap((match) => match.slice(1)));
+  const found = new Set(
+    [...code.matchAll(new RegExp(read, 'g'))].flatMap((match) => match.slice(1)),
+  );
   return names.filter((each) => found.has(each));
 }

@@ -5,9 +5,15 @@ import { SkeinHttpError } from '../client/http-error.ts';
 
 /**
  * Finds the installed package from one of its arguments. It is text, because the bundler of an application
- * would rewrite such code, or follow it into the node.
+ * would rewrite such code, or follow it into the node. It also adds the functions that Node 20 lacks.
  */
 const LAUNCHER = `
+Promise.withResolvers ??= () => {
+  const made = {};
+  return Object.assign(made, { promise: new Promise((resolve, reject) => Object.assign(made, { resolve, reject })) });
+};
+Map.groupBy ??= (all, keyOf) =>
+  [...all].reduce((map, each) => map.set(keyOf(each), [...(map.get(keyOf(each)) ?? []), each]), new Map());
 const { existsSync } = require('node:fs');
 const { pathToFileURL } = require('node:url');
 const [manifest] = process.argv.slice(1).flatMap((from) => {

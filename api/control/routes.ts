@@ -19,6 +19,7 @@ import {
   type RunId,
   success,
   type TenantId,
+  TOOL_ACCESS,
 } from '../../contracts/index.ts';
 import {
   BusinessKeySchema,
@@ -223,6 +224,9 @@ const Package = closed({
   package: Type.String({ maxLength: LIMITS.packageBytes }),
   allowOlder: Type.Optional(Type.Boolean()),
 });
+const Deploy = closed({ ...DeployRequestSchema.properties, access: Type.Enum(TOOL_ACCESS) });
+const Removal = closed({ name: text(64), by: text(HALT_TEXT_MAX) });
+const Pin = closed({ ...Removal.properties, version: Type.Union([text(200), Type.Null()]) });
 const Version = { name: text(64), version: text(200) };
 /** A null reason restores the version. */
 const Yank = closed({ ...Version, reason: Type.Union([text(200), Type.Null()]) });
@@ -496,8 +500,21 @@ export const ROUTES: readonly Route[] = [
     node: ({ deployments }, { name }) => deployments.list(name),
     group: anyNode,
   }),
-  post('/v1/tenants/:name/deployments', DeployRequestSchema, {
+  post('/v1/tenants/:name/deployments', Deploy, {
     node: ({ deployments }, { name, body }) => deployments.deploy(name, body),
+    group: anyNode,
+  }),
+  post('/v1/tenants/:name/deployments/pin', Pin, {
+    node: ({ deployments }, { name, body }) =>
+      deployments.pin(name, body.name, body.version, body.by),
+    group: anyNode,
+  }),
+  post('/v1/tenants/:name/deployments/remove', Removal, {
+    node: ({ deployments }, { name, body }) => deployments.remove(name, body.name, body.by),
+    group: oneNode,
+  }),
+  get('/v1/tenants/:name/workflows', {
+    node: ({ deployments }, { name }) => deployments.lookup.workflows(name),
     group: anyNode,
   }),
 

@@ -56,7 +56,7 @@ const Subscription = Type.Object(
 
 function checkKind(kind: string): Failure | undefined {
   if (/^[a-z][A-Za-z0-9_-]{0,63}$/.test(kind)) return undefined;
-  const expected = 'up to 64 lowercase letters, digits, - and _, starting with a letter';
+  const expected = 'up to 64 letters, digits, - and _, starting with a lowercase letter';
   return failure('ARGUMENT_INVALID', { argument: 'kind', found: kind.slice(0, 100), expected });
 }
 

@@ -1,8 +1,17 @@
 /** The operations with which a tenant uploads and lists its deployments. */
-import Type from 'typebox';
-import { closed, LIMITS, success } from '../../contracts/index.ts';
+import Type, { type Static } from 'typebox';
+import {
+  closed,
+  LIMITS,
+  type Result,
+  type SkillManifest,
+  success,
+  type ToolAccess,
+} from '../../contracts/index.ts';
 import { DeployRequestSchema } from '../../contracts/schemas.ts';
-import { type Operation, operation } from './operation.ts';
+import { isUnknownRoute } from '../control/protocol.ts';
+import type { Caller } from './api-keys.ts';
+import { type Operation, operation, type Session } from './operation.ts';
 
 const text = Type.String();
 const names = { workflows: Type.Array(text), actors: Type.Array(text) };
@@ -26,6 +35,27 @@ const DeploymentSchema = Type.Object(
   closed,
 );
 
+/** A deployment with its stored versions. */
+export type DeploymentView = Static<typeof DeploymentSchema>;
+
+function accessOf({ role, serves }: Caller): ToolAccess {
+  if (role === 'admin') return 'all';
+  return serves ? 'connected' : 'public';
+}
+
+/** Lists the current workflows of the caller's tenant that it may run. */
+export async function deployedWorkflowsOf({
+  node,
+  caller: { tenant },
+  quotas,
+}: Session): Promise<Result<readonly SkillManifest[]>> {
+  const terms = quotas.termsOf(tenant);
+  if (!terms.ok) return terms;
+  const found = await node.get<readonly SkillManifest[]>(`/v1/tenants/${tenant}/workflows`);
+  if (!found.ok) return isUnknownRoute(found.error) ? success([]) : found;
+  return success(found.value.filter(({ name }) => terms.value.skills?.includes(name) ?? true));
+}
+
 export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
   operation('createDeployment', {
     method: 'POST',
@@ -39,7 +69,12 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     answer: Type.Object({ name: text, version: text, ...names }, closed),
     handle: async ({ node, caller, body, permit }) => {
       const permitted = await permit(`${body.name}@${body.version}`);
-      return permitted.ok ? node.post(`/v1/tenants/${caller.tenant}/deployments`, body) : permitted;
+      return permitted.ok
+        ? node.post(`/v1/tenants/${caller.tenant}/deployments`, {
+            ...body,
+            access: accessOf(caller),
+          })
+        : permitted;
     },
   }),
   operation('listDeployments', {

@@ -1,6 +1,7 @@
 /** The HTTP API: its server, its API keys, and what features need to add routes to it. */
 export { API_KEYS_FILE, type ApiKey, ApiKeys, keyItemName, ROLES } from './api-keys.ts';
 export { permit } from './auth.ts';
+export { deployedWorkflowsOf } from './deployments.ts';
 export type {
   HttpContext,
   HttpExtension,

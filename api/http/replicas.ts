@@ -3,7 +3,7 @@
  * relays its messages to a node as lines.
  */
 import type { Duplex } from 'node:stream';
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import type { WebSocket } from 'ws';
 import {
   closed,
@@ -38,6 +38,9 @@ const ReplicaSchema = Type.Object(
   },
   closed,
 );
+
+/** A connected process of an application. */
+export type ReplicaView = Static<typeof ReplicaSchema>;
 
 export const LIST_REPLICAS: Operation = operation('listReplicas', {
   method: 'GET',

@@ -5,6 +5,7 @@ import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { AskOptions } from './actors.ts';
+import type { DeploymentsOptions } from './deployments.ts';
 import type { DevOptions } from './dev.ts';
 import type { EvolveOptions } from './evolve.ts';
 import type { ListOptions, ShowOptions } from './inspect-actors.ts';
@@ -65,10 +66,13 @@ function addPackages(skills: CliCommand): void {
     .argument('[folder]', 'skill folder', '.')
     .handle(async (options, folder: string) => (await packing()).typesCommand(folder, options));
   skills
-    .add('pack', 'Type-check and bundle a skill into a package file')
+    .add('pack', 'Bundle a skill, or a folder of workflows, into a file')
     .example('skein skills pack ./greeter')
-    .argument('[folder]', 'skill folder, or actor or workflow file', '.')
-    .option('--out <file>', 'output file (default: NAME-VERSION.skein.json)')
+    .argument('[folder]', 'skill folder, actor or workflow file, or folder of such files', '.')
+    .option(
+      '--out <file>',
+      'output file (default: NAME-VERSION.skein.json or NAME.deployment.json)',
+    )
     .handle(async (options, folder: string) => (await packing()).packCommand(folder, options));
   skills
     .add('keygen', 'Generate a key for signing packages')
@@ -121,6 +125,18 @@ function addRegistry(program: CliCommand, skills: CliCommand): void {
     .remote()
     .example('skein skills ls')
     .handle(async (options) => (await import('./registry.ts')).listSkillsCommand(options));
+  skills
+    .add('deployments', 'List the deployments of applications, or roll one back')
+    .remote()
+    .example('skein skills deployments shop --pin 3f9c2a71be04')
+    .argument('[name]', 'deployment (default: all)')
+    .option('--tenant <name>', 'tenant that owns the deployments (default: default)')
+    .option('--pin <version>', 'make this version current until a new one is deployed')
+    .option('--unpin', 'let the connected replicas decide the current version again')
+    .option('--remove', 'delete the deployment with all its versions')
+    .handle(async (options: DeploymentsOptions, name?: string) =>
+      (await import('./deployments.ts')).deploymentsCommand(name, options),
+    );
   skills
     .add('add', 'Register skills, actors or workflows with the node')
     .example('skein skills add ./greeter')

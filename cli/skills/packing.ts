@@ -1,8 +1,18 @@
 /** `skein skills types` and `skein skills pack`. */
 
-import { join, resolve } from 'node:path';
-import { counted, skeinError } from '../../contracts/index.ts';
-import { isActorFile, packageFileName, readManifest } from '../../skills/index.ts';
+import { existsSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { counted, reasonOf, skeinError } from '../../contracts/index.ts';
+import { makeFolder } from '../../host/index.ts';
+import {
+  DefinitionSandbox,
+  isActorFile,
+  namesIn,
+  packageFileName,
+  readManifest,
+  readUpload,
+  scanDeployment,
+} from '../../skills/index.ts';
 import { packSkill, TYPES_FILE, writeSkillTypes } from '../authoring/index.ts';
 import {
   dim,
@@ -40,6 +50,8 @@ export async function packCommand(
   path: string,
   options: GlobalOptions & { readonly out?: string },
 ): Promise<number> {
+  if (existsSync(`${path}/`) && !existsSync(join(path, 'skill.json')))
+    return packDeployment(path, options);
   const packed = await packSkill(resolve(path));
   if (!packed.ok) return reportError(packed.error, options.json);
   const { publishable, types, notes } = packed.value;
@@ -69,5 +81,30 @@ export async function packCommand(
       `content ${contentHash}, ${Buffer.byteLength(source)} bytes from ${counted(signed.sbom.components.length, 'component')}`,
     ),
   );
+  return 0;
+}
+
+async function packDeployment(
+  folder: string,
+  { out, json }: GlobalOptions & { readonly out?: string },
+): Promise<number> {
+  const scanned = await scanDeployment(folder);
+  const built = scanned.ok ? await scanned.value.build() : scanned;
+  if (!built.ok) return reportError(built.error, json);
+  // A mistake in a definition fails the build, and not only the start of the application.
+  const code = await readUpload(built.value, new DefinitionSandbox());
+  if (!code.ok) return reportError(code.error, json);
+  const { name, version } = built.value;
+  const file = resolve(out ?? `${name}.deployment.json`);
+  try {
+    makeFolder(dirname(file), 0o755);
+    writeFileSync(file, `${JSON.stringify(built.value)}\n`);
+  } catch (thrown) {
+    return reportError(skeinError('FILE_UNWRITABLE', { file, reason: reasonOf(thrown) }), json);
+  }
+  const { workflows, actors } = namesIn(code.value);
+  const counts = `${counted(workflows.length, 'workflow')} and ${counted(actors.length, 'actor')}`;
+  if (json) printJson({ file, name, version, workflows, actors });
+  else printLine(`${green('packed')} ${name}@${version}, with ${counts}, into ${file}`);
   return 0;
 }

@@ -1,6 +1,7 @@
 /** Finds the code that is deployed now for a run that an earlier release of the program may have started. */
 import { existsSync } from 'node:fs';
 import { type NodeId, type Result, type SkillPackage, success } from '../../contracts/index.ts';
+import { splitDefinitionPath } from '../../skills/index.ts';
 import { findSkills, isFolder, type PrepareParts } from './prepare-run.ts';
 import { inThisRelease } from './release-paths.ts';
 import type { RunDefinition } from './run-args.ts';
@@ -36,9 +37,7 @@ export async function findDeployed(
   requester?: NodeId,
 ): Promise<Result<Skills>> {
   const { plan, folder, workDir, skills } = run;
-  // A run keeps its grants, so one of the operator's code must not move to an upload of the same name.
-  const isUploaded = [...skills.values()].some(({ deployment }) => deployment);
-  const parts = { ...nodeParts, tenant: isUploaded ? run.tenant : undefined };
+  const parts = { ...nodeParts, tenant: run.tenant, before: skills };
   const paths = plan.steps
     .flatMap(skillsOf)
     .filter((key) => isFolder(key) && !skills.get(key)?.peer);
@@ -64,7 +63,8 @@ export async function findInRelease(
 ): Promise<Result<Skills | undefined>> {
   const names = Object.entries(origin.names);
   const locate = (path: string): string => inThisRelease(path, origin);
-  if (!names.every(([path]) => existsSync(locate(path)))) return success(undefined);
+  if (!names.every(([path]) => existsSync(splitDefinitionPath(locate(path)).file)))
+    return success(undefined);
   const found = await findSkills(origin.plan, origin.folder, parts, locate);
   const isOther =
     found.ok && names.some(([path, name]) => found.value.get(path)?.manifest.name !== name);

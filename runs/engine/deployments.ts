@@ -29,6 +29,8 @@ export interface NameScope {
   readonly tenant?: string | undefined;
   /** The version that the caller has named. */
   readonly deployment?: DeploymentVersion | undefined;
+  /** The packages that the run has had so far. A deployed one stays deployed, whatever the registry has. */
+  readonly before?: RunDefinition['skills'];
 }
 
 /**
@@ -37,9 +39,13 @@ export interface NameScope {
  */
 export async function findByName(
   name: string,
-  { registry, deployments, tenant, deployment }: NameScope,
+  { registry, deployments, tenant, deployment, before }: NameScope,
 ): Promise<Result<SkillPackage>> {
+  if (deployments && tenant && before?.get(name)?.deployment)
+    return deployments.toStart(tenant, name);
   const registered = registry.find(name);
+  // A run keeps its grants, so one of the operator's code must not move to an upload of the same name.
+  if (before) return registered;
   if (!deployments || tenant === undefined || !(deployment || isMissing(registered)))
     return registered;
   const found = await deployments.toStart(tenant, name, deployment);

@@ -8,6 +8,7 @@ import {
   type CapabilityGrants,
   DEFAULT_TENANT,
   failure,
+  isOutage,
   type Json,
   type Log,
   type Plan,
@@ -220,7 +221,12 @@ export async function findSkills(
       ? await registry.read(locate(step.skill))
       : await findByName(step.skill, parts);
     const isMissing = !held.ok && held.error.code === 'SKILL_NOT_FOUND';
-    const found = isMissing ? await findElsewhere?.(step.skill) : held;
+    // A skill of another node comes before an upload that would get the plan's grants.
+    const mayBeElsewhere = held.ok
+      ? held.value.deployment && plan.grants
+      : isMissing || isOutage(held.error);
+    const found =
+      mayBeElsewhere && !isFolder(step.skill) ? await findElsewhere?.(step.skill) : held;
     const skill = found?.ok ? found : held;
     if (!skill.ok) return isMissing && steps.length > 1 ? notFoundBy(step.id, skill.error) : skill;
     const { manifest } = skill.value;

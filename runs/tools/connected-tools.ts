@@ -141,6 +141,17 @@ export class ConnectedTools {
     });
   }
 
+  /** Lists the version of each replica that has a deployment and is not shutting down. */
+  versions(): readonly { readonly tenant: string; readonly deployment: string }[] {
+    return this.#directory
+      .all()
+      .flatMap(({ state, offer }) =>
+        offer?.deployment && state !== 'draining'
+          ? { tenant: offer.tenant, deployment: offer.deployment }
+          : [],
+      );
+  }
+
   /** Describes the tools that a tenant's submitted code may call. */
   publicTools(tenant: string): readonly ToolDescription[] {
     const found = new Map<string, ToolDescription>();

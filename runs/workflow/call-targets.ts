@@ -42,6 +42,7 @@ import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
 import { fieldOf } from './request-order.ts';
+import { refuseToolOfUpload } from './uploaded-tools.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
 
@@ -114,13 +115,17 @@ export class CallTargets {
       await this.#run.args.workflows.deployedTools?.add(names);
   }
 
-  routeOf({ kind, target }: Command): CommandRoute {
+  routeOf({ kind, target, options }: Command): CommandRoute {
     if (kind === 'sleep') return 'timer';
     if (kind !== 'call') return kind === 'sibling' ? 'workflow' : kind;
-    const { workflows, runId } = this.#run.args;
+    const { workflows, runId, workflow } = this.#run.args;
+    // A deployed workflow may have the name of a tool. Only `ctx.child` sends `detached`.
+    const isDeployed = isDeployedWith(this.#code, target);
+    if (isDeployed && fieldOf(options, 'detached') !== undefined) return 'workflow';
     if (this.knownTools.has(target) || workflows.tools.find(target, runId)) return 'tool';
     if (this.connected.isServed(target)) return 'tool';
-    if (isDeployedWith(this.#code, target)) return 'workflow';
+    // A workflow that calls a tool of its own name must wait for it, and not start itself.
+    if (isDeployed) return target === workflow ? 'tool' : 'workflow';
     const found = this.#findLocally(target);
     return found.ok && found.value.manifest.workflow ? 'workflow' : 'skill';
   }
@@ -279,6 +284,8 @@ export class CallTargets {
 
   #tool(name: string, input: Json | undefined, step: string): Result<CallTarget> {
     const { workflows, runId } = this.#run.args;
+    const refused = refuseToolOfUpload(this.#run.args, this.connected.wanted(name));
+    if (refused) return refused;
     const tool = workflows.tools.find(name, runId);
     const withEffects: ConnectedTarget['withEffects'] = (effects) => ({
       skill: described(name, effects ?? 'once'),

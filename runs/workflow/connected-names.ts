@@ -36,7 +36,7 @@ export class ConnectedNames {
 
   wanted(tool: string): WantedTool {
     const { args, record } = this.#run;
-    const isPublic = this.#allowed !== undefined;
+    const isPublic = this.#allowed !== undefined || codeOf(args).deployment?.access === 'public';
     return { tool, tenant: args.tenant, deployment: record.labels[DEPLOYMENT_LABEL], isPublic };
   }
 

@@ -16,8 +16,11 @@ export interface UploadRules {
   readonly requireSigned: boolean | undefined;
   readonly halted: SkeinError | undefined;
   readonly ceiling: ResourceLimits;
+  /** Lets `isReserved` tell the kinds that were deployed through other nodes from the operator's. */
+  readonly refresh: () => Promise<Result<void> | undefined>;
   /** Returns whether the operator has a skill or an actor type of that name. */
   readonly isReserved: (name: string) => boolean;
+  readonly isBuiltIn: (name: string) => boolean;
 }
 
 /** The actor types that Skein registers only once it needs them. */
@@ -26,7 +29,7 @@ const OWN_KINDS: readonly string[] = ['schedule', 'workflow-gate'];
 /** Fails with HALTED, SIGNATURE_REFUSED, CAPABILITY_DENIED, DEPLOYMENT_REFUSED, or as `readUpload` does. */
 export async function admitUpload(
   upload: BuiltDeployment,
-  { sandbox, requireSigned, halted, ceiling, isReserved }: UploadRules,
+  { sandbox, requireSigned, halted, ceiling, refresh, isReserved, isBuiltIn }: UploadRules,
 ): Promise<Result<DeployedCode>> {
   if (halted) return { ok: false, error: halted };
   if (requireSigned)
@@ -37,9 +40,13 @@ export async function admitUpload(
     });
   const code = await readUpload(upload, sandbox);
   if (!code.ok) return code;
+  const refreshed = await refresh();
+  if (refreshed?.ok === false) return refreshed;
   for (const { manifest } of code.value.definitions) {
     const { name, actor } = manifest;
-    if (isReserved(name) || (actor && OWN_KINDS.includes(name)))
+    // A list of skills that names a built-in one does not allow other code under that name.
+    const mayShare = !actor && !ceiling.skills && isBuiltIn(name);
+    if ((isReserved(name) && !mayShare) || (actor && OWN_KINDS.includes(name)))
       return refused(
         upload,
         `${name} is the name of a built-in or registered skill or actor; choose another`,

@@ -4,6 +4,8 @@ import {
   type Failure,
   failure,
   formatDeployment,
+  TOOL_ACCESS,
+  type ToolAccess,
 } from '../../contracts/index.ts';
 import type { DefinedNames } from '../../skills/index.ts';
 
@@ -16,6 +18,7 @@ export interface Upload {
 export interface VersionRecord extends Upload {
   readonly version: string;
   readonly deployedAtMs: number;
+  readonly access: ToolAccess;
   /** No run can start from a retired version. It is deleted unless it turns out to be in use. */
   retiredAtMs?: number;
 }
@@ -85,4 +88,21 @@ export function refuseSharedNames(
     return refused(id, `${name} belongs to the deployment ${owner}. ${remedy}`);
   }
   return undefined;
+}
+
+/** A key does not rely on the upload of a weaker key, whose bundles the version does not vouch for. */
+export function isStoredFor(catalog: Catalog, id: DeploymentVersion, access: ToolAccess): boolean {
+  const stored = versionIn(catalog, id);
+  return stored !== undefined && TOOL_ACCESS.indexOf(stored.access) >= TOOL_ACCESS.indexOf(access);
+}
+
+/** A key that only starts runs must not replace the code of an application. */
+export function refuseWeakerKey(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  access: ToolAccess,
+): Failure | undefined {
+  const { versions = [] } = deploymentIn(catalog, id.name) ?? {};
+  if (access !== 'public' || versions.every((each) => each.access === 'public')) return undefined;
+  return refused(id, 'only a key that serves tools, or an admin key, can change this deployment');
 }

@@ -9,6 +9,7 @@ import {
   RequestCoalescer,
   type Result,
   resultOf,
+  type SkillManifest,
   type SkillPackage,
   valueIn,
 } from '../../contracts/index.ts';
@@ -69,6 +70,25 @@ export class DeployedLookup implements DeploymentLookup {
     return resultOf(() => this.#current(tenant, name));
   }
 
+  /** Returns the manifests of a tenant's current workflows. */
+  workflows(tenant: string): Promise<Result<readonly SkillManifest[]>> {
+    return resultOf(async () => {
+      const catalog = await this.refresh(tenant);
+      const all: SkillPackage[] = [];
+      for (const { name, current: version } of catalog.deployments)
+        all.push(...(await this.#load(tenant, catalog, { name, version })).values());
+      return all.flatMap(({ manifest }) => (manifest.workflow ? manifest : []));
+    });
+  }
+
+  /** Returns the actor kinds that only other tenants have deployed. */
+  foreignKinds(tenant: string): Promise<Result<readonly string[]>> {
+    return resultOf(async () => {
+      const [kinds, catalog] = await Promise.all([this.#store.kinds(), this.refresh(tenant)]);
+      return Object.keys(kinds).filter((kind) => !ownerOf(catalog, kind));
+    });
+  }
+
   kinds(): Promise<Result<DeployedKinds>> {
     return resultOf(() => this.#store.kinds());
   }
@@ -109,7 +129,7 @@ export class DeployedLookup implements DeploymentLookup {
         const code = (await decompress(text)) as DeployedCode;
         cached.length = code.sources.reduce((sum, source) => sum + source.length, 0);
         this.#trim();
-        return packagesOf(id, code);
+        return packagesOf({ name: id.name, version: id.version, access: upload.access }, code);
       } catch (thrown) {
         this.#versions.delete(upload.id);
         throw thrown;

@@ -11,8 +11,15 @@ const ROOT = 'skill/_deployments';
 const CHUNK_LENGTH = LIMITS.kvValueBytes - 2;
 const WRITES_MAX = 50;
 
-/** The idle time of each actor kind that any tenant has deployed, or null for the default. */
-export type DeployedKinds = Record<string, number | null>;
+interface DeployedKind {
+  readonly passivateAfterIdleMs?: number;
+  /** Null once several tenants have deployed the kind. It is then never freed. */
+  readonly onlyTenant: string | null;
+  readonly deployedAtMs: number;
+}
+
+/** The actor kinds of all tenants, which every node hosts. */
+export type DeployedKinds = Record<string, DeployedKind>;
 
 const spaceOf = (tenant: string): string => `${ROOT}/${tenant}`;
 const chunkKeysOf = ({ id, chunks }: Upload): string[] =>

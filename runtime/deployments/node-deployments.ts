@@ -7,21 +7,26 @@ import {
   failure,
   formatDeployment,
   KeyedMutex,
-  LIMITS,
   type Log,
   type Ports,
   type Result,
   resultOf,
   sleep,
+  type ToolAccess,
   valueIn,
 } from '../../contracts/index.ts';
+import type { RunFilter } from '../../runs/index.ts';
 import { compress, type DefinedNames, type DeployedCode, namesIn } from '../../skills/index.ts';
+import type { AuditEvent } from '../policy/audit-operator.ts';
+import { addKinds, refuseFull } from './capacity.ts';
 import {
   type Catalog,
   deploymentIn,
+  isStoredFor,
   notDeployed,
   refused,
   refuseSharedNames,
+  refuseWeakerKey,
   type Upload,
   versionIn,
   wantedVersion,
@@ -50,23 +55,29 @@ export interface DeploymentReport {
 export interface DeployRequest extends DeploymentVersion {
   readonly code?: string;
   readonly keepsCurrent?: boolean;
+  readonly access: ToolAccess;
 }
 
 export interface NodeDeploymentsParts {
   readonly store: DeploymentStore;
   readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
-  readonly log: Log;
+  readonly log: Pick<Log, 'info'>;
   readonly isInCluster: boolean;
+  /** Finds a run of a `NAME@VERSION`. It fails unless all nodes answer. */
+  readonly search: (
+    tenant: string,
+    id: string,
+    which: Pick<RunFilter, 'isOpen' | 'state'>,
+  ) => Promise<Result<readonly { readonly runId: string }[]>>;
   /** Reads an upload in the sandbox, and applies the operator's rules to it. */
   readonly admit: (tenant: string, upload: BuiltDeployment) => Promise<Result<DeployedCode>>;
-  /** Lists the replicas of the cluster, or those of one tenant. */
-  readonly replicas: (tenant?: string) => Promise<readonly RunningVersion[]>;
+  /** Lists the replicas of the cluster. */
+  readonly replicas: () => readonly RunningVersion[];
+  readonly audit: (event: AuditEvent) => Promise<void>;
 }
 
 /** An upload that has not finished after this time is deleted. */
-const UPLOAD_MS_MAX = 600_000;
-/** The rest of a value stays free for the marks with which versions are deleted. */
-const CATALOG_LENGTH_MAX = LIMITS.kvValueBytes * 0.75;
+export const UPLOAD_MS_MAX = 600_000;
 
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
@@ -85,20 +96,20 @@ export class NodeDeployments {
    * Stores a version unless it exists. Fails with DEPLOYMENT_NOT_FOUND if that needs `code`, with
    * DEPLOYMENT_REFUSED, or as `admit` and the store do.
    */
-  deploy(
-    tenant: string,
-    { code, keepsCurrent = false, ...id }: DeployRequest,
-  ): Promise<Result<DeploymentSummary>> {
+  deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentSummary>> {
+    const { code, keepsCurrent, access, ...id } = request;
     return resultOf(async () => {
       if (code !== undefined)
         await this.#uploads.take(tenant, async () => {
-          const isStored = versionIn(await this.#parts.store.catalog(tenant), id);
-          if (!isStored) await this.#add(tenant, { ...id, code }, keepsCurrent);
+          const isStored = isStoredFor(await this.#parts.store.catalog(tenant), id, access);
+          if (!isStored) await this.#add(tenant, { ...request, code });
         });
-      const running = [formatDeployment(id), ...(await this.#running(tenant))];
+      const running = [formatDeployment(id), ...this.#running(tenant)];
       const catalog = await this.#change(tenant, async (catalog) => {
+        if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
         delete stored(catalog, id).retiredAtMs;
-        if (!keepsCurrent) await this.#follow(tenant, catalog, id.name, running);
+        if (keepsCurrent || refuseWeakerKey(catalog, id, access)) return;
+        await this.#follow(tenant, catalog, id.name, running);
       });
       return { ...id, ...(await this.#namesOf(tenant, catalog, id)) };
     });
@@ -107,7 +118,7 @@ export class NodeDeployments {
   list(tenant: string): Promise<Result<readonly DeploymentReport[]>> {
     return resultOf(async () => {
       const { store } = this.#parts;
-      const [catalog, running] = await Promise.all([store.catalog(tenant), this.#running(tenant)]);
+      const [catalog, running] = [await store.catalog(tenant), this.#running(tenant)];
       const reports = catalog.deployments.map(async ({ name, current, isPinned, versions }) => {
         const described = versions.map(async ({ version, deployedAtMs, ...upload }) => ({
           version,
@@ -122,29 +133,39 @@ export class NodeDeployments {
   }
 
   /** Makes a version current until a new one is uploaded. With null, the replicas decide again. */
-  pin(tenant: string, name: string, version: string | null): Promise<Result<unknown>> {
+  pin(tenant: string, name: string, version: string | null, by: string): Promise<Result<unknown>> {
     return resultOf(async () => {
-      const running = await this.#running(tenant);
+      const running = this.#running(tenant);
       await this.#change(tenant, async (catalog) => {
         existing(catalog, name).isPinned = version !== null;
         if (version === null) await this.#follow(tenant, catalog, name, running);
         else await this.#makeCurrent(tenant, catalog, { name, version });
       });
-      return {};
+      await this.#parts.audit({ type: 'deployment.pinned', body: { tenant, name, version, by } });
+      return { name };
     });
   }
 
   /** Deletes a deployment and frees its names. The state of its actors stays. */
-  remove(tenant: string, name: string): Promise<Result<unknown>> {
+  remove(tenant: string, name: string, by: string): Promise<Result<unknown>> {
     return resultOf(async () => {
+      const inUse = await this.#openRunOf(tenant, name);
       await this.#change(tenant, (catalog) => {
         const removed = existing(catalog, name);
+        if (inUse)
+          refuse(
+            refused(
+              { name, version: removed.current },
+              `it cannot be removed while the run ${inUse} is unfinished`,
+            ),
+          );
         catalog.deployments = catalog.deployments.filter((each) => each !== removed);
         catalog.garbage.push(
           ...removed.versions.map(({ id, chunks }) => ({ id, chunks, dueAtMs: 0 })),
         );
       });
-      return {};
+      await this.#parts.audit({ type: 'deployment.removed', body: { tenant, name, by } });
+      return { name };
     });
   }
 
@@ -160,28 +181,41 @@ export class NodeDeployments {
     });
   }
 
-  async #add(tenant: string, built: BuiltDeployment, keepsCurrent: boolean): Promise<void> {
+  /** The code counts as garbage until it is whole, so that a crash leaves nothing behind. */
+  async #add(tenant: string, built: DeployRequest & BuiltDeployment): Promise<void> {
     const { store, ports, admit } = this.#parts;
-    const { name, version } = built;
+    const { name, version, access, keepsCurrent } = built;
     const code = valueIn(await admit(tenant, built));
     const [defines, text] = [namesIn(code), await compress(code)];
     const id = Buffer.from(ports.random.bytes(12)).toString('base64url');
     const upload: Upload = { id, chunks: chunksIn(text) };
     const deployedAtMs = Math.floor(ports.clock.wallMs());
     await this.#change(tenant, (catalog) => {
-      refuse(
-        refuseSharedNames(catalog, built, defines) ?? refuseFull(catalog, built, defines, upload),
-      );
+      refuse(refuseWeakerKey(catalog, built, access) ?? refuseSharedNames(catalog, built, defines));
+      refuse(refuseFull(catalog, built, defines, upload));
       catalog.garbage.push({ ...upload, dueAtMs: deployedAtMs + UPLOAD_MS_MAX });
     });
-    await this.#addKinds(built, code);
+    await store.changeKinds((kinds) => {
+      const problem = addKinds(kinds, code, tenant, deployedAtMs);
+      if (problem) refuse(refused(built, problem));
+    });
     await store.writeCode(tenant, upload, text, defines);
     await this.#change(tenant, async (catalog) => {
       // Another node has stored the same version meanwhile, so this copy stays garbage.
-      if (versionIn(catalog, built)) return;
+      if (isStoredFor(catalog, built, access)) return;
       if (ports.clock.wallMs() - deployedAtMs > UPLOAD_MS_MAX / 2)
         refuse(failure('OVERLOADED', { reason: 'storing the deployment took too long' }));
+      refuse(refuseWeakerKey(catalog, built, access));
       catalog.garbage = catalog.garbage.filter((each) => each.id !== id);
+      const weaker = versionIn(catalog, built);
+      if (weaker) {
+        catalog.garbage.push({
+          id: weaker.id,
+          chunks: weaker.chunks,
+          dueAtMs: deployedAtMs + UPLOAD_MS_MAX,
+        });
+        return void Object.assign(weaker, upload, { access });
+      }
       if (!deploymentIn(catalog, name))
         catalog.deployments.push({
           name,
@@ -191,23 +225,12 @@ export class NodeDeployments {
           versions: [],
         });
       const deployment = existing(catalog, name);
-      const record = { version, deployedAtMs, ...upload };
+      const record = { version, deployedAtMs, access, ...upload };
       if (keepsCurrent && deployment.current !== version)
         return void deployment.versions.push(record);
       deployment.isPinned = false;
       deployment.versions.unshift(record);
       await this.#makeCurrent(tenant, catalog, built);
-    });
-  }
-
-  async #addKinds(id: DeploymentVersion, { definitions }: DeployedCode): Promise<void> {
-    await this.#parts.store.changeKinds((kinds) => {
-      for (const { name, actor } of definitions.map(({ manifest }) => manifest))
-        if (actor) kinds[name] = actor.passivateAfterIdleMs ?? null;
-      if (Object.keys(kinds).length > LIMITS.deployedActorKinds)
-        refuse(
-          refused(id, `a cluster hosts at most ${LIMITS.deployedActorKinds} deployed actor kinds`),
-        );
     });
   }
 
@@ -249,13 +272,26 @@ export class NodeDeployments {
     return catalog;
   }
 
+  async #openRunOf(tenant: string, name: string): Promise<string | undefined> {
+    const { store, search } = this.#parts;
+    for (const { version } of existing(await store.catalog(tenant), name).versions) {
+      const [run] = valueIn(
+        await search(tenant, formatDeployment({ name, version }), { isOpen: true }),
+      );
+      if (run) return run.runId;
+    }
+    return undefined;
+  }
+
   async #namesOf(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DefinedNames> {
     const names = await this.#parts.store.names(tenant, stored(catalog, id));
     return names ?? valueIn<never>(notDeployed(id));
   }
 
-  async #running(tenant: string): Promise<readonly string[]> {
-    return (await this.#parts.replicas(tenant)).map(({ deployment }) => deployment);
+  #running(tenant: string): readonly string[] {
+    return this.#parts
+      .replicas()
+      .flatMap((each) => (each.tenant === tenant ? each.deployment : []));
   }
 }
 
@@ -267,19 +303,4 @@ const existing = (catalog: Catalog, name: string) =>
 
 function refuse(refusal: Failure | undefined): void {
   if (refusal) valueIn(refusal);
-}
-
-function refuseFull(
-  catalog: Catalog,
-  id: DeploymentVersion,
-  defines: DefinedNames,
-  upload: Upload,
-): Failure | undefined {
-  const versions = catalog.deployments.flatMap((each) => each.versions);
-  const chunks = [upload, ...versions].reduce((sum, each) => sum + each.chunks, 0);
-  const hasRoom =
-    chunks * LIMITS.kvValueBytes <= LIMITS.tenantDeploymentBytes &&
-    JSON.stringify([catalog, defines]).length <= CATALOG_LENGTH_MAX;
-  const reason = `the tenant's ${versions.length} versions fill its storage for deployments. Finish or upgrade the runs of old versions, or remove a deployment`;
-  return hasRoom ? undefined : refused(id, reason);
 }

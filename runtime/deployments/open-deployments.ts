@@ -1,30 +1,52 @@
 /** Connects deployments to the other parts of a node. */
-import type { TenantId } from '../../contracts/index.ts';
+import { DEPLOYMENT_LABEL, isBuiltInHash, type TenantId } from '../../contracts/index.ts';
+import type { RunFilter } from '../../runs/index.ts';
+import { auditTo } from '../policy/audit-operator.ts';
 import type { NodeBase, NodeServices } from '../services/node-services.ts';
 import type { NodeActors } from '../services/package-actors.ts';
 import { admitUpload } from './admit-upload.ts';
 import { DeploymentStore } from './deployment-store.ts';
-import { NodeDeployments } from './node-deployments.ts';
+import { NodeDeployments, type NodeDeploymentsParts } from './node-deployments.ts';
+import { DeploymentUpkeep } from './upkeep.ts';
+
+/** The parts of the node that do not exist yet when deployments are opened. */
+interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas'> {
+  readonly actors: () => NodeActors | undefined;
+  readonly searchRuns: (filter: RunFilter) => ReturnType<NodeDeploymentsParts['search']>;
+}
 
 export function openDeployments(
   { options, ports, opened, main }: NodeBase,
   { halts, effects }: NodeServices,
-  actors: () => NodeActors | undefined,
-): NodeDeployments {
+  { actors, replicas, searchRuns }: LaterParts,
+): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
-  return new NodeDeployments({
+  const parts: NodeDeploymentsParts = {
     store: new DeploymentStore(opened.values),
     ports,
     log: main.system.log,
     isInCluster: opened.cluster !== undefined,
-    replicas: async () => [],
-    admit: (tenant, upload) =>
+    replicas,
+    audit: auditTo(opened.stores.journal, main.system.log),
+    search: (tenant, id, which) =>
+      searchRuns({ ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true, limit: 1 }),
+    admit: async (tenant, upload) =>
       admitUpload(upload, {
+        refresh: async () => actors()?.hostDeployed(),
         sandbox: definitions,
         requireSigned: options.requireSigned,
         halted: halts.judge({ tenant: tenant as TenantId }),
         ceiling: effects.tenants.ceilingOf(tenant),
+        isBuiltIn: (name) => {
+          const found = registry.find(name);
+          return found.ok && isBuiltInHash(found.value.contentHash);
+        },
         isReserved: (name) => registry.find(name).ok || actors()?.isProgramKind(name) === true,
       }),
-  });
+  };
+  const deployments = new NodeDeployments(parts);
+  return {
+    deployments,
+    upkeep: new DeploymentUpkeep({ ...parts, deployments, clock: ports.clock }),
+  };
 }

@@ -62,6 +62,7 @@ export interface ActorBrowserParts {
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
   readonly virtual: VirtualActors;
+  readonly hiddenKinds?: (tenant: string) => Promise<Result<readonly string[]>>;
 }
 
 const PAGE_DEFAULT = 100;
@@ -79,7 +80,7 @@ export class ActorBrowser {
   /** Lists the types that the viewer may see, by name. */
   async types(viewer: ActorViewer): Promise<Result<ActorTypes>> {
     const [kinds, { reports, unavailable }] = await Promise.all([
-      this.#parts.virtual.queries.kinds(),
+      this.#kindsFor(viewer),
       this.#collect(viewer.tenant),
     ]);
     if (!kinds.ok) return kinds;
@@ -150,11 +151,20 @@ export class ActorBrowser {
 
   /** Returns the start of every stored key that the viewer may see. */
   async #keyPrefix(viewer: ActorViewer, kind: string): Promise<Result<string>> {
-    const kinds = await this.#parts.virtual.queries.kinds();
+    const kinds = await this.#kindsFor(viewer);
     if (!kinds.ok) return kinds;
     if (!kinds.value.some((each) => each.kind === kind) || !this.#isVisible(viewer, kind))
       return failure('ACTOR_TYPE_NOT_FOUND', { kind: kind.slice(0, 100) });
     return success(this.#hasTenants(kind) ? prefixOf(viewer) : '');
+  }
+
+  async #kindsFor({ tenant, isOperator }: ActorViewer) {
+    const kinds = await this.#parts.virtual.queries.kinds();
+    const hidden = kinds.ok && !isOperator && (await this.#parts.hiddenKinds?.(tenant));
+    if (!kinds.ok || !hidden) return kinds;
+    return hidden.ok
+      ? success(kinds.value.filter(({ kind }) => !hidden.value.includes(kind)))
+      : hidden;
   }
 
   #isVisible({ tenant, isOperator }: ActorViewer, kind: string): boolean {

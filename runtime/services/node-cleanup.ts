@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import {
   cleanupIntervalOf,
+  isOutage,
   type KeyValue,
   type Log,
   type NodeId,
@@ -13,9 +14,11 @@ import {
 import { periodsOf } from '../../runs/index.ts';
 import { AuditArchive, AuditRetention, Compactor } from '../../store/index.ts';
 import { LOG_FOLDER, removeLogsBefore } from '../../telemetry/index.ts';
+import type { DeploymentUpkeep } from '../deployments/upkeep.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditExportedTo } from '../observability/export-cursors.ts';
 import type { OpenedNode } from '../opened-node.ts';
+import type { NodeActors } from './package-actors.ts';
 
 export interface NodeCleanupParts {
   readonly options: NodeOptions;
@@ -23,12 +26,15 @@ export interface NodeCleanupParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly log: Log;
   readonly isGuest: boolean;
+  readonly deployments: DeploymentUpkeep;
+  readonly actors: () => NodeActors | undefined;
   /** Returns the other running nodes of the cluster, or undefined while they are not known. */
   readonly others: () => readonly NodeId[] | undefined;
 }
 
 /** The interval of compaction, the delay of every first pass, and that after a failed one. */
 const SOON_MS = 5_000;
+const DEPLOYMENTS_MS = 300_000;
 /** Fewer failures in a row, as in a leader election, are not worth a warning. */
 const WARN_FAILURES = 3;
 
@@ -70,6 +76,7 @@ export class NodeCleanup {
       await deleteExpired(opened.stores.keyValue);
       if (opened.cluster && this.#isLeader()) await deleteExpired(opened.values);
     });
+    this.#maintainDeployments();
     const periodMs = keep?.auditMs;
     if (periodMs === undefined) return;
     const audit = this.#auditRetention();
@@ -87,6 +94,20 @@ export class NodeCleanup {
 
   readonly #pause = (): Promise<void> =>
     new Promise((resolve) => void this.#parts.ports.timers.immediate(resolve));
+
+  #maintainDeployments(): void {
+    const { deployments, actors, opened } = this.#parts;
+    const isLeader = (): boolean => !opened.cluster || this.#isLeader();
+    this.#repeat('unused deployments are not deleted', DEPLOYMENTS_MS, () =>
+      deployments.deleteUnused(isLeader()),
+    );
+    this.#repeat('deployments are not kept up to date', SOON_MS, async () => {
+      const hosted = await actors()?.hostDeployed();
+      if (isLeader()) await deployments.followReplicas();
+      // An outage has alerts of its own.
+      if (hosted?.ok === false && !isOutage(hosted.error)) valueIn(hosted);
+    });
+  }
 
   #auditRetention(): AuditRetention {
     const { options, opened, others } = this.#parts;

@@ -106,7 +106,7 @@ interface Asker {
 export interface NodeActorsParts {
   readonly system: ActorSystem;
   readonly registry: SkillRegistry;
-  readonly deployments?: Pick<DeployedLookup, 'current' | 'kinds'>;
+  readonly deployments?: Pick<DeployedLookup, 'current' | 'kinds' | 'foreignKinds'>;
   readonly virtual: VirtualActors;
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
@@ -147,6 +147,7 @@ export class NodeActors {
   /** The durable actor types that this node hosts. */
   readonly #kinds = new Set<string>();
   readonly #trusted = new Set<string>();
+  readonly #deployed = new Set<string>();
   readonly #found = new Map<string, Result<SkillPackage>>();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -199,24 +200,49 @@ export class NodeActors {
    * @internal
    */
   async hostDeployed(): Promise<Result<void>> {
-    const kinds = (await this.#parts.deployments?.kinds()) ?? success({});
-    if (!kinds.ok) return kinds;
+    const { deployments, virtual } = this.#parts;
+    const hostedBefore = [...this.#deployed];
+    const kinds = await deployments?.kinds();
+    if (!kinds?.ok) return kinds ?? success(undefined);
     return this.#serialised(async () => {
-      for (const [kind, idleMs] of Object.entries<number | null>(kinds.value)) {
+      for (const kind of hostedBefore) {
+        if (Object.hasOwn(kinds.value, kind) || !this.#deployed.delete(kind)) continue;
+        if (!this.#isOperators(kind) && this.#kinds.delete(kind)) await virtual.unregister(kind);
+      }
+      for (const [kind, { passivateAfterIdleMs }] of Object.entries(kinds.value)) {
         if (this.#kinds.has(kind) || this.#isPlainKind(kind)) continue;
-        const hosted = await this.#hostSandboxed(kind, idleMs ?? undefined);
-        if (!hosted.ok && !PER_PACKAGE_ERRORS.has(hosted.error.code)) return hosted;
+        const hosted = await this.#hostSandboxed(kind, passivateAfterIdleMs);
+        if (hosted.ok) this.#deployed.add(kind);
+        else if (!PER_PACKAGE_ERRORS.has(hosted.error.code)) return hosted;
       }
       return success(undefined);
     });
   }
 
   /**
-   * Returns whether the embedding program has registered a kind.
+   * Returns the kinds that a tenant must not see, because only others have deployed them.
+   * @internal
+   */
+  async hiddenKinds(tenant: string): Promise<Result<readonly string[]>> {
+    const foreign = (await this.#parts.deployments?.foreignKinds(tenant)) ?? success([]);
+    return foreign.ok ? success(foreign.value.filter((kind) => !this.#isOperators(kind))) : foreign;
+  }
+
+  #isOperators(kind: string): boolean {
+    return this.#trusted.has(kind) || this.#parts.registry.find(kind).ok;
+  }
+
+  /**
+   * Returns whether this program, or that of another node, has registered a kind. Call `hostDeployed` first.
    * @internal
    */
   isProgramKind(kind: string): boolean {
-    return this.#trusted.has(kind) || this.#isPlainKind(kind);
+    const isHosted = this.#parts.virtual.accessOf(kind).length > 0;
+    return (
+      this.#trusted.has(kind) ||
+      this.#isPlainKind(kind) ||
+      (isHosted && !this.#deployed.has(kind) && !this.#kinds.has(kind))
+    );
   }
 
   /**
@@ -355,8 +381,8 @@ export class NodeActors {
     const hosted = await this.#serialised(() => this.#hostPackage(kind));
     if (!hosted.ok) return hosted;
     const deployed = this.#kinds.has(kind) ? hosted : await this.hostDeployed();
-    if (!deployed.ok) return deployed;
     const hosts = await virtual.awaitHosts({ kind, key, timeoutMs }, hostWaitMs);
+    if (!hosts.ok && hasNoHost(hosts.error) && !deployed.ok) return deployed;
     return hosts.ok ? hosts : this.#explain(kind, hosts.error);
   }
 

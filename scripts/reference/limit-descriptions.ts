@@ -50,6 +50,13 @@ export const DESCRIBED_LIMITS: Readonly<
     manifestBytes: ['A skill.json file', 'FILE_UNREADABLE'],
     packageBytes: ['A package file', 'PACKAGE_INVALID'],
     packageSignatures: ['Signatures of a package', 'PACKAGE_INVALID'],
+    deploymentBytes: ['A compressed deployment', 'SKILL_BUILD_FAILED'],
+    deploymentSourceBytes: ['The bundles of a deployment', 'SKILL_BUILD_FAILED'],
+    deploymentWorkflows: ['Workflows of a deployment', 'PACKAGE_INVALID'],
+    deploymentActors: ['Actors of a deployment', 'PACKAGE_INVALID'],
+    tenantDeploymentBytes: ['The stored deployments of a tenant', 'DEPLOYMENT_REFUSED'],
+    tenantActorKinds: ['Actor kinds that only one tenant has deployed', 'DEPLOYMENT_REFUSED'],
+    deployedActorKinds: ['Deployed actor kinds of a cluster', 'DEPLOYMENT_REFUSED'],
   },
   Capabilities: {
     hostCallArgumentBytes: [

@@ -1,10 +1,5 @@
 /** Turns the stored code of a version into one package for each workflow and actor. */
-import type {
-  CapabilityGrants,
-  DeploymentSummary,
-  DeploymentVersion,
-  SkillPackage,
-} from '../../contracts/index.ts';
+import type { DeploymentSummary, PackageDeployment, SkillPackage } from '../../contracts/index.ts';
 import { packageOf } from '../packages/content-hash.ts';
 import { KIND_PLACEHOLDER } from './bundles.ts';
 import type { DeployedCode } from './read-upload.ts';
@@ -24,10 +19,10 @@ export function namesIn({ definitions }: DeployedCode): DefinedNames {
 
 /** Returns the packages of a version. */
 export function packagesOf(
-  { name, version }: DeploymentVersion,
+  id: Pick<PackageDeployment, 'name' | 'version' | 'access'>,
   code: DeployedCode,
 ): DeployedPackages {
-  const deployment = { name, version, workflows: namesIn(code).workflows, grants: grantsOf(code) };
+  const deployment = { ...id, workflows: namesIn(code).workflows, grants: grantsOf(code) };
   return new Map(
     code.definitions.map(({ manifest, source: at }) => {
       const source = code.sources[at] ?? '';
@@ -41,7 +36,7 @@ export function packagesOf(
  * Returns what the key could also grant to a plan that it submits, and the deployment's own actors. A child
  * inherits the grants, so they cover all definitions. Each one still gets only what it requests.
  */
-function grantsOf(code: DeployedCode): CapabilityGrants {
+function grantsOf(code: DeployedCode): PackageDeployment['grants'] {
   const requests = code.definitions.flatMap(({ manifest }) => manifest.capabilities?.http ?? []);
   const hosts = [...new Set(requests.flatMap((http) => http.hosts))];
   const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'] as const;

@@ -1,5 +1,5 @@
 /**
- * Builds a package from one file whose default export is a result of `defineDurableActor` or `workflow`.
+ * Builds a package from one file that exports a result of `defineDurableActor` or `workflow`.
  * Only running the file yields its definition, so a second bundle reports it from a sandbox that grants nothing.
  */
 import { existsSync, statSync } from 'node:fs';
@@ -18,14 +18,21 @@ import {
 import { packageFile, readBounded } from '../../host/index.ts';
 import type { Workflow } from '../../workflow.ts';
 import { MANIFEST_FIELDS, manifestOfActor } from './actor-manifest.ts';
-import { type Bundle, bundleSkill } from './bundle.ts';
+import { type Bundle, bundleSkill, NO_DEFAULT_EXPORT } from './bundle.ts';
 import { packageOf } from './content-hash.ts';
 import { DefinitionSandbox } from './definition-sandbox.ts';
 import { ImportBoundary } from './import-boundary.ts';
+import {
+  chooseExport,
+  listerOf,
+  splitDefinitionPath,
+  withAllCapabilities,
+} from './named-exports.ts';
 import { manifestOfWorkflow, workflowEntry } from './workflow-manifest.ts';
 
 /** Whether a path names the source file of an actor or a workflow instead of a skill folder. */
-export function isActorFile(path: string): boolean {
+export function isActorFile(given: string): boolean {
+  const { file: path } = splitDefinitionPath(given);
   if (!/\.m?[jt]s$/.test(path)) return false;
   try {
     return !statSync(path).isDirectory();
@@ -46,8 +53,8 @@ export const REPORTER: SkillManifest = {
 /** For callers outside a node, which have no sandbox settings and no kill switch. */
 const DEFAULT_SANDBOX = new DefinitionSandbox();
 
-const reporterOf = (specifier: string): string => `
-import definition from ${specifier};
+const reporterOf = (specifier: string, binding: string): string => `
+import ${binding} from ${specifier};
 import { defineDurableActor } from 'skein/actor';
 import { describeWorkflow } from 'skein/workflow';
 export default () => {
@@ -64,9 +71,10 @@ export default () => {
  * MANIFEST_INVALID, HALTED, or an error from starting the sandbox.
  */
 export async function bundleActorFile(
-  file: string,
+  path: string,
   sandbox: DefinitionSandbox = DEFAULT_SANDBOX,
 ): Promise<Result<Bundle & { readonly manifest: SkillManifest }>> {
+  const { file, name } = splitDefinitionPath(path);
   const folder = dirname(file);
   const boundary = await ImportBoundary.of(folder);
   const refused = await boundary.whyNotImportable(file);
@@ -74,20 +82,35 @@ export async function bundleActorFile(
   const text = await readBounded(file, LIMITS.skillSourceBytes);
   if (!text.ok) return text;
   const specifier = JSON.stringify(`./${basename(file)}`);
-  const reporter = await bundleSkill(folder, file, REPORTER, boundary, {
-    entry: reporterOf(specifier),
-    actorModule: await actorModule(),
-  });
+  const build = async (entry: string) =>
+    bundleSkill(folder, file, REPORTER, boundary, { entry, actorModule: await actorModule() });
+  const choose = async (): Promise<Result<string>> => {
+    const lister = await build(listerOf(specifier));
+    const listed = lister.ok ? await report(lister.value.source, basename(file), sandbox) : lister;
+    return listed.ok ? chooseExport(listed.value, basename(file), name) : listed;
+  };
+  const first = name === undefined ? await build(reporterOf(specifier, 'definition')) : undefined;
+  const isDefault = first && (first.ok || !first.error.message.endsWith(NO_DEFAULT_EXPORT));
+  const exported = isDefault ? success('default') : await choose();
+  if (!exported.ok) return exported;
+  const binding = isDefault ? 'definition' : `{ ${exported.value} as definition }`;
+  const reporter = isDefault ? first : await build(reporterOf(specifier, binding));
   if (!reporter.ok) return reporter;
   const reported = await report(reporter.value.source, basename(file), sandbox);
   if (!reported.ok) return reported;
   const { workflow } = Object(reported.value) as { readonly workflow?: Workflow };
   const manifest = workflow
-    ? manifestOfWorkflow(workflow, reporter.value.source, file)
+    ? manifestOfWorkflow(
+        isDefault ? workflow : withAllCapabilities(workflow),
+        reporter.value.source,
+        file,
+      )
     : manifestOfActor(Object(reported.value) as AnyDurableActor, file);
   if (!manifest.ok) return manifest;
   const bundle = await bundleSkill(folder, file, manifest.value, boundary, {
-    entry: workflow ? workflowEntry(specifier) : `export { default as actor } from ${specifier};`,
+    entry: workflow
+      ? workflowEntry(specifier, binding)
+      : `export { ${exported.value} as actor } from ${specifier};`,
   });
   return bundle.ok ? success({ ...bundle.value, manifest: manifest.value }) : bundle;
 }

@@ -38,7 +38,7 @@ const entryFor = (map: BrowserMap | undefined, file: string): unknown =>
 /** Resolving from a plugin reads the directories again, so a relative import that no entry can match is left to esbuild. */
 function mayList(map: BrowserMap | undefined, { resolveDir, path }: OnResolveArgs): boolean {
   const stem = join(resolveDir, path).replace(/(?:[/\\](?:index)?)?(?:\.\w+)?$/, '');
-  return map?.files.keys().some((file) => file.startsWith(stem)) ?? false;
+  return [...(map?.files.keys() ?? [])].some((file) => file.startsWith(stem));
 }
 
 class BrowserMaps {

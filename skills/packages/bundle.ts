@@ -65,6 +65,7 @@ const UNSANDBOXED: BuildOptions = {
 const DEFINITION = { 'import.meta.main': 'false' };
 /** A workflow runs as a script, which has no `import.meta` and must end with its exports. */
 const WORKFLOW = { ...DEFINITION, 'import.meta': '{}' };
+export const NO_DEFAULT_EXPORT = 'the file has no default export';
 const ERRORS_SHOWN = 10;
 const BUILD_MS_MAX = 90_000;
 
@@ -136,10 +137,7 @@ export async function bundleSkill(
     const { errors } = thrown as Partial<BuildFailure>;
     const isNotExported = ({ location, text }: Message): boolean =>
       location?.file.startsWith(GENERATED_ENTRY) === true && text.includes('"default"');
-    if (errors?.some(isNotExported))
-      return buildFailure(
-        'the file has no default export. Write `export default defineDurableActor({ … })` or `export default workflow(…)`',
-      );
+    if (errors?.some(isNotExported)) return buildFailure(NO_DEFAULT_EXPORT);
     if (!errors?.[0]) return buildFailure(reasonOf(thrown));
     const shown = await confinedMessages(errors.slice(0, ERRORS_SHOWN), boundary);
     return failedBuild(await Promise.all(shown.map((each) => withRemedy(each, project, configs))));

@@ -26,6 +26,7 @@ import { type Bundle, bundleSkill } from './bundle.ts';
 import { packageOf } from './content-hash.ts';
 import type { DefinitionSandbox } from './definition-sandbox.ts';
 import { ImportBoundary } from './import-boundary.ts';
+import { splitDefinitionPath } from './named-exports.ts';
 import { isWithin, realPathOf } from './npm-project.ts';
 
 const ENTRIES = ['index.ts', 'index.js'];
@@ -155,7 +156,9 @@ export async function bundleFolder(
   const folder = resolve(path);
   if (isActorFile(folder)) {
     const bundled = await bundleActorFile(folder, sandbox);
-    return bundled.ok ? success({ ...bundled.value, entry: folder }) : bundled;
+    return bundled.ok
+      ? success({ ...bundled.value, entry: splitDefinitionPath(folder).file })
+      : bundled;
   }
   const manifest = await readManifest(folder);
   if (!manifest.ok) return manifest;
@@ -223,7 +226,7 @@ async function whyLinkIsRefused(file: string): Promise<string | undefined> {
  */
 export function folderIdOf(folder: string): string {
   try {
-    return hashOf('sha256', realpathSync(folder)).slice(0, 16);
+    return hashOf('sha256', realpathSync(splitDefinitionPath(folder).file)).slice(0, 16);
   } catch {
     // The folder does not exist, so no package comes from it.
     return '';
@@ -232,7 +235,7 @@ export function folderIdOf(folder: string): string {
 
 /** Returns the path of the skill's entry file. Fails with MANIFEST_INVALID or FILE_UNREADABLE. */
 export async function findEntry(folder: string, manifest: SkillManifest): Promise<Result<string>> {
-  if (isActorFile(folder)) return success(folder);
+  if (isActorFile(folder)) return success(splitDefinitionPath(folder).file);
   const names = manifest.entry === undefined ? ENTRIES : [manifest.entry];
   for (const name of names) {
     if (name.includes('/') || name.includes('\\')) {

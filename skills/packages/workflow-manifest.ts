@@ -31,12 +31,12 @@ export const WORKFLOW_RESOURCES = {
 } as const;
 
 /**
- * Returns the entry module of a package, given the quoted specifier of the workflow's file.
+ * Returns the entry module of a package, given the quoted specifier of the workflow's file and its import clause.
  * The runtime comes first, because the top level of any other module may call an async function.
  */
-export const workflowEntry = (specifier: string): string => `
+export const workflowEntry = (specifier: string, binding: string): string => `
 import 'skein/workflow';
-import definition from ${specifier};
+import ${binding} from ${specifier};
 export { definition };
 export { performHostCall as default, createInstance as workflow } from 'skein/workflow';`;
 

@@ -64,7 +64,9 @@ export function contextOf(
     ) => {
       const isNamed = typeof child === 'string';
       const name = nameOf(isNamed ? child : child?.name);
-      const all = { ...callOptionsOf(options), isChild: options.detached !== true };
+      // The engine tells a named child from a call by this option, so it is always sent.
+      const { detached = false } = options;
+      const all = { ...callOptionsOf(options), detached, isChild: detached !== true };
       return run.issue(isNamed ? 'call' : 'sibling', name, input, all);
     },
     on: (name: string, handle: (value: unknown) => unknown, options?: HandlerOptions) =>

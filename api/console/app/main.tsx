@@ -20,6 +20,7 @@ import { SchedulesPage } from './schedules-page.tsx';
 import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TracePage } from './trace-page.tsx';
+import { WorkflowsPage } from './workflows-page.tsx';
 
 function Login({ why }: { why?: string | undefined }) {
   const [key, setKey] = useState('');
@@ -56,6 +57,7 @@ function Login({ why }: { why?: string | undefined }) {
 const PAGES = [
   ['overview', 'Overview'],
   ['runs', 'Runs'],
+  ['workflows', 'Workflows'],
   ['schedules', 'Schedules'],
   ['waiting', 'Approvals'],
   ['plans', 'Plans'],
@@ -90,6 +92,8 @@ function Page({
           <OverviewPage client={client} isOperator={canOperate(role)} />
         </>
       );
+    case 'workflows':
+      return <WorkflowsPage client={client} />;
     case 'schedules':
       return <SchedulesPage client={client} mayAct={mayAct} />;
     case 'runs':

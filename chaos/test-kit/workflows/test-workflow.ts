@@ -24,6 +24,7 @@ const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
  * Runs the workflow in a file with fake calls, and skips the time for which it waits. A relative path
  * starts at the working directory. A failure of the run is returned in `error`. The code is not
  * isolated from the test's process, and its CPU time and memory are not limited.
+ * If the file exports several workflows, name one as in `./orders.ts#processOrder`.
  * @throws ExpectationFailed if a call has no fake, or if the run does not finish.
  * @throws What `during` threw, or a failed assertion in a fake.
  * @throws SkeinException if an option is invalid or the file cannot be built.
@@ -50,7 +51,7 @@ export async function testWorkflow(
     found: crash,
     expected: "the index of a call, or 'everywhere'",
   });
-  const path = typeof file === 'string' ? resolve(file) : fileURLToPath(file);
+  const path = typeof file === 'string' ? resolve(file) : fileURLToPath(file) + file.hash;
   // Tests of skills and actors do not need the engine, so it is loaded on first use.
   const { WorkflowExecution } = await import('./workflow-execution.ts');
   const execute = async (crashAt?: number): Promise<WorkflowRun> => {

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { scanDeployment } from '../../../skills/index.ts';
 import { type FileTree, writeTree } from '../../support/file-tree.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'skein-deployments-'));
@@ -16,6 +18,9 @@ export function folderWith(files: FileTree = {}): string {
   writeTree(folder, { 'package.json': '{ "name": "shop" }', ...files });
   return folder;
 }
+
+export const built = async (folder: string) =>
+  valueIn(await valueIn(await scanDeployment(folder)).build());
 
 /** Returns a new folder whose code answers with the name of its release. */
 export const shop = (release: string): string =>

@@ -148,7 +148,7 @@ test('another tenant neither sees nor runs a deployment, and may use its names',
 
 test('a replica restores its deleted version, which does not become current', async () => {
   await using old = await replica('late', 'v1');
-  valueIn(await node.deployments.remove('late', 'shop'));
+  valueIn(await node.deployments.remove('late', 'shop', by));
   await using _ = await replica('late', 'v2');
   expect(await resultOf(old, 'whichRelease')).toBe('v1');
   expect(await resultOf(old, 'addItem')).toBe('v2:1');

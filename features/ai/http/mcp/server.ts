@@ -14,6 +14,7 @@ import {
 } from '@modelcontextprotocol/server';
 import { TasksExtension } from '@modelcontextprotocol/server/ext/tasks';
 import {
+  deployedWorkflowsOf,
   permit,
   type RawExchange,
   type Session,
@@ -31,9 +32,10 @@ import { runsAsTasks } from './tasks.ts';
 
 /** @throws ProtocolError if the node is unavailable, so that a client does not see an empty list. */
 async function callableSkills(session: Session): Promise<readonly SkillManifest[]> {
-  const found = await skillsOf(session);
+  const [found, deployed] = await Promise.all([skillsOf(session), deployedWorkflowsOf(session)]);
   if (!found.ok) throw serverError(found.error);
-  return found.value;
+  if (!deployed.ok) throw serverError(deployed.error);
+  return [...deployed.value, ...found.value];
 }
 
 /** Creates the server for one request. It keeps no state, so any gateway can serve the next one. */
