@@ -382,11 +382,22 @@ export interface DefinedWorkflow<Input, Output, Name extends string = string>
 export function workflow<Input, Output, Calls = UntypedCalls, Name extends string = string>(
   name: Name,
   run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
-  options: WorkflowOptions<NoInfer<Input>> = {},
-): DefinedWorkflow<Input, Output, Name> {
+  options?: WorkflowOptions<NoInfer<Input>>,
+): DefinedWorkflow<Input, Output, Name>;
+/** Defines a workflow whose name is not part of its type. */
+export function workflow<Input, Output, Calls = UntypedCalls>(
+  name: string,
+  run: (ctx: WorkflowContext<Calls>, input: Input) => Promise<Output>,
+  options?: WorkflowOptions<NoInfer<Input>>,
+): DefinedWorkflow<Input, Output>;
+export function workflow(
+  name: string,
+  run: Workflow['run'],
+  options: WorkflowOptions = {},
+): Workflow {
   if (typeof name !== 'string' || typeof run !== 'function')
     throw new TypeError('workflow takes a name and an async function');
-  return { ...options, name, run: run as Workflow<Input, Output>['run'] };
+  return { ...options, name, run };
 }
 
 /** Thrown by a call or a wait because the run is being cancelled or has ended. */

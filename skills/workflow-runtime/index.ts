@@ -22,7 +22,7 @@ supportRewrittenCode();
 const defined = new Map<string, Workflow>();
 
 /** Defines a workflow, and registers it so that a child run can find it by name. */
-export const workflow: typeof define = (name, run, options) => {
+export const workflow: typeof define = (name: string, run: Workflow['run'], options?: object) => {
   const definition = define(name, run, options);
   if (defined.has(name)) throw new TypeError(`two workflows are named ${name}`);
   defined.set(name, definition);

@@ -31,7 +31,12 @@ withNats.it(
     const url = [String(await once(victim.stdout, 'data')).trim(), survivor.httpUrl];
     await until('both own partitions', () => ownedBy(survivor).length < 64, 60_000);
 
-    await using app = await connect({ url, key, workflows: import.meta.dirname });
+    await using app = await connect({
+      url,
+      key,
+      workflows: import.meta.dirname,
+      timeoutMs: 240_000,
+    });
     const numbers = Array.from({ length: RUNS }, (_, at) => at);
     let started = 0;
     const outcomes = numbers.map(async (at) => {

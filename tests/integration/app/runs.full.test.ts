@@ -158,10 +158,15 @@ describe("a caller's ID", () => {
 });
 
 it('finds a run by labels of any text', async () => {
-  const labels = { 'sent to': 'Zoë <z@example.com>, a=b "c"\n${input.x}', empty: '' };
+  const labels = {
+    'sent to': 'Zoë <z@example.com>, a=b "c"\n${input.x}',
+    empty: '',
+    quoted: 'x,"team=a',
+  };
   const run = await app.start('probe', {}, { labels });
   const filter = Object.entries(labels).map((pair) => pair.join('='));
   expect((await client.list({ labels: filter })).runs).toMatchObject([{ id: run.id, labels }]);
+  expect((await client.list({ label: 'team=a' })).runs).toEqual([]);
   const flags = filter.flatMap((label) => ['--label', label]);
   expect((await skeinInProcess(['runs', ...flags], dataDir)).stdout).toContain(run.id);
 });

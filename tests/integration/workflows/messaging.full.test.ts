@@ -78,7 +78,7 @@ describe('ctx.runs', () => {
       ['signal', ADA, 'skein/callback-1'],
       ['signal', { child: 1 }, 'add'],
       ['cancel'],
-      ...[{ 'skein/first': null }, { a: 1 }, { a: 'x,"y' }, many, 'a'].map((each) => [
+      ...[{ 'skein/first': null }, { a: 1 }, { a: 'x'.repeat(256) }, many, 'a'].map((each) => [
         'setLabels',
         each,
       ]),
