@@ -40,6 +40,10 @@ class DataCopier {
     }
     if (this.#parents.length >= DEPTH_MAX)
       return this.#notStored(`a value nested over ${DEPTH_MAX} levels`);
+    if (Object.prototype.toString.call(value) === '[object Response]') {
+      const { ok, status, statusText } = value as Response;
+      return { ok, status, statusText, body: '[not stored: the body of a Response]' };
+    }
     const unreadable = describeUnreadable(value);
     if (unreadable) return this.#notStored(unreadable);
     this.#parents.push(value);

@@ -12,6 +12,7 @@ import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
 import { Slots } from './slots.ts';
+import { stablePortOf } from './stable-port.ts';
 import { toolSetOf } from './tools/serve-tools.ts';
 
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
@@ -88,7 +89,10 @@ class SharedNode {
       startNode(options: NodeOptions): Promise<Result<SkeinNode>>;
     }>(typeof SKEIN_PACKAGE === 'string' ? SKEIN_PACKAGE : '../../index.ts');
     // Earlier connections keep their URL when the node restarts.
-    const port = this.#leases > 0 ? Number(new URL(this.#url).port) : (node.http?.port ?? 0);
+    const port =
+      this.#leases > 0
+        ? Number(new URL(this.#url).port)
+        : (node.http?.port ?? (await stablePortOf(dataDir)));
     const started = await startNode({
       ...node,
       dataDir,

@@ -31,7 +31,7 @@ export interface RemoteOptions extends CommonOptions {
 export interface EmbeddedOptions extends CommonOptions {
   /** The node's data directory, created if it is missing. */
   readonly dataDir: string;
-  /** Further options of `startNode`. By default, the HTTP API has a free port on loopback. */
+  /** Further options of `startNode`. By default, the HTTP API is on loopback, at a port that `dataDir` determines. */
   readonly node?: Omit<NodeOptions, 'dataDir' | 'tools'>;
   readonly url?: undefined;
 }

@@ -22,9 +22,8 @@ import type { HttpExtension } from './extension.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
-import { replicaRoute } from './replicas.ts';
 import { createRouter, isWebSocketSubscription } from './router.ts';
-import { SocketRoutes } from './socket-routes.ts';
+import { SocketRoutes, socketRoutesOf } from './socket-routes.ts';
 import { WebSocketSubscriptions } from './subscription-websocket.ts';
 import { type SubscriptionSettings, Subscriptions } from './subscriptions.ts';
 
@@ -104,11 +103,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     longLived[kind] = open;
     server.maxConnections = CONNECTIONS_MAX + longLived.subscriptions + longLived.sockets;
   };
-  const socketRoutes = [
-    replicaRoute(node, ports),
-    ...mounted.flatMap((each) => each.socketRoutes ?? []),
-  ];
-  const sockets = new SocketRoutes(socketRoutes, auth, countOf('sockets'));
+  const sockets = new SocketRoutes(socketRoutesOf(node, ports, mounted), auth, countOf('sockets'));
   const subscriptions = new Subscriptions({
     node,
     ports,

@@ -1,11 +1,23 @@
-/** Serves the routes of extensions that take over a connection. */
+/** Serves the routes that take over a connection. */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { errorOf, type Result } from '../../contracts/index.ts';
+import { errorOf, type Ports, type Result } from '../../contracts/index.ts';
+import type { ControlClient } from '../control/client.ts';
 import { type AuthSettings, checkHostAndOrigin, holderOfKey } from './auth.ts';
-import type { SocketRoute } from './extension.ts';
+import type { MountedExtension, SocketRoute } from './extension.ts';
+import { replicaRoute } from './replicas.ts';
 import { problemOf } from './responses.ts';
 import { pathOf } from './route-table.ts';
+
+/** Returns the built-in route, followed by those of the extensions. */
+export const socketRoutesOf = (
+  node: ControlClient,
+  ports: Pick<Ports, 'clock' | 'timers'>,
+  mounted: readonly MountedExtension[],
+): readonly SocketRoute[] => [
+  replicaRoute(node, ports),
+  ...mounted.flatMap((each) => each.socketRoutes ?? []),
+];
 
 export class SocketRoutes {
   readonly #routes: ReadonlyMap<string, SocketRoute>;

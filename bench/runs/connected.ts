@@ -1,6 +1,6 @@
 /**
  * Measures an application that connects to a node in another process. The baseline is the same
- * application with an embedded node. The memory is what `connect` adds to an idle HTTP server.
+ * application with an embedded node. The memory is what `connect` adds to the resident set.
  *
  *     node bench/runs/connected.ts
  */
@@ -77,10 +77,10 @@ const application =
     return async () => (await app.start('bench', { name: 'you' })).result();
   };
 
-const addedMemory = (prepare: Prepare) => async (): Promise<Measured> => {
+const addedMemory = (prepare: Prepare, kind: string) => async (): Promise<Measured> => {
   await using cleanup = new AsyncDisposableStack();
-  const program = join(import.meta.dirname, 'parts/connecting-server.js');
-  const added = await outputOf(program, APP, JSON.stringify(await prepare(cleanup)));
+  const program = join(import.meta.dirname, 'parts/connecting-program.js');
+  const added = await outputOf(program, APP, JSON.stringify(await prepare(cleanup)), kind);
   return { value: Number(added) / 1e6, n: 1 };
 };
 
@@ -89,11 +89,11 @@ await contest(import.meta.filename, [
     { Skein: application(connected), embedded: application(embedded) },
     { prefix: 'connected: ', noun: 'calls' },
   ),
-  {
+  ...['an HTTP server', 'an empty program'].map((kind) => ({
     suite: 'runs',
-    metric: 'connected: memory added to a server, after 10 runs',
+    metric: `connected: memory added to ${kind}, after 10 runs`,
     unit: 'MB',
     limitMs: LIMIT_MS,
-    contestants: { Skein: addedMemory(connected), embedded: addedMemory(embedded) },
-  },
+    contestants: { Skein: addedMemory(connected, kind), embedded: addedMemory(embedded, kind) },
+  })),
 ]);

@@ -5,6 +5,7 @@ import { CONSOLE_PATHS } from '../../../api/console/serve-console.ts';
 import recorded from '../../../api/http/openapi/recorded.json' with { type: 'json' };
 import { createRouter } from '../../../api/http/router.ts';
 import { RUN_EVENTS } from '../../../api/http/run-events.ts';
+import { socketRoutesOf } from '../../../api/http/socket-routes.ts';
 import { realPorts } from '../../../host/index.ts';
 import {
   document,
@@ -22,7 +23,7 @@ it('describes exactly the routes that the server has, except HEAD and the files 
   const context = { dataDir: `${ROOT}no-such-folder`, version: '1', onTrouble: () => undefined };
   const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
   const router = createRouter({ context, ports: realPorts, extensions, mounted });
-  const sockets = mounted.flatMap(({ socketRoutes = [] }) => socketRoutes);
+  const sockets = socketRoutesOf(context.node, realPorts, mounted);
   const served = [...router.routes, ...sockets.map(({ path }) => ({ method: 'GET', path }))]
     .filter(({ method, path }) => method !== 'HEAD' && !CONSOLE_PATHS.includes(path))
     .map(({ method, path }) => `${method} ${path}`);

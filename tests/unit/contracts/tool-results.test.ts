@@ -72,7 +72,7 @@ it.each([
 });
 
 it('refuses a result that is not data at all', () => {
-  for (const value of [() => 0, Readable.from([]), new Response('a'), [1].values()])
+  for (const value of [() => 0, Readable.from([]), new Response('a').body, [1].values()])
     expect(() => encodeToolResult(value)).toThrow('cannot be stored');
 });
 
@@ -80,4 +80,13 @@ it('gives up on a graph with too many paths', () => {
   const people = Array.from({ length: 30 }, () => ({ friends: [] as unknown[] }));
   for (const person of people) person.friends = [...people];
   expect(() => encodeToolResult(people)).toThrow('cycles');
+});
+
+it('keeps the status of a response, and says that its body is missing', () => {
+  expect(encodeToolResult(new Response('a', { status: 201 }))).toEqual({
+    ok: true,
+    status: 201,
+    statusText: '',
+    body: '[not stored: the body of a Response]',
+  });
 });
