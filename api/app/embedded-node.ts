@@ -18,7 +18,9 @@ import { toolSetOf } from './tools/serve-tools.ts';
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
 declare const SKEIN_PACKAGE: string | undefined;
 
-/** A call that takes longer still has the node's own grace period. */
+/** The longest timeout of a call. */
+const CALL_MS_MAX = 600_000;
+/** A call that takes longer still finishes, but can no longer use the connection. */
 const FINISH_MS = 5_000;
 
 /** One connection's use of a node. */
@@ -41,7 +43,7 @@ export async function embedNode(options: EmbeddedOptions): Promise<NodeLease> {
   const nodes = processMap<SharedNode>('nodes');
   const shared = nodes.get(dataDir) ?? new SharedNode();
   nodes.set(dataDir, shared);
-  return shared.lease({ ...options, dataDir });
+  return shared.acquire({ ...options, dataDir });
 }
 
 class SharedNode {
@@ -53,7 +55,7 @@ class SharedNode {
   #url = '';
   #leases = 0;
 
-  lease(options: EmbeddedOptions): Promise<NodeLease> {
+  acquire(options: EmbeddedOptions): Promise<NodeLease> {
     return this.#turns.use(async () => {
       const tools = options.tools ? toolSetOf(options.tools) : this.#tools;
       if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
@@ -107,6 +109,6 @@ class SharedNode {
   async #stop(): Promise<void> {
     const node = this.#node;
     this.#node = undefined;
-    await node?.close();
+    await node?.close({ graceMs: CALL_MS_MAX });
   }
 }

@@ -57,7 +57,9 @@ import {
   WaitSchema,
 } from './tenant-runs.ts';
 
-const SIGNAL_BYTES = 1024 * 1024;
+/** This lies above the 2 MiB that a workflow takes by default. */
+const SIGNAL_BYTES = 4 * 1024 * 1024;
+const PLAN_TEXT_BYTES = 1024 * 1024;
 const POLL_MS = 20;
 const POLLS_MAX = 50;
 
@@ -280,7 +282,7 @@ const OPERATIONS: readonly Operation[] = [
       'Forecasts the steps, duration, cost and policy decisions of a plan without running it.',
     body: PlanTextSchema,
     answer: ForecastSchema,
-    maxBodyBytes: SIGNAL_BYTES,
+    maxBodyBytes: PLAN_TEXT_BYTES,
     isReadOnly: true,
     isCostly: true,
     handle: async (request) => {

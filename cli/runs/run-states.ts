@@ -10,7 +10,9 @@ export const shownStateOf = ({ state, code }: Pick<RunSummary, 'state' | 'code'>
 
 /** Returns the error code of a run that has failed or waits for a tool, and the state of any other. */
 export const outcomeText = (run: Pick<RunSummary, 'state' | 'code'>): string =>
-  run.code === null || run.code === CANCELLED ? shownStateOf(run) : run.code;
+  run.code === null || run.code === CANCELLED || run.state === 'waiting'
+    ? shownStateOf(run)
+    : run.code;
 
 /** Returns the filter that selects the runs in a state. */
 export function inState(state: ShownState): Pick<RunFilter, 'state' | 'code' | 'withoutCancelled'> {

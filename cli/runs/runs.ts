@@ -4,6 +4,7 @@
  */
 
 import {
+  CALLER_ID_LABEL,
   cursorAfter,
   failure,
   type Json,
@@ -94,6 +95,7 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
     sinceMs,
     untilMs,
     longer,
+    ...(!json && { withLabels: true }),
   } as RunFilter;
   const isFiltered = [state, plan, skill, label, tenant, sinceMs, untilMs, longer, after].some(
     (each) => each !== undefined,
@@ -162,7 +164,7 @@ async function notesOf(
 }
 
 function summaryRow(
-  { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node }: RunSummary,
+  { runId, plan, startedAtMs, state, code, elapsedMs, changedAtMs, node, labels }: RunSummary,
   hasSeveralNodes: boolean,
 ): Row {
   // The duration includes time spent waiting.
@@ -174,8 +176,14 @@ function summaryRow(
     COLOUR[shownStateOf({ state, code })](truncate(outcomeText({ state, code }), STATE_WIDTH)),
     duration,
     ...nodeCell,
-    printable(plan),
+    printable([plan, ...callerIdIn(labels)].join(' ')),
   ];
+}
+
+/** Returns the caller's ID of a run, if it has one. */
+function callerIdIn(labels: readonly string[] = []): readonly string[] {
+  const prefix = `${CALLER_ID_LABEL}=`;
+  return labels.flatMap((label) => (label.startsWith(prefix) ? label.slice(prefix.length) : []));
 }
 
 /** Shows each run. An ID that resembles one of `subcommands` is reported as a typo. */
@@ -250,13 +258,16 @@ const VALUE_LENGTH = 300;
 function reportLines(report: RunReport): readonly string[] {
   const { run, error, failed, steps, waits, workflow } = report;
   // The labels that relate the runs of workflows are shown as fields of their own.
-  const labels = report.labels.filter((label) => !/^skein\/(parent|depth|first)=/.test(label));
+  const labels = report.labels.filter(
+    (label) => !/^skein\/(parent|depth|first|id|request)=/.test(label),
+  );
   const { runId, plan, correlationId, startedAtMs, node } = run;
   const state = shownStateOf(run);
   const place = failed?.item == null ? failed?.step : `${failed.step}[${failed.item}]`;
   const input = failed && truncate(JSON.stringify(failed.input), VALUE_LENGTH);
   const fields = [
     ['run', runId],
+    ...callerIdIn(report.labels).map((id) => ['id', printable(id)]),
     ['trace', correlationId],
     ['started', `${shortTime(startedAtMs)} on ${node}`],
   ];
@@ -336,8 +347,9 @@ export function waitText(
   if (gate) return `for its turn under the option ${gate} (signal skein/${gate})`;
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
-  if (wait.kind === 'tool')
-    return `for a free replica that serves ${wait.name}${until && `, which none has ever served,${until}`}`;
+  if (wait.kind === 'tool' && wait.untilMs === null)
+    return `for a replica that serves ${wait.name}`;
+  if (wait.kind === 'tool') return `for the unknown tool ${wait.name}${until}`;
   if (wait.kind === 'time' && wait.outage)
     return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();
@@ -388,7 +400,7 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
     return ['', dim(`skein fork ${runId}   # re-execute from the revoked result`)];
   if (code === 'UNDO_FAILED')
     return ['', dim(`skein runs retry ${runId}   # resume the compensation`)];
-  if (code === 'TOOL_MISSING')
+  if (code === 'TOOL_MISSING' && !waits.some((each) => each.kind === 'tool' && each.untilMs))
     return [
       '',
       dim('The run continues once a replica or its node has the tool. After a rollback:'),

@@ -20,6 +20,8 @@ import { type CallRecord, isLost } from '../history/run-record.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeliveryEnd, ToolDelivery } from '../tools/deliveries.ts';
 import type { Slot } from '../tools/replica-slots.ts';
+import { refuseConnectedTool } from '../workflow/uploaded-tools.ts';
+import { warn } from '../workflow/warnings.ts';
 import { nameOf, placeOf } from './attempt.ts';
 import type { ConnectedTarget, LiveCall } from './live-step.ts';
 import type { RunEnd } from './run-args.ts';
@@ -122,9 +124,12 @@ export class ConnectedCalls {
 
   #whyUnwanted(call: ConnectedCall): SkeinError | undefined {
     const { step, live, connected } = call;
-    const { error } = this.#run.recordOf(step.id, call.call) ?? {};
+    const { error, effects } = this.#run.recordOf(step.id, call.call) ?? {};
     // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
-    if (live.cancellation && !(error && isLost(error))) return live.cancellation;
+    const isInDoubt = error && isLost(error) && effects === 'idempotent';
+    if (live.cancellation && !isInDoubt) return live.cancellation;
+    if (this.#tools.slots.isPrivate(connected.wanted))
+      return refuseConnectedTool(connected.wanted.tool).error;
     return this.#run.nowMs >= (this.#deadlineOf(call) ?? Infinity) ? connected.unknown : undefined;
   }
 
@@ -142,6 +147,11 @@ export class ConnectedCalls {
     if (wait.untilMs !== null)
       this.#ctx.after(`unknown ${step.id}`, Math.max(1, wait.untilMs - run.nowMs), 'due', again);
     if (this.#waiting.has(call)) return;
+    if (wait.untilMs !== null && state !== 'waiting')
+      warn(
+        run,
+        `no replica has ever served ${wait.name}. Unless one does soon, the call fails: ${connected.unknown?.message}`,
+      );
     this.#waiting.set(call, state !== 'waiting' && this.#isServed(call));
     live.interruptWait = again;
     this.#ctx.after(`awake ${step.id}`, AWAKE_MS, 'due', () => {
@@ -218,7 +228,10 @@ function resultOf(
 ): Result<Json> {
   if (end.state === 'done') return resultOfToolReply(tool, end.reply, call);
   if (end.state === 'timeout') return failure('TOOL_TIMEOUT', { tool, timeoutMs: call.timeoutMs });
-  const reason = `the replica ${replica} stopped or lost its connection during the call`;
+  const reason =
+    end.state === 'lost'
+      ? `the replica ${replica} stopped or lost its connection during the call`
+      : `the run was stopped during the call, and the replica ${replica} no longer has its result`;
   const { error } = failure('THREAD_LOST', { thread: replica, reason });
   return { ok: false, error: { ...error, message: reason } };
 }

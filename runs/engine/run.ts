@@ -130,7 +130,7 @@ export class Run implements RunContext {
     this.#ctx = ctx;
     this.#backoffs = new Backoffs(this, ctx, (call) => this.#afterBackoff(call));
     this.#pacing = new RunPacing(this, ctx);
-    const { connected } = args.workflows;
+    const connected = args.workflow === undefined ? undefined : args.workflows.connected;
     this.#connected = connected && new ConnectedCalls(this, ctx, connected);
     this.record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.record, ctx.clock);

@@ -84,7 +84,8 @@ export class ConnectedTools {
         if (this.#cutOffTicks >= CUT_OFF_TICKS) this.#hub.disconnectAll();
       },
     });
-    const slots = new ReplicaSlots(directory, () => this.queue.advance());
+    this.names = new ServedNames(parts.values, system.timers);
+    const slots = new ReplicaSlots(directory, this.names, () => this.queue.advance());
     this.#parts = parts;
     this.#directory = directory;
     this.#hub = new ReplicaHub({
@@ -92,11 +93,11 @@ export class ConnectedTools {
       register: (offer) => this.#register(offer),
       onChange: () => directory.announce(),
     });
-    this.names = new ServedNames(parts.values);
     this.slots = slots;
     this.queue = new ToolQueue({
       timers: system.timers,
       take: (wanted) => slots.take(wanted),
+      isDenied: (wanted) => slots.isPrivate(wanted),
       wake,
     });
     this.deliveries = new Deliveries({ system, directory, slots, call, isCutOff, stopping });
@@ -177,7 +178,8 @@ export class ConnectedTools {
   }
 
   #onChange(added: readonly ReplicaOffer[]): void {
-    for (const { tenants } of added) this.names.invalidate(tenants);
+    for (const { tenants } of added)
+      void this.names.refresh(tenants).then(() => this.queue.advance());
     this.queue.advance();
     if (added.length > 0) this.#parts.onConnected();
   }

@@ -5,6 +5,7 @@
 import type { ServedTool } from '../../contracts/index.ts';
 import { ALL_TENANTS, type ReplicaOffer } from './peer-messages.ts';
 import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
+import type { ServedNames } from './served-names.ts';
 
 /** What decides which replicas can take a call. */
 export interface WantedTool {
@@ -31,6 +32,7 @@ export const servesTenant = ({ tenants }: ReplicaOffer, tenant: string): boolean
 
 export class ReplicaSlots {
   readonly #directory: ReplicaDirectory;
+  readonly #names: ServedNames;
   readonly #onRelease: () => void;
   readonly #taken = new Map<string, number>();
   /** The listings that a refusal has proved out of date. The next announcement replaces them. */
@@ -38,7 +40,8 @@ export class ReplicaSlots {
   readonly #lastTurn = new WeakMap<ReplicaOffer, number>();
   #turns = 0;
 
-  constructor(directory: ReplicaDirectory, onRelease: () => void) {
+  constructor(directory: ReplicaDirectory, names: ServedNames, onRelease: () => void) {
+    this.#names = names;
     this.#directory = directory;
     this.#onRelease = onRelease;
   }
@@ -50,8 +53,21 @@ export class ReplicaSlots {
       if (state !== 'ready' || !offer || !Object.hasOwn(offer.tools, tool)) return false;
       return servesTenant(offer, tenant) && (!isPublic || offer.tools[tool]?.public !== undefined);
     });
-    const same = all.filter(({ offer }) => deployment && offer.deployment === deployment);
-    return same.length > 0 ? same : all;
+    if (deployment === undefined) return all;
+    const same = all.filter(({ offer }) => offer.deployment === deployment);
+    if (same.length > 0) return same;
+    const application = deployment.slice(0, deployment.lastIndexOf('@'));
+    const own = all.filter(({ offer }) => offer.name === application);
+    if (own.length > 0) return own;
+    // The tool of another deployment may only share the name. A service may have taken it over.
+    const isOwned = this.#names.ownersOf(tenant, tool).includes(application);
+    return isOwned ? all.filter(({ offer }) => offer.deployment === undefined) : all;
+  }
+
+  /** Returns whether a call needs a public tool, and the replicas have only a private one. */
+  isPrivate(wanted: WantedTool): boolean {
+    if (!wanted.isPublic || this.candidates(wanted).length > 0) return false;
+    return this.candidates({ ...wanted, isPublic: false }).length > 0;
   }
 
   /** Takes a slot of the least busy replica, if one has any. */

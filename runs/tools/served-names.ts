@@ -2,72 +2,78 @@
  * Records which tools the applications of each tenant serve. While no replica is connected, a call of
  * such a name must wait, and not fail or reach a skill of the same name.
  */
-import { type KeyValue, type Result, success } from '../../contracts/index.ts';
+import {
+  type KeyValue,
+  RequestCoalescer,
+  type Result,
+  success,
+  type Timers,
+} from '../../contracts/index.ts';
 import { ALL_TENANTS, type ReplicaOffer } from './peer-messages.ts';
 
+type Application = {
+  readonly name: string;
+  /** Null for a service that only serves tools. It may have the name of a deployment too. */
+  readonly deployment: string | null;
+  readonly tools: readonly string[];
+};
+
 type Names = {
-  /** The tools of each application's latest replica, newest first. */
-  readonly current: readonly (readonly [application: string, tools: readonly string[]])[];
+  /** The tools of each application's latest version, newest first. */
+  readonly current: readonly Application[];
   /** Earlier tools, newest first. A skill or workflow of the same name takes precedence over them. */
   readonly retired: readonly string[];
 };
 
-const SPACE = 'connected-tools';
+/** Namespaces below `skill/` move with a node that joins a cluster. */
+const SPACE = 'skill/_connected-tools';
 const NONE: Names = { current: [], retired: [] };
 const APPLICATIONS_MAX = 32;
 const RETIRED_MAX = 500;
 
 const currentIn = ({ current }: Pick<Names, 'current'>): readonly string[] =>
-  current.flatMap(([, tools]) => tools);
+  current.flatMap(({ tools }) => tools);
 
 export class ServedNames {
   readonly #values: KeyValue;
   readonly #cached = new Map<string, Names>();
   readonly #fresh = new Set<string>();
+  readonly #reads: RequestCoalescer;
 
-  constructor(values: KeyValue) {
+  constructor(values: KeyValue, timers: Timers) {
+    this.#reads = new RequestCoalescer(timers);
     this.#values = values;
   }
 
   /** Fails as the store does. */
-  async register({ name, tools, tenants }: ReplicaOffer): Promise<Result<void>> {
-    const names = Object.keys(tools).sort();
-    for (const scope of names.length > 0 ? tenants : []) {
-      const stored = await this.#store(scope, name, names);
+  async register({ name, deployment, tools, tenants }: ReplicaOffer): Promise<Result<void>> {
+    const application = { name, deployment: deployment ?? null, tools: Object.keys(tools) };
+    for (const scope of tenants) {
+      const stored = await this.#store(scope, application);
       if (!stored.ok) return stored;
     }
     return success(undefined);
   }
 
-  /** Makes the next `load` read the names of these tenants again. */
-  invalidate(tenants: readonly string[]): void {
-    for (const scope of tenants) this.#fresh.delete(scope);
+  /** Reads the names of these tenants again. After a failure, the next `load` does. */
+  async refresh(tenants: readonly string[]): Promise<void> {
+    await Promise.all(tenants.map((scope) => this.#read(scope)));
   }
 
   isLoaded(tenant: string): boolean {
-    return [tenant, ALL_TENANTS].every(
-      (scope) => this.#fresh.has(scope) && this.#cached.has(scope),
-    );
+    return this.#fresh.has(tenant) && this.#fresh.has(ALL_TENANTS);
   }
 
   /** Reads a tenant's names from the store. Fails as that does. */
   async load(tenant: string): Promise<Result<void>> {
-    for (const scope of [tenant, ALL_TENANTS]) {
-      this.#fresh.add(scope);
-      const entry = await this.#values.get(SPACE, scope);
-      if (!entry.ok) {
-        this.#fresh.delete(scope);
-        return entry;
-      }
-      this.#cached.set(scope, (entry.value?.value as Names | undefined) ?? NONE);
-    }
-    return success(undefined);
+    const [own, shared] = await Promise.all([this.#read(tenant), this.#read(ALL_TENANTS)]);
+    return own.ok ? shared : own;
   }
 
-  isCurrent(tenant: string, tool: string): boolean {
-    return this.#of(tenant).some(({ current }) =>
-      current.some(([, tools]) => tools.includes(tool)),
-    );
+  /** Returns the applications whose latest version has a tool. */
+  ownersOf(tenant: string, tool: string): readonly string[] {
+    const all = this.#of(tenant).flatMap(({ current }) => current);
+    return all.flatMap(({ name, tools }) => (tools.includes(tool) ? name : []));
   }
 
   /** Returns the current and the retired names. */
@@ -79,19 +85,36 @@ export class ServedNames {
     return [this.#cached.get(tenant) ?? NONE, this.#cached.get(ALL_TENANTS) ?? NONE];
   }
 
+  #read(scope: string): Promise<Result<void>> {
+    return this.#reads.ask(scope, async () => {
+      const entry = await this.#values.get(SPACE, scope);
+      if (!entry.ok) {
+        this.#fresh.delete(scope);
+        return entry;
+      }
+      this.#cached.set(scope, (entry.value?.value as Names | undefined) ?? NONE);
+      this.#fresh.add(scope);
+      return success(undefined);
+    });
+  }
+
   async #store(
     scope: string,
-    application: string,
-    tools: readonly string[],
+    { name, deployment, tools: own }: Application,
   ): Promise<Result<unknown>> {
     for (;;) {
       const entry = await this.#values.get(SPACE, scope);
       if (!entry.ok) return entry;
       const before = (entry.value?.value as Names | undefined) ?? NONE;
-      const [, previous] = before.current.find(([name]) => name === application) ?? [];
-      if (previous?.join() === tools.join()) return entry;
-      const others = before.current.filter(([name]) => name !== application);
-      const current = [[application, tools] as const, ...others].slice(0, APPLICATIONS_MAX);
+      const previous = before.current.find(
+        (each) => each.name === name && !each.deployment === !deployment,
+      );
+      const isSame = previous?.deployment === deployment;
+      // The processes of one version may serve different tools.
+      const tools = [...new Set(isSame && deployment ? [...previous.tools, ...own] : own)].sort();
+      if (isSame && previous.tools.join() === tools.join()) return entry;
+      const others = before.current.filter((each) => each !== previous);
+      const current = [{ name, deployment, tools }, ...others].slice(0, APPLICATIONS_MAX);
       const known = new Set([...currentIn(before), ...before.retired]);
       const retired = [...known.difference(new Set(currentIn({ current })))].slice(0, RETIRED_MAX);
       const expectedRevision = entry.value?.revision ?? 0;

@@ -8,6 +8,8 @@ import type { Slot, WantedTool } from './replica-slots.ts';
 export interface ToolQueueParts {
   readonly timers: Timers;
   readonly take: (wanted: WantedTool) => Slot | undefined;
+  /** Returns whether such calls must fail instead of waiting. */
+  readonly isDenied: (wanted: WantedTool) => boolean;
   /** Resumes a suspended run. Returns false if it is paused, has finished or has moved. */
   readonly wake: (runId: RunId) => Promise<boolean>;
 }
@@ -45,7 +47,7 @@ export class ToolQueue {
     return this.#byRun.values().reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Returns a slot, or queues the call. After `onReady`, the next request returns one. */
+  /** Returns a slot, or queues the call. After `onReady`, the next request returns one, unless the call is denied. */
   request(call: QueuedCall, onReady: () => void): Slot | undefined {
     const known = this.#byRun.get(call.runId)?.get(call.step);
     if (known) {
@@ -82,7 +84,9 @@ export class ToolQueue {
   advance(): void {
     // A tenant that was served moves to the end, where this loop meets it again.
     for (const [tenant, lines] of this.#byTenant)
-      for (const [line, [first]] of lines) {
+      for (const [line, waiters] of lines) {
+        const [first] = waiters;
+        if (first && this.#parts.isDenied(first.call)) this.#dismiss(waiters);
         const slot = first && this.#parts.take(first.call);
         if (!slot) continue;
         this.#reserve(first, slot);
@@ -99,6 +103,15 @@ export class ToolQueue {
     this.#leaveLine(waiter);
     if (waiter.onReady) waiter.onReady();
     else void this.#wake(waiter);
+  }
+
+  #dismiss(waiters: ReadonlySet<Waiter>): void {
+    for (const waiter of waiters) {
+      this.#remove(waiter);
+      // The run may be suspending, and would then miss `onReady`.
+      waiter.onReady?.();
+      void this.#parts.wake(waiter.call.runId);
+    }
   }
 
   async #wake(waiter: Waiter): Promise<void> {

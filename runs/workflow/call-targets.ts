@@ -42,7 +42,7 @@ import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
 import { fieldOf } from './request-order.ts';
-import { refuseToolOfUpload } from './uploaded-tools.ts';
+import { refuseEmbeddedTool } from './uploaded-tools.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
 
@@ -284,7 +284,7 @@ export class CallTargets {
 
   #tool(name: string, input: Json | undefined, step: string): Result<CallTarget> {
     const { workflows, runId } = this.#run.args;
-    const refused = refuseToolOfUpload(this.#run.args, this.connected.wanted(name));
+    const refused = refuseEmbeddedTool(this.#run.args, name);
     if (refused) return refused;
     const tool = workflows.tools.find(name, runId);
     const withEffects: ConnectedTarget['withEffects'] = (effects) => ({

@@ -47,7 +47,7 @@ export class ConnectedNames {
       tenant,
     } = this.#run.args;
     if (!connected || this.#allowed?.includes(tool) === false) return false;
-    if (!this.#allowed && connected.names.isCurrent(tenant, tool)) return true;
+    if (!this.#allowed && connected.names.ownersOf(tenant, tool).length > 0) return true;
     return connected.slots.candidates(this.wanted(tool)).length > 0;
   }
 

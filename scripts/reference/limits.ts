@@ -41,7 +41,7 @@ const OTHER_LIMITS = [
     '`ARGUMENT_INVALID`',
     'fixed',
   ],
-  ['Body of an HTTP request with a signal', '1 MiB', '`ARGUMENT_INVALID`', 'fixed'],
+  ['Body of an HTTP request with a signal', '4 MiB', '`ARGUMENT_INVALID`', 'fixed'],
   [
     'Body of an HTTP request that calls an actor',
     inUnit(ACTOR_CALL_BYTES, UNITS.bytes),

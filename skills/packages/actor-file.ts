@@ -139,10 +139,17 @@ export async function report(
   const result = evaluated.value;
   if (result.ok) keepNewest(reports, skill.contentHash, result.value, REPORTS_MAX);
   if (result.ok) return result;
-  const { message = result.error.message, at } = Object(result.error.details);
+  const { message = result.error.message, at, stack } = Object(result.error.details);
   const isPlace = typeof at === 'string' && !/^(skein[\w-]*|skill\.js):/.test(at);
-  return failure('SKILL_BUILD_FAILED', {
-    file,
-    reason: isPlace ? `${message} (${at})` : String(message),
-  });
+  const reason = isPlace ? `${message} (${at})` : String(message);
+  return failure('SKILL_BUILD_FAILED', { file, reason: reason + packageAdviceFor(stack) });
+}
+
+/** A database driver or an SDK fails with an error that says nothing of the sandbox. */
+function packageAdviceFor(stack: unknown): string {
+  const names = [...String(stack).matchAll(/node_modules\/((?:@[\w.-]+\/)?\w[\w.-]*)\//g)];
+  const name = names.map(([, each]) => each).findLast((each) => each !== 'skein');
+  return name === undefined
+    ? ''
+    : `. The package ${name} threw this while the sandbox loaded it. If it needs sockets or files, use it in a tool, and import only its types here`;
 }

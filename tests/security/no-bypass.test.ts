@@ -79,6 +79,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
     what: 'a module loader',
     pattern: /\b(createRequire|registerHooks|dlopen|_compile)\b/,
     allowed: {
+      'api/app/bundler-process.ts': 'has it in a constant script that loads Skein’s bundler',
       'cli/authoring/testing/resolve-hooks.ts':
         'resolves `skein/testing` in an author’s own test process; no node loads it',
       'cli/authoring/plan-module.ts':
@@ -98,6 +99,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
     what: 'require',
     pattern: /\brequire\s*\(/,
     allowed: {
+      'api/app/bundler-process.ts': 'has it in a constant script that loads Skein’s bundler',
       'skills/platform.ts': 'has it in module source text that esbuild reads',
       'skills/platform/lazy-streams.ts': 'is resolved by esbuild when bundling for the sandbox',
       'skills/platform/lazy-urls.ts': 'is resolved by esbuild when bundling for the sandbox',
@@ -109,6 +111,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
     what: 'a dynamic import of a computed name',
     pattern: /\bimport\s*\((?!\s*'[^']+'\s*\))/,
     allowed: {
+      'api/app/bundler-process.ts': 'has it in a constant script that loads Skein’s bundler',
+      'api/app/embedded-node.ts': 'Skein’s own entry point',
       'host/thread-entry.ts': 'the main module of a worker thread, named by the supervisor',
       'kernel/load-actor.ts': 'an actor’s module; STAGES below lists every place that names one',
       'chaos/test-kit/load-handler.ts':
@@ -132,6 +136,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
     what: 'child processes',
     pattern: /['"](node:)?child_process['"]/,
     allowed: {
+      'api/app/bundler-process.ts': 'bundles an application’s own folder; no node loads it',
       'chaos/environment/forbid-ambient.ts': 'disables `spawn` during a simulation',
       'host/faults/pause-process.ts':
         'a constant script that resumes a process paused by an injected fault',
@@ -227,6 +232,9 @@ const STAGES: readonly Rule[] = [
     what: 'the source text of a skill is read',
     pattern: /(?<!\.\.|\bd|\bHALT_ID)\.source\b/,
     allowed: {
+      'runs/tools/replica-messages.ts': 'reads the text of a pattern, not a skill',
+      'skills/deployments/build.ts': 'compresses the bundles of a folder, and executes nothing',
+      'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
       'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',

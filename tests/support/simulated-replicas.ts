@@ -18,6 +18,7 @@ const NEVER = new Promise(() => undefined);
 const copy = (value) => JSON.parse(JSON.stringify(value));
 const timersOf = (time, life) => ({
   after: (delayMs, fire) => time.timers.after(delayMs, () => life.act(fire)),
+  immediate: (fire) => time.timers.immediate(() => life.act(fire)),
 });
 
 export function simulatedReplicas(options) {

@@ -36,6 +36,7 @@ interface LinkOwner {
 /** Ticks are counted instead of time, so that a tool that blocks the event loop does not end the connection. */
 const TICK_MS = 1_000;
 const SILENT_TICKS = (4 * TOOL_PROTOCOL.pingMs) / TICK_MS;
+const SLOW_LINK_TICKS = 3 * SILENT_TICKS;
 const CONNECT_TICKS = 5;
 const REFUSED_DELAY_MS = 5_000;
 
@@ -46,6 +47,8 @@ export class ReplicaLink {
   #timer: TimerHandle | undefined;
   #isWelcomed = false;
   #ticksLeft = 0;
+  /** A large call on a slow link looks like silence, so each silence raises the limit for a while. */
+  #silentTicks = SILENT_TICKS;
   #connections = 0;
   #failures = 0;
 
@@ -89,13 +92,18 @@ export class ReplicaLink {
   }
 
   #tick(): void {
-    if (this.#ticksLeft-- === 0) this.#reconnect();
-    else this.#timer = this.#ports.timers.after(TICK_MS, () => this.#tick());
+    if (this.#ticksLeft-- > 0) {
+      this.#timer = this.#ports.timers.after(TICK_MS, () => this.#tick());
+      return;
+    }
+    if (this.#isWelcomed) this.#silentTicks = SLOW_LINK_TICKS;
+    this.#reconnect();
   }
 
   #receive(text: string): void {
     const message = parse(text);
-    this.#ticksLeft = SILENT_TICKS;
+    if (message?.type === 'ping') this.#silentTicks = Math.max(SILENT_TICKS, this.#silentTicks - 1);
+    this.#ticksLeft = this.#silentTicks;
     if (!message || message.type === 'error') return this.#reconnect(message);
     if (message.type === 'ping') return this.send('{"type":"pong"}');
     if (message.type === 'welcome') {

@@ -55,7 +55,7 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
     for (const name of ['a', 'b']) writePolicy(cluster.nodes.dataDir(name), POLICY);
     await startA();
     cluster.b = await cluster.nodes.start('b');
-    cluster.key = await keyFor({ tools: ['*'] });
+    cluster.key = await keyFor({ tools: ['*'], tenants: ['*'] });
   }, 180_000);
   afterAll(async () => {
     await cluster.nodes[Symbol.asyncDispose]();
@@ -143,6 +143,9 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
     const run = await app.start('relay', { tool: 'late' });
     const waits = await until('the run waits', async () => (await run.status()).waitsFor[0]);
     expect(waits).toMatchObject({ kind: 'tool', name: 'late', until: expect.any(String) });
+    expect((await run.status()).workflow.warnings).toEqual([
+      expect.stringContaining('has ever served late'),
+    ]);
     await serve({ late: () => 'here' });
     expect(await run.result()).toBe('here');
   });

@@ -57,6 +57,16 @@ test.each([
     { 'a.ts': flow('a').replace('export', '') },
     /^SKILL_BUILD_FAILED.*no file exports/,
   ],
+  [
+    'a package that needs sockets',
+    {
+      'a.ts': `import 'driver';\n${flow('a', '1')}`,
+      'package.json': '{ "dependencies": { "driver": "1" } }',
+      'node_modules/driver/package.json': '{ "name": "driver", "version": "1.0.0" }',
+      'node_modules/driver/index.js': 'module.exports = class extends ({}) {};',
+    },
+    /The package driver threw.*use it in a tool/,
+  ],
   ['a syntax error', { 'sub/a.ts': flow('a', '+') }, /^SKILL_BUILD_FAILED: sub\/a.ts:2:/],
   [
     'two workflows of one name',

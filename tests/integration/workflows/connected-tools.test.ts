@@ -123,6 +123,36 @@ describe('a connected tool', () => {
     await stop(old);
     expect(chosen()).toBe('replica-2@key');
   });
+
+  it("is another application's only once the run's own no longer has it", async () => {
+    const { connect, tools, stop } = cluster();
+    const applications = () =>
+      tools()
+        .slots.candidates({ tool: 'work', tenant: 'default', deployment: 'shop@1' })
+        .map(({ offer }) => offer.name);
+    await connect({ work: () => 0 }, { name: 'blog', deployment: 'blog@1' });
+    const worker = await connect({ work: () => 2 }, { deployment: 'shop@2' });
+    await connect({}, { deployment: 'shop@2' });
+    expect(applications()).toEqual(['shop']);
+    await stop(worker);
+    expect(applications()).toEqual([]);
+    const service = await connect({ work: () => 2 }, { name: 'service' });
+    expect(applications()).toEqual(['service']);
+    await stop(service);
+    await connect({}, { deployment: 'shop@3' });
+    expect(applications()).toEqual(['blog']);
+  });
+
+  it('that is private fails the waiting call of an upload by a weaker key', async () => {
+    const deployment = { name: 'guest', version: '1', access: 'public', workflows: [], actors: [] };
+    const { connect, start, ending, slow, stop, calls } = cluster({
+      packages: { flow: { ...packages.flow, deployment } },
+    });
+    await stop(await connect({ work: slow(1) }));
+    const run = await start();
+    await connect({ work: slow(1) });
+    expect([await ending(run), calls]).toEqual(['CAPABILITY_DENIED', []]);
+  });
 });
 
 describe('a call without a free replica', () => {
@@ -296,6 +326,19 @@ describe('a replica', () => {
     const run = await start();
     await time.advance(440_000);
     expect((await summary(run)).state).toBe('paused');
+  });
+
+  it.each([
+    ['read', 'RUN_CANCELLED'],
+    ['idempotent', 1],
+  ])('that dies in a cancelled %s call leaves the outcome %s', async (effects, outcome) => {
+    const { engine, connect, start, ending, slow } = cluster();
+    const replica = await connect({ work: slow(1_000, effects) });
+    const run = await start();
+    replica.kill();
+    await engine.must(engine.control.cancel(run.runId, 'ada'));
+    await connect({ work: slow(1, effects) });
+    expect(await ending(run, 12_000)).toBe(outcome);
   });
 
   it('closes once its calls are recorded, and takes no others meanwhile', async () => {

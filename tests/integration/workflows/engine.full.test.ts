@@ -164,7 +164,9 @@ describe('ordinary code', () => {
     const echoed = await run(`return ctx.call('echo', input);`, { input: encodeValue(input) });
     expect(decodeValue(echoed.value)).toEqual(input);
     const refused = async (body) => (await run(body)).error.details.pointer;
-    expect(await refused(`return ctx.call('unsupported');`)).toBe('/list/1');
+    expect((await run(`return ctx.call('unsupported');`)).value).toEqual({
+      list: [1, '[not stored: a function]'],
+    });
     expect(await refused(`return ctx.call('echo', { a: [/x/] });`)).toBe('/a/0');
     expect(await refused(`return ctx.call('hello', { name: new Date() });`)).toBe('/name');
     expect(await refused(`return { s: Symbol() };`)).toBe('/s');
