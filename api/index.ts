@@ -3,6 +3,7 @@
  * console.
  */
 export { layOutGraph } from './console/graph-layout.ts';
+export { shownStateOf, waitOfTimer } from './console/timed-waits.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
 export type { NodeSnapshot } from './control/group-queries.ts';
 export { askAll, stoppedNode } from './control/group-queries.ts';

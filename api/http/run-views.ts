@@ -94,6 +94,11 @@ const WorkflowSchema = object(
     ),
     failedStep: orNull(Type.String({ description: 'The step whose error ended the run.' })),
     isCancelling: Type.Boolean({ description: 'The code is cleaning up after a cancellation.' }),
+    unreadSignals: Type.Optional(
+      Type.Array(text, {
+        description: 'The names of the signals that the code has not read, if any.',
+      }),
+    ),
     warnings: Type.Optional(
       Type.Array(Type.String(), {
         description: 'What the author may not have meant, such as unread signals.',
@@ -271,12 +276,13 @@ export const waitOf = (wait: RunReport['waits'][number]) => ({
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });
 
-function workflowOf({ workflow, failed }: RunReport): Pick<RunView, 'workflow'> {
+function workflowOf({ workflow, failed, signals }: RunReport): Pick<RunView, 'workflow'> {
   if (!workflow) return {};
   const { skills: _, isPastFailure: __, warnings, ...facts } = workflow;
   return {
     workflow: {
       ...facts,
+      ...(signals.length > 0 && { unreadSignals: [...signals] }),
       ...(warnings && { warnings: [...warnings] }),
       failedStep: failed?.step ?? null,
     },

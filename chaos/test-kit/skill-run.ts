@@ -74,9 +74,16 @@ export interface SkillExecution {
   readonly tape?: EffectTape;
   readonly fetch?: RunRequest['fetch'];
   readonly callId?: string | undefined;
+  /** How the test would grant a capability. Default: as for `testSkill`. */
+  readonly grantUsage?: string;
 }
 
-const UNGRANTED = 'the test does not grant it: testSkill({ grants })';
+/** Returns the reason to give for each requested capability, if the test does not grant it. */
+export function withheldBy(usage: string, { capabilities }: SkillManifest): Record<string, string> {
+  const reason = `the test does not grant it: ${usage}`;
+  return Object.fromEntries(Object.keys(capabilities ?? {}).map((name) => [name, reason]));
+}
+
 const KEYS_MAX = 1_000;
 const CORRELATION_ID = '0123456789abcdef0123456789abcdef' as CorrelationId;
 
@@ -140,9 +147,7 @@ async function host(
     input,
     resources,
     grants: execution.grants,
-    withheld: Object.fromEntries(
-      Object.keys(manifest.capabilities ?? {}).map((name) => [name, UNGRANTED]),
-    ),
+    withheld: withheldBy(execution.grantUsage ?? 'testSkill({ grants })', manifest),
     policy: grantsPolicy(execution.grants),
     seed: execution.seed,
     startWallMs: execution.startWallMs,

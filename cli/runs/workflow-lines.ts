@@ -1,4 +1,5 @@
 /** The lines of `skein runs show` that are different for a run of workflow code. */
+import { shownStateOf, waitOfTimer } from '../../api/console/timed-waits.ts';
 import { CODE_LABEL, printable } from '../../contracts/index.ts';
 import type { RunReport } from '../../runs/index.ts';
 import { COLUMNS, dim, formatDuration } from '../shared/output.ts';
@@ -49,17 +50,19 @@ function calleeOf({ via, skill, child }: Step): string {
 
 /** Lists the steps in the order of their commands, and marks where the report has left some out. */
 export function commandLines(
-  { steps }: RunReport,
+  { steps, run, workflow }: RunReport,
   stateLabel: (state: string) => string,
 ): readonly string[] {
   if (steps.length === 0) return [dim('The workflow has made no calls.')];
   const rows = steps.flatMap((step, at): Row[] => {
     const before = steps[at - 1];
     const omitted = numberOf(step) - (before ? numberOf(before) : 0) - 1;
+    const wait = waitOfTimer(step);
+    const state = shownStateOf(step, { state: run.state, workflow });
     const row = [
       truncate(step.step, 18),
-      truncate(calleeOf(step), 26),
-      step.state === 'failed' ? truncate(step.code ?? 'failed', 15) : stateLabel(step.state),
+      truncate(wait ? printable(wait) : calleeOf(step), 26),
+      state === 'failed' ? truncate(step.code ?? 'failed', 15) : stateLabel(state),
       step.attempts === 0 || step.via === 'timer' ? '' : String(step.attempts),
       step.elapsedMs === null ? '' : formatDuration(step.elapsedMs),
     ];

@@ -16,9 +16,15 @@ export async function serveNode(node: SkeinNode, dataDir: string) {
   const place = { dataDir, host: '127.0.0.1', port: 0, extensions: [] };
   const server = valueIn(await startHttpServer({ ...place, keys, ports: realPorts, version: '1' }));
   let created = 0;
-  const keyOf = (tenant: string, role: Role = 'runner'): string =>
+  const keyOf = (tenant: string, role: Role = 'runner', more = {}): string =>
     valueIn(
-      keys.create({ name: `${role} ${node.id} ${created++}`, tenant, role, expiresAtMs: null }),
+      keys.create({
+        name: `${role} ${node.id} ${created++}`,
+        tenant,
+        role,
+        expiresAtMs: null,
+        ...more,
+      }),
     );
   return {
     url: server.url,

@@ -1,6 +1,6 @@
 /** The filters of the run list, and their translation into a search. */
 import { useState } from 'preact/hooks';
-import type { RunSearch, RunTotalsView, SkeinClient } from 'skein/client';
+import type { ListedRunView, RunSearch, RunTotalsView, SkeinClient } from 'skein/client';
 import { ExperimentsChoice, Problem } from './components.tsx';
 import { whole } from './format.ts';
 import type { ParameterValues } from './parameters.ts';
@@ -37,6 +37,39 @@ export function listSearch(parameters: URLSearchParams): RunSearch {
   // A cancelled run has no other error code, so such a search matches nothing.
   const hasOtherCode = search.code !== undefined && search.code !== CANCELLED;
   return { ...search, code: CANCELLED, withoutCancelled: hasOtherCode || undefined };
+}
+
+const stateOf = ({ state, code }: ListedRunView) => (code === CANCELLED ? 'cancelled' : state);
+
+/** Returns the run that has the search text as its caller's ID, unless another state is chosen. */
+export async function listedNamedRun(
+  client: SkeinClient,
+  parameters: URLSearchParams,
+): Promise<ListedRunView | undefined> {
+  const named = await namedRun(client, parameters);
+  const state = parameters.get('state');
+  return named && (!state || state === stateOf(named)) ? named : undefined;
+}
+
+/** Counts the runs that match in any state, including the one that has the search text as its caller's ID. */
+export async function countMatches(
+  client: SkeinClient,
+  parameters: URLSearchParams,
+): Promise<RunTotalsView> {
+  const search = anyStateSearch(parameters);
+  const [{ total }, named] = await Promise.all([
+    client.statistics(search),
+    namedRun(client, parameters),
+  ]);
+  if (!named) return total;
+  const { runs: counted } = await client.list({ idPrefix: named.id, ...search });
+  if (counted.some(({ id }) => id === named.id)) return total;
+  const state = STATES.find((each) => each === stateOf(named)) ?? 'running';
+  return {
+    ...total,
+    runs: total.runs + 1,
+    states: { ...total.states, [state]: total.states[state] + 1 },
+  };
 }
 
 /** Returns the number of runs in the chosen state. */

@@ -3,6 +3,7 @@
 import { Fragment } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
+import { shownStateOf, waitOfTimer } from '../timed-waits.ts';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
@@ -11,15 +12,9 @@ import { RunIdentity } from './run-identity.tsx';
 import { RunInput } from './run-input.tsx';
 import { durationOf, State } from './run-state.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
-import {
-  SignalWaits,
-  shownStateOf,
-  waitOfTimer,
-  waitsBeforeSteps,
-  withNamedWaits,
-} from './signal-waits.tsx';
+import { SignalWaits, waitsBeforeSteps, withNamedWaits } from './signal-waits.tsx';
 import { Detail } from './step-detail.tsx';
-import { axisOf, isWork, kindOf, Lane, Legend, Ruler } from './time.tsx';
+import { axisOf, isWork, kindOf, Lane, Legend, Ruler, toolCallsIn } from './time.tsx';
 import { Causes } from './trace-page.tsx';
 import { QueryForm, Relatives, RunLink } from './workflow-facts.tsx';
 
@@ -71,7 +66,7 @@ function partsOfSteps(spans: readonly SpanView[]): ReadonlyMap<string, readonly 
     for (const id of passed) steps.set(id, step);
     return step;
   };
-  const shown = spans.filter((span) => isWork(span) || /^(step|attempt) /.test(span.name));
+  const shown = spans.filter((span) => isWork(span) || /^(step |attempt |wait$)/.test(span.name));
   return Map.groupBy(shown, (span) => stepOf(span) ?? '');
 }
 
@@ -109,9 +104,8 @@ function Steps({
         {run.steps.map((each) => {
           const { step, skill, elapsedMs, via, source } = each;
           const state = shownStateOf(each, run);
-          // A tool executes outside Skein, so its attempts have no spans that show the call.
-          const kindIn = (part: SpanView) =>
-            via === 'tool' && part.name.startsWith('attempt ') ? 'calling' : kindOf(part);
+          const spans = parts.get(step) ?? [];
+          const drawn = spans.map((part) => ({ ...part, kind: kindOf(part) }));
           return (
             <Fragment key={step}>
               {axis && <SignalWaits waits={waits.get(step)} axis={axis} />}
@@ -131,10 +125,7 @@ function Steps({
                   {axis ? (
                     <Lane
                       axis={axis}
-                      parts={(parts.get(step) ?? []).map((each) => ({
-                        ...each,
-                        kind: kindIn(each),
-                      }))}
+                      parts={via === 'tool' ? [...drawn, ...toolCallsIn(spans)] : drawn}
                     />
                   ) : (
                     <span />

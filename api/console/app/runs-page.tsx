@@ -6,8 +6,9 @@ import { Problem, StaleNotice } from './components.tsx';
 import { runCount, whole } from './format.ts';
 import { useParameters } from './parameters.ts';
 import {
-  anyStateSearch,
+  countMatches,
   isReversed,
+  listedNamedRun,
   listSearch,
   matchingCount,
   RunFilters,
@@ -106,7 +107,7 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
   const page = useQuery(
     async () => {
       if (hasNoRange) return { runs: [], next: null, key: pageKey };
-      const named = cursor ? undefined : await namedRun(client, parameters);
+      const named = cursor ? undefined : await (id ? namedRun : listedNamedRun)(client, parameters);
       const found = id
         ? { runs: [named ?? (await client.get(id))], next: null }
         : await client.list({ ...listSearch(parameters), order, cursor, limit: PAGE });
@@ -121,7 +122,7 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
     async () =>
       id || hasNoRange
         ? undefined
-        : { ...(await client.statistics(anyStateSearch(parameters))), key: countKey },
+        : { total: await countMatches(client, parameters), key: countKey },
     EVERY_MS,
     [countKey],
   );
@@ -146,9 +147,11 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
       return after;
     });
   const selectAll = () =>
-    selecting.work(async () =>
-      select(await firstRuns(client, listSearch(parameters), order), true),
-    );
+    selecting.work(async () => {
+      const named = await listedNamedRun(client, parameters);
+      const found = await firstRuns(client, listSearch(parameters), order);
+      select(named ? [named, ...found] : found, true);
+    });
 
   return (
     <>

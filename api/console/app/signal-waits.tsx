@@ -1,30 +1,11 @@
 /** Shows the waits of a workflow for signals. Such a wait is no step, but its timeout is a timer. */
 import type { RunView, SpanView, TraceView } from 'skein/client';
+import { waitOfTimer } from '../timed-waits.ts';
 import { span } from './session.ts';
 import { type Axis, Lane } from './time.tsx';
 
-type Step = RunView['steps'][number];
-
 const SIGNAL_WAIT = 'waited for the signal ';
 const WAITS_MAX = 200;
-
-/** Returns what a timer is the timeout of. Only its source line tells it from a sleep. */
-export function waitOfTimer({ via, source }: Step): string | undefined {
-  const line = source?.line ?? '';
-  if (via !== 'timer' || /\b(sleep|setTimeout)\(/.test(line)) return undefined;
-  const signal = /\.signal(?:<.*?>)?\((?:(['"])(.+?)\1)?/.exec(line);
-  if (signal) return `signal ${signal[2] ?? ''}`.trim();
-  return line.includes('.until(') ? 'condition' : undefined;
-}
-
-/** The timeout of a wait is cut off when its signal arrives, which is the success of that wait. */
-export const shownStateOf = (step: Step, run: RunView): string =>
-  step.state === 'cut off' &&
-  waitOfTimer(step) &&
-  run.state !== 'failed' &&
-  !run.workflow?.isCancelling
-    ? 'succeeded'
-    : step.state;
 
 /** Returns a trace whose critical path names the waits in place of their timeouts. */
 export function withNamedWaits(trace: TraceView, { steps }: RunView): TraceView {

@@ -46,6 +46,30 @@ export interface Interval {
   readonly elapsedMs: number;
 }
 
+/** Returns the parts of an interval that lie outside the gaps, which must not overlap. */
+function without({ atMs, elapsedMs }: Interval, gaps: readonly Interval[]): readonly Interval[] {
+  if (gaps.length === 0) return [{ atMs, elapsedMs }];
+  const sorted = gaps.toSorted((a, b) => a.atMs - b.atMs);
+  return [atMs, ...sorted.map((gap) => gap.atMs + gap.elapsedMs)]
+    .map((fromMs, at) => ({
+      atMs: fromMs,
+      elapsedMs: (sorted[at]?.atMs ?? atMs + elapsedMs) - fromMs,
+    }))
+    .filter((part) => part.elapsedMs >= 1);
+}
+
+/** A tool executes outside Skein and has no spans, so its calls are its attempts without their waits. */
+export function toolCallsIn(spans: readonly SpanView[]): readonly (Interval & { kind: Kind })[] {
+  const waits = Map.groupBy(
+    spans.filter(({ name }) => name === 'wait'),
+    ({ parentId }) => parentId,
+  );
+  return spans
+    .filter(({ name }) => name.startsWith('attempt '))
+    .flatMap((attempt) => without(attempt, waits.get(attempt.id) ?? []))
+    .map((call) => ({ ...call, kind: 'calling' }));
+}
+
 /** Maps times to horizontal positions from 0 to 1. */
 export interface Axis {
   readonly at: (ms: number) => number;

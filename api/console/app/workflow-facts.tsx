@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { RunView, SkeinClient } from 'skein/client';
 import { Problem } from './components.tsx';
-import { json, jsonOf, useAction } from './session.ts';
+import { FINISHED, json, jsonOf, useAction } from './session.ts';
 
 export const RunLink = ({ id }: { id: string }) => (
   <a class="id" href={`#/runs/${id}`}>
@@ -10,10 +10,10 @@ export const RunLink = ({ id }: { id: string }) => (
   </a>
 );
 
-/** Links the run to its parent and its continuations, and shows its warnings. */
-export function Relatives({ run: { workflow } }: { run: RunView }) {
+/** Links the run to its parent and its continuations, and shows its unread signals and warnings. */
+export function Relatives({ run: { workflow, state } }: { run: RunView }) {
   if (!workflow) return null;
-  const { parent, firstRun, continuedAs, isCancelling, warnings = [] } = workflow;
+  const { parent, firstRun, continuedAs, isCancelling, unreadSignals, warnings = [] } = workflow;
   const links = [
     ['Child of', parent],
     ['Continues the workflow that started as', firstRun],
@@ -30,6 +30,9 @@ export function Relatives({ run: { workflow } }: { run: RunView }) {
           ),
       )}
       {isCancelling && <p class="waits">Cleaning up after a cancellation</p>}
+      {unreadSignals && !FINISHED.has(state) && (
+        <p class="waits">Unread signals: {unreadSignals.join(', ')}</p>
+      )}
       {warnings.map((text) => (
         <p key={text} class="waits">
           Warning: {text}

@@ -18,6 +18,7 @@ import { keyValueOf } from '../fake-effects.ts';
 import { fakeServices } from '../fake-services.ts';
 import type { SkillHandler } from '../skill-host.ts';
 import { runSkill } from '../skill-run.ts';
+import { GRANT_USAGE } from './explained-calls.ts';
 import type { Surroundings } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
 import { loadForTest } from './vm-sandbox.ts';
@@ -150,6 +151,7 @@ export class FakeCalls implements Surroundings {
       skill: manifest.workflow ? (performHostCall as unknown as SkillHandler) : source,
       fakes: { ...fakes, kv: await store },
       callId: task,
+      grantUsage: GRANT_USAGE,
       fetch,
       manifest,
       input,

@@ -1,9 +1,9 @@
 /** Assembles the real run engine with only the parts of a node that workflows need. */
+
 import {
   announce,
   type Execution,
   type Invocation,
-  LocalCalls,
   type LocalCallsParts,
   ToolRegistry,
   type ToolSet,
@@ -21,6 +21,7 @@ import { ActorSystem, defineActor } from '../../../kernel/index.ts';
 import { NodeRuns, RunController, type RunIndex } from '../../../runs/index.ts';
 import type { SkillRegistry } from '../../../skills/index.ts';
 import { Contents } from '../../../store/index.ts';
+import { ExplainedCalls } from './explained-calls.ts';
 
 /** Everything outside the engine that a workflow's calls reach. */
 export interface Surroundings {
@@ -73,7 +74,7 @@ export function startEngine(parts: IncarnationParts): Engine {
   const workflows = {
     sandbox,
     tools: new ToolRegistry(surroundings.tools),
-    calls: new LocalCalls({ system, policy: 'grants', askActor: surroundings.askActor }),
+    calls: new ExplainedCalls({ system, policy: 'grants', askActor: surroundings.askActor }),
     deliveries: (): RunController => control,
     publicUrl: () => 'https://skein.test',
     // Hourly checks would make a child that waits for months slow to test.

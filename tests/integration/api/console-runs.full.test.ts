@@ -2,9 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../../app.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import type { Schedule } from '../../../runs/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -382,6 +383,25 @@ withChromium('the console', () => {
     expect(calls.match(/M/g)).toHaveLength(2);
   });
 
+  it('draws the wait of a call for a replica as waiting', async () => {
+    const files = workflowFiles();
+    onTestFinished(files.remove);
+    const key = api.keyOf('replicas', 'runner', { serves: { tools: ['*'] } });
+    const replica = await connect({ url: api.url, key, tools: { absent: () => null } });
+    await replica.close();
+    const workflows = dirname(files.make(`await ctx.call('absent');`, { name: 'lonely' }));
+    await using app = await connect({ url: api.url, key, workflows });
+    await app.start('lonely', null, { id: 'lonely' });
+    const client = api.clientOf('replicas');
+    await until('it waits', async () => (await client.get('lonely')).waitsFor[0]?.kind === 'tool');
+    const page = await open(key, '#/runs/lonely');
+    const endOf = (kind: string) =>
+      page
+        .locator(`#step-absent-1 path.${kind}`)
+        .evaluate((path) => path.getBBox().x + path.getBBox().width);
+    expect(await endOf('calling')).toBeLessThan((await endOf('waiting')) - 100);
+  });
+
   it("finds a run by its caller's ID, and shows its labels, time axis and signal waits", async () => {
     const files = workflowFiles();
     onTestFinished(files.remove);
@@ -397,11 +417,24 @@ withChromium('the console', () => {
     await waitsFor('paid');
     await client.signal(id, 'paid');
     await waitsFor('approval');
+    await client.signal(id, 'aproval');
+    await client.run({ skill: 'order', id: 'order' });
 
     const page = await open(api.keyOf('shop'), '#/runs');
+    // The run with the ID `order` also matches by its workflow, and counts once.
+    for (const [text, count] of [
+      [id, '1–1 of 1 run'],
+      ['order', '1–2 of 2 runs'],
+    ]) {
+      await page.getByRole('searchbox').fill(text);
+      await page.getByText(count).waitFor();
+    }
     await page.getByRole('searchbox').fill(id);
+    await page.getByText(/^all\s*1$/i).waitFor();
+    await page.getByText(/^waiting\s*1$/i).waitFor();
     await page.keyboard.press('Enter');
     await page.getByRole('img', { name: /^Time axis/ }).waitFor();
+    await page.getByText('Unread signals: aproval').waitFor();
     expect(await page.locator('.identity .id').textContent()).toBe(id);
     const names = await page.locator('.steps .name').allTextContents();
     expect(names).toEqual(['signal paid', 'flaky-1', 'signal approval']);

@@ -134,6 +134,13 @@ describe('a workflow under test', () => {
     const faked = await testWorkflow(file, { grants, fakes, calls: { './sum': () => 0 } });
     expect(faked.value).toBe(0);
     expect((await testWorkflow(file, { fakes })).error.code).toBe('CAPABILITY_DENIED');
+    for (const name of ['kv', 'actor']) {
+      const { [name]: _, ...others } = grants;
+      const { error } = await testWorkflow(file, { grants: others, fakes });
+      expect(error.message).toContain(
+        `${name} is denied: the test does not grant it: testWorkflow(file, { grants })`,
+      );
+    }
   });
 
   it('lets a fetch wait for a slow fake until its signal aborts', async () => {

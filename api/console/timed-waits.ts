@@ -1,0 +1,30 @@
+/** How the console and the CLI show a timer that is the timeout of a wait. */
+
+interface Step {
+  readonly state: string;
+  readonly via?: string;
+  readonly source?: { readonly line: string };
+}
+
+interface Run {
+  readonly state: string;
+  readonly workflow?: { readonly isCancelling: boolean } | undefined;
+}
+
+/** Returns what a timer is the timeout of. Only its source line tells it from a sleep. */
+export function waitOfTimer({ via, source }: Step): string | undefined {
+  const line = source?.line ?? '';
+  if (via !== 'timer' || /\b(sleep|setTimeout)\(/.test(line)) return undefined;
+  const signal = /\.signal(?:<.*?>)?\((?:(['"])(.+?)\1)?/.exec(line);
+  if (signal) return `signal ${signal[2] ?? ''}`.trim();
+  return line.includes('.until(') ? 'condition' : undefined;
+}
+
+/** The timeout of a wait is cut off when its signal arrives, which is the success of that wait. */
+export const shownStateOf = (step: Step, run: Run): string =>
+  step.state === 'cut off' &&
+  waitOfTimer(step) &&
+  run.state !== 'failed' &&
+  !run.workflow?.isCancelling
+    ? 'succeeded'
+    : step.state;
