@@ -18,7 +18,7 @@ listed have their defaults.
 | DBOS | a workflow with three \`DBOS.runStep\` closures | a function call in the client's process | PostgreSQL's write-ahead log, with \`fdatasync\`, before a commit returns (\`fsync\` and \`synchronous_commit\` on) |
 
 In the rows "connected", an application starts a workflow of three tool calls with \`skein/app\` and awaits its result. It connects to
-\`skein up\` on the same machine, and its baseline has \`dataDir\` instead. Both use the packed package.
+\`skein up\` on the same machine, and its baseline has \`dataDir\` instead. Both use the packed package, and start their runs by HTTP.
 
 The baselines execute their steps in the client's process. Temporal's development server is not built for throughput, so its
 figures do not describe a production deployment. All servers listen on loopback only, with telemetry off. Restate has no setting

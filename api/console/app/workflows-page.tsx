@@ -47,9 +47,10 @@ function ReplicaRow({ replica }: { replica: ReplicaView }) {
     replica;
   return (
     <tr>
-      <td title={id}>
+      <td>
         {deployment ? <a href={runsOf(deployment)}>{deployment}</a> : name}{' '}
         {isDraining && <span class="waits">draining</span>}
+        <small class="dim">{id.split('@')[0]}</small>
       </td>
       <td data-name="Connected">
         {ago(connectedAt)} <small class="dim">to {node}</small>
