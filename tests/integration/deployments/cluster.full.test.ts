@@ -1,6 +1,6 @@
 /** Deployments across nodes with separate data directories, restarts and backups. */
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../app.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -10,7 +10,9 @@ import { skein } from '../../support/skein-command.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { workflowNode } from '../../support/workflows.ts';
-import { built, folderWith, shop } from './shop.ts';
+import { built, folderWith, removeFolders, shop } from './shop.ts';
+
+afterAll(removeFolders);
 
 const releaseOn = async (node: SkeinNode) =>
   valueIn(await node.execute({ target: { kind: 'skill', skill: 'whichRelease' } }));

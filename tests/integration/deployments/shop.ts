@@ -2,19 +2,23 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
 import { scanDeployment } from '../../../skills/index.ts';
 import { type FileTree, writeTree } from '../../support/file-tree.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'skein-deployments-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const folders: string[] = [];
+
+/** Test files share this module, so each registers this hook itself. */
+export function removeFolders(): void {
+  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true });
+}
 
 export const WORKFLOW = "import { workflow } from 'skein/workflow';\n";
 export const ACTOR = "import { defineDurableActor } from 'skein/actor';\n";
 
 export function folderWith(files: FileTree = {}): string {
-  const folder = mkdtempSync(join(root, 'folder-'));
+  const folder = mkdtempSync(join(tmpdir(), 'skein-deployments-'));
+  folders.push(folder);
   writeTree(folder, { 'package.json': '{ "name": "shop" }', ...files });
   return folder;
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { ApiKeys, startHttpServer } from '../../../api/http/index.ts';
 import { connect } from '../../../app.ts';
 import { SkeinClient } from '../../../client.ts';
@@ -13,7 +13,9 @@ import { testWorkflow } from '../../../testing.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
 import { workflowNode } from '../../support/workflows.ts';
-import { ACTOR, built, folderWith, shop, WORKFLOW } from './shop.ts';
+import { ACTOR, built, folderWith, removeFolders, shop, WORKFLOW } from './shop.ts';
+
+afterAll(removeFolders);
 
 vi.setConfig({ testTimeout: 60_000 });
 

@@ -5,7 +5,9 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { serveNode } from '../../support/run-gateway.ts';
 import { until } from '../../support/until.ts';
 import { untilState, workflowNode } from '../../support/workflows.ts';
-import { folderWith, shop } from './shop.ts';
+import { folderWith, removeFolders, shop } from './shop.ts';
+
+afterAll(removeFolders);
 
 const by = 'an operator';
 let node: SkeinNode;
