@@ -87,7 +87,14 @@ export {
   type Origin,
   resourcesOf,
 } from './resources.ts';
-export type { Cost, Granted, OfAttempt, OfCall, TransientEvent } from './run-protocol.ts';
+export type {
+  Cost,
+  Granted,
+  ModelStreamed,
+  OfAttempt,
+  OfCall,
+  TransientEvent,
+} from './run-protocol.ts';
 export { reservedBytesFor } from './scheduler/call-queues.ts';
 export type { Capacity } from './scheduler/model.ts';
 export { PARALLEL_HOSTS_PER_THREAD } from './scheduler/scale-out.ts';

@@ -38,6 +38,9 @@ export type ModelStreamed = {
    * retry.
    */
   readonly at: number;
+  /** Its position in the run's stream, and the attempt that it belongs to. Skein always sets both. */
+  readonly sequence?: number;
+  readonly attempt?: number;
 } & OfCall;
 
 /** A log line of a skill. */

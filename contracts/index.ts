@@ -241,6 +241,7 @@ export {
   VALUE_TAG,
 } from './rich-values.ts';
 export { cursorAfter, parseCursor, type RunPosition } from './run-cursor.ts';
+export type { StreamEvent, StreamSource } from './run-stream.ts';
 export { isSameResult } from './same-result.ts';
 export {
   commandLineOf,

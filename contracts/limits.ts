@@ -202,6 +202,9 @@ export const LIMITS = {
   workflowHistoryBytes: 256 * MIB,
   /** The input of a workflow run, one result or one signal, as JSON. */
   workflowInputBytes: 2 * MIB,
+  /** One item of a run's stream, and all items of one run, as JSON. */
+  streamItemBytes: MIB,
+  streamBytes: 256 * MIB,
   /** Calls that one workflow run executes at once. Further calls wait for their turn. */
   workflowCallsInFlight: 64,
   /** The active time of a workflow run. */

@@ -139,6 +139,9 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'workflow.inherited': null,
   'workflow.routed': null,
   'workflow.patched': null,
+  'stream.emitted': null,
+  'stream.abandoned': null,
+  'stream.continued': null,
   'workflow.warned': null,
   'workflow.continued': null,
 };

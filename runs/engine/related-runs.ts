@@ -87,7 +87,10 @@ export class RelatedRuns implements RunRelations {
     signals: readonly RunEvent[],
   ): Promise<Result<void>> {
     const labels = withOwnLabels(run.plan.labels ?? {}, before.labels);
-    return this.createAfter({ ...run, plan: { ...run.plan, labels } }, before, signals);
+    const stream = { after: before.stream.last, previous: before.started.runId };
+    const events: readonly RunEvent[] =
+      stream.after > 0 ? [{ type: 'stream.continued', ...stream }, ...signals] : signals;
+    return this.createAfter({ ...run, plan: { ...run.plan, labels } }, before, events);
   }
 
   /**

@@ -1,6 +1,6 @@
 /** The part of a running `Run` that its helpers (driver, forwarding, children, verification) may use. */
 
-import type { Execution } from '../../actors/index.ts';
+import type { Execution, OfAttempt } from '../../actors/index.ts';
 import type { Json, Result, RunId, SkeinError } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { RunEvent, RunFailure } from '../history/events.ts';
@@ -11,11 +11,23 @@ import type { RunArgs } from './run-args.ts';
 import type { RunBudget } from './run-budget.ts';
 import type { Wait } from './waits.ts';
 
+/** The write side of a run's stream. It may be used outside a turn. */
+export interface RunStream {
+  /**
+   * Adds the items that an attempt has emitted after its first `from`, and drops those that it has already.
+   * Settles when they are durable. Returns an error if they are not, as when the attempt has ended.
+   */
+  add(attempt: OfAttempt, from: number, items: readonly Json[]): Promise<SkeinError | undefined>;
+  /** Returns WORKFLOW_LIMIT_EXCEEDED if the stream has no room for this many more bytes. */
+  refusalOf(bytes: number): SkeinError | undefined;
+}
+
 /** Apart from `durable` and `beforeEffect`, these methods must be called inside an actor turn of the run. */
 export interface RunContext {
   readonly args: RunArgs;
   readonly log: RunLog;
   readonly budget: RunBudget;
+  readonly stream: RunStream;
   readonly system: ActorSystem;
   readonly nowMs: number;
   readonly record: RunRecord;
@@ -74,6 +86,10 @@ export interface RunDriver {
   /** Starts whatever can start. It is called at the end of every turn. */
   advance(): void;
   completeCall(live: LiveStep, index: number, result: Result<Json>): void;
+  /** Receives a part of a response that is still arriving. */
+  receive?(attempt: OfAttempt, part: Json): void;
+  /** Settles when an attempt may begin. */
+  prepareAttempt?(call: LiveCall): Promise<undefined> | undefined;
   /** Records what the next incarnation needs to know, just before the run is suspended. */
   suspend?(): void;
   /** Records what will not happen any more, just before the run's outcome. */

@@ -1,4 +1,4 @@
-import type { Granted, skillPoolActor } from '../../actors/index.ts';
+import type { Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
 import {
   ATTEMPT_MS,
   contractOf,
@@ -34,6 +34,7 @@ import {
   type RunRecord,
   waitsIn,
 } from '../history/run-record.ts';
+import { StreamWriter } from '../streams/stream-writer.ts';
 import { WorkflowDriver } from '../workflow/workflow-driver.ts';
 import { awaitedApproval, decisionOn, withdrawApproval } from './approvals.ts';
 import {
@@ -104,13 +105,14 @@ export class Run implements RunContext {
   readonly log: RunLog;
   readonly budget: RunBudget;
   readonly children: ChildCalls = new ChildCalls(this);
+  readonly stream: StreamWriter = new StreamWriter(this);
   readonly #driver: RunDriver;
   readonly #backoffs: Backoffs;
   readonly #pacing: RunPacing;
   readonly #connected: ConnectedCalls | undefined;
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
-  #events: RunEvent[] = [];
+  readonly #events: RunEvent[] = [];
   #scheduled: LiveCall[] = [];
   /**
    * The number of asynchronous operations that will report back with `settled`. At zero, the run
@@ -118,6 +120,7 @@ export class Run implements RunContext {
    */
   #pending = 0;
   #phase: Phase = { kind: 'active' };
+  #isParked = false;
   /** The result of the latest append. */
   #written: Promise<SkeinError | undefined> = Promise.resolve(undefined);
   /** The calls that wait for a time or a signal. */
@@ -598,6 +601,7 @@ export class Run implements RunContext {
   }
 
   emit(event: RunEvent): void {
+    this.stream.before(event);
     applyEvent(this.record, event, this.nowMs);
     this.#events.push(event);
   }
@@ -616,11 +620,35 @@ export class Run implements RunContext {
   async durable(): Promise<SkeinError | undefined> {
     // Lets the current turn end first.
     await undefined;
-    return this.#written;
+    // The turn that interrupts a run is not written.
+    return this.isOver && this.#events.length > 0 ? RUN_STOPPED : this.#written;
   }
 
   wakeIn(name: string, delayMs: number): void {
     this.#ctx.after(name, Math.min(delayMs, ATTEMPT_MS), 'lookAgain');
+  }
+
+  writeAside(record: () => void): Promise<SkeinError | undefined> {
+    if (this.isOver || this.#isParked) return Promise.resolve(RUN_STOPPED);
+    record();
+    return this.#append();
+  }
+
+  halt(error: SkeinError): void {
+    this.system.tell(this.#ctx.self, 'halt', error);
+  }
+
+  /** Passes on a part of a response that is still arriving. */
+  receive(attempt: OfAttempt, part: Json): void {
+    this.turn(() => this.#driver.receive?.(attempt, part), false);
+  }
+
+  #append(): Promise<SkeinError | undefined> {
+    if (this.#events.length > 0) {
+      this.#written = this.log.appendTurn(this.#events.splice(0));
+      this.#pacing.watchWrite(this.#written);
+    }
+    return this.#written;
   }
 
   #write(): void {
@@ -635,16 +663,12 @@ export class Run implements RunContext {
       const code = this.#connected?.waitCode;
       this.emit({ type: 'run.parked', wakeAtMs, ...(code && { code }) });
     }
-    const [events, begun] = [this.#events, this.#scheduled];
-    this.#events = [];
+    this.#isParked = mayPark;
+    const begun = this.#scheduled;
     this.#scheduled = [];
-    const { log, pool, lease, callerTrace } = this.args;
+    const { pool, lease, callerTrace } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
-    if (events.length > 0) {
-      this.#written = log.appendTurn(events);
-      this.#pacing.watchWrite(this.#written);
-    }
-    const written = this.#written;
+    const written = this.#append();
     if (outcome) {
       const isOver = this.record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
@@ -668,8 +692,12 @@ export class Run implements RunContext {
         this.isOver
           ? RUN_STOPPED
           : execute(call, invocation, { system, pool }, this.budget.callLeftMs);
+      const prepared = this.#driver.prepareAttempt?.(call);
       const answer = async (): Promise<Execution | SkeinError> =>
-        (await this.beforeEffect(call)) ?? call.perform?.(call) ?? lease.callPool(send);
+        (prepared && (await prepared)) ??
+        (await this.beforeEffect(call)) ??
+        call.perform?.(call) ??
+        lease.callPool(send);
       this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
     if (!mayPark) return this.#pacing.endTurn(written, this.#driver.isComputing);
@@ -701,6 +729,7 @@ export class Run implements RunContext {
 
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
     this.#forwarding.stop();
+    this.stream.close();
     this.#connected?.release(writeError ? 'cut' : end.kind);
     this.#driver.release?.();
     if (!writeError && end.kind === 'over') this.args.related.ended(this.record);

@@ -19,6 +19,7 @@ import type {
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { ToolDelivery } from '../tools/deliveries.ts';
+import type { StreamContinued, StreamEntry } from './stream-events.ts';
 import type { InheritedIdentity, RecordedCommand, WorkflowEvent } from './workflow-events.ts';
 
 /** The first event of a run. */
@@ -159,6 +160,8 @@ export type RunEvent =
       readonly command?: RecordedCommand;
     }
   | WorkflowEvent
+  | StreamEntry
+  | StreamContinued
   /** Written before the skill is called, so an attempt without this event never started. */
   /** With `announces`, the attempt records `attempt.reached` before its first side effect. */
   | ({

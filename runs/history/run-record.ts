@@ -23,6 +23,7 @@ import {
   newAdmissionRecord,
 } from './admission-record.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
+import { applyToStream, newStreamRecord, type StreamRecord } from './stream-record.ts';
 import {
   applyToWorkflow,
   newWorkflowRecord,
@@ -124,6 +125,7 @@ export interface RunRecord {
   /** Set if the run executes workflow code. */
   readonly workflow?: WorkflowRecord;
   readonly admission: AdmissionRecord;
+  readonly stream: StreamRecord;
   /** The current labels, which a workflow's code can change. */
   labels: RunStarted['labels'];
   attempts: number;
@@ -165,6 +167,7 @@ export const newRecord = (started: RunStarted, atMs: number): RunRecord => ({
   ...(started.isWorkflow && { workflow: newWorkflowRecord(started) }),
   labels: started.labels ?? {},
   admission: newAdmissionRecord(started, atMs),
+  stream: newStreamRecord(),
   attempts: 0,
   usage: NO_USAGE,
   failed: undefined,
@@ -248,6 +251,7 @@ function trackActiveTime(record: RunRecord, event: RunEvent, atMs: number): void
 /** Applies one event to a run's state. */
 export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): void {
   trackActiveTime(record, event, atMs);
+  applyToStream(record.stream, event);
   if (record.started.imported) startImportedAttempt(record, event);
   if (record.workflow && !isWaiver(record, event)) applyToWorkflow(record.workflow, event);
   if (record.workflow) applyToAdmission(record.admission, record.workflow, event, atMs);

@@ -136,6 +136,8 @@ export const DESCRIBED_LIMITS: Readonly<
   Workflows: {
     workflowEvents: ['Commands and signals in an event history', 'WORKFLOW_LIMIT_EXCEEDED'],
     workflowHistoryBytes: ['Inputs in an event history', 'WORKFLOW_LIMIT_EXCEEDED'],
+    streamItemBytes: ['One item of a run’s stream', 'WORKFLOW_LIMIT_EXCEEDED'],
+    streamBytes: ['The stream of one run, without its continuations', 'WORKFLOW_LIMIT_EXCEEDED'],
     workflowInputBytes: [
       'The input of a run, one result or one signal',
       'SKILL_INPUT_TOO_LARGE',

@@ -1,0 +1,77 @@
+/** What a run must know to add to its stream: how long it is, and what each open call has contributed. */
+import type { StreamSource } from '../../contracts/index.ts';
+import type { RunEvent } from './events.ts';
+import { isStreamEntry, lastSequenceOf, type StreamEntry } from './stream-events.ts';
+
+/** The part of the stream that comes from the latest attempt of a call. */
+interface Contribution {
+  readonly attempt: number | undefined;
+  /** The sequence of its first event. */
+  readonly first: number;
+  items: number;
+  /** The number of items that follow from the attempt's recorded host calls. */
+  savedItems: number;
+  /** The sequence of its first event after those. */
+  firstUnsaved: number | undefined;
+}
+
+export interface StreamRecord {
+  /** The latest sequence. */
+  last: number;
+  /** The number of history events that hold the stream, and the size of their content. */
+  entries: number;
+  bytes: number;
+  readonly calls: Map<string, Contribution>;
+}
+
+export const newStreamRecord = (): StreamRecord => ({
+  last: 0,
+  entries: 0,
+  bytes: 0,
+  calls: new Map(),
+});
+
+export const sourceKeyOf = ({ step, call }: StreamSource): string => `${step}/${call}`;
+
+function bytesOf(entry: StreamEntry): number {
+  if (entry.type !== 'stream.emitted') return 'text' in entry ? entry.text.length : 0;
+  return 'value' in entry.items ? JSON.stringify(entry.items.value).length : entry.items.bytes;
+}
+
+function applyEntry(record: StreamRecord, entry: StreamEntry): void {
+  record.last = lastSequenceOf(entry);
+  record.entries++;
+  record.bytes += bytesOf(entry);
+  const { step, attempt, sequence = 0 } = entry;
+  if (step === undefined) return;
+  const key = sourceKeyOf(entry);
+  const own = record.calls.get(key) ?? {
+    attempt,
+    first: sequence,
+    items: 0,
+    savedItems: 0,
+    firstUnsaved: undefined,
+  };
+  record.calls.set(key, own);
+  if (entry.type === 'stream.emitted') own.items += entry.count;
+  if (entry.type !== 'stream.abandoned') own.firstUnsaved ??= sequence;
+  else if (entry.from === own.first) record.calls.delete(key);
+  else Object.assign(own, { items: own.savedItems, firstUnsaved: undefined });
+}
+
+/** Applies one event of any type. */
+export function applyToStream(record: StreamRecord, event: RunEvent): void {
+  if (isStreamEntry(event)) return applyEntry(record, event);
+  switch (event.type) {
+    case 'stream.continued':
+      record.last = event.after;
+      return;
+    case 'attempt.checkpoint':
+    case 'step.waiting': {
+      const own = event.tape && record.calls.get(sourceKeyOf(event));
+      if (own) Object.assign(own, { savedItems: own.items, firstUnsaved: undefined });
+      return;
+    }
+    default:
+  }
+}
