@@ -61,7 +61,10 @@ export interface HandlerOptions<Value = Untyped> {
   readonly validate?: (value: Value) => unknown;
 }
 
-/** The second argument of a tool's function. */
+/**
+ * The second argument of a tool's function. Skein always sets `emit` and `heartbeat`. They are untyped,
+ * so that a tool can call them directly while a test's own context can leave them out.
+ */
 export interface ToolContext {
   /** The same for all attempts of this call, and for no other call. Pass it to external services. */
   readonly idempotencyKey: string;
@@ -73,6 +76,15 @@ export interface ToolContext {
   readonly correlationId?: string;
   /** Aborts when the call times out or is cancelled. For an embedded tool, also when its run stops on this node. */
   readonly signal: AbortSignal;
+  /**
+   * `emit(value: unknown): Promise<void>` adds an item to the run's stream, and throws if it is not data or is over 1 MiB.
+   * The promise never rejects. Await it to slow down to the rate at which the run records items.
+   */
+  readonly emit?: Untyped;
+  /** `heartbeat(progress?: unknown): void` reports that the tool is alive, and throws if the progress is not data or is over 16 KiB. */
+  readonly heartbeat?: Untyped;
+  /** The last progress that an earlier attempt of this call gave to `heartbeat`, if any did. */
+  readonly progress?: Untyped;
 }
 
 /** A function of your application, with facts about it. */

@@ -305,6 +305,7 @@ export { parseTimestamp, TIMESTAMP_EXPECTED } from './timestamp.ts';
 export { TokenBucket } from './token-bucket.ts';
 export {
   type FromReplica,
+  type ItemBatch,
   type ReplicaHello,
   type ServedTool,
   TOOL_PROTOCOL,

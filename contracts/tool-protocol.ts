@@ -13,6 +13,8 @@ export const TOOL_PROTOCOL = {
   pingMs: 3_000,
   /** A result that no node has acknowledged may be dropped after this time. */
   resultKeptMs: 3_600_000,
+  /** The largest progress of a heartbeat, as JSON. */
+  progressBytes: 16 * 1024,
 } as const;
 
 /** What a replica declares about one tool. */
@@ -55,6 +57,12 @@ export interface ToolRequest {
   readonly correlationId: string;
   readonly traceparent?: string;
   readonly tracestate?: string;
+}
+
+/** The items that an attempt has emitted after its first `from`. */
+export interface ItemBatch {
+  readonly from: number;
+  readonly items: readonly Json[];
 }
 
 /** How an attempt has ended. Values are in the form of `encodeValue`. */

@@ -102,8 +102,9 @@ export const WORKFLOW_ERRORS = {
     504,
     1,
     'retryable',
-  )<{ tool: string; timeoutMs: number }>(
-    (d) => `${d.tool} did not return within ${d.timeoutMs} ms`,
+  )<{ tool: string; timeoutMs: number; isHeartbeat?: true }>(
+    (d) =>
+      `${d.tool} ${d.isHeartbeat ? 'sent no heartbeat' : 'did not return'} within ${d.timeoutMs} ms`,
     'Raise the call’s `timeout` option, up to 10 minutes. For longer work, start it in one call and wait for a signal. The `timeout` of a child workflow has no maximum.',
   ),
   TOOL_MISSING: runError<{ tool: string }>(

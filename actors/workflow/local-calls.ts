@@ -17,7 +17,6 @@ import {
   type TraceContext,
   traceHeadersOf,
   UnsupportedValueError,
-  within,
 } from '../../contracts/index.ts';
 import { bindContext, contained } from '../../host/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -36,8 +35,10 @@ import type { Tool } from '../../workflow.ts';
 import type { ActorMessage } from '../module/actor-message.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import { CallerContexts } from './caller-contexts.ts';
+import { attemptTool } from './tool-attempt.ts';
 import { validateInput } from './tool-input.ts';
 import { CANCELLED, factsOfCall, isCancellation, type LocalCall, threw } from './tool-messages.ts';
+import type { ToolOutput } from './tool-output.ts';
 
 /** The dependencies of `LocalCalls`. */
 export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
@@ -95,20 +96,14 @@ export class LocalCalls {
     call: LocalCall,
   ): Promise<Result<Json>> {
     const { system } = this.#parts;
-    const { timeoutMs, abort } = call;
     const valid = await validateInput(tool, decodeValue(input));
     if ('invalidInput' in valid)
       return failure('INPUT_INVALID', { of: name, ...valid.invalidInput });
     const allowed = await this.authorizeTool(name, input, call);
     if (!allowed.ok) return allowed;
-    const result = await within(
-      system.timers,
-      timeoutMs,
-      invoke(name, tool, valid.value, call, system.log),
+    return attemptTool(name, call, system.timers, (output) =>
+      invoke(name, tool, valid.value, call, { log: system.log, output }),
     );
-    if (result !== 'late') return result;
-    abort.abort();
-    return failure('TOOL_TIMEOUT', { tool: name, timeoutMs });
   }
 
   /** Checks a call of a tool. Fails with HALTED, POLICY_DENIED, APPROVAL_* or RUN_CANCELLED. */
@@ -201,10 +196,16 @@ async function invoke(
   tool: Tool,
   input: unknown,
   call: LocalCall,
-  log: Log,
+  { log, output: { emit, heartbeat } }: { readonly log: Log; readonly output: ToolOutput },
 ): Promise<Result<Json>> {
   const { attempt, runId, tenant, abort, correlationId, caller } = call;
-  const ctx = { ...factsOfCall(call), signal: signalInThisContext(abort.signal) };
+  const ctx = {
+    ...factsOfCall(call),
+    signal: signalInThisContext(abort.signal),
+    progress: decodeValue(call.progress),
+    emit,
+    heartbeat,
+  };
   const origin = { run: runId, correlationId, tenant, tool: name };
   let output: unknown;
   try {

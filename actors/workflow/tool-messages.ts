@@ -6,9 +6,11 @@ import {
   encodeThrown,
   type Failure,
   failure,
+  type ItemBatch,
   type Json,
   type Result,
   type RunId,
+  type SkeinError,
   type SkillPackage,
   success,
   type TenantId,
@@ -20,6 +22,13 @@ import {
   VALUE_TAG,
 } from '../../contracts/index.ts';
 import { diagnostics, thrownDetails } from '../../sandbox/index.ts';
+
+/** Takes what a tool reports while it executes. */
+export interface ToolSink {
+  /** Settles when the items are durable. Returns an error if the attempt must stop. */
+  readonly addItems: (batch: ItemBatch) => Promise<SkeinError | undefined>;
+  readonly setProgress: (progress: Json) => void;
+}
 
 /** One attempt of a call. */
 export interface LocalCall {
@@ -35,12 +44,24 @@ export interface LocalCall {
   readonly task: string;
   readonly attempt: number;
   readonly timeoutMs: number;
+  readonly heartbeatTimeoutMs?: number | undefined;
+  /** The last progress of the earlier attempts. */
+  readonly progress?: Json | undefined;
+  readonly sink: ToolSink;
   readonly abort: AbortController;
 }
 
 export const CANCELLED: Failure = failure('RUN_CANCELLED', { reason: 'the call was cancelled' });
 
-/** Returns the fields of a `ToolContext`, without its signal. */
+/** Returns the failure of an attempt that has exceeded its timeout. */
+export const timedOut = (tool: string, { timeoutMs }: LocalCall): Failure =>
+  failure('TOOL_TIMEOUT', { tool, timeoutMs });
+
+/** Returns the failure of an attempt that has exceeded its heartbeat timeout. */
+export const missedHeartbeat = (tool: string, { heartbeatTimeoutMs = 0 }: LocalCall): Failure =>
+  failure('TOOL_TIMEOUT', { tool, timeoutMs: heartbeatTimeoutMs, isHeartbeat: true });
+
+/** Returns the fields of a `ToolContext` that identify the attempt. */
 export const factsOfCall = ({ task, attempt, runId, tenant, correlationId }: LocalCall) => ({
   idempotencyKey: task,
   attempt,

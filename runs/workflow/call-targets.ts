@@ -433,6 +433,11 @@ export class CallTargets {
       correlationId,
       attempt,
       abort,
+      sink: {
+        addItems: ({ from, items }) =>
+          this.#run.stream.add({ step: step.id, call, attempt }, from, items),
+        setProgress: () => undefined,
+      },
       trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
       callerTrace,
       task: `${runId}/${step.id}/${call}`,

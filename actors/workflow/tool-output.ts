@@ -1,0 +1,79 @@
+/** Holds what a tool reports while it executes. `skein/app` loads this module, so it must stay light. */
+import { LIMITS } from '../../contracts/limits.ts';
+import type { Json } from '../../contracts/outcome.ts';
+import { TOOL_PROTOCOL } from '../../contracts/tool-protocol.ts';
+import { encodeToolResult } from '../../contracts/tool-results.ts';
+import { PendingItems } from './pending-items.ts';
+
+/** `emit` makes a tool wait beyond the first of these sizes, and throws beyond the second. */
+const BACKPRESSURE_BYTES = 256 * 1024;
+const PENDING_BYTES_MAX = 32 * 1024 * 1024;
+const ACCEPTED = Promise.resolve();
+
+export interface OutputListener {
+  /** Called once for the items that were emitted together. */
+  readonly onItems: () => void;
+  readonly onHeartbeat: (progress: Json | undefined) => void;
+}
+
+export class ToolOutput {
+  readonly pending: PendingItems = new PendingItems();
+  readonly #listener: OutputListener;
+  #drained: PromiseWithResolvers<void> | undefined;
+  #isAnnounced = false;
+  #isClosed = false;
+
+  constructor(listener: OutputListener) {
+    this.#listener = listener;
+  }
+
+  readonly emit = (value: unknown): Promise<void> => {
+    if (this.#isClosed) return ACCEPTED;
+    const { json, bytes } = encode(value, 'an item of ctx.emit', LIMITS.streamItemBytes);
+    if (this.pending.bytes > PENDING_BYTES_MAX)
+      throw new RangeError(
+        `over ${PENDING_BYTES_MAX} bytes of items are not recorded yet; await ctx.emit to slow the tool down`,
+      );
+    this.pending.push(json, bytes);
+    if (!this.#isAnnounced) queueMicrotask(this.#announce);
+    this.#isAnnounced = true;
+    if (this.pending.bytes < BACKPRESSURE_BYTES) return ACCEPTED;
+    this.#drained ??= Promise.withResolvers();
+    return this.#drained.promise;
+  };
+
+  readonly heartbeat = (progress?: unknown): void => {
+    if (this.#isClosed) return;
+    this.#listener.onHeartbeat(
+      progress === undefined
+        ? undefined
+        : encode(progress, 'the progress of ctx.heartbeat', TOOL_PROTOCOL.progressBytes).json,
+    );
+  };
+
+  /** Drops the first `count` items of the attempt, which its run has recorded. */
+  confirm(count: number): void {
+    this.pending.confirm(count);
+    if (this.pending.bytes >= BACKPRESSURE_BYTES) return;
+    this.#drained?.resolve();
+    this.#drained = undefined;
+  }
+
+  /** Ignores whatever the tool reports from now on. The pending items stay. */
+  close(): void {
+    this.#isClosed = true;
+    this.#drained?.resolve();
+  }
+
+  readonly #announce = (): void => {
+    this.#isAnnounced = false;
+    this.#listener.onItems();
+  };
+}
+
+function encode(value: unknown, what: string, bytesMax: number) {
+  const json = encodeToolResult(value);
+  const bytes = Buffer.byteLength(JSON.stringify(json));
+  if (bytes <= bytesMax) return { json, bytes };
+  throw new RangeError(`${what} has ${bytes} bytes as JSON, and the limit is ${bytesMax}`);
+}
