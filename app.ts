@@ -6,3 +6,6 @@ export { connect } from './api/app/connect.ts';
 export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from './api/app/options.ts';
 export type { App, MessageOptions, RunHandle, StartOptions } from './api/app/types.ts';
 export { SkeinHttpError } from './api/client/http-error.ts';
+export type { RunStreamOptions, StreamToken } from './api/client/run-stream.ts';
+export type { StreamEvent } from './contracts/run-stream.ts';
+export { withoutAbandoned } from './contracts/stream-reading.ts';

@@ -9,6 +9,7 @@ import { actorClient } from './api/client/actor-client.ts';
 import { type ClientOptions, Connection, type ConnectionOptions } from './api/client/connection.ts';
 import { refuseUnknown, requestBody, SkeinHttpError } from './api/client/http-error.ts';
 import { keyHeader, queryOf } from './api/client/request-parts.ts';
+import { type RunStreamOptions, runStream, type StreamToken } from './api/client/run-stream.ts';
 import type { ActorDetailView, ActorPageView, ActorTypeView } from './api/http/actor-inspection.ts';
 import type { AlertView, NodeView } from './api/http/cluster.ts';
 import type { ClusterLogLineView } from './api/http/cluster-logs.ts';
@@ -29,6 +30,8 @@ import type { ScheduleStatusView } from './api/http/schedules.ts';
 import type { RunRequest } from './api/http/tenant-runs.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
+import type { StreamEvent } from './contracts/run-stream.ts';
+import { withoutAbandoned } from './contracts/stream-reading.ts';
 
 export type {
   ActorDetailView,
@@ -52,15 +55,18 @@ export type {
   ReplicaView,
   RunRequest,
   RunStatisticsView,
+  RunStreamOptions,
   RunSummaryView,
   RunTotalsView,
   RunView,
   ScheduleStatusView,
   SpanView,
+  StreamEvent,
+  StreamToken,
   StretchView,
   TraceView,
 };
-export { SkeinHttpError };
+export { SkeinHttpError, withoutAbandoned };
 
 /**
  * An event of a run. `number` is its position in the stream. It is null for a transient event, such
@@ -187,7 +193,7 @@ const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
  * A client for the HTTP API, acting as the tenant of its API key.
  *
  * Methods reject with a {@link SkeinHttpError} if the server returns an error, and with the error
- * from `fetch` if it is unreachable. Only `events` and the clients from `actor` keep retrying.
+ * from `fetch` if it is unreachable. Only `events`, `stream` and the clients from `actor` keep retrying.
  * Given several URLs, a read or a request with an idempotency key tries each node once.
  *
  * @example
@@ -241,6 +247,31 @@ export class SkeinClient {
     const body = requestBody({ key, ...options });
     const response = await this.#connection.send({ path, body, isRepeatable: true });
     return response.json() as Promise<{ token: string; expiresAt: string }>;
+  }
+
+  /**
+   * Yields what a run and its continuations emit, each event once and in order, and reconnects by itself.
+   * It ends when the run succeeds, and throws the run's error, with status 422, if it fails.
+   *
+   * @example
+   * for await (const event of skein.stream(run.id)) console.log(event.payload);
+   */
+  stream<Item = unknown>(
+    id: string,
+    options?: RunStreamOptions,
+  ): AsyncGenerator<StreamEvent<Item>, void, undefined> {
+    return runStream(this.#connection, id, options);
+  }
+
+  /** Creates a token that can read one run's stream and nothing else. It lasts 15 minutes by default, and at most one hour. */
+  async createRunToken(
+    id: string,
+    options: { readonly expiresInMs?: number } = {},
+  ): Promise<StreamToken> {
+    const path = `/v1/runs/${encodeURIComponent(id)}/tokens`;
+    const body = requestBody(options);
+    const response = await this.#connection.send({ path, body, isRepeatable: true });
+    return response.json() as Promise<StreamToken>;
   }
 
   /**

@@ -12,7 +12,7 @@ import type { SkeinNode } from './runtime/index.ts';
 
 /** A node, or a stand-in for one. A goal sends no updates. */
 type GoalNode = Omit<SkeinNode, 'runs' | 'deployments' | 'replicas'> & {
-  readonly runs: Omit<SkeinNode['runs'], 'update'>;
+  readonly runs: Omit<SkeinNode['runs'], 'update' | 'stream'>;
 };
 
 /**

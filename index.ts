@@ -40,7 +40,10 @@ export {
   SkeinException,
   type SkillExperience,
   type StoredMemoryEntry,
+  type StreamEvent,
+  type StreamOptions,
   type StructuredOutcome,
+  withoutAbandoned,
 } from './contracts/index.ts';
 export { AgentProfileSchema, OutcomeSchema } from './contracts/schemas.ts';
 export { modelPlanner, planGoal, runGoal } from './goals.ts';

@@ -29,7 +29,7 @@ export const HTTP_ERRORS = {
     2,
     'final',
   )<{ reason: string }>(
-    (d) => `the actor token is not valid: ${d.reason}`,
+    (d) => `the token is not valid: ${d.reason}`,
     'Send the token exactly as `POST /v1/actors/{id}/tokens` returned it, to a node of the same cluster.',
   ),
   TOKEN_EXPIRED: row(
@@ -38,12 +38,12 @@ export const HTTP_ERRORS = {
     2,
     'final',
   )<{ expiredAt: string }>(
-    (d) => `the actor token expired at ${d.expiredAt}`,
+    (d) => `the token expired at ${d.expiredAt}`,
     'Fetch a new token. The client does so by itself if its `token` option is a function.',
   ),
   TOKEN_OUT_OF_SCOPE: denied<{ wanted: string; allowed: string }>(
-    (d) => `the actor token does not allow ${d.wanted}; it allows ${d.allowed}`,
-    'Create a token for this actor and method, or use an API key.',
+    (d) => `the token does not allow ${d.wanted}; it allows ${d.allowed}`,
+    'Create a token for this run, or this actor and method, or use an API key.',
   ),
   ROLE_MISSING: denied<{ role: string; has: string }>(
     (d) =>

@@ -280,6 +280,14 @@ export { formatSize, MIB } from './size.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
 export { sharedStateOver, type WriteRequest } from './state-requests.ts';
 export {
+  decodeStreamEvent,
+  positionBefore,
+  STREAM_FROM_RULE,
+  type StreamOptions,
+  sourceOf,
+  withoutAbandoned,
+} from './stream-reading.ts';
+export {
   defaultStreamBytes,
   STREAM_BYTES,
   STREAM_KEYS,

@@ -158,7 +158,7 @@ export const STATE_ERRORS = {
       d.after > d.last
         ? `${d.actor} has not published event number ${d.after}; its latest is number ${d.last}`
         : `${d.actor} has no stored event that follows number ${d.after}; its latest is number ${d.last}`,
-    'An actor keeps its last 10,000 events for 24 hours. Read its current state, and subscribe again from its latest event.',
+    'An actor keeps its last 10,000 events for 24 hours. Read its current state, and subscribe again from its latest event. Read the stream of a run without `from` to get the events that are kept.',
   ),
   VIRTUAL_MIGRATION_FAILED: row(
     'actor',

@@ -122,6 +122,13 @@ export { deliverFromActor } from './requests/actor-requests.ts';
 export type { RunDeliveries } from './requests/delivery.ts';
 export type { Schedule, Schedules, ScheduleView } from './schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
+export { followStream } from './streams/follow-stream.ts';
+export {
+  type ReadStream,
+  type StreamPage,
+  type StreamPoll,
+  StreamPollSchema,
+} from './streams/stream-page.ts';
 export { type ConnectedReplica, ConnectedTools } from './tools/connected-tools.ts';
 export { type ReplicaGrant, readLines } from './tools/replica-hub.ts';
 export { refusalOfReplica } from './tools/replica-messages.ts';

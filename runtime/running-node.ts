@@ -47,6 +47,7 @@ import { GatewaySupport, tokenKeyFrom } from './services/gateway-support.ts';
 import { NodeCode } from './services/node-code.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import { RegistryCommands } from './services/registry-commands.ts';
+import { runStreams } from './services/run-streams.ts';
 import { warnOfBareSignals } from './signal-warning.ts';
 import type { SkeinNode } from './skein-node.ts';
 
@@ -107,7 +108,9 @@ export class RunningNode implements SkeinNode {
     this.names = parts.names;
     this.halts = parts.services.halts;
     this.trace = parts.trace;
-    this.runs = parts.control;
+    const readStream = parts.clusterRuns?.readStream ?? parts.runs.streams.read;
+    const isClosing = (): boolean => this.#closing !== undefined;
+    this.runs = Object.assign(parts.control, runStreams(readStream, main.system, isClosing));
     bindFollowers(this.runs);
     warnOfBareSignals(this.runs, main.system.log);
     this.faults = {
@@ -126,6 +129,7 @@ export class RunningNode implements SkeinNode {
     this.deployments = parts.deployments;
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
     this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
+      readStream,
       reserveRunId: () => parts.runs.reserveRunId(),
       deliver: (delivery) => parts.workflows.deliveries().deliver(delivery),
     });

@@ -55,6 +55,7 @@ import type { FaultRelay } from './services/fault-relay.ts';
 import type { GatewaySupport } from './services/gateway-support.ts';
 import type { RegistryReport } from './services/node-skills.ts';
 import type { NodeActors } from './services/package-actors.ts';
+import type { RunStreams } from './services/run-streams.ts';
 
 /** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {
@@ -166,8 +167,8 @@ export interface SkeinNode {
   readonly describeTools: (tools: CodeTools) => Result<readonly ToolDescription[]>;
   /** @internal Describes the tools that code from HTTP and MCP may call. */
   readonly publicTools: () => readonly ToolDescription[];
-  /** Follows, cancels, pauses, signals, retries and forks runs. */
-  readonly runs: RunControl;
+  /** Follows, cancels, pauses, signals, retries and forks runs, and reads their streams. */
+  readonly runs: RunControl & RunStreams;
   /** The alerts of the node and its cluster. */
   readonly alerts: AlertsApi;
   /** The ledger in which the node pays other nodes, and its disputes with them. */

@@ -9,6 +9,7 @@ import { type ConnectOptions, checkOptions } from './options.ts';
 import { publish } from './publication.ts';
 import { Requests } from './requests.ts';
 import { AppRuns } from './runs.ts';
+import { Streams } from './streams.ts';
 import type { App } from './types.ts';
 
 /**
@@ -34,7 +35,8 @@ export async function connect<Workflows = Workflow>(
     await node?.release();
     throw thrown;
   });
-  const runs = new AppRuns(new Requests(connection, key, options.timeoutMs), publication);
+  const requests = new Requests(connection, key, options.timeoutMs);
+  const runs = new AppRuns(requests, publication, new Streams(connection));
 
   /** Requests end after the tools, because a tool that is finishing may still send some. */
   const disconnect = async (): Promise<void> => {

@@ -1,4 +1,5 @@
 /** Starts the runs of an application, and creates their handles. */
+
 import { CALLER_ID_RULE, isCallerId } from '../../contracts/caller-id.ts';
 import { invalidArgument } from '../client/http-error.ts';
 import type { RunView } from '../http/run-views.ts';
@@ -8,6 +9,7 @@ import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
 import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
 import { Results } from './results.ts';
+import type { Streams } from './streams.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 import { decodeValue, encodeArgument, ownErrorOf } from './values.ts';
 
@@ -24,8 +26,10 @@ export class AppRuns {
   readonly #requests: Requests;
   readonly #publication: Publication;
   readonly #results: Results;
+  readonly #streams: Streams;
 
-  constructor(requests: Requests, publication: Publication) {
+  constructor(requests: Requests, publication: Publication, streams: Streams) {
+    this.#streams = streams;
     this.#publication = publication;
     this.#requests = requests;
     this.#results = new Results(requests);
@@ -80,6 +84,11 @@ export class AppRuns {
           throw invalidArgument('signal', shown(options.signal), 'an AbortSignal');
         return this.#results.of(id, options.signal);
       },
+      stream: (options) => this.#streams.read(id, options),
+      createToken: async (options = {}) => {
+        checkFields('createToken', options, ['expiresInMs']);
+        return requests.send({ path: `${path}/tokens`, body: options });
+      },
       signal: async (name, value, options = {}) => {
         await requests.send({
           path: `${path}/signal`,
@@ -112,9 +121,10 @@ export class AppRuns {
     };
   }
 
-  /** Ends the waits for results, and resolves when the other requests have settled. */
+  /** Ends the waits for results and streams, and resolves when the other requests have settled. */
   close(): Promise<void> {
     this.#results.close();
+    this.#streams.close();
     return this.#requests.close();
   }
 

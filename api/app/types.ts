@@ -1,6 +1,9 @@
 /** The types of a connected application. */
+
 import type { ActorClient, AnyDurableActor } from '../../actor.ts';
+import type { StreamEvent } from '../../contracts/run-stream.ts';
 import type { Workflow } from '../../workflow.ts';
+import type { RunStreamOptions, StreamToken } from '../client/run-stream.ts';
 import type { RunView } from '../http/run-views.ts';
 
 /** Lists the workflows among definitions and modules, each with its name. */
@@ -59,6 +62,15 @@ export interface RunHandle<Output = unknown> {
    * `SkeinHttpError` such as RUN_CANCELLED. `signal` ends the wait, but not the run.
    */
   result(options?: { readonly signal?: AbortSignal }): Promise<Output>;
+  /**
+   * Yields what the run emits, each event once and in order, also through outages. It ends when the run
+   * succeeds, and throws as `result` does if the run fails.
+   */
+  stream<Item = unknown>(
+    options?: RunStreamOptions,
+  ): AsyncGenerator<StreamEvent<Item>, void, undefined>;
+  /** Creates a token with which a browser can read the stream and nothing else. It lasts 15 minutes by default, and at most one hour. */
+  createToken(options?: { readonly expiresInMs?: number }): Promise<StreamToken>;
   /** Sends a signal, and resolves when it is durable. */
   signal(name: string, value?: unknown, options?: MessageOptions): Promise<void>;
   /** Reads the workflow's state through a handler of `ctx.query`. */

@@ -1,9 +1,10 @@
 /** The typed client of one actor, over HTTP. */
 import type { ActorCallOptions, ActorClient, AnyDurableActor, EventOf } from '../../actor.ts';
 import { callActor } from './actor-calls.ts';
-import { actorEvents } from './actor-events.ts';
 import type { Connection } from './connection.ts';
 import { invalidArgument } from './http-error.ts';
+import { queryOf } from './request-parts.ts';
+import { type EventSourceOf, subscribe } from './subscription.ts';
 
 /** `await` and `JSON.stringify` look these up, which must not call the actor. */
 const NOT_METHODS: ReadonlySet<string> = new Set(['then', 'toJSON']);
@@ -24,11 +25,15 @@ export function actorClient<Actor extends AnyDurableActor>(
         : (payload?: unknown, options?: ActorCallOptions) =>
             callActor(connection, address, { type, payload }, options),
   });
+  const source: EventSourceOf<EventOf<Actor>> = {
+    address,
+    pathOf: (after) => `/v1/actors/${encodeURIComponent(kind)}/events?${queryOf({ key, after })}`,
+    decode: (event) => event as EventOf<Actor>,
+  };
   return {
     kind,
     key,
     call,
-    events: (options) =>
-      actorEvents(connection, address, options) as AsyncGenerator<EventOf<Actor>, void, undefined>,
+    events: (options = {}) => subscribe(connection, source, options),
   };
 }

@@ -11,21 +11,22 @@ export interface ClientOptions {
   readonly fetch?: typeof globalThis.fetch;
 }
 
-/** The options of a {@link SkeinClient} that uses several nodes, or actor tokens. */
+/** The options of a {@link SkeinClient} that uses several nodes, or tokens. */
 export interface ConnectionOptions {
   /** The base URLs of nodes of one cluster. The client uses the first, and the next after a failure. */
   readonly url: string | readonly string[];
   /** An API key. Give either this or `token`. */
   readonly key?: string;
   /**
-   * An actor token, or a function that fetches one. The function is called for each actor, and again
+   * A token, or a function that fetches one. The function is called for each actor or run, and again
    * when its token has expired. If it throws a `TypeError`, as `fetch` does, it is retried.
+   * For a run, `kind` is `skein/run` and `key` is its ID.
    */
   readonly token?:
     | string
     | ((actor: { readonly kind: string; readonly key: string }) => string | Promise<string>);
   /**
-   * How an actor's events are received. A browser opens only six HTTP connections to a node, so it
+   * How actor events and streams are received. A browser opens only six HTTP connections to a node, so it
    * defaults to WebSockets and falls back to server-sent events, which are the default elsewhere.
    */
   readonly transport?: 'sse' | 'websocket';
@@ -142,7 +143,11 @@ export class Connection {
   async send(request: HttpRequest & { readonly isRepeatable: boolean }): Promise<Response> {
     const { key, token } = this.#options;
     if (typeof token === 'function')
-      throw invalidArgument('token', 'a request that is not made through `actor`', 'an API key');
+      throw invalidArgument(
+        'token',
+        'a request that is not made through `actor` or `stream`',
+        'an API key',
+      );
     for (let left = request.isRepeatable ? this.urls.length : 1; ; left--) {
       const { url } = this;
       try {

@@ -14,17 +14,17 @@ export interface StreamRequest {
   readonly signal: AbortSignal;
 }
 
-type Messages = AsyncGenerator<SubscriptionMessage, void, undefined>;
+type Messages = AsyncGenerator<readonly SubscriptionMessage[], void, undefined>;
 
-/** Yields messages until the connection ends. A refused request rejects as `Connection.sendTo` does. */
+/** Yields batches of messages until the connection ends. A refused request rejects as `Connection.sendTo` does. */
 export async function* readMessages(connection: Connection, request: StreamRequest): Messages {
   const { transport } = connection;
   const isBrowser = 'document' in globalThis || 'WorkerGlobalScope' in globalThis;
   if (transport === 'websocket' || (transport === undefined && isBrowser)) {
     let hasMessages = false;
-    for await (const message of fromWebSocket(request)) {
+    for await (const messages of fromWebSocket(request)) {
       hasMessages = true;
-      yield message;
+      yield messages;
     }
     // A proxy may not pass WebSockets.
     if (hasMessages || transport === 'websocket') return;
@@ -42,7 +42,7 @@ async function* fromEventStream(connection: Connection, request: StreamRequest):
   const reader = response.body?.getReader();
   for (let read = await reader?.read(); read && !read.done; read = await reader?.read()) {
     parser.feed(decoder.decode(read.value, { stream: true }));
-    for (const text of texts.splice(0)) yield JSON.parse(text);
+    if (texts.length > 0) yield texts.splice(0).map((text) => JSON.parse(text));
   }
 }
 
@@ -78,9 +78,8 @@ async function* fromWebSocket({ url, path, credential, signal }: StreamRequest):
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
-    for (const text of texts.splice(0)) {
-      backlog -= text.length;
-      yield JSON.parse(text);
-    }
+    const taken = backlog;
+    if (texts.length > 0) yield texts.splice(0).map((text) => JSON.parse(text));
+    backlog -= taken;
   }
 }

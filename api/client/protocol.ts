@@ -1,7 +1,10 @@
-/** The messages of a subscription to an actor, which the gateway and the client share. */
+/** The messages of a subscription to an actor or a run, which the gateway and the client share. */
 
 /** The WebSocket subprotocol. A browser cannot set headers, so it offers its credential as a second one. */
 export const WEBSOCKET_PROTOCOL = 'skein.events';
+
+/** Stands for a run where a token names the kind of an actor. No actor can have this kind. */
+export const RUN_KIND = 'skein/run';
 
 /** The fields of a problem document that the client reads. */
 export interface ProblemFields {
@@ -11,8 +14,19 @@ export interface ProblemFields {
   readonly retryable: boolean;
 }
 
-/** An event, a heartbeat with the position to resume from, or the error that ends the subscription. */
+/** How the run of a stream has finished. */
+export interface StreamEnd {
+  readonly ok: boolean;
+  readonly error?: {
+    readonly code: string;
+    readonly detail: string;
+    readonly thrownValue?: unknown;
+  };
+}
+
+/** An event, a heartbeat with the position to resume from, or what ends the subscription. */
 export type SubscriptionMessage =
   | { readonly sequence: number }
-  | { readonly after: number }
+  | { readonly after: number; readonly last?: number }
+  | { readonly end: StreamEnd }
   | { readonly error: ProblemFields };

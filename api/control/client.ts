@@ -32,6 +32,7 @@ import {
   type DirectRequest,
   folderProblem,
   type RedeployLine,
+  RUN_STREAM_PATH,
   type RunLine,
   SUPERVISE_PATH,
   WORKER_STREAM_PATH,
@@ -150,7 +151,7 @@ export class ControlClient {
    * have no parameters and must not depend on the working directory.
    */
   async postFrequent<T>(path: string, body: object): Promise<Result<T>> {
-    if (this.#direct && path === ACTOR_CALLS_PATH)
+    if (this.#direct && (path === ACTOR_CALLS_PATH || path === RUN_STREAM_PATH))
       return this.#direct(path, body) as Promise<Result<T>>;
     const alive = await this.#alive();
     if (!alive.ok) return alive;

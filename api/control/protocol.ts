@@ -119,3 +119,6 @@ export async function folderProblem({
     expected: 'a folder that you own with mode 700, or a shorter data directory path',
   });
 }
+
+/** The route that answers a `StreamPoll`. */
+export const RUN_STREAM_PATH = '/v1/run-streams';

@@ -37,6 +37,7 @@ import {
   type ForkRun,
   type RetryRun,
   type RunEvent,
+  StreamPollSchema,
 } from '../../runs/index.ts';
 import {
   FaultRequestSchema,
@@ -69,7 +70,7 @@ import {
   queryGroup,
   traceOfGroup,
 } from './group-queries.ts';
-import { ACTOR_CALLS_PATH } from './protocol.ts';
+import { ACTOR_CALLS_PATH, RUN_STREAM_PATH } from './protocol.ts';
 
 type Answer = Result<unknown> | Promise<Result<unknown>>;
 
@@ -572,6 +573,10 @@ export const ROUTES: readonly Route[] = [
   post('/v1/actor-events', EventPoll, {
     node: ({ gateway }, { body }) => gateway.poll(body),
     group: oneNode,
+  }),
+  post(RUN_STREAM_PATH, StreamPollSchema, {
+    node: ({ gateway }, { body }) => gateway.readStream(body),
+    group: anyNode,
   }),
   post('/v1/subscriptions', SubscriptionReport, {
     node: ({ gateway }, { body }) => success(gateway.report(body)),

@@ -1,8 +1,16 @@
 /** Operations of the HTTP API that create actor tokens and subscribe to an actor's events. */
-import Type from 'typebox';
-import { closed, type Failure, failure, LIMITS, success } from '../../contracts/index.ts';
+import Type, { type Static } from 'typebox';
+import {
+  closed,
+  type Failure,
+  failure,
+  LIMITS,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { checkScope } from './actor-tokens.ts';
-import { type Operation, operation } from './operation.ts';
+import type { TokenScope } from './api-keys.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import type { SubscriptionTarget } from './subscriptions.ts';
 
 const DEFAULT_LIFETIME_MS = 15 * 60_000;
@@ -14,6 +22,14 @@ const Key = Type.String({
   maxLength: LIMITS.stateKeyLength,
   description: 'The key that identifies the actor.',
 });
+
+export const TokenLifetime = Type.Optional(
+  Type.Integer({ minimum: 1, maximum: LIFETIME_MAX_MS, description: 'Default 15 minutes.' }),
+);
+export const CreatedToken = Type.Object(
+  { token: Type.String(), expiresAt: Type.String({ format: 'date-time' }) },
+  closed,
+);
 
 const TokenRequest = Type.Object(
   {
@@ -28,9 +44,7 @@ const TokenRequest = Type.Object(
     events: Type.Optional(
       Type.Boolean({ description: 'Whether the token may subscribe. Default true.' }),
     ),
-    expiresInMs: Type.Optional(
-      Type.Integer({ minimum: 1, maximum: LIFETIME_MAX_MS, description: 'Default 15 minutes.' }),
-    ),
+    expiresInMs: TokenLifetime,
   },
   closed,
 );
@@ -60,6 +74,18 @@ function checkKind(kind: string): Failure | undefined {
   return failure('ARGUMENT_INVALID', { argument: 'kind', found: kind.slice(0, 100), expected });
 }
 
+/** Fails as `ActorTokens.create` does. */
+export async function issueToken(
+  { caller, tokens }: Pick<ApiRequest, 'caller' | 'tokens'>,
+  scope: Omit<TokenScope, 'expiresAtMs'>,
+  expiresInMs = DEFAULT_LIFETIME_MS,
+): Promise<Result<Static<typeof CreatedToken>>> {
+  const created = await tokens.create(caller, scope, expiresInMs);
+  if (!created.ok) return created;
+  const { token, expiresAtMs } = created.value;
+  return success({ token, expiresAt: new Date(expiresAtMs).toISOString() });
+}
+
 export const SUBSCRIBE_TO_ACTOR: Operation = operation('subscribeToActor', {
   method: 'GET',
   path: '/v1/actors/{id}/events',
@@ -85,20 +111,14 @@ export const ACTOR_ACCESS_OPERATIONS: readonly Operation[] = [
     summary:
       'Creates a short-lived token for one actor. A token that may call methods needs the `runner` role.',
     body: TokenRequest,
-    answer: Type.Object(
-      { token: Type.String(), expiresAt: Type.String({ format: 'date-time' }) },
-      closed,
-    ),
+    answer: CreatedToken,
     handle: async ({ caller, name: kind, body, tokens, permit }) => {
-      const { key, methods, events = true, expiresInMs = DEFAULT_LIFETIME_MS } = body;
+      const { key, methods, events = true, expiresInMs } = body;
       if (caller.role === 'reader' && methods?.length !== 0)
         return failure('ROLE_MISSING', { role: 'runner', has: caller.role });
       const permitted = checkKind(kind) ?? (await permit(`${kind}/${key}`));
       if (!permitted.ok) return permitted;
-      const created = await tokens.create(caller, { kind, key, methods, events }, expiresInMs);
-      if (!created.ok) return created;
-      const { token, expiresAtMs } = created.value;
-      return success({ token, expiresAt: new Date(expiresAtMs).toISOString() });
+      return issueToken({ caller, tokens }, { kind, key, methods, events }, expiresInMs);
     },
   }),
   SUBSCRIBE_TO_ACTOR,

@@ -1,7 +1,8 @@
 /**
- * Actor tokens: short-lived credentials for one actor. A token is its claims and their HMAC, so no
+ * Short-lived credentials for one actor or one run's stream. A token is its claims and their HMAC, so no
  * node stores it, and every node that has the signing key can verify it.
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import {
   type Failure,
@@ -11,6 +12,7 @@ import {
   success,
   type TenantId,
 } from '../../contracts/index.ts';
+import { RUN_KIND } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { Caller, TokenScope } from './api-keys.ts';
 
@@ -95,6 +97,8 @@ export class ActorTokens {
 
 /** The failure of a token that is used for `wanted`, which it does not allow. */
 export function outOfScope({ kind, key, methods, events }: TokenScope, wanted: string): Failure {
+  if (kind === RUN_KIND)
+    return failure('TOKEN_OUT_OF_SCOPE', { wanted, allowed: `reading the stream of ${key}` });
   const calls = methods ? methods.map((method) => `calling ${method}`) : ['calling any method'];
   const actions = [...calls, ...(events ? ['subscribing'] : [])].join(', ') || 'nothing';
   return failure('TOKEN_OUT_OF_SCOPE', { wanted, allowed: `${actions} on ${kind}/${key}` });

@@ -45,7 +45,7 @@ export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role' | 'serves'> 
   readonly scope?: TokenScope;
 }
 
-/** What an actor token allows. */
+/** What a token allows. That of a run has the kind `RUN_KIND`, and the run's ID as its key. */
 export interface TokenScope {
   readonly kind: string;
   readonly key: string;

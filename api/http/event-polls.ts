@@ -1,9 +1,10 @@
 /**
- * Fetches the events of actors from the node by long polls. Subscribers at the same position share
- * a poll, so an actor's audience costs the node as much as one subscriber, and a slow one delays
+ * Fetches the events of actors and runs from the node by long polls. Subscribers at the same position share
+ * a poll, so an audience costs the node as much as one subscriber, and a slow one delays
  * nobody else. All polls share one connection, so a poll cannot be cancelled: one that has lost its
  * subscribers runs out, and may gain new ones meanwhile.
  */
+
 import {
   type ActorEventPage,
   failure,
@@ -13,8 +14,10 @@ import {
   type Timers,
   within,
 } from '../../contracts/index.ts';
+import type { StreamPage, StreamPoll } from '../../runs/index.ts';
 import type { EventPoll } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { RUN_STREAM_PATH } from '../control/protocol.ts';
 
 /** A node that has not answered this long after a poll's wait counts as hung. */
 const ANSWER_GRACE_MS = 15_000;
@@ -22,10 +25,12 @@ const ANSWER_GRACE_MS = 15_000;
 const RETRY_DELAYS_MS = [100, 400, 1_000];
 
 /** Events that are serialised once for all their subscribers. */
-export interface SerialisedPage {
+export interface SerialisedPage extends Partial<Pick<StreamPage, 'run' | 'end'>> {
   readonly events: readonly { readonly sequence: number; readonly json: string }[];
   readonly last: number;
 }
+
+export type Poll = EventPoll | StreamPoll;
 
 type Reader = (page: Result<SerialisedPage>) => void;
 
@@ -41,9 +46,9 @@ export class EventPolls {
   }
 
   /** Returns the next page, or undefined once `signal` aborts. */
-  next(poll: EventPoll, signal: AbortSignal): Promise<Result<SerialisedPage> | undefined> {
+  next(poll: Poll, signal: AbortSignal): Promise<Result<SerialisedPage> | undefined> {
     if (signal.aborted) return Promise.resolve(undefined);
-    const name = JSON.stringify([poll.kind, poll.key, poll.after, poll.waitMs]);
+    const name = JSON.stringify(poll);
     // The latest sequence in a shared answer could predate this subscriber, which is harmless: it
     // then gets a few earlier events, and misses none.
     const readers = this.#polls.get(name) ?? this.#start(name, poll);
@@ -61,7 +66,7 @@ export class EventPolls {
     });
   }
 
-  #start(name: string, poll: EventPoll): Set<Reader> {
+  #start(name: string, poll: Poll): Set<Reader> {
     const readers = new Set<Reader>();
     this.#polls.set(name, readers);
     void this.#fetchWithRetries(poll, readers).then((page) => {
@@ -71,7 +76,7 @@ export class EventPolls {
     return readers;
   }
 
-  async #fetchWithRetries(poll: EventPoll, readers: Set<Reader>): Promise<Result<SerialisedPage>> {
+  async #fetchWithRetries(poll: Poll, readers: Set<Reader>): Promise<Result<SerialisedPage>> {
     let page = await this.#fetch(poll);
     for (const delayMs of RETRY_DELAYS_MS) {
       if (page.ok || page.error.code !== 'NODE_UNREACHABLE' || readers.size === 0) break;
@@ -81,8 +86,9 @@ export class EventPolls {
     return page;
   }
 
-  async #fetch(poll: EventPoll): Promise<Result<SerialisedPage>> {
-    const answer = this.#node.postFrequent<ActorEventPage>('/v1/actor-events', poll);
+  async #fetch(poll: Poll): Promise<Result<SerialisedPage>> {
+    const path = 'run' in poll ? RUN_STREAM_PATH : '/v1/actor-events';
+    const answer = this.#node.postFrequent<ActorEventPage | StreamPage>(path, poll);
     const limitMs = poll.waitMs + ANSWER_GRACE_MS;
     const page = await within(this.#timers, limitMs, answer).catch(() => 'late' as const);
     if (page === 'late') return failure('NODE_AWAY', { reason: 'the node did not answer' });
@@ -91,6 +97,6 @@ export class EventPolls {
       sequence: event.sequence,
       json: JSON.stringify(event),
     }));
-    return success({ events, last: page.value.last });
+    return success({ ...page.value, events });
   }
 }

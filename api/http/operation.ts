@@ -61,14 +61,14 @@ export interface Operation {
   /** The response schema, or null for an event stream. */
   readonly answer: TSchema | null;
   /** The named schema in the OpenAPI document that describes the data of each streamed event. */
-  readonly eventSchema?: 'RunEvent' | 'SubscriptionMessage';
+  readonly eventSchema?: 'RunEvent' | 'SubscriptionMessage' | 'StreamMessage';
   /** The handler may return `EventData` instead of JSON. */
   readonly mayStream?: true;
   /** The operation is expensive for the node, so each tenant runs one such operation at a time. */
   readonly isCostly?: true;
   /** The operation is performed once for each `Idempotency-Key`. */
   readonly takesIdempotencyKey?: true;
-  /** The operation accepts actor tokens, from any origin. Its handler must call `checkScope`. */
+  /** The operation accepts tokens, from any origin. Its handler must check their scope. */
   readonly takesToken?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isReadOnly?: true;

@@ -43,6 +43,7 @@ import { LIST_REPLICAS } from './replicas.ts';
 import { RUN_DETAIL_OPERATIONS } from './run-details.ts';
 import { RUN_RESULT_OPERATIONS } from './run-results.ts';
 import { RUN_SEARCH_OPERATIONS } from './run-search.ts';
+import { RUN_STREAM_OPERATIONS } from './run-streams.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
 import { SCHEDULE_OPERATIONS } from './schedules.ts';
 import { SKILL_OPERATIONS } from './skills.ts';
@@ -472,6 +473,7 @@ const OPERATIONS: readonly Operation[] = [
   ...CODE_OPERATIONS,
   ...GOVERNANCE_OPERATIONS,
   ...ACTOR_ACCESS_OPERATIONS,
+  ...RUN_STREAM_OPERATIONS,
   ...ACTOR_INSPECTION_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...ADMIN_OPERATIONS,

@@ -5,6 +5,7 @@
  * Handlers write to Node's response, because the limits and event streams depend on its `close` and
  * `drain` events.
  */
+
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import {
   errorOf,
@@ -47,6 +48,7 @@ import { type ApiRequest, EventData, type Operation, type Session } from './oper
 import { operationsWith } from './operations.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
 import { pathOf, RouteTable } from './route-table.ts';
+import { READ_RUN_STREAM } from './run-streams.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';
 import type { Subscriptions, SubscriptionTarget } from './subscriptions.ts';
@@ -78,7 +80,7 @@ interface GuardedRoute extends Pick<Operation, 'method' | 'path' | 'role' | 'tak
 }
 
 const OPENAPI_PATH = '/v1/openapi.json';
-const SUBSCRIPTIONS = new RouteTable([SUBSCRIBE_TO_ACTOR]);
+const SUBSCRIPTIONS = new RouteTable([SUBSCRIBE_TO_ACTOR, READ_RUN_STREAM]);
 /** A target that `URL` would leave as it is. */
 const NORMAL_TARGET = /^(?:\/[\w-]+)+$/;
 
@@ -188,7 +190,7 @@ export function createRouter(options: RouterOptions): Router {
       invariant(isPolicyChecked, `${operation.id} checks the policy before it changes anything`);
       if (result.value instanceof EventData) return sendEventData(outgoing, result.value.lines);
       if (operation.answer !== null) return sendJson(outgoing, operation.status, result.value);
-      if (operation === SUBSCRIBE_TO_ACTOR)
+      if (SUBSCRIPTIONS.routes.includes(operation))
         return serveEventStream({ subscriptions, timers }, outgoing, {
           caller,
           target: result.value as SubscriptionTarget,
@@ -340,7 +342,9 @@ export function createRouter(options: RouterOptions): Router {
     }
   };
 
-  const validateSubscription = validatorFor(SUBSCRIBE_TO_ACTOR);
+  const socketRoutes = new RouteTable(
+    SUBSCRIPTIONS.routes.map((route) => ({ ...route, validate: validatorFor(route) })),
+  );
   const onWebSocket: Subscribe = async (request, subscriber) => {
     const { headers } = request;
     const foreign = checkHostAndOrigin(
@@ -350,13 +354,15 @@ export function createRouter(options: RouterOptions): Router {
     if (foreign) return { ok: false, error: foreign };
     const identified = await identify(request, auth, tokens);
     if (!identified.ok) return identified;
-    const validated = await validateSubscription(request, { mostBytes: 0, take: () => undefined });
+    const found = socketRoutes.find(request.method, pathOf(request));
+    invariant(found !== undefined, 'only a subscription is upgraded');
+    const { route, id } = found;
+    const validated = await route.validate(request, { mostBytes: 0, take: () => undefined });
     if (!validated.ok) return validated;
     const caller = identified.value;
     const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
-    const kind = SUBSCRIPTIONS.find(request.method, pathOf(request))?.id ?? '';
-    const checked = requestOf(SUBSCRIBE_TO_ACTOR, session, kind, validated.value);
-    const allowed = await SUBSCRIBE_TO_ACTOR.handle(checked as ApiRequest<never, never>);
+    const checked = requestOf(route, session, id, validated.value);
+    const allowed = await route.handle(checked as ApiRequest<never, never>);
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;
     const reauthenticate = reauthenticator(request, caller);

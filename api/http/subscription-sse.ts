@@ -1,4 +1,4 @@
-/** Serves a subscription to an actor as server-sent events. */
+/** Serves a subscription to an actor or a run as server-sent events. */
 import type { ServerResponse } from 'node:http';
 import type { Failure, Timers } from '../../contracts/index.ts';
 import { problemOf } from './responses.ts';
@@ -8,6 +8,11 @@ import { lastEventIdOf } from './validation.ts';
 /** How long a subscriber has to read the error that ends its subscription. */
 export const CLOSE_GRACE_MS = 5_000;
 
+/** The ID of the event that ends a run's stream. */
+const END_ID = 'end';
+/** How long a subscriber has to read the rest of a stream that has ended. */
+const END_GRACE_MS = 30_000;
+
 /** Returns a failure only if it is to be sent as an HTTP error. */
 export async function serveEventStream(
   { subscriptions, timers }: { readonly subscriptions: Subscriptions; readonly timers: Timers },
@@ -15,6 +20,9 @@ export async function serveEventStream(
   request: Omit<SubscriptionRequest, 'subscriber'> & { readonly signal: AbortSignal },
 ): Promise<Failure | undefined> {
   const { caller, reauthenticate, signal } = request;
+  // Status 204 tells an EventSource to stop reconnecting.
+  if ('run' in request.target && response.req.headers['last-event-id'] === END_ID)
+    return void response.writeHead(204).end();
   // A reconnecting EventSource repeats its first URL, so the header overrides `after`.
   const lastEventId = lastEventIdOf(response.req);
   if (!lastEventId.ok) return lastEventId;
@@ -31,10 +39,20 @@ export async function serveEventStream(
     }
     response.write(text);
   };
+  const close = (graceMs: number): void => {
+    response.end();
+    const timer = timers.after(graceMs, subscriber.destroy);
+    response.once('close', () => timer.cancel());
+  };
   const subscriber: Subscriber = {
     signal,
     sendEvent: (sequence, json) => write(`id: ${sequence}\ndata: ${json}\n\n`),
-    sendHeartbeat: (at) => write(`event: heartbeat\nid: ${at}\ndata: {"after":${at}}\n\n`),
+    sendHeartbeat: (at, last) =>
+      write(`event: heartbeat\nid: ${at}\ndata: ${JSON.stringify({ after: at, last })}\n\n`),
+    sendEnd: (end) => {
+      write(`event: end\nid: ${END_ID}\ndata: ${JSON.stringify({ end })}\n\n`);
+      close(END_GRACE_MS);
+    },
     isBlocked: () => response.writableNeedDrain,
     drained: () => new Promise((resolve) => response.once('drain', resolve)),
     destroy: () => void response.destroy(),
@@ -48,8 +66,6 @@ export async function serveEventStream(
   const mayRecover = retryable || (code === 'SKILL_NOT_FOUND' && lastEventId !== undefined);
   if (!response.headersSent && !(isEventSource && mayRecover)) return failed;
   write(`event: problem\ndata: ${JSON.stringify({ error: problemOf(failed.error) })}\n\n`);
-  response.end();
-  const timer = timers.after(CLOSE_GRACE_MS, subscriber.destroy);
-  response.once('close', () => timer.cancel());
+  close(CLOSE_GRACE_MS);
   return undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Serves subscriptions to actors over WebSockets. A browser cannot read the status of a refused
+ * Serves subscriptions to actors and runs over WebSockets. A browser cannot read the status of a refused
  * handshake, so the handshake always succeeds and an error follows as a message.
  */
 import type { IncomingMessage } from 'node:http';
@@ -13,6 +13,7 @@ import type { Subscriber } from './subscriptions.ts';
 
 /** A close code is this plus the HTTP status of the error. */
 const CLOSE_CODE_BASE = 4_000;
+const NORMAL_CLOSURE = 1_000;
 /** Subscribers have nothing to send. */
 const MESSAGE_BYTES = 1_024;
 
@@ -61,7 +62,11 @@ export class WebSocketSubscriptions {
     const subscriber: Subscriber = {
       signal: closed.signal,
       sendEvent: (_, json) => webSocket.send(json),
-      sendHeartbeat: (after) => webSocket.send(`{"after":${after}}`),
+      sendHeartbeat: (after, last) => webSocket.send(JSON.stringify({ after, last })),
+      sendEnd: (end) => {
+        webSocket.send(JSON.stringify({ end }));
+        webSocket.close(NORMAL_CLOSURE);
+      },
       isBlocked: () => socket.writableNeedDrain,
       drained: () => new Promise((resolve) => socket.once('drain', resolve)),
       destroy: () => webSocket.terminate(),

@@ -1,13 +1,23 @@
 /**
- * Delivers an actor's events to subscribers, on either transport. A subscriber's next page is
- * fetched only when it has read the last, so its memory is bounded whatever the actor publishes.
+ * Delivers the events of an actor or a run to subscribers, on either transport. A subscriber's next page is
+ * fetched only when it has read the last, so its memory is bounded whatever is published.
  */
+
 import { moduleKey } from '../../actors/index.ts';
-import { type Failure, failure, type Ports, within } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type Ports,
+  type SkeinError,
+  thrownValueOf,
+  within,
+} from '../../contracts/index.ts';
+import type { StreamEnd } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import { tokenExpired } from './actor-tokens.ts';
 import type { Caller } from './api-keys.ts';
 import { EventPolls } from './event-polls.ts';
+import { detailOf } from './run-views.ts';
 import { SubscriptionCounts } from './subscription-counts.ts';
 
 /** The limits and intervals of a gateway's subscriptions. */
@@ -23,20 +33,24 @@ const DEFAULTS: SubscriptionSettings = { limit: 50_000, heartbeatMs: 10_000, sta
 /** It is just below the wait of `ActorQueries.subscribe`, so one poll is one request to the owner. */
 const POLL_WAIT_MS = 19_000;
 
-export interface SubscriptionTarget {
-  readonly kind: string;
-  readonly key: string;
-  /** Undefined subscribes to new events only. */
+/** An actor, or a run with the name by which the subscriber knows it. */
+export type SubscriptionTarget = (
+  | { readonly kind: string; readonly key: string }
+  | { readonly run: string; readonly name: string }
+) & {
+  /** Undefined subscribes to the new events of an actor, or to all events of a run. */
   readonly after: number | undefined;
-}
+};
 
 /** The connection of one subscriber. */
 export interface Subscriber {
   /** Aborts when the connection closes. */
   readonly signal: AbortSignal;
   readonly sendEvent: (sequence: number, json: string) => void;
-  /** Reports the position from which the subscriber can resume. */
-  readonly sendHeartbeat: (after: number) => void;
+  /** Reports the position from which the subscriber can resume, and for a run the latest sequence. */
+  readonly sendHeartbeat: (after: number, last?: number) => void;
+  /** Reports that the run has finished, and closes the connection. */
+  readonly sendEnd: (end: StreamEnd) => void;
   /** Whether the send buffer is full. */
   readonly isBlocked: () => boolean;
   /** Resolves when the send buffer has drained. */
@@ -76,7 +90,7 @@ export class Subscriptions {
   }
 
   /**
-   * Sends events until the connection closes, or returns the failure that ends the subscription:
+   * Sends events until the connection closes or the run ends, or returns the failure that ends the subscription:
    * EVENTS_EXPIRED, TOKEN_EXPIRED, API_KEY_REFUSED, a limit, or an unavailable node.
    */
   async serve(request: SubscriptionRequest): Promise<Failure | undefined> {
@@ -104,8 +118,11 @@ export class Subscriptions {
     const { caller, target, subscriber, reauthenticate } = request;
     const { clock, timers } = this.#ports;
     const { heartbeatMs, stalledMs } = this.#settings;
-    const { kind } = target;
-    const key = moduleKey(caller.tenant, target.key);
+    const { tenant } = caller;
+    let source =
+      'run' in target
+        ? { run: target.run, tenant }
+        : { kind: target.kind, key: moduleKey(tenant, target.key) };
     const stopping = new AbortController();
     const { signal } = stopping;
     let reason: Failure | undefined;
@@ -143,19 +160,22 @@ export class Subscriptions {
       for (;;) {
         // The first poll does not wait, so that a request that cannot be served fails at once.
         const waitMs = isOpen ? POLL_WAIT_MS : 0;
-        const page = await this.#polls.next({ kind, key, after, waitMs }, signal);
+        const page = await this.#polls.next({ ...source, after, waitMs }, signal);
         if (!page || signal.aborted) return reason;
-        if (!page.ok) return withoutTenant(page, `${kind}/${target.key}`);
-        after ??= page.value.last;
-        if (!isOpen) subscriber.sendHeartbeat(after);
+        if (!page.ok) return inSubscriberTerms(page, target);
+        const { events, last, run, end } = page.value;
+        if (run) source = { run, tenant };
+        if (after === undefined || after < 0) after = events[0] ? events[0].sequence - 1 : last;
+        if (!isOpen) subscriber.sendHeartbeat(after, run && last);
         isOpen = true;
-        for (const { sequence, json } of page.value.events) {
+        for (const { sequence, json } of events) {
           subscriber.sendEvent(sequence, json);
           after = sequence;
           if (!subscriber.isBlocked()) continue;
           if ((await within(timers, stalledMs, drainedOrStopped())) === 'late') return 'slow';
           if (signal.aborted) return reason;
         }
+        if (end) return void subscriber.sendEnd(endFor(caller, end.error));
       }
     } finally {
       heartbeat.cancel();
@@ -164,9 +184,19 @@ export class Subscriptions {
   }
 }
 
-/** Names the actor in EVENTS_EXPIRED as the subscriber knows it. */
-function withoutTenant(failed: Failure, actor: string): Failure {
+/** A token allows reading only what the run has emitted, so its holder gets just the code of an error. */
+function endFor({ scope }: Caller, error: SkeinError | undefined): StreamEnd {
+  if (!error) return { ok: true };
+  const { code } = error;
+  if (scope) return { ok: false, error: { code, detail: 'the run has failed' } };
+  return { ok: false, error: { code, detail: detailOf(error), thrownValue: thrownValueOf(error) } };
+}
+
+/** Names the actor or the run in a failure as the subscriber knows it. */
+function inSubscriberTerms(failed: Failure, target: SubscriptionTarget): Failure {
+  const name = 'run' in target ? target.name : `${target.kind}/${target.key}`;
+  if (failed.error.code === 'RUN_NOT_FOUND') return failure('RUN_NOT_FOUND', { runId: name });
   if (failed.error.code !== 'EVENTS_EXPIRED') return failed;
   const { after, last } = failed.error.details as { after: number; last: number };
-  return failure('EVENTS_EXPIRED', { actor, after, last });
+  return failure('EVENTS_EXPIRED', { actor: name, after, last });
 }

@@ -56,7 +56,7 @@ function queryReader({ query: schema }: Operation): (request: IncomingMessage) =
     const query = Object.fromEntries(
       [...parameters].map(([name, text]) => {
         if (typeOf(name) === 'array') return [name, parameters.getAll(name)];
-        return [name, typeOf(name) === 'integer' && /^\d+$/.test(text) ? Number(text) : text];
+        return [name, typeOf(name) === 'integer' && /^-?\d+$/.test(text) ? Number(text) : text];
       }),
     );
     const checked = check(query);

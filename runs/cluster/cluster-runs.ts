@@ -30,6 +30,7 @@ import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
 import type { Delivered, Delivery, RunDeliveries } from '../requests/delivery.ts';
+import type { ReadStream, StreamPage } from '../streams/stream-page.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import { completeUpdate, isUnanswered, unanswered } from '../workflow/updates.ts';
 import type { ClusterRules, RuleScope } from './cluster-rules.ts';
@@ -51,6 +52,7 @@ import {
   isReport,
   isRuns,
   isStatistics,
+  isStreamPage,
   OWNER_MS,
   UPGRADE_MS,
 } from './peer-schemas.ts';
@@ -152,6 +154,19 @@ export class ClusterRuns implements RunControl {
     return runId.ok ? this.#attach({ runId: runId.value, onEvent, left, delivered: 0 }) : runId;
   };
 
+  readonly readStream: ReadStream = async (given) => {
+    const { router, calls, owned, system } = this.#parts;
+    const run = await this.#locate(given.run);
+    if (!run.ok) return run;
+    const poll = { ...given, run: run.value };
+    const send = async (owner: NodeId): Promise<Result<StreamPage>> => {
+      if (owner === system.node) return owned.readStream(poll);
+      const page = await calls.call<StreamPage>(owner, 'stream', poll, poll.waitMs + OWNER_MS);
+      return isUnknownMethod(page) ? ownerIsOlder(owner) : checkedReply(owner, page, isStreamPage);
+    };
+    return router.atOwner({ key: poll.run, send, isRepeatable: true, isWriting: () => false });
+  };
+
   readonly cancel: RunControl['cancel'] = (id, by) => this.#steer('cancel', id, [by]);
   readonly pause: RunControl['pause'] = (id, by) => this.#steer('pause', id, [by]);
   readonly resume: RunControl['resume'] = (id) => this.#steer('goOn', id, []);
@@ -205,11 +220,7 @@ export class ClusterRuns implements RunControl {
       { ...delivery, start: start?.value },
       OWNER_MS,
     );
-    return isUnknownMethod(reply)
-      ? clusterUnavailable(
-          `${owner}, the owner of the run, has an earlier release. Finish the upgrade`,
-        )
-      : checkedReply(owner, reply, isDelivered);
+    return isUnknownMethod(reply) ? ownerIsOlder(owner) : checkedReply(owner, reply, isDelivered);
   }
 
   /** Prepares a new run for another node. Fails with POLICY_MISMATCH, or as `ForwardedRuns.pack` does. */
@@ -451,6 +462,9 @@ export class ClusterRuns implements RunControl {
     }
   }
 }
+
+const ownerIsOlder = (owner: NodeId): Result<never> =>
+  clusterUnavailable(`${owner}, the owner of the run, has an earlier release. Finish the upgrade`);
 
 const detached = (runId: RunId): Result<never> =>
   failure('RUN_INTERRUPTED', { runId, reason: 'the client has detached' });

@@ -2,6 +2,7 @@
  * Serves requests about the runs in this node's partitions, whichever node they come from. A request
  * for a partition that is not here, or not known to be current, fails with PARTITION_MOVED.
  */
+
 import type { Partitions } from '../../cluster/index.ts';
 import {
   failure,
@@ -22,6 +23,7 @@ import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { Delivered, Delivery } from '../requests/delivery.ts';
+import type { StreamPage, StreamPoll } from '../streams/stream-page.ts';
 import { isHistoryOf, packageKeyOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
@@ -135,6 +137,10 @@ export class OwnedRuns {
       if (isTransient(event) || ++at > delivered) onEvent(event);
     };
     return this.#guard(run, 'read', () => this.#parts.control.follow(run, deliver, left));
+  }
+
+  readStream(poll: StreamPoll & { readonly run: RunId }): Promise<Result<StreamPage>> {
+    return this.#guard(poll.run, 'read', () => this.#parts.runs.streams.read(poll));
   }
 
   steer(

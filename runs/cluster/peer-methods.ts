@@ -1,4 +1,5 @@
 /** The requests that a node serves for the other nodes, and for itself. */
+
 import {
   failure,
   type NodeId,
@@ -14,6 +15,7 @@ import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { Delivery } from '../requests/delivery.ts';
+import type { StreamPoll } from '../streams/stream-page.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { RuleSources } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
@@ -73,6 +75,7 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
       subscriptions.open((onEvent, left) => owned.follow(run, delivered, onEvent, left)),
     poll: (subscription: string) => subscriptions.poll(subscription),
     detach: async (subscription: string) => success(subscriptions.close(subscription)),
+    stream: (poll: StreamPoll & { readonly run: RunId }) => owned.readStream(poll),
     steer,
     steerOnce: steer,
     deliver: async (delivery: Delivery<ForwardedRun>, from) => {

@@ -1,4 +1,5 @@
 /** The schemas of the requests and replies about runs that nodes exchange. Both are validated before use. */
+
 import Type, { type TSchema } from 'typebox';
 import {
   type Checked,
@@ -15,6 +16,7 @@ import {
   TraceHeadersSchema,
 } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
+import { StreamPollSchema } from '../streams/stream-page.ts';
 import { TOOL_REQUESTS } from '../tools/peer-messages.ts';
 import type { ControlOperation } from './owned-runs.ts';
 
@@ -197,6 +199,7 @@ export const REQUESTS = {
   follow: checker(Type.Object({ run, delivered: count })),
   poll: checker(text),
   detach: checker(text),
+  stream: checker(Type.Object({ ...StreamPollSchema.properties, run })),
   steer: checker(SteeringSchema),
   /** A keyed fork or retry has its own method, so that an earlier release refuses it instead of ignoring the key. */
   steerOnce: checker(SteeringSchema),
@@ -281,6 +284,16 @@ export const isStatistics = checker(
 );
 export const isDelivered = checker(
   Type.Object({ runId: run, isNew: flag, workflow: some, key: some }),
+);
+export const isStreamPage = checker(
+  Type.Object({
+    run,
+    events: Type.Array(Type.Object({ sequence: count, type: text })),
+    last: count,
+    end: Type.Optional(
+      Type.Object({ error: Type.Optional(Type.Object({ code: text, message: Type.String() })) }),
+    ),
+  }),
 );
 export const isReport = checker(Type.Object({ run: RunShape }));
 export const isApproval = checker(

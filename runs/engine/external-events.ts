@@ -20,6 +20,7 @@ import type { RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
 import { runStream } from '../history/run-log.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';
+import type { StreamReader } from '../streams/stream-reader.ts';
 import { refusalOfAnswer } from '../workflow/callbacks.ts';
 import { FIRST_LABEL } from '../workflow/definition.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
@@ -31,6 +32,7 @@ export interface ExternalEventsParts {
   readonly journal: Journal;
   readonly contents: Contents;
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
+  readonly streams: Pick<StreamReader, 'onRecorded'>;
   readonly handles: RunHandles;
   /** Keeps an event from being appended to a run while its actor is being started. */
   readonly locks: KeyedMutex;
@@ -153,6 +155,7 @@ export class ExternalEvents {
       { expectedStreamSequence: events.value.length },
     );
     if (!appended.ok) return appended;
+    this.#parts.streams.onRecorded(runId, event, appended.value.lastStreamSequence);
     if (handles.get(runId)) handles.publish(runId, event, appended.value.lastStreamSequence);
     return endsAtOnce ? this.#fail(runId, event.error, {}) : success(undefined);
   }
@@ -173,6 +176,8 @@ export class ExternalEvents {
     const completed = { type: 'run.completed', body: { outcome } as unknown as Json };
     const written = await journal.append(runStream(runId), [completed]);
     if (!written.ok) return written;
+    const place = written.value.lastStreamSequence;
+    this.#parts.streams.onRecorded(runId, { type: 'run.completed', outcome }, place);
     void peers?.()?.withdraw(runId);
     if (record) this.#parts.onFailed(record);
     const run = handles.get(runId);

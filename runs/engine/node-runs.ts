@@ -30,6 +30,7 @@ import type { RunSummary } from '../history/run-summary.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
 import { BusinessKeys } from '../requests/business-keys.ts';
 import { executeKeyed } from '../requests/keyed-start.ts';
+import { StreamReader } from '../streams/stream-reader.ts';
 import { isOwnHalt } from './attempt.ts';
 import { findDeployed } from './deployed-code.ts';
 import { ExternalEvents } from './external-events.ts';
@@ -79,6 +80,7 @@ export class NodeRuns {
   readonly #parts: NodeRunsParts;
   readonly handles: RunHandles;
   readonly events: ExternalEvents;
+  readonly streams: StreamReader;
   readonly #queue: ResumeQueue;
   readonly #scheduler: RunScheduler;
   readonly #starts: RunStarts;
@@ -131,8 +133,15 @@ export class NodeRuns {
         }),
       enqueue: (handle) => this.#enqueueNew(handle),
     });
+    this.streams = new StreamReader({
+      clock: parts.system.clock,
+      timers: parts.system.timers,
+      journal: parts.journal,
+      index: parts.index,
+    });
     this.events = new ExternalEvents({
       ...parts,
+      streams: this.streams,
       handles,
       locks,
       isQueued: (runId) => this.#queue.isQueued(runId),
@@ -290,6 +299,7 @@ export class NodeRuns {
   /** Stops executing the matching runs at once, because they now belong to another node. */
   abandon(matches: (runId: RunId) => boolean): void {
     this.#queue.remove(matches);
+    this.streams.release(matches);
     for (const run of [...this.handles.all()].filter(({ runId }) => matches(runId))) {
       const error = skeinError('RUN_INTERRUPTED', { runId: run.runId, reason: MOVED });
       if (run.ref) this.#parts.system.tell(run.ref, 'interrupt', error);
@@ -338,6 +348,7 @@ export class NodeRuns {
     await within(this.#parts.system.timers, timeoutMs, this.#idle());
     this.#isClosing = true;
     this.#queue.due.close();
+    this.streams.close();
     for (const run of this.handles.all())
       if (!run.ref) this.handles.interrupt(run, 'the node stopped');
   }
@@ -360,8 +371,10 @@ export class NodeRuns {
 
   #logOf(runId: RunId, length: number): RunLog {
     const { journal, contents, system } = this.#parts;
-    const onEvent = (event: RunEvent, place: number): void =>
+    const onEvent = (event: RunEvent, place: number): void => {
+      this.streams.onRecorded(runId, event, place);
       this.handles.publish(runId, event, place);
+    };
     const keepsWaiting = (): boolean => this.#staysHere(runId);
     return new RunLog({
       journal,

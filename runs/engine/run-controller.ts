@@ -24,7 +24,7 @@ import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
 import type { QueuedRuns } from '../flow/claims.ts';
 import { inviteRun } from '../flow/invite-run.ts';
-import type { RunEvent } from '../history/events.ts';
+import { isStreamOnly, type RunEvent } from '../history/events.ts';
 import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';
 import { forkWorkflow } from '../history/fork-workflow.ts';
 import { type LoadedRun, loadRun, outcomeIn, readRun } from '../history/load-run.ts';
@@ -166,7 +166,7 @@ export class RunController implements RunControl {
     hear = (event, place) => {
       if (place > 0 && place <= delivered) return;
       delivered = Math.max(delivered, place);
-      onEvent(event);
+      if (!isStreamOnly(event)) onEvent(event);
     };
     // Events before the last `run.started` are a stale copy, from before the run moved to another
     // node and back.

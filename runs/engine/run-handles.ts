@@ -10,7 +10,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
-import type { RunEvent } from '../history/events.ts';
+import { isStreamOnly, type RunEvent } from '../history/events.ts';
 import type { runActor } from './run-actor.ts';
 import { logFailure } from './run-request.ts';
 
@@ -99,6 +99,7 @@ export class RunHandles {
   publish(runId: RunId, event: RunEvent, place = 0): void {
     const { counter, system } = this.#parts;
     counter?.event(event);
+    if (isStreamOnly(event)) return;
     for (const listener of this.#runs.get(runId)?.listeners ?? [])
       notify(system.log, runId, listener, event, place);
   }

@@ -329,6 +329,10 @@ const TRANSIENT: ReadonlySet<string> = new Set([
  */
 export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean => TRANSIENT.has(type);
 
+/** Returns whether an event is only for the readers of the run's stream. Its followers do not get it. */
+export const isStreamOnly = ({ type }: Pick<RunEvent, 'type'>): boolean =>
+  type.startsWith('stream.');
+
 /** The failure that ends a run. */
 export interface RunFailure {
   readonly error: SkeinError;

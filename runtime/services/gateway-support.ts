@@ -12,7 +12,7 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
-import type { RunDeliveries } from '../../runs/index.ts';
+import type { ReadStream, RunDeliveries } from '../../runs/index.ts';
 import { type ActorLocator, hasNoHost } from './actor-locator.ts';
 
 /** A long poll for the events of one actor. */
@@ -56,6 +56,7 @@ export class GatewaySupport {
   readonly reserveRunId: () => RunId;
   /** Sends a request to a run as `ctx.runs` does, so that it takes effect once. */
   readonly deliver: RunDeliveries['deliver'];
+  readonly readStream: ReadStream;
   readonly #tokenKey: Uint8Array;
   readonly #actors: () => ActorLocator;
   readonly #ports: Pick<Ports, 'clock' | 'timers'>;
@@ -67,10 +68,11 @@ export class GatewaySupport {
     tokenKey: Uint8Array,
     actors: () => ActorLocator,
     ports: Pick<Ports, 'clock' | 'timers'>,
-    runs: Pick<GatewaySupport, 'reserveRunId' | 'deliver'>,
+    runs: Pick<GatewaySupport, 'reserveRunId' | 'deliver' | 'readStream'>,
   ) {
     this.reserveRunId = runs.reserveRunId;
     this.deliver = runs.deliver;
+    this.readStream = runs.readStream;
     this.#tokenKey = tokenKey;
     this.#actors = actors;
     this.#ports = ports;

@@ -43,6 +43,8 @@ const finishedRuns: Scenario = async (api) => {
   for (const operation of ['getRun', 'followRun', 'traceRun', 'listCalls', 'listLogs', 'getPlan'])
     await api.record(operation, at(id));
   await api.record('getResult', at(id));
+  await api.record('readRunStream', at(id));
+  await api.record('createRunToken', at(id, { expiresInMs: 60_000 }));
   await api.record('getReceipt', at(id));
   await api.record('listRuns', { parameters: { state: 'succeeded', limit: 10 } });
   await api.record('getRunStatistics', { parameters: { skill: 'hello' } });

@@ -160,6 +160,10 @@ withNats.describe('a request of another member', () => {
     logs: () => [{ kind: 'logs' }],
     approvals: () => [{}],
     vote: () => [{ vote: { approval: 'a', by: 'eve', signature: '', verdict: 'maybe' } }],
+    stream: () => [
+      { run: 'not-a-run', waitMs: 0 },
+      { run: suspended, waitMs: 1e9 },
+    ],
     packages: () => [{}, 'not-a-run'],
     replicas: () => [[{ id: 'a', connection: 1, state: 'ready', load: 0, offer: { tools: null } }]],
     toolCall: () => [

@@ -13,7 +13,7 @@ import {
 
 const EVENT_STREAM = 'text/event-stream';
 const FOR_TOKENS = {
-  description: 'Also accepts an actor token.',
+  description: 'Also accepts a token for this actor or run.',
   security: [{ key: [] }, { actorToken: [] }],
 };
 
@@ -42,7 +42,9 @@ export function describeOperation(operation: Operation): DescribedRoute {
         },
       },
       // An actor's events never end.
-      ...(answer || takesToken ? {} : { 204: { description: 'There are no more events.' } }),
+      ...(answer || operation.eventSchema === 'SubscriptionMessage'
+        ? {}
+        : { 204: { description: 'There are no more events.' } }),
       ...TENANT_PROBLEM_RESPONSES,
     },
   };

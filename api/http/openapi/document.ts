@@ -27,7 +27,11 @@ export function openApiDocument(version: string, extensions: readonly HttpExtens
     components: {
       securitySchemes: {
         key: { type: 'http', scheme: 'bearer' },
-        actorToken: { type: 'http', scheme: 'bearer', description: 'From `createActorToken`.' },
+        actorToken: {
+          type: 'http',
+          scheme: 'bearer',
+          description: 'From `createActorToken` or `createRunToken`.',
+        },
         ...Object.assign({}, ...extensions.map((extension) => extension.securitySchemes)),
       },
       responses: {

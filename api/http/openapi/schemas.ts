@@ -58,12 +58,52 @@ const SUBSCRIPTION_MESSAGES = {
     { description: 'An event that an actor published. As a server-sent event it has no name.' },
   ),
   SubscriptionHeartbeat: Type.Object(
-    { after: Type.Integer({ minimum: 0, description: 'The position to resume from.' }) },
+    {
+      after: Type.Integer({ minimum: 0, description: 'The position to resume from.' }),
+      last: Type.Optional(
+        Type.Integer({
+          description: "In the first heartbeat of a run's stream, the run's latest sequence.",
+        }),
+      ),
+    },
     { description: 'The server-sent event `heartbeat`.' },
   ),
   SubscriptionProblem: Type.Object(
     { error: Type.Unsafe(schemaRef('Problem')) },
     { description: 'The server-sent event `problem`, which ends the subscription.' },
+  ),
+};
+
+const STREAM_MESSAGES = {
+  StreamEvent: Type.Object(
+    {
+      sequence: Type.Integer({ minimum: 1 }),
+      type: Type.Enum(['item', 'text', 'abandoned']),
+      payload: Type.Unknown({
+        description:
+          "The emitted value, a model's text, or `{ from }`: the first void sequence of this step and call.",
+      }),
+      atMs: Type.Number({ description: 'When it was recorded, in Unix milliseconds.' }),
+      step: Type.Optional(Type.String({ description: "Absent for the workflow's own code." })),
+      call: Type.Optional(Type.Integer()),
+      attempt: Type.Optional(Type.Integer()),
+    },
+    { description: "An event of a run's stream. As a server-sent event it has no name." },
+  ),
+  StreamEnd: Type.Object(
+    {
+      end: Type.Object({
+        ok: Type.Boolean({ description: 'Whether the run succeeded.' }),
+        error: Type.Optional(
+          Type.Object({
+            code: Type.String(),
+            detail: Type.String(),
+            thrownValue: ThrownValueSchema,
+          }),
+        ),
+      }),
+    },
+    { description: 'The server-sent event `end`: the run has finished.' },
   ),
 };
 
@@ -88,5 +128,12 @@ export function namedSchemas(): Readonly<Record<string, object>> {
       oneOf: Object.keys(SUBSCRIPTION_MESSAGES).map(schemaRef),
     },
     ...SUBSCRIPTION_MESSAGES,
+    StreamMessage: {
+      description: "A message to the reader of a run's stream, on either transport.",
+      oneOf: ['StreamEvent', 'StreamEnd', 'SubscriptionHeartbeat', 'SubscriptionProblem'].map(
+        schemaRef,
+      ),
+    },
+    ...STREAM_MESSAGES,
   };
 }

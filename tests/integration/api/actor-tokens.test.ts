@@ -51,7 +51,7 @@ it('refuses a token for another key, kind or method, and for every other route',
   const client = new SkeinClient({ url, token });
   expect(await counterAt('b', { token }).call.read()).toMatchObject({ count: 0 });
   await expect(counterAt('b', { token }).call.add(1)).rejects.toThrow(
-    'TOKEN_OUT_OF_SCOPE: the actor token does not allow calling add on counter/b; it allows calling read on counter/b',
+    'TOKEN_OUT_OF_SCOPE: the token does not allow calling add on counter/b; it allows calling read on counter/b',
   );
   for (const refused of [
     () => counterAt('bb', { token }).call.read(),

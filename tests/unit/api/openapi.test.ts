@@ -38,6 +38,7 @@ it('has a schema for every type of run event that is not marked as internal', ()
   const sources = [
     'runs/history/events.ts',
     'runs/history/workflow-events.ts',
+    'runs/history/stream-events.ts',
     'actors/run-protocol.ts',
   ];
   const declared = sources.flatMap((file) =>

@@ -1,4 +1,4 @@
-/** Subscribes to an actor's events, and resumes on any node after the last one that was yielded. */
+/** Subscribes to the events of an actor or a run, and resumes on any node after the last one that was yielded. */
 import type { ActorEventOptions } from '../../actor.ts';
 import {
   type ActorAddress,
@@ -8,13 +8,14 @@ import {
 } from './connection.ts';
 import { readMessages, type StreamRequest } from './event-transports.ts';
 import { refuseUnknown, SkeinHttpError } from './http-error.ts';
-import { queryOf } from './request-parts.ts';
+import type { StreamEnd } from './protocol.ts';
 import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
 
 /** A connection counts as lost after two missed heartbeats. */
 const SILENCE_MS = 25_000;
 /** A connection that lasted this long resets the backoff. */
 const STABLE_MS = 1_000;
+const UNPROCESSABLE = 422;
 
 /** What a subscription remembers from one connection to the next. */
 interface Progress {
@@ -24,12 +25,26 @@ interface Progress {
   refusals: number;
 }
 
-export async function* actorEvents(
+/** The actor or the run whose events a subscription yields. */
+export interface EventSourceOf<Event> {
+  /** What its token is for. */
+  readonly address: ActorAddress;
+  readonly pathOf: (after: number | undefined) => string;
+  readonly decode: (event: unknown) => Event;
+  /** Receives a run's latest sequence, at the start of each connection. */
+  readonly onOpen?: ((last: number) => void) | undefined;
+}
+
+type Options = { readonly [Name in keyof ActorEventOptions]: ActorEventOptions[Name] | undefined };
+
+/** Ends when the run succeeds or the signal aborts. Throws the error of the run, or one that no retry can fix. */
+export async function* subscribe<Event>(
   connection: Connection,
-  actor: ActorAddress,
-  options: ActorEventOptions = {},
-): AsyncGenerator<unknown, void, undefined> {
+  source: EventSourceOf<Event>,
+  options: Options,
+): AsyncGenerator<Event, void, undefined> {
   refuseUnknown('events', options, ['after', 'signal', 'onStatus']);
+  const { address } = source;
   const { signal, onStatus } = options;
   const progress: Progress = { after: options.after, hasOpened: false, refusals: 0 };
   for (let failures = 0; !signal?.aborted; ) {
@@ -39,19 +54,23 @@ export async function* actorEvents(
     const startedMs = performance.now();
     signal?.addEventListener('abort', close);
     try {
-      const pending = connection.credentialFor(actor);
+      const pending = connection.credentialFor(address);
       const credential = await awaitCredential(SILENCE_MS, attempt, pending);
-      const path = pathOf(actor, progress.after);
+      const path = source.pathOf(progress.after);
       const error =
         credential instanceof Error
           ? credential
-          : yield* readEvents(connection, { url, path, credential }, attempt, progress, onStatus);
-      if (signal?.aborted) return;
+          : yield* readEvents(connection, { url, path, credential }, attempt, {
+              source,
+              progress,
+              onStatus,
+            });
+      if (!error || signal?.aborted) return;
       const refusal = error instanceof SkeinHttpError ? error : undefined;
       // A kind that existed is missing only while the nodes that host it restart.
       const isRestart = progress.hasOpened && refusal?.code === 'SKILL_NOT_FOUND';
       if (error === credential || (refusal && connection.mayRenew(refusal, ++progress.refusals)))
-        connection.discard(actor, pending);
+        connection.discard(address, pending);
       else if (refusal && !refusal.retryable && !isRestart) throw refusal;
       else connection.failOver(url);
       onStatus?.({ isConnected: false, error });
@@ -64,41 +83,53 @@ export async function* actorEvents(
   }
 }
 
-/** Yields the events of one connection, and returns why it ended. */
-async function* readEvents(
+/** Yields the events of one connection, and returns why it ended, unless the run has. */
+async function* readEvents<Event>(
   connection: Connection,
   request: Omit<StreamRequest, 'signal'>,
   attempt: AbortController,
-  progress: Progress,
-  onStatus: ActorEventOptions['onStatus'],
-): AsyncGenerator<unknown, Error, undefined> {
+  {
+    source,
+    progress,
+    onStatus,
+  }: {
+    readonly source: EventSourceOf<Event>;
+    readonly progress: Progress;
+    readonly onStatus: Options['onStatus'];
+  },
+): AsyncGenerator<Event, Error | undefined, undefined> {
   const { url } = request;
   const { signal } = attempt;
   const messages = readMessages(connection, { ...request, signal });
   const stream: OpenStream = { url, heardMs: 0, close: () => attempt.abort() };
   connection.streams.add(stream);
   try {
-    for (let isFirst = true; ; isFirst = false) {
+    for (let isFirst = true; ; ) {
       const next = await abortAfter(SILENCE_MS, attempt, messages.next()).catch((thrown) =>
         thrown instanceof SkeinHttpError ? thrown : connectionError(url, thrown, signal),
       );
       if (next instanceof Error) return next;
       if (next.done) return new Error(`the connection to ${url} was closed or refused`);
-      const message = next.value;
-      if ('error' in message) return new SkeinHttpError(message.error);
       stream.heardMs = performance.now();
-      progress.refusals = 0;
-      progress.hasOpened = true;
-      progress.after = 'sequence' in message ? message.sequence : message.after;
-      if (isFirst) onStatus?.({ isConnected: true });
-      if ('sequence' in message) yield message;
+      for (const message of next.value) {
+        if (signal.aborted) break;
+        if ('error' in message) return new SkeinHttpError(message.error);
+        if ('end' in message) return endOf(message.end);
+        progress.refusals = 0;
+        progress.hasOpened = true;
+        progress.after = 'sequence' in message ? message.sequence : message.after;
+        if (isFirst) onStatus?.({ isConnected: true });
+        isFirst = false;
+        if ('sequence' in message) yield source.decode(message);
+        else if (message.last !== undefined) source.onOpen?.(message.last);
+      }
     }
   } finally {
     connection.streams.delete(stream);
   }
 }
 
-function pathOf({ kind, key }: ActorAddress, after: number | undefined): string {
-  const query = queryOf({ key, after });
-  return `/v1/actors/${encodeURIComponent(kind)}/events?${query}`;
+/** Throws the error of a run that has failed. */
+function endOf({ error }: StreamEnd): undefined {
+  if (error) throw new SkeinHttpError({ ...error, status: UNPROCESSABLE, retryable: false });
 }
