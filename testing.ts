@@ -5,3 +5,4 @@
 
 export { type SimulatedTime, seededRandom, simulatedTime } from './chaos/environment/index.ts';
 export * from './chaos/test-kit/index.ts';
+export { withoutAbandoned } from './contracts/index.ts';

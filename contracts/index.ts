@@ -279,6 +279,7 @@ export {
 export { formatSize, MIB } from './size.ts';
 export type { Capabilities, ResourceContract, SkillManifest, SkillPackage } from './skill.ts';
 export { sharedStateOver, type WriteRequest } from './state-requests.ts';
+export { shownItemOf } from './stream-display.ts';
 export {
   decodeStreamEvent,
   positionBefore,

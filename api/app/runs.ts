@@ -4,6 +4,7 @@ import { CALLER_ID_RULE, isCallerId } from '../../contracts/caller-id.ts';
 import { invalidArgument } from '../client/http-error.ts';
 import type { RunView } from '../http/run-views.ts';
 import { activeTrace } from './caller-trace.ts';
+import { chatResponse, nothingToResume } from './chat-response.ts';
 import { isNotDeployed } from './deploy.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
@@ -85,6 +86,8 @@ export class AppRuns {
         return this.#results.of(id, options.signal);
       },
       stream: (options) => this.#streams.read(id, options),
+      chatResponse: () =>
+        requests.send({ path }).then(() => chatResponse(this.#streams, id), nothingToResume),
       createToken: async (options = {}) => {
         checkFields('createToken', options, ['expiresInMs']);
         return requests.send({ path: `${path}/tokens`, body: options });

@@ -69,6 +69,11 @@ export interface RunHandle<Output = unknown> {
   stream<Item = unknown>(
     options?: RunStreamOptions,
   ): AsyncGenerator<StreamEvent<Item>, void, undefined>;
+  /**
+   * Returns the response from which the AI SDK's chat client reads or resumes the UI message chunks that the
+   * run emits. It has status 204 if there is no such run.
+   */
+  chatResponse(): Promise<Response>;
   /** Creates a token with which a browser can read the stream and nothing else. It lasts 15 minutes by default, and at most one hour. */
   createToken(options?: { readonly expiresInMs?: number }): Promise<StreamToken>;
   /** Sends a signal, and resolves when it is durable. */

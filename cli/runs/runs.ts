@@ -456,12 +456,23 @@ export async function followCommand(
   const { data, json, quiet = false } = options;
   const { followAcrossRestarts, noteOnInterrupt, showAnswer } = await import('./run.ts');
   const { progressPrinter } = await import('./progress.ts');
+  const { StreamPrinter } = await import('./stream-printer.ts');
   const { clock } = realPorts;
-  const onEvent =
-    json || quiet ? () => undefined : progressPrinter(() => clock.monotonicMs(), printNote);
   const client = clientOf(data);
+  const stream = new StreamPrinter((text) => process.stderr.write(text));
+  const printLine = (line: string): void => {
+    stream.endLine();
+    printNote(line);
+  };
+  const printProgress = progressPrinter(() => clock.monotonicMs(), printLine);
+  const onEvent: typeof printProgress = (event) => {
+    if (json || quiet) return;
+    if (event.type === 'run.started') stream.follow(client, event.runId);
+    printProgress(event);
+  };
   const follow = (forward: typeof onEvent) => client.follow(id, forward);
   const answer = await followAcrossRestarts(client, follow, noteOnInterrupt(onEvent));
+  await stream.finish();
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
 }
 

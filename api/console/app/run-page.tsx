@@ -11,6 +11,7 @@ import { failedStepOf, Rerun } from './rerun.tsx';
 import { RunIdentity } from './run-identity.tsx';
 import { RunInput } from './run-input.tsx';
 import { durationOf, State } from './run-state.tsx';
+import { RunStream } from './run-stream.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
 import { SignalWaits, waitsBeforeSteps, withNamedWaits } from './signal-waits.tsx';
 import { Detail } from './step-detail.tsx';
@@ -33,7 +34,7 @@ function useEvents(client: SkeinClient, id: string, changed: (type: string) => v
       for await (const event of client.events(id, lastSeen, signal)) {
         if (signal.aborted) return;
         lastSeen = event.number ?? lastSeen;
-        changed(event.type);
+        if (event.type !== 'model.streamed') changed(event.type);
       }
     };
     // A browser's tabs share a few connections, so a hidden tab gives up its stream.
@@ -335,6 +336,7 @@ export function RunPage({
         {moreWaits > 0 && <p class="dim">Waiting for {moreWaits} more</p>}
         {mayAct && <Actions key={run.state} client={client} run={run} />}
       </section>
+      <RunStream key={`stream of ${run.id}`} client={client} run={run} />
       {!run.workflow && <Graph steps={run.steps} show={show} />}
       <Steps
         client={client}

@@ -4,12 +4,14 @@
  */
 import type { WorkflowSandbox } from '../../../actors/index.ts';
 import {
+  decodeStreamEvent,
   type Journal,
   type Json,
   type Log,
   newRunId,
   type Result,
   type RunId,
+  type StreamEvent,
   type StructuredOutcome,
   success,
   valueIn,
@@ -108,6 +110,18 @@ export class CrashingNode {
       const outcome = valueIn(await this.#request(({ runs }) => runs.related.outcomeOf(runId)));
       if (outcome) return outcome;
       await promise;
+    }
+  }
+
+  /** Returns what a run and its continuations have emitted so far. */
+  async streamOf(runId: RunId): Promise<readonly StreamEvent<unknown>[]> {
+    const events: StreamEvent<unknown>[] = [];
+    for (let run = runId; ; ) {
+      const poll = { run, after: events.length, waitMs: 0 };
+      const page = valueIn(await this.#request(({ runs }) => runs.streams.read(poll)));
+      if (page.events.length === 0) return events;
+      for (const event of page.events) events.push(decodeStreamEvent(event));
+      run = page.run;
     }
   }
 

@@ -92,6 +92,7 @@ export class WorkflowExecution {
       error: outcome.ok ? undefined : outcome.error,
       calls: this.#calls.made,
       logs: this.#logs,
+      stream: await node.streamOf(runId),
       elapsedMs,
       crashes: [],
     };
@@ -104,6 +105,7 @@ export class WorkflowExecution {
     const send = async <T>(request: Promise<Result<T>>) => valueIn(await settle(request));
     return {
       calls: this.#calls.made,
+      stream: () => settle(node.streamOf(runId)),
       sleep: (duration) => settle(sleep(time.timers, millisecondsOf(duration))),
       signal: async (name, value = null) => {
         await send(node.signal(runId, name, encodeValue(value)));

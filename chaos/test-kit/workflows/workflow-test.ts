@@ -1,5 +1,5 @@
 /** The options and the results of `testWorkflow`. */
-import type { SkeinError } from '../../../contracts/index.ts';
+import type { SkeinError, StreamEvent } from '../../../contracts/index.ts';
 import type { Duration, Tool, ToolContext } from '../../../workflow.ts';
 import type { SkillFakes } from '../fake-effects.ts';
 import type { WrittenGrants } from '../test-skill.ts';
@@ -58,6 +58,8 @@ export interface RunningWorkflow {
   readonly calls: readonly WorkflowCall[];
   /** Lets virtual time pass. */
   readonly sleep: (duration: Duration) => Promise<void>;
+  /** Returns the run's stream so far. */
+  readonly stream: () => Promise<readonly StreamEvent<Untyped>[]>;
   /** Sends a signal. */
   readonly signal: (name: string, value?: unknown) => Promise<void>;
   /** Resolves to the reply of a handler, and rejects with its refusal or its error. */
@@ -92,6 +94,8 @@ export interface WorkflowRun {
   readonly calls: readonly WorkflowCall[];
   /** The lines that the workflow and its children logged. */
   readonly logs: readonly string[];
+  /** The stream of the run and its continuations, as a reader gets it. */
+  readonly stream: readonly StreamEvent<Untyped>[];
   /** The virtual time from the run's start to its end. */
   readonly elapsedMs: number;
   /** With `crash: 'everywhere'`, the result of a crash at each of `calls`. Otherwise empty. */

@@ -1,0 +1,74 @@
+/** Converts a run's stream to the chunks of the AI SDK's UI message protocol. */
+import type { StreamEvent } from '../../contracts/run-stream.ts';
+import { withoutAbandoned } from '../../contracts/stream-reading.ts';
+
+export interface ChatChunk {
+  readonly type: string;
+  readonly [field: string]: unknown;
+}
+type ChunkEvent = Extract<StreamEvent<ChatChunk>, { readonly type: 'item' }>;
+
+/** The chat client fails on any other item. */
+const CHUNK_TYPE =
+  /^(?:(?:text|reasoning|tool|source|data)-.+|(?:start|finish|reset)-step|start|finish|abort|error|file|custom|message-metadata)$/;
+/** The client shows the same whether it gets such a chunk once or twice. */
+const REPEATABLE_TYPE = /^(?:start|finish|finish-step|message-metadata|tool-output-.+)$/;
+
+const RESTARTED: ChatChunk = {
+  type: 'error',
+  errorText: 'The answer has started again. Resume the stream to read it.',
+};
+
+function isChunk(event: StreamEvent<unknown>): event is ChunkEvent {
+  const { type, payload } = event;
+  if (type !== 'item' || typeof payload !== 'object' || payload === null) return false;
+  return 'type' in payload && typeof payload.type === 'string' && CHUNK_TYPE.test(payload.type);
+}
+
+/** Tracks what one client shows. The protocol's `reset-step` can retract only its current step. */
+export class ChatChunks {
+  readonly #messageId: string;
+  #shown: ChunkEvent[] = [];
+  /** The sequence at which the client's current step began. */
+  #stepSequence = 0;
+  /** Whether the client has kept the start of a step that was abandoned. */
+  #hasSpareStep = false;
+
+  constructor(messageId: string) {
+    this.#messageId = messageId;
+  }
+
+  /** Returns what to send for the next event. */
+  of(event: StreamEvent<unknown>): readonly ChatChunk[] {
+    if (event.type === 'abandoned') return this.#retract(event);
+    if (!isChunk(event)) return [];
+    const { payload: chunk, step, sequence } = event;
+    // A call can be retried as a whole, so all that it emits stays in one step.
+    if (chunk.type === 'start-step' && step !== undefined) return [];
+    this.#shown.push(event);
+    if (chunk.type !== 'start-step') return [this.#named(chunk)];
+    const isNeeded = !this.#hasSpareStep;
+    this.#hasSpareStep = false;
+    this.#stepSequence = sequence;
+    return isNeeded ? [chunk] : [];
+  }
+
+  /** With a stable ID, a client that resumes replaces the message that it has. */
+  #named(chunk: ChatChunk): ChatChunk {
+    return chunk.type === 'start'
+      ? { ...chunk, messageId: chunk.messageId ?? this.#messageId }
+      : chunk;
+  }
+
+  #retract(abandoned: StreamEvent<unknown>): readonly ChatChunk[] {
+    const kept = new Set(withoutAbandoned([...this.#shown, abandoned]));
+    const lost = this.#shown.filter((event) => !kept.has(event));
+    if (lost.length === 0) return [];
+    this.#shown = this.#shown.filter((event) => kept.has(event));
+    const earlier = lost.filter(({ sequence }) => sequence < this.#stepSequence);
+    if (earlier.some(({ payload }) => !REPEATABLE_TYPE.test(payload.type))) return [RESTARTED];
+    this.#hasSpareStep ||= lost.some(({ sequence }) => sequence === this.#stepSequence);
+    const rest = this.#shown.filter(({ sequence }) => sequence > this.#stepSequence);
+    return [{ type: 'reset-step' }, ...rest.map(({ payload }) => this.#named(payload))];
+  }
+}
