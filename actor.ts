@@ -40,7 +40,7 @@ type Argument<T> = [T] extends [never]
  * is committed, and not at all if it fails.
  */
 export interface DurableContext<Events = NoSchemas>
-  extends SkillContext,
+  extends Omit<SkillContext, 'emit'>,
     Omit<TurnContext, 'publish' | 'send'> {
   /** Publishes one of the declared `events` to the actor's subscribers. */
   readonly publish: <Type extends keyof Events & string>(
@@ -116,7 +116,9 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
     Record<string, Method<NoInfer<State>, FiredReminder, NoInfer<Events>>>
   >;
   /** The capabilities that the actor requests, as in `skill.json`. Default: only `log`. */
-  readonly capabilities?: { readonly [Name in keyof SkillContext]?: boolean | string | object };
+  readonly capabilities?: {
+    readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
+  };
   /** The limits of one sandboxed turn, as in `skill.json`. */
   readonly limits?: { readonly [Name in LimitName]?: number };
   /** Whether sandboxed turns may reuse a context. Default true. */

@@ -514,10 +514,19 @@ export interface SkillContext {
     readonly now: () => Promise<number>;
   };
   readonly log: SkillLog;
+  /**
+   * `emit(value: unknown): void` adds a JSON value to the run's stream, and throws if it is not JSON or is over
+   * 1 MiB. Skein sets it except in an actor's turn. It is untyped, so that a test's own context can leave it out.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: An optional function could not be called without a check.
+  readonly emit?: any;
 }
 
 /** A `ctx` with only the given capabilities. `skill-types.d.ts` uses it. */
-export type ContextOf<Capability extends keyof SkillContext> = Pick<SkillContext, Capability>;
+export type ContextOf<Capability extends keyof SkillContext> = Pick<
+  SkillContext,
+  Capability | 'emit'
+>;
 
 /**
  * The type of a skill's default export. Input and output are JSON, and are validated against the

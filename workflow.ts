@@ -301,6 +301,12 @@ export interface WorkflowContext<Calls = UntypedCalls>
    * if (ctx.patched('fraud-check')) await ctx.call('screen', order);
    */
   readonly patched: (name: string) => boolean;
+  /**
+   * Adds an item to the run's stream. It is no step, and a replay does not emit it again.
+   * @example
+   * for await (const text of answer.textStream) ctx.emit(text);
+   */
+  readonly emit: (value: unknown) => void;
   /** Whether the run has been asked to cancel. */
   readonly isCancelled: boolean;
   /**
@@ -348,7 +354,9 @@ export interface WorkflowOptions<Input = Untyped> {
   /** Validates the run's input. */
   readonly input?: StandardSchema<unknown, unknown>;
   /** The capabilities that the workflow and its skills request, as in `skill.json`. */
-  readonly capabilities?: { readonly [Name in keyof SkillContext]?: boolean | string | object };
+  readonly capabilities?: {
+    readonly [Name in Exclude<keyof SkillContext, 'emit'>]?: boolean | string | object;
+  };
   /** Whether a request other than GET or HEAD may be repeated after a crash. Default `once`: it may not. */
   readonly effects?: 'idempotent' | 'once';
   /** Limits on what the run's calls may spend, as in a plan. */

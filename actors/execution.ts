@@ -23,7 +23,7 @@ import {
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
 import type { EffectTape, HeldExecution, RunEntry, Withheld } from '../sandbox/index.ts';
-import type { OfAttempt } from './run-protocol.ts';
+import type { AttemptOfRun } from './run-protocol.ts';
 
 export interface ExecutionRequest {
   readonly input: Json;
@@ -61,9 +61,11 @@ export interface ExecutionRequest {
   /** The run whose budget the call's host calls are charged to. Default: no budget applies. */
   readonly purse?: { readonly run: ActorRef; readonly call: string };
   /** For an at-most-once skill, the run to notify before the first side effect. */
-  readonly reach?: { readonly run: ActorRef } & OfAttempt;
+  readonly reach?: AttemptOfRun;
   /** The run that records the attempt's effects as they happen. */
-  readonly checkpointTo?: { readonly run: ActorRef } & OfAttempt;
+  readonly checkpointTo?: AttemptOfRun;
+  /** The run that receives the attempt's live output. */
+  readonly outputTo?: AttemptOfRun;
   /** Makes this a replay, in which host calls are answered from the effect log. */
   readonly tape?: EffectTape;
   /** See `RunRequest.resumes`. */

@@ -88,6 +88,7 @@ export {
   resourcesOf,
 } from './resources.ts';
 export type {
+  CallOutput,
   Cost,
   Granted,
   ModelStreamed,

@@ -1,8 +1,8 @@
 /** What a skill call reports to its run, and the types that those messages carry. */
 
-import type { Json, Result, SkeinError } from '../contracts/index.ts';
+import type { Json, ResponsePart, Result, SkeinError } from '../contracts/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
-import type { Checkpoint } from '../sandbox/index.ts';
+import type { Checkpoint, Demand } from '../sandbox/index.ts';
 
 /** An amount to spend, or an amount that was spent. */
 export type Cost = {
@@ -26,8 +26,19 @@ export interface OfAttempt extends OfCall {
   readonly attempt: number;
 }
 
+/** An attempt, with the actor of its run. */
+export interface AttemptOfRun extends OfAttempt {
+  readonly run: ActorRef;
+}
+
+/** Items after an attempt's first `from`, a model's text after its first `at` characters, or a new start. */
+export type CallOutput =
+  | { readonly from: number; readonly items: readonly Json[] }
+  | { readonly at: number; readonly text: string }
+  | 'restart';
+
 /** An event that only current listeners receive. It is not journaled. */
-export type TransientEvent = SkillLogged | ModelStreamed;
+export type TransientEvent = SkillLogged;
 
 /** A chunk of a language model's streamed response. */
 export type ModelStreamed = {
@@ -64,4 +75,8 @@ export type RunRef = ActorRef<{
   reach: { payload: OfAttempt; reply: SkeinError | undefined };
   /** Records the new effects of an attempt, and replies as `reach` does. */
   checkpoint: { payload: OfAttempt & Checkpoint; reply: SkeinError | undefined };
+  /** Adds to the run's stream. */
+  output: { payload: OfAttempt & { readonly output: CallOutput }; reply: unknown };
+  /** Gives a workflow's code a part of a response. */
+  part: { payload: OfAttempt & { readonly part: ResponsePart }; reply: Demand | undefined };
 }>;

@@ -77,8 +77,11 @@ export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './
 export {
   type FetchHint,
   type FetchTerms,
+  hasIdempotencyKey,
+  isEventType,
   isSafeMethod,
   type Repetition,
+  type ResponsePart,
 } from './fetch-protocol.ts';
 export type { GoalOptions, GoalOutcome, PlannedGoal, PlanningReport } from './goal.ts';
 export type { Quota } from './http-errors.ts';
@@ -341,6 +344,7 @@ export type {
   CallbackTicket,
   CallSite,
   CommandKind,
+  EmittedItems,
   FlowGate,
   WorkflowEnding,
   WorkflowGuest,

@@ -54,6 +54,8 @@ export type WorkflowInput =
   /** The result of the command with this sequence number, which counts from 1. */
   | { readonly kind: 'result'; readonly seq: number; readonly value: Json }
   | { readonly kind: 'failure'; readonly seq: number; readonly error: SkeinError }
+  /** A `ResponsePart` of a request that has no result yet. */
+  | { readonly kind: 'part'; readonly seq: number; readonly value: Json }
   /** With `update`, which is its idempotency key, the code answers with a `reply` command. */
   | {
       readonly kind: 'signal';
@@ -187,6 +189,8 @@ export interface Activation {
   readonly recorded: number;
   /** The inputs were delivered before, so log lines are dropped. */
   readonly isReplay: boolean;
+  /** The items that the code emits before the input at this position are dropped. Default: all are. */
+  readonly emitsFrom?: number;
   /** The JSON of `[name, input]`, to run a query after the inputs. */
   readonly query?: string;
 }
@@ -200,6 +204,9 @@ export interface ActivationBatch {
   readonly instancesMax?: number;
 }
 
+/** The position of an input, and the JSON of the items that the code has emitted at it, joined by commas. */
+export type EmittedItems = readonly [input: number, list: string];
+
 /**
  * What an activation has produced, or null if the sandbox no longer has the instance. A command is
  * the JSON of `[kind, target, input]`, a tab, and the JSON of its options. After another tab, the sandbox may
@@ -209,6 +216,7 @@ export type ActivationReport = null | {
   readonly commands: readonly string[];
   /** The JSON of `[level, message, fields]` for each line. `fields` is a text or null. */
   readonly logs: readonly string[];
+  readonly items?: readonly EmittedItems[];
   /** The JSON of a `WorkflowStatus`. */
   readonly status: string;
   /** Set if the batch ended first: this many inputs and the query are left, and there is no status. */
@@ -221,6 +229,8 @@ export type BatchReport = ActivationReport | 'cpu' | 'heap';
 /** What the sandbox provides to the runtime in a workflow's bundle. */
 export interface WorkflowHost {
   readonly command: (text: string) => void;
+  /** Takes the JSON of an item for the run's stream. Throws if it is too large. */
+  readonly emit: (json: string) => void;
   readonly log: (level: string, message: unknown, fields?: unknown) => void;
   /** Describes any thrown value as bounded text. Never throws. */
   readonly describe: (thrown: unknown) => Omit<Extract<WorkflowEnding, { kind: 'threw' }>, 'kind'>;

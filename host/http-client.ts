@@ -43,6 +43,8 @@ export interface HttpSend {
    * whole body.
    */
   readonly onBody?: ((chunk: Uint8Array) => void) | undefined;
+  /** Receives the head of a 2xx response, before its body. */
+  readonly onHead?: ((head: HttpHead) => void) | undefined;
   /** Ends the body after a chunk for which it returns true, although the server may send more. */
   readonly isLastChunk?: ((chunk: Uint8Array) => boolean) | undefined;
 }
@@ -71,6 +73,12 @@ export type HttpReply = { readonly bytes: number } & (
   /** The response exceeded `maxBytes`. A retry would not help. */
   | { readonly kind: 'too-large' }
 );
+
+/** What precedes the body of a response. */
+export type HttpHead = Pick<
+  Extract<HttpReply, { kind: 'answered' }>,
+  'status' | 'statusText' | 'headers' | 'cookies'
+>;
 
 /** Resolves host names and sends HTTP requests to a given address. */
 export interface HttpClient {
@@ -210,7 +218,7 @@ class Deadline {
 /** Reads the body, and adds its decompressed size to `count`. */
 async function read(
   response: IncomingMessage,
-  { maxBytes, onBody, isLastChunk, mayReceive }: HttpSend,
+  { maxBytes, onHead, onBody, isLastChunk, mayReceive }: HttpSend,
   count: { bytes: number },
   buffer: BodyBuffer,
   signal: AbortSignal,
@@ -220,6 +228,16 @@ async function read(
   // A range of a compressed body cannot be decompressed alone.
   const plain =
     status === 206 ? undefined : decompressed(response, maxBytes, headers['content-encoding']);
+  const cookies = response.headers['set-cookie'];
+  const head = {
+    status,
+    statusText: response.statusMessage ?? '',
+    headers,
+    ...(cookies && { cookies }),
+  };
+  const isOk = status >= 200 && status < 300;
+  const { 'content-encoding': _, ...plainHeaders } = headers;
+  if (isOk) onHead?.(plain ? { ...head, headers: plainHeaders } : head);
   const chunks: Buffer[] = [];
   let received = 0;
   for await (const chunk of plain ?? response) {
@@ -228,7 +246,7 @@ async function read(
     if (received > maxBytes || (await mayReceive?.(received)) === false) throw new BodyTooLarge();
     await buffer.grow(received);
     chunks.push(chunk);
-    if (status >= 200 && status < 300) onBody?.(chunk);
+    if (isOk) onBody?.(chunk);
     if (isLastChunk?.(chunk)) break;
   }
   // A body without a length ends when its connection closes, which an abort also causes.
@@ -238,15 +256,11 @@ async function read(
     delete headers['content-encoding'];
     delete headers['content-length'];
   }
-  const cookies = response.headers['set-cookie'];
   const raw = Buffer.concat(chunks);
   const { text, isExact } = responseText(raw, headers['content-type']);
   return {
     kind: 'answered',
-    status,
-    statusText: response.statusMessage ?? '',
-    headers,
-    ...(cookies ? { cookies } : {}),
+    ...head,
     // Decoding binary data is slow, and only error messages need that.
     get body() {
       return text ?? raw.toString();

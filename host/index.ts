@@ -37,6 +37,7 @@ export { fileStamp } from './file-stamp.ts';
 export { findProgram, hasProgram } from './find-program.ts';
 export {
   type HttpClient,
+  type HttpHead,
   type HttpReply,
   RESOLVED_BY_PROXY,
   realHttpClient,

@@ -239,6 +239,7 @@ async function runIn(
     },
     onAbort: (seq) => send(`${headOf('abort', run)},"seq":${seq}}`),
     onLog,
+    onItem: (json) => send(`${headOf('item', run)},"value":${json}}`),
     onWaits: (answered) => send(`${headOf('waits', run)},"answered":${answered}}`),
   });
   current = { run, guest };

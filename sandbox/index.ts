@@ -27,6 +27,7 @@ export {
   timeoutMsOf,
 } from './capabilities/http-limits.ts';
 export { keyValueSpace } from './capabilities/kv.ts';
+export type { Demand, PartSink } from './capabilities/live-response.ts';
 export type { SandboxLevel } from './confinement/sandbox-level.ts';
 export { diagnostics, isInstance } from './diagnostics.ts';
 export { addressRefusal } from './egress/addresses.ts';
@@ -168,6 +169,7 @@ export {
   type EffectTape,
   hasSentNothing,
   isDelivered,
+  isPart,
   revealsSecret,
   type TapedEffect,
 } from './run/effect-log.ts';

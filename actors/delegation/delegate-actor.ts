@@ -29,10 +29,12 @@ import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resources.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { DelegationGuards } from './guard.ts';
+import { OutputRelay } from './output-relay.ts';
 import { ResultCache } from './result-cache.ts';
 import {
   checkOffer,
   DRAINING,
+  delegateAddress,
   type Offer,
   readTask,
   type SkillCard,
@@ -160,6 +162,10 @@ export const delegateActor = defineActor({
       if (state.active.delete(task)) state.onActive(state.active.size);
     },
 
+    /** Takes the live output of a call that this node has delegated. */
+    output: (_state, message: unknown, { system, askedFrom }) =>
+      OutputRelay.of(system).receive(askedFrom, message),
+
     counts: ({ active, accepted, refused }) => ({ active: active.size, accepted, refused }),
   },
 });
@@ -271,7 +277,10 @@ function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promi
   const contract = contractOf(skill.manifest, { grants: request.grants, ceilings });
   if (!contract.ok) return contract;
   const spends = purse ? { purse: { run: purse, call: task.task } } : {};
-  const invocation = { ...request, ...contract.value, ...spends, skill, tenant, kv };
+  const relay = arrival.system.refAt(delegateAddress(kv.node));
+  const attempt = { step: task.task, call: 0, attempt: request.attempt };
+  const emits = relay.ok && !request.tape && { outputTo: { run: relay.value, ...attempt } };
+  const invocation = { ...request, ...contract.value, ...spends, ...emits, skill, tenant, kv };
   const pool = state.pool as RefOf<typeof skillPoolActor>;
   const answer = arrival.ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
   const execution = answer.then((result) => {

@@ -39,6 +39,7 @@ import { budgetProxy } from './budget-proxy.ts';
 import { delegateOf } from './delegate-ref.ts';
 import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { NodeLossWatcher } from './node-loss-watcher.ts';
+import { OutputRelay } from './output-relay.ts';
 import type { PeerSkills } from './peer-skills.ts';
 import {
   DRAINING,
@@ -167,11 +168,9 @@ async function tryNodes(
       );
       continue;
     }
-    const answer = await delegateTo(
-      node,
-      { task: { ...task, skill }, invocation, job: job.value, parent },
-      context,
-    );
+    const delegated = { task: { ...task, skill }, invocation, job: job.value, parent };
+    const relay = OutputRelay.of(system);
+    const answer = await relay.during(node, invocation, delegateTo(node, delegated, context));
     if (answer.kind === 'answered') return answer.value;
     if (answer.kind === 'refused') {
       counts.refused++;
@@ -190,6 +189,7 @@ async function tryNodes(
       const facts = { skill: task.skill.name, node, reason: answer.error.message };
       return failedExecution(failure('DELEGATION_UNKNOWN', facts), invocation, node);
     }
+    relay.restart(invocation);
   }
   counts.failed++;
   const reason =
@@ -211,6 +211,7 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     kv: ___,
     reach: ____,
     checkpointTo: _checkpointTo,
+    outputTo: _outputTo,
     purse: _____,
     replica: _replica,
     confidence: _confidence,

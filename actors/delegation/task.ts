@@ -36,6 +36,8 @@ export interface SkillName {
   readonly contentHash: string;
 }
 
+export const delegateAddress = (node: string): string => `skein://${node}/main/root/delegate`;
+
 export interface Offer {
   /** The name of the call, `run/step/index`. It is the same for every attempt on any node. */
   readonly task: string;

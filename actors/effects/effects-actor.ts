@@ -30,7 +30,8 @@ import type {
   WorkspaceOwner,
   Workspaces,
 } from '../../sandbox/index.ts';
-import type { TransientEvent } from '../run-protocol.ts';
+import type { AttemptOfRun, TransientEvent } from '../run-protocol.ts';
+import { OutputSender } from './output-sender.ts';
 import { OpenStorages } from './storage-reads.ts';
 
 export interface NodeEffects {
@@ -39,8 +40,6 @@ export interface NodeEffects {
   readonly models: Models;
   readonly actors: Actors;
   readonly memories: Memories;
-  /** Delivers a transient event to a run's followers. */
-  readonly hear: (run: RunId, event: TransientEvent) => void;
   /** Applies the kill switch to all calls of these services. */
   readonly calls: HaltableCalls;
 }
@@ -75,16 +74,15 @@ export const effectsActor = defineActor({
       ctx.replyLater(calls.serve(note, (signal) => notify.send(note, signal))),
     checkNote: ({ notify }, note: Note, ctx) => ctx.replyLater(notify.check(note)),
     complete: (
-      { calls, models, hear: publish },
-      { by, ...request }: Completion & { readonly by?: CallOfRun },
+      { calls, models },
+      { to, ...request }: Completion & { readonly to?: AttemptOfRun },
       ctx,
     ) => {
-      const tell = (text: string, at: number): void => {
-        if (by) publish(by.run, { type: 'model.streamed', step: by.step, call: by.call, text, at });
-      };
-      return ctx.replyLater(
-        calls.serve(request, (signal) => models.complete(request, signal, tell)),
+      const output = to && new OutputSender(to, ctx.detached());
+      const answer = calls.serve(request, (signal) =>
+        models.complete(request, signal, output?.addText),
       );
+      return ctx.replyLater(answer.finally(() => output?.drained));
     },
     embed: ({ calls, models }, request: Embedding, ctx) =>
       ctx.replyLater(calls.serve(request, (signal) => models.embed(request, signal))),
@@ -159,12 +157,15 @@ export function remoteFiles(ref: ActorRef, owner: WorkspaceOwner, send: Detached
 
 /**
  * Returns proxies for the node's channels, models, agent memory and virtual actors. The caller is
- * either an actor (`from`) or a call of a run (`by`).
+ * either an actor (`from`) or a call of a run, which has an `output`.
  */
 export function remoteServices(
   ref: ActorRef,
   send: Detached,
-  { from, by }: { readonly from?: string | undefined; readonly by?: CallOfRun | undefined } = {},
+  {
+    from,
+    output,
+  }: { readonly from?: string | undefined; readonly output?: OutputSender | undefined } = {},
 ): Required<Pick<HostEffects, 'notify' | 'llm' | 'actor' | 'memory'>> {
   const effects = ref as RefOf<typeof effectsActor>;
   const answered = (answer: AskResult<Result<Json>>): Result<Json> =>
@@ -181,15 +182,13 @@ export function remoteServices(
         const answer = await send.ask(effects, 'price', model, within(ASK_MS));
         return answer.kind === 'answered' ? answer.value : undefined;
       },
-      complete: async (request) =>
-        answered(
-          await send.ask(
-            effects,
-            'complete',
-            by && request.stream ? { ...request, by } : request,
-            within(request.timeoutMs),
-          ),
-        ),
+      complete: async (request) => {
+        const to = request.stream ? output?.to : undefined;
+        // The text follows the items that were emitted before.
+        if (to) await output?.drained;
+        const asked = to ? { ...request, to } : request;
+        return answered(await send.ask(effects, 'complete', asked, within(request.timeoutMs)));
+      },
       embed: async (request) =>
         answered(await send.ask(effects, 'embed', request, within(request.timeoutMs))),
     },

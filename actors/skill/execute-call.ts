@@ -57,6 +57,7 @@ import {
 } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { metered } from '../effects/metered-effects.ts';
+import { OutputSender } from '../effects/output-sender.ts';
 import { type Execution, type ExecutionRequest, failedExecution } from '../execution.ts';
 
 /** The caller, and the services of its node. */
@@ -138,7 +139,8 @@ export async function executeCall(
   const faults = new Set(describeActiveFaults());
   const policy = await runPolicyOf(system, state.policy, request);
   recordPause(own, 'for the policy', startTime, clock.wallMs());
-  const services = { http: httpClientOf(system), ...effectsOf(state, request, send) };
+  const output = request.outputTo && new OutputSender(request.outputTo, send);
+  const services = { http: httpClientOf(system), ...effectsOf(state, request, send, output) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
   const run: RunRequest = {
@@ -171,6 +173,8 @@ export async function executeCall(
       : undefined,
     beforeCalls: () => announce(toAnnounce(request), send),
     checkpoints: checkpointSink(request, send),
+    onItem: output?.addItem,
+    onPart: output?.sendPart,
     ...request,
     timeLeftMs: endAtMs - clock.monotonicMs(),
     ...(policy ? { policy } : {}),
@@ -183,7 +187,9 @@ export async function executeCall(
     return { ...failedExecution(declined, request, thread), isDeclined: true };
   }
   spans?.endAll(clock.wallMs());
-  const report = { ...ended, usage: { ...ended.usage, ...counted } };
+  const error = output?.drained && (await output.drained);
+  const result = error && ended.result.ok ? ({ ok: false, error } as const) : ended.result;
+  const report = { ...ended, result, usage: { ...ended.usage, ...counted } };
   if (state.effects && request.entry?.kind === 'actor') {
     send.tell(state.effects, 'runEnded', workspaceOf(state, request));
   }
@@ -209,14 +215,19 @@ function workspaceOf({ tenant }: CallServices, { task, entry }: ExecutionRequest
   return { tenant, run };
 }
 
-function effectsOf(state: CallServices, request: ExecutionRequest, send: Detached): HostEffects {
+function effectsOf(
+  state: CallServices,
+  request: ExecutionRequest,
+  send: Detached,
+  output: OutputSender | undefined,
+): HostEffects {
   const { effects } = state;
   if (!effects) return {};
   const owner = workspaceOf(state, request);
   const files = owner.run === '' ? {} : { fs: remoteFiles(effects, owner, send) };
   // The task of an actor turn is the actor's address followed by a suffix that starts with # or @.
   const from = request.entry?.kind === 'actor' ? request.task?.split(/[#@]/, 1)[0] : undefined;
-  return { ...remoteServices(effects, send, { from, by: callOf(request) }), ...files };
+  return { ...remoteServices(effects, send, { from, output }), ...files };
 }
 
 /** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */

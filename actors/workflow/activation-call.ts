@@ -33,6 +33,7 @@ const checkReports = checker(
       Type.Object({
         commands: texts,
         logs: texts,
+        items: Type.Optional(Type.Array(Type.Tuple([Type.Integer({ minimum: 0 }), Type.String()]))),
         status: Type.String(),
         deferred: Type.Optional(Type.Integer({ minimum: 0 })),
       }),

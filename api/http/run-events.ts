@@ -124,7 +124,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     message: Type.String(),
     fields: Type.Optional(Type.Unknown({ description: 'Any JSON.' })),
   }),
-  'model.streamed': event('Text from a streaming model. It has no number and is not replayed.', {
+  'model.streamed': event('Text from a streaming model.', {
     ...ofCall,
     text: Type.String(),
     at: count('The number of characters before this text. A retry starts again at 0.'),
@@ -139,6 +139,8 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'workflow.inherited': null,
   'workflow.routed': null,
   'workflow.patched': null,
+  'workflow.received': null,
+  'workflow.rewound': null,
   'stream.emitted': null,
   'stream.abandoned': null,
   'stream.continued': null,

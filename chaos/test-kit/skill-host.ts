@@ -125,6 +125,7 @@ class SkillHost {
     const calls = new SkillCalls(frame, {
       call: (call, bytes) => this.#receive({ kind: 'call', run: RUN, ...call }, bytes),
       abort: (seq) => this.#receive({ kind: 'abort', run: RUN, seq }, 0),
+      item: (value) => this.#receive({ kind: 'item', run: RUN, value }, 0),
       log: (line, bytes) => this.#receive({ kind: 'log', run: RUN, ...line }, bytes),
     });
     const wall = this.#time.timers.after(frame.resources.wallMs, () => {

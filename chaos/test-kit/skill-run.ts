@@ -16,6 +16,7 @@ import { realPorts } from '../../host/index.ts';
 import {
   type EffectTape,
   grantsPolicy,
+  isPart,
   type LogLine,
   type RunEntry,
   type RunReport,
@@ -48,6 +49,8 @@ export interface SkillRun {
   /** The host calls in call order, with their arguments and results. */
   readonly calls: readonly TapedEffect[];
   readonly lines: readonly LogLine[];
+  /** The values that it gave to `ctx.emit`. */
+  readonly items?: readonly Json[];
   /** The contents of the key-value store after the run, up to 1,000 keys. */
   readonly kv: Readonly<Record<string, Json>>;
   /** The files in the workspace after the run, by path. */
@@ -107,15 +110,18 @@ async function execute(execution: SkillExecution): Promise<SkillRun> {
   const time = manifest.sandbox === false ? REAL_TIME : steppedTime(startWallMs);
   const space = `skill/${DEFAULT_TENANT}/${manifest.name}`;
   const { effects, store, lines, files, faults } = await fakeEffects(fakes, { space, time });
-  const { report, thrown } = await host(execution, effects, time);
+  const items: Json[] = [];
+  const onItem = (item: Json): void => void items.push(item);
+  const { report, thrown } = await host(execution, { effects, onItem }, time);
   if (faults.length > 0) throw faults[0];
   const { result, tape, usage, outputHash } = report;
   const hash = outputHash === undefined ? {} : { outputHash };
   const listed = await store.list(space, { limit: KEYS_MAX });
   return {
     result,
-    calls: [...tape.effects].sort((a, b) => a.seq - b.seq),
+    calls: tape.effects.filter((effect) => !isPart(effect)).sort((a, b) => a.seq - b.seq),
     lines,
+    items,
     kv: Object.fromEntries(listed.ok ? listed.value.map(({ key, value }) => [key, value]) : []),
     files: files.list(),
     tape,
@@ -128,7 +134,7 @@ async function execute(execution: SkillExecution): Promise<SkillRun> {
 
 async function host(
   execution: SkillExecution,
-  effects: RunRequest['effects'],
+  outlets: Pick<RunRequest, 'effects' | 'onItem'>,
   time: SteppedTime,
 ): Promise<HostedSkill> {
   const { skill, manifest, input } = execution;
@@ -153,7 +159,7 @@ async function host(
     startWallMs: execution.startWallMs,
     correlationId: CORRELATION_ID,
     attempt: 1,
-    effects,
+    ...outlets,
     fetch: execution.fetch,
     ...(manifest.sandbox === false ? { task: execution.callId ?? newCallId() } : {}),
     ...(execution.tape ? { tape: execution.tape } : {}),

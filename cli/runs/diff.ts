@@ -2,6 +2,7 @@
  * `skein diff`: lists the differences between two runs in execution order, so the likely cause
  * comes first. Only the first difference of each step is shown.
  */
+
 import type { Json, Result } from '../../contracts/index.ts';
 import { printable, whyFailed } from '../../contracts/index.ts';
 import type { RunRecording } from '../../runs/index.ts';
@@ -12,6 +13,7 @@ import {
   type RecordedCall,
   type RecordedStep,
 } from '../../runs/index.ts';
+import { isPart } from '../../sandbox/index.ts';
 import {
   bold,
   formatDuration,
@@ -189,6 +191,7 @@ const NONDETERMINISTIC = /^(clock|random|timer)\./;
 function effectsOf({ effects }: RecordedCall, isAll: boolean) {
   const relevant = (effects ?? []).filter(({ name }) => isAll || !NONDETERMINISTIC.test(name));
   return relevant
+    .filter((effect) => !isPart(effect))
     .toSorted((one, other) => one.seq - other.seq)
     .map(({ name, args, answer }) => {
       const value = answer ? plain(answer) : null;

@@ -1,10 +1,17 @@
 /** The messages that a run receives from its node, its calls, operators and itself. */
 
-import type { Cost, Granted, OfAttempt } from '../../actors/index.ts';
-import { type Result, type RunId, type SkeinError, skeinError } from '../../contracts/index.ts';
+import type { CallOutput, Cost, Granted, OfAttempt } from '../../actors/index.ts';
+import {
+  type ResponsePart,
+  type Result,
+  type RunId,
+  type SkeinError,
+  skeinError,
+} from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import type { Checkpoint } from '../../sandbox/index.ts';
 import type { RunEvent } from '../history/events.ts';
+import { encodedOutput } from '../workflow/call-results.ts';
 import { refusalOfAnswer } from '../workflow/callbacks.ts';
 import { checkpointEvent } from './checkpoints.ts';
 import type { LiveCall } from './live-step.ts';
@@ -54,6 +61,20 @@ export const runActor = defineActor({
     /** A call has completed further effects. Replies as `reach` does. */
     checkpoint: (run, checkpoint: OfAttempt & Checkpoint, ctx) =>
       ctx.replyLater(recordFor(run, checkpoint, () => checkpointEvent(checkpoint, run.log))),
+    /** A skill or a model adds to the run's stream. */
+    output: (run, { output, ...attempt }: OfAttempt & { readonly output: CallOutput }) => {
+      if (output === 'restart') run.turn(() => run.stream.restart(attempt), false);
+      else if ('text' in output) void run.stream.addText(attempt, output.text, output.at);
+      else
+        void run.stream.add(
+          attempt,
+          output.from,
+          output.items.map((item) => encodedOutput('skill', item)),
+        );
+    },
+    /** A part of a response has arrived for the workflow's code. */
+    part: (run, { part, ...attempt }: OfAttempt & { readonly part: ResponsePart }) =>
+      run.receive(attempt, part),
     /** A call releases the unused part of a reservation. */
     giveBack: (run, spent: { readonly call: string; readonly taken: Cost; readonly used: Cost }) =>
       run.turn(() => run.budget.release(spent.call, spent.taken, spent.used), false),

@@ -1,8 +1,9 @@
 /** The part of a running `Run` that its helpers (driver, forwarding, children, verification) may use. */
 
 import type { Execution, OfAttempt } from '../../actors/index.ts';
-import type { Json, Result, RunId, SkeinError } from '../../contracts/index.ts';
+import type { Json, ResponsePart, Result, RunId, SkeinError } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import type { Demand } from '../../sandbox/index.ts';
 import type { RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { CallRecord, RunRecord } from '../history/run-record.ts';
@@ -18,6 +19,8 @@ export interface RunStream {
    * Settles when they are durable. Returns an error if they are not, as when the attempt has ended.
    */
   add(attempt: OfAttempt, from: number, items: readonly Json[]): Promise<SkeinError | undefined>;
+  /** Returns the sequence of the next event. It must be called inside a turn. */
+  next(): number;
   /** Returns WORKFLOW_LIMIT_EXCEEDED if the stream has no room for this many more bytes. */
   refusalOf(bytes: number): SkeinError | undefined;
 }
@@ -87,7 +90,7 @@ export interface RunDriver {
   advance(): void;
   completeCall(live: LiveStep, index: number, result: Result<Json>): void;
   /** Receives a part of a response that is still arriving. */
-  receive?(attempt: OfAttempt, part: Json): void;
+  receive?(attempt: OfAttempt, part: ResponsePart): Demand | undefined;
   /** Settles when an attempt may begin. */
   prepareAttempt?(call: LiveCall): Promise<undefined> | undefined;
   /** Records what the next incarnation needs to know, just before the run is suspended. */

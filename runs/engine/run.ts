@@ -14,6 +14,7 @@ import {
   isOutage,
   type Json,
   type OutcomeFacts,
+  type ResponsePart,
   type Result,
   type SkeinError,
   type StructuredOutcome,
@@ -22,7 +23,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { ActorContext, RefOf } from '../../kernel/index.ts';
-import { hasSentNothing } from '../../sandbox/index.ts';
+import { type Demand, hasSentNothing } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RecordedOutcome, RunEvent, RunFailure } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
@@ -639,8 +640,12 @@ export class Run implements RunContext {
   }
 
   /** Passes on a part of a response that is still arriving. */
-  receive(attempt: OfAttempt, part: Json): void {
-    this.turn(() => this.#driver.receive?.(attempt, part), false);
+  receive(attempt: OfAttempt, part: ResponsePart): Demand | undefined {
+    let demand: Demand | undefined;
+    this.turn(() => {
+      demand = this.#driver.receive?.(attempt, part);
+    }, false);
+    return demand;
   }
 
   #append(): Promise<SkeinError | undefined> {
@@ -680,11 +685,13 @@ export class Run implements RunContext {
       const spends = this.budget.boundsCalls(call.step.id) ? { purse } : {};
       const reach = reachOf(call, this.#ctx.self);
       const { resumes } = call;
+      const outputTo = { run: this.#ctx.self, ...placeOf(call) };
       const invocation = {
         ...invocationOf(call),
         ...spends,
         ...reach,
-        ...(takesCheckpoints(call) && { checkpointTo: { run: this.#ctx.self, ...placeOf(call) } }),
+        ...(takesCheckpoints(call) && { checkpointTo: outputTo }),
+        outputTo,
         ...(resumes && { resumes }),
         ...(callerTrace && { callerTrace }),
       };

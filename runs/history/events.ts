@@ -100,8 +100,8 @@ export type RecordedOutcome =
 /**
  * An event of a run, distinguished by `type`. Events are journaled before listeners receive them,
  * and arrive in order. The history starts with `run.started` and, once the run has finished, ends
- * with `run.completed`; a retry continues it. `skill.logged` and `model.streamed` are transient:
- * only current listeners receive them, and a node that is more than 1,000 log lines behind skips
+ * with `run.completed`; a retry continues it. `skill.logged` is transient:
+ * only current listeners receive it, and a node that is more than 1,000 log lines behind skips
  * the oldest. Those are still written to the node's log.
  * @example
  * await node.execute(request, (event) => {
@@ -319,15 +319,12 @@ export type RunEvent =
       readonly isMidway?: true;
     }
   | TransientEvent;
-const TRANSIENT: ReadonlySet<string> = new Set([
-  'skill.logged',
-  'model.streamed',
-] satisfies TransientEvent['type'][]);
+
 /**
  * Returns whether an event is transient: it is not journaled and has no position in the event
  * history.
  */
-export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean => TRANSIENT.has(type);
+export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean => type === 'skill.logged';
 
 /** Returns whether an event is only for the readers of the run's stream. Its followers do not get it. */
 export const isStreamOnly = ({ type }: Pick<RunEvent, 'type'>): boolean =>

@@ -199,6 +199,8 @@ function causeOf(
 ): InputRecord['cause'] {
   if (input.kind === 'start') return { type: 'run.started' };
   if (input.kind === 'cancel') return { type: 'run.cancelling', error: input.error };
+  if (input.kind === 'part')
+    return { type: 'workflow.received', request: input.step, part: { value: input.value } };
   if (input.kind === 'signal') {
     const { name, value, update: key, startsRun } = input;
     const update = key !== undefined && { isUpdate: true as const, idempotency: { key, hash: '' } };

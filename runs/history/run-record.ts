@@ -413,6 +413,9 @@ function applyLifecycleEvent(record: RunRecord, event: RunEvent, atMs: number): 
       for (const step of event.dropped ?? []) record.steps.delete(step);
       if (event.dropped) record.paused = undefined;
       return dropCutOffProgress(record);
+    case 'workflow.rewound':
+      for (const step of event.dropped) record.steps.delete(step);
+      return;
     case 'run.completed':
       record.outcome = event.outcome;
       return;

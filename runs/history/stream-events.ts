@@ -4,7 +4,7 @@ import type { Json, RunId, StreamEvent, StreamSource } from '../../contracts/ind
 import type { StoredValue } from '../../store/index.ts';
 
 /** A history event that adds to the stream. `sequence` is that of the first stream event in it. */
-export type StreamEntry =
+export type StreamEntry = { readonly atMs?: number } & (
   | ({
       readonly type: 'stream.emitted';
       readonly sequence: number;
@@ -20,7 +20,8 @@ export type StreamEntry =
       readonly type: 'stream.abandoned';
       readonly sequence: number;
       readonly from: number;
-    } & StreamSource);
+    } & StreamSource)
+);
 
 /** The stream of a continuation goes on after the last sequence of the `previous` run. */
 export interface StreamContinued {

@@ -71,6 +71,20 @@ export type WorkflowEvent =
       /** The names of the signals that it has received but not consumed. */
       readonly unread?: readonly string[];
     }
+  /** A `ResponsePart` has arrived for the step `request`. */
+  | {
+      readonly type: 'workflow.received';
+      readonly request: string;
+      readonly part: StoredValue;
+      readonly isHead?: true;
+    }
+  /** The step `request` is sent again, so its parts are taken back, and so are the timers in `dropped`. */
+  | {
+      readonly type: 'workflow.rewound';
+      readonly request: string;
+      readonly keepsHead: boolean;
+      readonly dropped: readonly string[];
+    }
   /** The code has passed these patch markers, and takes their new branches. */
   | { readonly type: 'workflow.patched'; readonly patches: readonly string[] }
   /** Something has happened that the workflow's author may not have meant. */

@@ -2,55 +2,13 @@
  * The part of a run's state that only workflow code has: the commands that it has issued, and its
  * inputs in the one order in which it receives them.
  */
-import { type Behaviour, FIRST_BEHAVIOUR, type SkeinError } from '../../contracts/index.ts';
-import type { StoredValue } from '../../store/index.ts';
+import { FIRST_BEHAVIOUR } from '../../contracts/index.ts';
 import type { RunEvent, RunStarted } from './events.ts';
-import type {
-  CommandRoute,
-  InheritedIdentity,
-  RecordedCommand,
-  WorkflowEvent,
-} from './workflow-events.ts';
+import type { CommandRoute, InheritedIdentity, RecordedCommand } from './workflow-events.ts';
+import type { InputRecord, WorkflowRecord } from './workflow-state.ts';
+import { noteItems, rewindResponse, voidItems } from './workflow-stream.ts';
 
-export type { CommandRoute, InheritedIdentity, RecordedCommand };
-
-/** One input of the code. */
-export interface InputRecord {
-  readonly cause:
-    | { readonly type: 'run.started' }
-    | Extract<
-        RunEvent,
-        { readonly type: 'step.succeeded' | 'step.failed' | 'run.signalled' | 'run.cancelling' }
-      >;
-  /** The code's clock at the input, once it has been activated. */
-  nowMs: number;
-  /** The number of commands that had been recorded by then. */
-  commands: number;
-}
-
-export interface WorkflowRecord {
-  readonly behaviour: Behaviour;
-  readonly inherited: InheritedIdentity | undefined;
-  /** The commands by step ID, in the order of their `seq`, which counts from 1. */
-  readonly commands: Map<string, RecordedCommand & { readonly seq: number }>;
-  /** The latest source line at each position that has issued a command. */
-  readonly lines: Map<string, string>;
-  inputs: InputRecord[];
-  /** The number of inputs that the code has been given. */
-  activated: number;
-  /** The number of inputs after which the code last waited. */
-  waited: number;
-  patches: readonly string[];
-  readonly warnings: Set<string>;
-  signals: number;
-  /** The signals that the code waits for. Undefined unless it is known to have handled its inputs. */
-  awaited: readonly string[] | undefined;
-  /** The names of the signals that the code is known to have received but not consumed. */
-  unread: readonly string[];
-  tools: StoredValue | undefined;
-  cancellation: SkeinError | undefined;
-  continued: Extract<WorkflowEvent, { readonly type: 'workflow.continued' }> | undefined;
-}
+export type { CommandRoute, InheritedIdentity, InputRecord, RecordedCommand, WorkflowRecord };
 
 const inputOf = (cause: InputRecord['cause']): InputRecord => ({
   cause,
@@ -74,6 +32,10 @@ export const newWorkflowRecord = ({
   signals: 0,
   awaited: undefined,
   unread: [],
+  emitsFrom: 0,
+  voidFrom: undefined,
+  received: new Set(),
+  parts: 0,
   tools: undefined,
   cancellation: undefined,
   continued: undefined,
@@ -120,6 +82,17 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
     case 'step.failed':
       if (commands.get(event.step)?.via !== 'reply') inputs.push(inputOf(event));
       return;
+    case 'workflow.received':
+      record.received.add(event.request);
+      record.parts++;
+      return void inputs.push(inputOf(event));
+    case 'workflow.rewound':
+      return rewindResponse(record, event);
+    case 'stream.emitted':
+      return noteItems(record, event);
+    case 'stream.abandoned':
+      if (event.step === undefined) record.voidFrom = undefined;
+      return;
     case 'workflow.activated':
       for (const input of inputs.slice(record.activated, event.inputs))
         Object.assign(input, { nowMs: event.nowMs, commands: commands.size });
@@ -147,6 +120,7 @@ export function applyToWorkflow(record: WorkflowRecord, event: RunEvent): void {
       record.continued = event;
       return;
     case 'run.upgraded':
+      record.emitsFrom = Math.max(record.emitsFrom, handledLength(record));
       for (const step of event.dropped ?? []) commands.delete(step);
       for (const input of inputs.slice(0, record.activated))
         input.commands = Math.min(input.commands, commands.size);
@@ -194,11 +168,14 @@ export function rewind(
     cause.type === 'step.failed'
       ? cause.step === failedStep || cause.error.code === 'RUN_CANCELLED'
       : isSetback(cause);
+  const isTakenBack = ({ cause }: InputRecord, at: number): boolean =>
+    listed?.has(at) ?? (at >= settled && hasEndedRun(cause));
+  const first = record.inputs.findIndex(isTakenBack);
+  if (first >= 0) voidItems(record, first);
   let kept = settled;
   record.inputs = record.inputs.flatMap((input, at) => {
-    const { cause } = input;
-    const isTakenBack = listed?.has(at) ?? (at >= settled && hasEndedRun(cause));
-    if (!isTakenBack) return at < settled ? input : inputOf(cause);
+    const { cause, items } = input;
+    if (!isTakenBack(input, at)) return at < settled ? input : { ...inputOf(cause), items };
     if (at < settled) kept--;
     if ('step' in cause) reopened.add(cause.step);
     else record.cancellation = undefined;

@@ -37,6 +37,7 @@ export interface RecordedStep {
 export type RecordedInput = { readonly nowMs: number } & (
   | { readonly kind: 'start' }
   | { readonly kind: 'result'; readonly step: string }
+  | { readonly kind: 'part'; readonly step: string; readonly value: Json }
   | {
       readonly kind: 'signal';
       readonly name: string;
@@ -99,6 +100,7 @@ export const RecordedWorkflowSchema = Type.Object({
     Type.Union([
       inputOfKind('start'),
       inputOfKind('result', { step: text }),
+      inputOfKind('part', { step: text, value: Type.Unknown() }),
       inputOfKind('signal', { name: text, value: Type.Unknown(), update: Type.Optional(text) }),
       inputOfKind('cancel', { error: ErrorSchema }),
     ]),
@@ -151,6 +153,12 @@ async function inputOf(
   if (cause.type === 'run.started') return success({ kind: 'start', nowMs });
   if (cause.type === 'run.cancelling')
     return success({ kind: 'cancel', nowMs, error: cause.error });
+  if (cause.type === 'workflow.received') {
+    const part = await loadValue(cause.part, journal);
+    return part.ok
+      ? success({ kind: 'part', nowMs, step: cause.request, value: part.value })
+      : part;
+  }
   if (cause.type !== 'run.signalled') return success({ kind: 'result', nowMs, step: cause.step });
   const value = await loadValue(cause.value, journal);
   return value.ok

@@ -2,7 +2,7 @@
  * Adds the output of a run's calls to its stream. What arrives during one write goes into the next.
  * These writes decide nothing, so they need neither a turn nor a place.
  */
-import type { OfAttempt } from '../../actors/index.ts';
+import type { OfAttempt, OfCall } from '../../actors/index.ts';
 import {
   type Json,
   LIMITS,
@@ -90,14 +90,39 @@ export class StreamWriter implements RunStream {
   /** Records what must precede an event of the run: waiting output, and that a call starts again. */
   before(event: RunEvent): void {
     this.#record();
-    const isNew = event.type === 'attempt.started';
-    if (!isNew && event.type !== 'attempt.recovered' && event.type !== 'step.resumed') return;
-    const { calls, last } = this.#run.record.stream;
-    const own = calls.get(sourceKeyOf(event));
-    const from = isNew ? own?.first : own?.firstUnsaved;
+    if (event.type === 'attempt.started') this.#abandon(event, 'first');
+    if (event.type === 'attempt.recovered' || event.type === 'step.resumed')
+      this.#abandon(event, 'firstUnsaved');
+  }
+
+  /** Records that an attempt executes again on another node. */
+  restart(source: OfAttempt): void {
+    this.#record();
+    if (this.#isOpen(source)) this.#abandon(source, 'firstUnsaved');
+  }
+
+  next(): number {
+    this.#record();
+    return this.#run.record.stream.last + 1;
+  }
+
+  #abandon({ step, call }: OfCall, since: 'first' | 'firstUnsaved'): void {
+    const own = this.#run.record.stream.calls.get(sourceKeyOf({ step, call }));
+    const from = own?.[since];
     if (!own || from === undefined) return;
-    const source = { step: event.step, call: event.call, attempt: own.attempt };
-    this.#run.emit({ type: 'stream.abandoned', sequence: last + 1, from, ...source });
+    const source = { step, call, attempt: own.attempt };
+    this.#run.emit({
+      type: 'stream.abandoned',
+      sequence: this.next(),
+      from,
+      ...source,
+      atMs: this.#run.nowMs,
+    });
+  }
+
+  #isOpen({ step, call, attempt }: OfAttempt): boolean {
+    const latest = this.#run.recordOf(step, call);
+    return !this.#run.isOver && latest?.attempt === attempt && latest.state === 'running';
   }
 
   /** Refuses the output that an interrupted run has not written. */
@@ -114,9 +139,7 @@ export class StreamWriter implements RunStream {
 
   #enqueue(source: OfAttempt, bytes: number, append: (outputs: Output[]) => void): Written {
     const run = this.#run;
-    const { attempt, state } = run.recordOf(source.step, source.call) ?? {};
-    if (run.isOver || attempt !== source.attempt || state !== 'running')
-      return Promise.resolve(ABANDONED);
+    if (!this.#isOpen(source)) return Promise.resolve(ABANDONED);
     const refusal = this.refusalOf(bytes);
     if (refusal) {
       run.halt(refusal);
@@ -163,14 +186,12 @@ export class StreamWriter implements RunStream {
   }
 
   #eventOf(output: Output): RunEvent {
-    const { record, log } = this.#run;
+    const { record, log, nowMs: atMs } = this.#run;
     const { step, call, attempt } = output.source;
-    const sequence = record.stream.last + 1;
-    if ('text' in output) {
-      const { text, at } = output;
-      return { type: 'model.streamed', sequence, step, call, attempt, text, at };
-    }
-    const [count, items] = [output.items.length, log.store(output.items)];
-    return { type: 'stream.emitted', sequence, step, call, attempt, count, items };
+    const facts = { sequence: record.stream.last + 1, step, call, attempt, atMs };
+    if ('text' in output)
+      return { type: 'model.streamed', ...facts, text: output.text, at: output.at };
+    const { items } = output;
+    return { type: 'stream.emitted', ...facts, count: items.length, items: log.store(items) };
   }
 }

@@ -238,6 +238,17 @@ export class CommandSteps {
     }
   }
 
+  /** Forgets the timers that a rewind has taken out of the history. */
+  forgetDropped(): void {
+    const { size } = this.#history.commands;
+    for (const seq of this.#cancelled.keys()) if (seq > size) this.#cancelled.delete(seq);
+    for (const [seq, step] of this.#open) {
+      if (seq <= size) continue;
+      this.#open.delete(seq);
+      this.#timers.remove(step);
+    }
+  }
+
   /** Bounds the wait for the requests that the code has not awaited, such as the loser of a race. */
   leaveBehind(seqs: readonly number[]): void {
     for (const seq of seqs) {

@@ -174,6 +174,10 @@ export function readCommand(line: string, workflow: string): Result<IssuedComman
   return success({ command, digest: commandDigest(line), callers });
 }
 
+/** Fails with SKILL_OUTPUT_INVALID. */
+export const readItems = (json: string, workflow: string): Result<readonly Json[]> =>
+  read(json, checkAny, workflow) as Result<readonly Json[]>;
+
 export const isReplyLine = (line: string): boolean => line.startsWith('["reply"');
 
 /** Returns the key of the update that a `reply` command answers, and the answer. Fails with SKILL_OUTPUT_INVALID. */

@@ -1,10 +1,12 @@
 /** What the HTTP requests of a workflow need beyond other host calls: they can be aborted, and repeated in doubt. */
-import type { skillPoolActor } from '../../actors/index.ts';
+import { isOnce, type skillPoolActor } from '../../actors/index.ts';
 import {
+  hasIdempotencyKey,
   isSafeMethod,
   type Json,
   LIMITS,
   type Result,
+  type SkillPackage,
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
@@ -24,7 +26,11 @@ export const isHttpRequest = ({ kind, target }: Command): boolean =>
   kind === 'host' && target === 'http.request';
 
 const requestOf = ({ input }: Command) =>
-  (input as readonly ({ readonly method?: string } | null)[] | null)?.[0];
+  (
+    input as
+      | readonly ({ readonly method?: string; readonly headers?: Record<string, Json> } | null)[]
+      | null
+  )?.[0];
 
 export class HttpSteps {
   readonly #run: RunContext;
@@ -43,16 +49,36 @@ export class HttpSteps {
     given: CallTarget,
   ): Result<CallTarget> {
     const { args } = this.#run;
-    const target = { ...given, isAborted: () => this.#aborted.has(step) };
+    const skill = this.#isCutOff(step) ? this.#asCutOff(given.skill, command) : given.skill;
+    const target = { ...given, skill, isAborted: () => this.#aborted.has(step) };
     if (!fetch) return success(target);
-    const { repeats } = fetch;
+    const { repeats, isLive } = fetch;
     // An operator who retries the run has checked the effect.
-    if (!repeats || this.isRetried(step)) return success({ ...target, fetch: {} });
+    if (!repeats || this.isRetried(step)) return success({ ...target, fetch: { isLive } });
     const verdict = judgeRepetition(codeOf(args), requestOf(command), repeats);
     warn(this.#run, verdict.warning);
     const first = step.replace(/\d+$/, String(repeats.seq));
     const key = verdict.keepsKey && `${args.runId}/${first}/0/1`;
-    return verdict.refusal ?? success({ ...target, fetch: { key } });
+    return verdict.refusal ?? success({ ...target, fetch: { key, isLive } });
+  }
+
+  #isCutOff(step: string): boolean {
+    const run = this.#run;
+    return (
+      run.record.workflow?.received.has(step) === true && run.recordOf(step, 0)?.state === 'running'
+    );
+  }
+
+  /** A client library retries a keyed request only until its response begins, so from then on the engine does. */
+  #asCutOff(skill: SkillPackage, command: Command): SkillPackage {
+    if (!isOnce(skill)) return skill;
+    if (hasIdempotencyKey(requestOf(command)?.headers))
+      return { ...skill, manifest: { ...skill.manifest, effects: 'idempotent' } };
+    warn(
+      this.#run,
+      "a response was cut off, and its request was not sent again; to allow that, declare effects: 'idempotent' in the workflow, or set an Idempotency-Key header",
+    );
+    return skill;
   }
 
   /** Returns whether the run has been retried since it issued this step. */
@@ -68,7 +94,8 @@ export class HttpSteps {
         this.#run,
         'a request was aborted while it awaited approval; give its client a timeout that leaves time to approve',
       );
-    if (isAborted || isSafeMethod(requestOf(command)?.method)) this.#abort(step);
+    const isAnswered = this.#run.record.workflow?.received.has(step);
+    if (isAborted || isAnswered || isSafeMethod(requestOf(command)?.method)) this.#abort(step);
     else this.limit(step);
   }
 

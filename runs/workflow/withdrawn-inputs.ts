@@ -120,7 +120,7 @@ export class WithdrawnInputs {
         .findLast(({ cause }, at) =>
           cause.type === 'step.succeeded'
             ? commands.get(cause.step)?.via === 'timer'
-            : !taken.has(at),
+            : cause.type !== 'workflow.received' && !taken.has(at),
         ) ?? {};
     const inDoubt = candidates.filter((at) => {
       const { cause } = inputs[at] ?? {};

@@ -3,11 +3,13 @@
  * order of the event history. The code gets them in activations, one at a time, and the commands that
  * it issues become steps.
  */
+import type { OfAttempt } from '../../actors/index.ts';
 import {
   isOutage,
   type Json,
   LIMITS,
   PATCHES_MAX,
+  type ResponsePart,
   type Result,
   type RunId,
   type SkeinError,
@@ -16,10 +18,10 @@ import {
   success,
   type WorkflowEnding,
 } from '../../contracts/index.ts';
-import { printable, withSourcePositions } from '../../sandbox/index.ts';
+import { type Demand, printable, withSourcePositions } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { isOwnHalt } from '../engine/attempt.ts';
-import type { LiveStep } from '../engine/live-step.ts';
+import type { LiveCall, LiveStep } from '../engine/live-step.ts';
 import { type Signalled, termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { heapBytesOf } from '../engine/run-memory.ts';
@@ -35,10 +37,12 @@ import { CommandSteps } from './command-steps.ts';
 import { codeOf, continuationOf } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Command, isReplyLine, readCommand, readLogLine } from './guest-output.ts';
+import { LiveResponses } from './live-responses.ts';
 import { SealedRun } from './sealed-run.ts';
 import { upgraded } from './upgraded-continuation.ts';
 import { warn, warnOfHandover, warnOfOptions, warnOfUnread } from './warnings.ts';
 import { isInstanceLost, type Progress, WorkflowInstance } from './workflow-instance.ts';
+import { recordItems } from './workflow-items.ts';
 
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
 const LINGER_INPUTS = 32;
@@ -55,7 +59,8 @@ export class WorkflowDriver implements RunDriver {
   readonly #sealed: SealedRun | undefined;
   readonly #targets: CallTargets;
   readonly #steps: CommandSteps;
-  readonly #instance: WorkflowInstance;
+  readonly #responses: LiveResponses;
+  #instance: WorkflowInstance;
   /** Set if the run must pass flow control in this incarnation. */
   readonly #admission: RunAdmission | undefined;
   /** The steps that earlier incarnations left open. */
@@ -84,11 +89,19 @@ export class WorkflowDriver implements RunDriver {
     this.#targets = new CallTargets(run);
     this.#steps = new CommandSteps(run, this.#targets);
     this.#sealed = codeOf(args).manifest.workflow?.sealed && new SealedRun(run, this.#steps);
-    this.#instance = new WorkflowInstance({
+    this.#responses = new LiveResponses(run);
+    this.#instance = this.#instanceOf(this.#history);
+  }
+
+  #instanceOf(workflow: WorkflowRecord): WorkflowInstance {
+    const run = this.#run;
+    const { args, record } = run;
+    return new WorkflowInstance({
       sandbox: args.workflows.sandbox,
       definition: args,
       terms: termsNow(args),
-      record,
+      record: { workflow, steps: record.steps },
+      emits: workflow === this.#history && !this.#sealed,
       // A call in flight uses the run's time, whatever the code waits for.
       onQueued: (isQueued) => run.budget.setQueued(isQueued && !this.#steps.hasCallsInFlight),
       load: (stored, step) => this.#load(stored, step),
@@ -126,6 +139,7 @@ export class WorkflowDriver implements RunDriver {
 
   advance(): void {
     const run = this.#run;
+    if (!this.#isBusy) this.#rewind();
     if (run.isResting || !this.#passFlowControl()) return;
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
@@ -152,6 +166,33 @@ export class WorkflowDriver implements RunDriver {
 
   completeCall(live: LiveStep, _index: number, result: Result<Json>): void {
     this.#steps.complete(live, result);
+  }
+
+  receive(attempt: OfAttempt, part: ResponsePart): Demand | undefined {
+    return this.#responses.receive(attempt, part);
+  }
+
+  prepareAttempt({ step }: LiveCall): Promise<undefined> | undefined {
+    const held = this.#responses.hold(step.id);
+    if (held) this.#run.wakeIn('rewind', 0);
+    return held;
+  }
+
+  /** Takes the code back to the start of a response that was cut off, if there is one. */
+  #rewind(): void {
+    const request = this.#responses.next;
+    if (request === undefined) return;
+    const find = () => this.#responses.findRewind(request, (history) => this.#instanceOf(history));
+    this.#work(this.#withRetries(find), (found) => {
+      if (!found.ok) return this.#run.interrupt(found.error);
+      this.#responses.release(request, found.value);
+      if (!found.value) return;
+      this.#run.emit(found.value);
+      this.#steps.forgetDropped();
+      this.#instance.close();
+      this.#instance = this.#instanceOf(this.#history);
+      this.#awaited = undefined;
+    });
   }
 
   suspend(): void {
@@ -315,7 +356,7 @@ export class WorkflowDriver implements RunDriver {
     else if (!run.isResting) run.pause('an error', { spent: error });
   }
 
-  #apply({ commands, logs, status }: Progress): void {
+  #apply({ commands, logs, items, status }: Progress): void {
     const run = this.#run;
     this.#hasCaughtUp = true;
     for (const line of logs) this.#log(line);
@@ -323,6 +364,8 @@ export class WorkflowDriver implements RunDriver {
       name.slice(0, 200).toWellFormed(),
     );
     if (!this.#sealed) this.#recordMarkers(status);
+    const emitted = recordItems(run, items);
+    if (!emitted.ok) return run.end({ error: emitted.error });
     // The timers of a run that ends are left out, unless they count towards the number of a reply.
     const kept = status.ending
       ? commands.slice(0, commands.findLastIndex(isReplyLine) + 1)

@@ -15,6 +15,7 @@ import {
 import {
   type Activation,
   canonicalJson,
+  type EmittedItems,
   failure,
   type Json,
   LIMITS,
@@ -52,6 +53,8 @@ export interface InstanceParts {
   readonly record: Pick<RunRecord, 'workflow' | 'steps'>;
   /** The code only issues the run's flow control gates. */
   readonly isProbe?: true;
+  /** The items that the code emits are wanted. */
+  readonly emits?: boolean;
   /** See `WorkflowSandbox.open`. */
   readonly onQueued?: (isQueued: boolean) => void;
   /** Loads a value of the history. `step` is set if it is the output of one. */
@@ -62,6 +65,7 @@ export interface InstanceParts {
 export interface Progress {
   readonly commands: readonly string[];
   readonly logs: readonly string[];
+  readonly items: readonly EmittedItems[];
   readonly status: WorkflowStatus;
 }
 
@@ -147,14 +151,15 @@ export class WorkflowInstance {
   async #deliver(query: string | undefined): Promise<Result<Progress> | undefined> {
     const recorded = this.#history.commands.size;
     const digests = this.#issued < recorded ? [...this.#history.commands.values()] : [];
-    const [commands, logs]: [string[], string[]] = [[], []];
+    const [commands, logs, items]: [string[], string[], EmittedItems[]] = [[], [], []];
+    const emits = this.#parts.emits && { emitsFrom: this.#history.emitsFrom };
     for (let bytes = 0; bytes <= LIMITS.workflowHistoryBytes; ) {
       const session = this.#open();
       if (!session.ok) return session;
       const next = this.#nextActivation();
       const isLast = next.from + next.inputs.length === this.#inputs.length;
       const asked = isLast && query !== undefined ? { query } : {};
-      const report = await session.value.activate({ ...next, ...asked, recorded });
+      const report = await session.value.activate({ ...next, ...asked, ...emits, recorded });
       if (!report.ok && report.error.code === 'SKILL_OUTPUT_TOO_LARGE' && next.inputs.length > 1) {
         this.#inputsMax = Math.ceil(next.inputs.length * SPLIT_SHARE);
         return undefined;
@@ -169,6 +174,10 @@ export class WorkflowInstance {
           return this.#differs(this.#issued);
       }
       for (const line of report.value.logs) logs.push(line);
+      for (const emitted of report.value.items ?? []) {
+        bytes += emitted[1].length;
+        items.push(emitted);
+      }
       if (deferred !== undefined) continue;
       const status = readStatus(report.value.status, this.#name);
       if (!status.ok) return status;
@@ -177,7 +186,7 @@ export class WorkflowInstance {
       if (!isLast) continue;
       // The caller reports code that lacks the workflow better than a divergence would.
       if (this.#issued >= recorded || ending?.kind === 'unknown')
-        return success({ commands, logs, status: status.value });
+        return success({ commands, logs, items, status: status.value });
       const threw = ending?.kind === 'threw' && `nothing, because it throws ${ending.message}`;
       return this.#diverged(this.#issued + 1, threw || 'nothing');
     }
@@ -285,6 +294,11 @@ export class WorkflowInstance {
       return value.ok
         ? success({ kind: 'signal', name: cause.name, value: value.value, ...deliveryOf(cause) })
         : value;
+    }
+    if (cause.type === 'workflow.received') {
+      const { seq = 0 } = this.#history.commands.get(cause.request) ?? {};
+      const part = await load(cause.part);
+      return part.ok ? success({ kind: 'part', seq, value: part.value }) : part;
     }
     const { seq = 0, via } = this.#history.commands.get(cause.step) ?? {};
     if (cause.type === 'step.failed') return success({ kind: 'failure', seq, error: cause.error });

@@ -147,7 +147,6 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
         features.load('memories')[call](owner, asked as never),
     },
     actors: actorCalls(parts.actors, waits),
-    hear: parts.hear,
     calls: new HaltableCalls(parts.halted),
   };
   const ref = treeOf(system).start('services', 'effects', effectsActor, effects);

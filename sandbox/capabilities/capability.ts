@@ -14,6 +14,7 @@ import {
 import { printable } from '../printable.ts';
 import type { Effects, HostEffects } from './backends.ts';
 import type { CapabilityName } from './call-table.ts';
+import type { LiveResponse } from './live-response.ts';
 
 export interface CapabilityCall {
   readonly name: string;
@@ -28,6 +29,8 @@ export interface CapabilityCall {
   readonly writer?: string;
   /** Set if `fetch` has made the request. */
   readonly fetch?: FetchTerms | undefined;
+  /** Set if the code reads the response while it arrives. */
+  readonly live?: LiveResponse | undefined;
   /** The W3C Trace Context headers to send with the request. */
   readonly traceHeaders?: TraceHeaders | undefined;
   /** Aborts in-flight work when the run ends. */

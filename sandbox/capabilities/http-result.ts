@@ -1,5 +1,13 @@
-import { type Failure, failure, type Json, type Result, success } from '../../contracts/index.ts';
-import type { HttpReply } from '../../host/index.ts';
+import {
+  type Failure,
+  failure,
+  type Json,
+  type ResponsePart,
+  type Result,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { HttpHead, HttpReply } from '../../host/index.ts';
 import type { HttpGrant } from '../egress/egress.ts';
 import { isRetryableStatus, retryAfterMs } from '../egress/retry-after.ts';
 import type { Redact } from '../secrets/redact.ts';
@@ -41,6 +49,12 @@ export function resultOf(
     ...(next.value ? { next: { ...next.value } } : {}),
   });
 }
+
+/** Returns the first part of a 2xx response that is still arriving. */
+export const headOf = (head: HttpHead, sent: Omit<Sent, 'nowMs'>): ResponsePart =>
+  valueIn(
+    resultOf({ kind: 'answered', ...head, body: '', bytes: 0 }, { ...sent, nowMs: undefined }),
+  ) as ResponsePart;
 
 export function failureOf(
   reply: Exclude<HttpReply, { kind: 'answered' }>,

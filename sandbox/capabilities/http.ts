@@ -7,7 +7,7 @@
 import { hash } from 'node:crypto';
 import { failure, isSafeMethod, type Json, LIMITS, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
-import type { HttpClient } from '../../host/index.ts';
+import type { HttpClient, HttpHead } from '../../host/index.ts';
 import { isWrappedBase64 } from '../base64.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
 import { signedForAws } from '../secrets/aws-signature.ts';
@@ -23,7 +23,7 @@ import {
 } from './capability.ts';
 import { bodyBytesOf, timeoutMsOf } from './http-limits.ts';
 import { bodyOf, type GuestRequest, isGuestRequest } from './http-request.ts';
-import { failureOf, markUnsent, resultOf } from './http-result.ts';
+import { failureOf, headOf, markUnsent, resultOf } from './http-result.ts';
 import { jsonRpcResponseDetector } from './json-rpc-stream.ts';
 
 /** The default of `ctx.http`. That of `fetch` is the limit of the grant. */
@@ -133,6 +133,10 @@ async function serveHttp(
     timeoutMs: Math.min(wantedMs, timeoutMsOf(grant)),
     maxBytes: bodyBytesOf(grant),
   };
+  const { live } = call;
+  const sent = { request, target, grant, redact, isFetch };
+  const onHead = (head: HttpHead): void =>
+    live?.open(head, () => headOf(head, sent), secrets?.values() ?? []);
   const reply = await client.send({
     ...where,
     ...limits,
@@ -143,14 +147,16 @@ async function serveHttp(
     headers: { ...(isFetch && { accept: '*/*' }), ...traced, ...key, ...headers.value },
     ...(body === undefined ? {} : { body }),
     ...(request.until ? { isLastChunk: jsonRpcResponseDetector() } : {}),
+    ...(live && { onHead, onBody: live.take }),
     signal: call.signal,
     tenant: call.tenant,
   });
+  live?.close();
   call.onEgress(reply.bytes);
-  if (reply.kind === 'answered')
-    return resultOf(reply, { request, target, grant, redact, isFetch, nowMs: clock?.wallMs() });
+  if (reply.kind === 'answered') return resultOf(reply, { ...sent, nowMs: clock?.wallMs() });
   const isUnsent = 'isUnsent' in reply;
-  if (call.signal.aborted && (isUnsent || isSafeMethod(method)) && !request.hops)
+  const isKnown = live?.hasBegun || ((isUnsent || isSafeMethod(method)) && !request.hops);
+  if (call.signal.aborted && isKnown)
     return failure('RUN_CANCELLED', { reason: 'the request was aborted' });
   const failed = failureOf(reply, { url: target.href, ...limits }, redact);
   return isUnsent ? markUnsent(failed, request) : failed;

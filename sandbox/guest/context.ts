@@ -7,6 +7,7 @@
  *     value  output (JSON), limitTouched           failed  failure (JSON), limitTouched
  *     loaded (if requested)                        assembly (a WebAssembly instance or memory exists)
  *     stale  (the `ctx` of an earlier turn was used) abort   sequence
+ *     item   value (JSON)
  *
  * The first settlement wins. After it, every `ctx` call is refused here and ignored by the host and
  * the node. Thrown values leave as bounded strings, and a thrown proxy is never inspected.
@@ -16,6 +17,7 @@
 
 import { CALLS, STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
 import { spanning } from './diagnostics.ts';
+import { GUEST_EMIT } from './emit.ts';
 import { GUEST_REPORTING } from './reporting.ts';
 import { GUEST_START_FETCH } from './start-fetch.ts';
 import { GUEST_NEXT_TURN } from './turn-batch.ts';
@@ -139,7 +141,7 @@ const requestHttp = freeze(async (given) => {
 const deliver = (json) => {
   const answer = parse(json);
   const waiting = pending[answer.seq];
-  if (waiting === undefined) return;
+  if (waiting === undefined) return; if (ownValue(answer, 'isPart')) return receivePart(waiting, answer);
   delete pending[answer.seq];
   answered++;
   if (answer.atMs > nowMs) nowMs = answer.atMs;
@@ -205,7 +207,7 @@ const configure = (json) => {
     offered[capability] = freeze(calls);
   }
   offered.log = freeze({ debug: logger.debug, info: logger.info, warn: logger.warn, error: logger.error });
-  ctx = freeze(offered);
+  hide(offered, 'emit', freeze(emit)); ctx = freeze(offered);
 };
 
 return {
@@ -235,4 +237,5 @@ return {
 };
 ${GUEST_TURN_CONTEXT}
 ${GUEST_START_FETCH}
+${GUEST_EMIT}
 `;

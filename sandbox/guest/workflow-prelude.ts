@@ -6,10 +6,15 @@
  * The runtime behind this prelude is part of the workflow's bundle, and is not trusted.
  */
 
+import { LIMITS } from '../../contracts/index.ts';
 import { GUEST_BUFFERS } from './buffers.ts';
 import { REALM_DIAGNOSTICS, spanning } from './diagnostics.ts';
 import { GUEST_ENCODE } from './encode.ts';
 import { GUEST_GLOBALS } from './globals.ts';
+
+/** Returns the position of the input at which an item was posted, or -1 for a post of another kind. */
+export const inputOfItem = (kind: string): number =>
+  kind.startsWith('item ') ? Number(kind.slice('item '.length)) : -1;
 
 const GUEST_WORKFLOW = `
 const promiseThen = Promise.prototype.then;
@@ -42,7 +47,7 @@ hide(globalThis, 'console', output);
 const StackError = Error;
 const { indexOf } = String.prototype;
 const TRACES_MAX = 2000;
-let commands = 0;
+let commands = 0, position = -1;
 let traces = 0;
 const withCallers = (text) => {
   if (typeof text !== 'string' || !(commands >= caps.recorded) || ++traces > TRACES_MAX) return text;
@@ -69,7 +74,7 @@ const failLoad = (thrown) => {
   loadFailure.kind = 'threw';
 };
 const instantiate = (make) => {
-  try { guest = make(freeze({ command, log, describe: diagnostics.describe })); }
+  try { guest = make(freeze({ command, emit, log, describe: diagnostics.describe })); }
   catch (thrown) { failLoad(thrown); }
 };
 
@@ -84,7 +89,7 @@ const step = (mayDeliver) => {
   if (taken === queued || !mayDeliver) return false;
   const input = backlog[taken];
   delete backlog[taken++];
-  logUnits = 0;
+  logUnits = 0; position++;
   nowMs = input.atMs;
   if (guest === null) return true;
   mayHaveTask = guest.runTask !== undefined;
@@ -123,6 +128,10 @@ return (operation, first, second, untilMs) => {
     step(true);
   }
 };
+function emit(json) {
+  if (typeof json === 'string' && json.length > ${LIMITS.streamItemBytes}) throw new RangeError('ctx.emit takes at most ${LIMITS.streamItemBytes} bytes');
+  post('item ' + position, json);
+}
 `;
 
 /** Evaluates to a function that takes `$0` and returns the entry function. */

@@ -134,7 +134,7 @@ function recordPosts(realm: Realm) {
   let open: Posted = { logs: [], hasCalled: false };
   realm.post = (kind, first = '', second = '') => {
     if (kind === 'log') open.logs.push(first);
-    else if (kind === 'call') open.hasCalled = true;
+    else if (kind === 'call' || kind === 'item') open.hasCalled = true;
     else if (kind === 'value' || kind === 'failed') {
       if (kind === 'value' && second !== '1') open.json = first;
       settled.push(open);

@@ -54,6 +54,7 @@ export interface GuestRunOptions extends HostMeters {
   readonly onCall: (call: { name: string; argsJson: string; seq: number }) => void;
   readonly onAbort: (seq: number) => void;
   readonly onLog: (lineJson: string) => void;
+  readonly onItem: (json: string) => void;
   /**
    * Called when the run has waited long enough for other runs to go ahead. It does nothing until its
    * next answer.
@@ -138,6 +139,8 @@ export class GuestRun {
         options.onAbort(Number(first));
       } else if (kind === 'log') {
         options.onLog(first);
+      } else if (kind === 'item') {
+        options.onItem(first);
       } else if (kind === 'stale') {
         this.#restartFor({ ending: { kind: 'threw', name: 'Error', message: STALE_CONTEXT } });
       } else if (kind === 'loaded') {
@@ -233,7 +236,8 @@ export class GuestRun {
       if (status === 'waits here') this.#hasTouchedLimit = true;
       const answer = await this.#nextAnswer(status === 'waits' && !this.#options.isResident);
       if (!answer) break;
-      this.#remoteCalls.delete(answer.seq);
+      if (answer.ok && answer.isPart) this.#hasWaitedLong = true;
+      else this.#remoteCalls.delete(answer.seq);
       if (!answer.ok) this.#failedCalls.set(answer.message, answer.seq);
       status = await this.#step('deliver', JSON.stringify(answer));
     }

@@ -6,6 +6,7 @@
  */
 import type ivm from 'isolated-vm';
 import type { Activation, ActivationReport, BatchReport } from '../../contracts/index.ts';
+import { inputOfItem } from '../guest/workflow-prelude.ts';
 import { commandDigest } from '../protocol/command-digest.ts';
 import type { RunFrame } from '../protocol/frames.ts';
 import { QUANTUM_MS } from './run-limits.ts';
@@ -27,6 +28,7 @@ export interface Instance {
 interface Output {
   readonly commands: string[];
   readonly logs: string[];
+  readonly items: [input: number, list: string][];
   status: string;
   /** `busy`: it needs further entries. `late`: the quantum has ended. */
   state: 'idle' | 'busy' | 'late';
@@ -138,11 +140,17 @@ export class WorkflowBatch {
     }
     if (isBroken()) return undefined;
     this.#executing.delete(at);
-    const { commands, logs, status, state, backlog } = output;
+    const { commands, logs, items, status, state, backlog } = output;
     const deferred = skipped.filter(Boolean).length + (state === 'late' ? backlog : 0);
     instance.isLoaded = !isUnloaded;
     instance.inputs += inputs.length - deferred;
-    return { commands, logs, status, ...(state === 'late' && { deferred }) };
+    return {
+      commands,
+      logs,
+      status,
+      ...(items.length > 0 && { items }),
+      ...(state === 'late' && { deferred }),
+    };
   }
 
   /** The tasks of one input share its CPU time, so they do not count as progress. */
@@ -163,11 +171,12 @@ export class WorkflowBatch {
   }
 
   /** Returns an object that fills with what the instance posts from now on. */
-  #collect(instance: Instance, { recorded, isReplay }: Activation) {
+  #collect(instance: Instance, { recorded, isReplay, emitsFrom = Infinity }: Activation) {
     const { resources, log } = this.#frame;
     const output: Output = {
       commands: [],
       logs: [],
+      items: [],
       status: '',
       state: 'idle',
       backlog: 0,
@@ -186,6 +195,8 @@ export class WorkflowBatch {
         if (this.#logBytes <= resources.outputBytes) output.logs.push(text);
         return;
       }
+      const input = inputOfItem(kind);
+      if (input >= 0) return input < emitsFrom ? undefined : this.#addItem(output, input, text);
       const kept =
         kind === 'command' && ++instance.commands <= recorded ? commandDigest(text) : text;
       this.#outputBytes += kept.length + 4;
@@ -194,6 +205,14 @@ export class WorkflowBatch {
       else output.commands.push(kept);
     };
     return output;
+  }
+
+  #addItem({ items }: Output, input: number, json: string): void {
+    this.#outputBytes += json.length + 1;
+    if (this.#outputBytes > this.#frame.resources.outputBytes) return;
+    const last = items.at(-1);
+    if (last?.[0] === input) last[1] += `,${json}`;
+    else items.push([input, json]);
   }
 
   /** Log lines that do not fit beside the commands are dropped, so that they fail no workflow. */

@@ -35,6 +35,7 @@ export class PlainRun {
     const { send, timers } = parts;
     this.calls = new SkillCalls(frame, {
       call: (call) => send({ kind: 'call', run, ...call }),
+      item: (value) => send({ kind: 'item', run, value }),
       log: (line) => send({ kind: 'log', run, ...line }),
     });
     const { promise: timedOut, resolve } = Promise.withResolvers<Ending>();

@@ -6,10 +6,12 @@
 
 import { compileFunction } from 'node:vm';
 import type { FetchHint, Json, TokenBucket } from '../../contracts/index.ts';
+import { LIMITS, type ResponsePart } from '../../contracts/index.ts';
 import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
 import { diagnostics, isInstance } from '../diagnostics.ts';
+import { ITEM_CAP, ITEM_TOO_LARGE, ITEM_UNITS, ITEMS_TOO_LARGE } from '../guest/emit.ts';
 import { GUEST_ENCODE } from '../guest/encode.ts';
 import { LOG_FULL } from '../guest/reporting.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
@@ -20,6 +22,7 @@ type Cap = { readonly bytes: number; readonly depth: number; readonly nodes: num
 type Capability = CapabilityName | 'timer';
 type HostCallName = CallName | typeof WAIT;
 type RefusalCode = 'CAPABILITY_DENIED' | 'HOST_CALL_INVALID' | 'HOST_CALLS_EXCEEDED';
+type PartListener = (part: ResponsePart) => void;
 type Level = keyof SkillLog;
 
 interface Refusal {
@@ -44,6 +47,7 @@ export interface SkillOutlets {
     bytes: number,
   ) => void;
   readonly abort?: (seq: number) => void;
+  readonly item: (value: Json) => void;
   readonly log: (
     line: { readonly level: Level; readonly message: string; readonly fields?: Json },
     bytes: number,
@@ -72,7 +76,7 @@ export class SkillCalls {
   isSettled = false;
   readonly #frame: RunFrame;
   readonly #outlets: SkillOutlets;
-  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown> & { onPart?: PartListener }>();
   readonly #endings = new WeakMap<object, Ending>();
   readonly #rate: TokenBucket;
   #nowMs: number;
@@ -80,6 +84,7 @@ export class SkillCalls {
   #waits = 0;
   #argumentUnits = 0;
   #logUnits = 0;
+  #itemUnits = 0;
 
   constructor(frame: RunFrame, outlets: SkillOutlets) {
     this.#frame = frame;
@@ -106,6 +111,7 @@ export class SkillCalls {
       log: Object.freeze(lines),
       ...(callId === undefined ? {} : { callId }),
     };
+    Object.defineProperty(parts, 'emit', { value: (value: unknown) => this.#emit(value) });
     this.ctx = Object.freeze(parts as SkillContext & Partial<PlainContext>);
   }
 
@@ -141,10 +147,15 @@ export class SkillCalls {
   };
 
   /** Backs `fetch`. */
-  readonly startFetch = (request: unknown, hint: FetchHint) => {
+  readonly startFetch = (request: unknown, hint: FetchHint, onPart?: PartListener) => {
     const before = this.#issued;
-    const response = this.#call('http', 'http.request', [request, hint]) as Promise<HttpResponse>;
+    const response = this.#call('http', 'http.request', [
+      request,
+      { ...hint, isLive: onPart && true },
+    ]) as Promise<HttpResponse>;
     const seq = this.#issued > before ? this.#issued : 0;
+    const waiting = this.#pending.get(seq);
+    if (waiting) waiting.onPart = onPart;
     return {
       seq,
       response,
@@ -164,8 +175,9 @@ export class SkillCalls {
   deliver(answer: AnswerFrame): void {
     const waiting = this.#pending.get(answer.seq);
     if (!waiting) return;
-    this.#pending.delete(answer.seq);
     this.#nowMs = Math.max(this.#nowMs, answer.atMs);
+    if (answer.ok && answer.isPart) return waiting.onPart?.(answer.value as ResponsePart);
+    this.#pending.delete(answer.seq);
     if (answer.ok) return waiting.resolve(structuredClone(answer.value));
     const ending = { kind: 'call-failed', seq: answer.seq } as const;
     waiting.reject(this.#hostError(answer, answer.message, ending));
@@ -193,6 +205,21 @@ export class SkillCalls {
     const { name, message, properties } = diagnostics.describe(thrown);
     const facts = isInstance(thrown, Error) ? retryFactsOf(thrown) : {};
     return { kind: 'threw', name, message, ...(properties && { properties }), ...facts };
+  }
+
+  #emit(value: unknown): void {
+    let json: string;
+    try {
+      json = encode(value, ITEM_CAP);
+    } catch (thrown) {
+      if (isRefusal(thrown) && thrown.kind === 'large') throw new RangeError(ITEM_TOO_LARGE);
+      const { pointer, found, expected } = isRefusal(thrown) ? thrown : UNREADABLE;
+      throw new TypeError(`ctx.emit: ${pointer || '/'}: found ${found}, expected ${expected}`);
+    }
+    if (this.isSettled) return;
+    this.#itemUnits += json.length + ITEM_UNITS;
+    if (this.#itemUnits > LIMITS.skillIoBytesMax) throw new RangeError(ITEMS_TOO_LARGE);
+    this.#outlets.item(JSON.parse(json));
   }
 
   #call(capability: Capability, name: HostCallName, args: readonly unknown[]): Promise<unknown> {

@@ -100,7 +100,12 @@ export type AnswerFrame = {
   readonly seq: number;
   readonly atMs: number;
 } & (
-  | { readonly ok: true; readonly value: Json }
+  | {
+      readonly ok: true;
+      readonly value: Json;
+      /** The value is a `ResponsePart`, and the call's answer is still to come. */
+      readonly isPart?: true;
+    }
   | {
       readonly ok: false;
       readonly code: string;
@@ -227,6 +232,7 @@ const HostFrameSchema = Type.Union([
     closed,
   ),
   Type.Object({ kind: Type.Literal('log'), run: count, ...LOG_LINE }, closed),
+  Type.Object({ kind: Type.Literal('item'), run: count, value: Type.Unsafe<Json>({}) }, closed),
   /** An unsandboxed run that has ended left an error behind. */
   Type.Object({ kind: Type.Literal('stray'), run: count, message: text(STRAY_LENGTH_MAX) }, closed),
   Type.Object(

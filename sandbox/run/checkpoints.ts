@@ -75,7 +75,7 @@ export class Checkpoints {
   beforeCall(name: string, isKeyed = false): Promise<Result<null>> | undefined {
     this.update();
     if (this.#sink.isAtMostOnce) return isExternal({ name }) ? this.#latest : undefined;
-    if (!isKeyed || this.#isStopped) return undefined;
+    if (!isKeyed || !this.#maySave) return undefined;
     if (!this.#hasLog || this.#saved < this.#storable) this.#save(true);
     return this.#latest;
   }
@@ -83,7 +83,7 @@ export class Checkpoints {
   /** Saves what is new, if the skill is waiting for a host call. */
   update(): void {
     const { open } = this.#recorder;
-    if (open.length === 0 || this.#isStopped) return;
+    if (open.length === 0 || !this.#maySave) return;
     this.#examine();
     if (!this.#sink.isAtMostOnce) {
       if (this.#hasUnsavedEffect && !this.#isSaving) this.#save(true);
@@ -96,6 +96,11 @@ export class Checkpoints {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** A skill cannot resume in the middle of a response, because the request may get another answer. */
+  get #maySave(): boolean {
+    return !this.#isStopped && !this.#recorder.isReceiving;
   }
 
   #examine(): void {

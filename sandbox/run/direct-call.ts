@@ -107,7 +107,8 @@ export class DirectCall {
     const call = { seq, name, args };
     this.#recorder.called(call);
     this.#served++;
-    const { result, endWallMs } = await this.#calls.serve(call);
+    const { fetch, onPart } = this.#request;
+    const { result, endWallMs } = await this.#calls.serve(call, undefined, fetch?.isLive && onPart);
     if (!result.ok && mustWait(call, result.error)) this.#held = { seq, error: result.error };
     else this.#recorder.answered(seq, result, Math.floor(endWallMs));
     return result;

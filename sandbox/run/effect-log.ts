@@ -56,6 +56,11 @@ const holdOf = ({ answer, atMs }: TapedEffect): SkeinError | undefined =>
     ? answer.error
     : undefined;
 
+const PART = 'http.part';
+
+/** Returns whether an entry is no call, but a part of the response to the call with the same `seq`. */
+export const isPart = ({ name }: Pick<TapedEffect, 'name'>): boolean => name === PART;
+
 /** Returns whether a recorded call has an answer for the guest. */
 export const isDelivered = (effect: TapedEffect): boolean =>
   effect.answer !== undefined && !holdOf(effect);
@@ -78,6 +83,7 @@ export class EffectRecorder {
   readonly #answered: TapedEffect[];
   readonly #inherited: ReadonlyMap<number, TapedEffect>;
   readonly #open = new Map<number, HostCall>();
+  readonly #receiving = new Set<number>();
 
   /** `inherited` are the answers that the run received before it was held for approval, or cut off. */
   constructor(inherited: readonly TapedEffect[] = []) {
@@ -120,22 +126,34 @@ export class EffectRecorder {
     const call = this.#open.get(seq);
     if (!call) return;
     this.#open.delete(seq);
+    this.#receiving.delete(seq);
     this.#answered.push({ seq, name: call.name, args: call.args, answer, atMs });
   }
 
-  /** The answered calls, in delivery order. */
+  received(seq: number, part: EffectAnswer, atMs: number): void {
+    if (!this.#open.has(seq)) return;
+    this.#receiving.add(seq);
+    this.#answered.push({ seq, name: PART, args: [], answer: part, atMs });
+  }
+
+  /** Whether the log has a part of a response, but not its end. */
+  get isReceiving(): boolean {
+    return this.#receiving.size > 0;
+  }
+
+  /** The answered calls and the parts before them, in delivery order. */
   get answers(): readonly TapedEffect[] {
     return this.#answered;
   }
 
   /** Whether this exact call has already been recorded. */
   knows(call: HostCall): boolean {
-    const made = this.#open.get(call.seq) ?? this.#answered.find(({ seq }) => seq === call.seq);
+    const made = this.#open.get(call.seq) ?? this.#answered.findLast(({ seq }) => seq === call.seq);
     return made !== undefined && textOf(made) === textOf(call);
   }
 
   errorOf(seq: number): SkeinError | undefined {
-    const answer = this.#answered.find((effect) => effect.seq === seq)?.answer;
+    const answer = this.#answered.findLast((effect) => effect.seq === seq)?.answer;
     return answer && !answer.ok ? answer.error : undefined;
   }
 
@@ -165,6 +183,7 @@ export interface DueAnswer {
   readonly seq: number;
   readonly answer: EffectAnswer;
   readonly atMs: number;
+  readonly isPart?: true;
 }
 
 /** Answers a run's calls from an effect log and detects the first call that diverges. */
@@ -211,7 +230,12 @@ export class EffectReplayer {
       const next = this.#answers[this.#next];
       if (!next?.answer || !this.#called.has(next.seq)) return due;
       this.#next++;
-      due.push({ seq: next.seq, answer: next.answer, atMs: next.atMs ?? 0 });
+      due.push({
+        seq: next.seq,
+        answer: next.answer,
+        atMs: next.atMs ?? 0,
+        ...(isPart(next) && { isPart: true }),
+      });
     }
   }
 }

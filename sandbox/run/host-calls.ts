@@ -21,6 +21,7 @@ import {
 } from '../../contracts/index.ts';
 import { identityOf } from '../../contracts/schemas.ts';
 import { STORAGE_READ, WAIT } from '../capabilities/call-table.ts';
+import { LiveResponse, type PartSink } from '../capabilities/live-response.ts';
 import { modelSpanAttributes } from '../capabilities/llm.ts';
 import { guardedCall, type PolicyCheckContext } from '../policy/policy-check.ts';
 import { principalOf } from '../policy/policy-request.ts';
@@ -111,10 +112,11 @@ export class HostCalls {
     });
   }
 
-  /** With `recorded`, the call is performed only once that has succeeded. */
+  /** With `recorded`, the call is performed only once that has succeeded. `onPart` gets a response as it arrives. */
   async serve(
     made: HostCall,
     recorded?: Promise<Result<null>>,
+    onPart?: PartSink,
   ): Promise<{
     readonly result: Result<Json>;
     readonly endWallMs: number;
@@ -134,6 +136,7 @@ export class HostCalls {
       identity: identityOf(skill),
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
       ...(writer && { writer }),
+      ...(onPart && { live: new LiveResponse(onPart, this.#ports.timers) }),
       signal: abort ? AbortSignal.any([this.#abort.signal, abort.signal]) : this.#abort.signal,
       onEgress: (bytes: number) => {
         this.egressBytes += bytes;

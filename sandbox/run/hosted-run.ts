@@ -25,6 +25,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { WAIT } from '../capabilities/call-table.ts';
+import type { PartSink } from '../capabilities/live-response.ts';
 import { logLine } from '../capabilities/log.ts';
 import { ACTIVATIONS_EXTRA_MS, LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
@@ -42,14 +43,17 @@ import { callsWithin } from './call-rate.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { isKeyed } from './doubtful-calls.ts';
 import {
-  type EffectAnswer,
+  type DueAnswer,
   EffectRecorder,
   EffectReplayer,
+  type HostCall,
+  isPart,
   type TapedEffect,
 } from './effect-log.ts';
 import { HostCalls, jsonBytes, notifyListener } from './host-calls.ts';
 import { type CallUnderWay, type HostJob, type HostSlot, KILLED } from './host-job.ts';
 import { deliveredValue, withKeyOrder } from './key-order.ts';
+import { LiveOutput } from './live-output.ts';
 import { withFetchHint } from './repeated-requests.ts';
 import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagnostics.ts';
 import { initialStateOf, isResidentTurn, runFrameOf } from './run-frame.ts';
@@ -137,6 +141,7 @@ export class HostedRun implements HostJob {
   #logBytesInHost = 0;
   readonly #facts: RunFacts;
   readonly #hostCalls: HostCalls;
+  readonly #live: LiveOutput;
   /** The secrets that the run has read, which are redacted from its log lines and its error. */
   readonly #secrets: string[] = [];
   readonly #secretCalls = new Set<number>();
@@ -177,6 +182,7 @@ export class HostedRun implements HostJob {
       callError: (seq) => this.#recorder.errorOf(seq),
     };
     this.#hostCalls = new HostCalls(request, ports);
+    this.#live = new LiveOutput(request);
     const { timeLeftMs = Number.POSITIVE_INFINITY } = request;
     if (timeLeftMs !== Number.POSITIVE_INFINITY)
       this.#callerDeadline = ports.timers.after(timeLeftMs, () =>
@@ -235,6 +241,7 @@ export class HostedRun implements HostJob {
     this.#phase = { kind: 'computing', slot };
     this.#holdsHost = holdsHost;
     [this.#callsInHost, this.#answersInHost, this.#logBytesInHost] = [0, 0, 0];
+    this.#live.restart();
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
     const cpuMs = Math.max(0, contract.cpuMs - (this.#restart?.cpuMs ?? 0));
     const resources = { ...contract, wallMs, cpuMs };
@@ -267,7 +274,11 @@ export class HostedRun implements HostJob {
     this.#watchdog?.stop();
     this.#watchdog = new HostWatchdog({ clock, timers, processorTimes, resources, onEnd });
     // The node cannot see what an unsandboxed skill is waiting for, so it always counts as waiting.
-    if (this.#isPlain || this.#callsInHost > this.#answersInHost) this.#watchdog.callsAreOpen(true);
+    if (this.#isPlain || this.#awaitsAnswer) this.#watchdog.callsAreOpen(true);
+  }
+
+  get #awaitsAnswer(): boolean {
+    return this.#callsInHost > this.#answersInHost - this.#live.partsInHost;
   }
 
   get isComputing(): boolean {
@@ -345,6 +356,8 @@ export class HostedRun implements HostJob {
         return void this.#hostCalls.abortFetch(frame.seq);
       case 'log':
         return this.#receiveLog(frame);
+      case 'item':
+        return this.#live.emit(frame.value);
       case 'waits':
         if (frame.answered !== this.#answersInHost) return undefined;
         if (!this.#replayer) this.#startWaiting();
@@ -507,16 +520,29 @@ export class HostedRun implements HostJob {
     return this.#latestWallMs - this.#startedWallMs;
   }
 
-  async #serve(call: CallFrame): Promise<void> {
+  async #serve(call: HostCall): Promise<void> {
     // A timer advances the virtual clock by its full delay, whatever the node's clock says.
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
     const { result, endWallMs } = await this.#hostCalls.serve(
       call,
       this.#checkpoints?.beforeCall(call.name, isKeyed(call, this.request)),
+      call.fetch?.isLive && this.#hold && this.#partSinkOf(call),
     );
     if (this.#hold?.passes(call, result) !== false)
-      this.#answer(call.seq, result, Math.floor(Math.max(endWallMs, dueMs || 0)));
+      this.#answer({
+        seq: call.seq,
+        answer: result,
+        atMs: Math.floor(Math.max(endWallMs, dueMs || 0)),
+      });
     if (this.#hold?.ending) this.#abandon(this.#hold.ending);
+  }
+
+  #partSinkOf({ seq }: HostCall): PartSink {
+    return async (value) => {
+      const atMs = Math.floor(this.#ports.clock.wallMs());
+      this.#answer({ seq, answer: { ok: true, value }, atMs, isPart: true });
+      return this.#live.countPart(jsonBytes(value));
+    };
   }
 
   #replay(replayer: EffectReplayer, call: CallFrame): void {
@@ -524,7 +550,7 @@ export class HostedRun implements HostJob {
     if ('found' in due) return this.#diverged(due);
     const held = replayer.heldAt(call.seq);
     if (held) return this.#abandon(held);
-    for (const { seq, answer, atMs } of due) this.#answer(seq, answer, atMs);
+    for (const each of due) this.#answer(each);
   }
 
   #diverged(at: { at: number; found: string; expected: string }): void {
@@ -533,10 +559,11 @@ export class HostedRun implements HostJob {
     this.#slot?.endHost(KILLED);
   }
 
-  #answer(seq: number, answer: EffectAnswer, atMs: number): void {
+  #answer({ seq, answer, atMs, isPart }: DueAnswer): void {
     if (this.#settled) return;
     this.#virtualMs = Math.max(this.#virtualMs, atMs);
-    this.#recorder.answered(seq, answer, this.#virtualMs);
+    if (isPart) this.#recorder.received(seq, answer, this.#virtualMs);
+    else this.#recorder.answered(seq, answer, this.#virtualMs);
     this.#checkpoints?.update();
     this.#stopWaiting();
     if (this.#phase.kind === 'computing') this.#deliverAnswers();
@@ -553,13 +580,13 @@ export class HostedRun implements HostJob {
       next = answers[this.#answersInHost]
     ) {
       this.#answersInHost++;
+      if (isPart(next)) this.#live.partsInHost++;
       this.#deliverAnswer(next);
     }
-    if (this.#answersInHost === this.#callsInHost && !this.#isPlain)
-      this.#watchdog?.callsAreOpen(false);
+    if (!this.#awaitsAnswer && !this.#isPlain) this.#watchdog?.callsAreOpen(false);
   }
 
-  #deliverAnswer({ seq, answer, atMs = 0 }: TapedEffect): void {
+  #deliverAnswer({ seq, name, answer, atMs = 0 }: TapedEffect): void {
     if (!this.#slot || !answer) return;
     if (answer.ok && this.#secretCalls.has(seq) && !this.#secrets.includes(String(answer.value)))
       this.#secrets.push(String(answer.value));
@@ -568,6 +595,7 @@ export class HostedRun implements HostJob {
       return this.#slot.send({
         ...head,
         ok: true,
+        ...(isPart({ name }) && { isPart: true }),
         value: deliveredValue(this.request, answer.value),
       });
     const { code, message, retryable, details } = answer.error;
@@ -630,7 +658,8 @@ export class HostedRun implements HostJob {
     const tape = this.#recorder.tape(seed, Math.floor(startWallMs), held);
     const outputBytes = Buffer.byteLength(json);
     const isTooLong =
-      this.#argumentBytes + this.#hostCalls.answerBytes + outputBytes > REPORT_BYTES;
+      this.#argumentBytes + this.#hostCalls.answerBytes + this.#live.partBytes + outputBytes >
+      REPORT_BYTES;
     const hitLimit = !result.ok && LIMIT_CODES.has(result.error.code);
     this.#settle({
       result,

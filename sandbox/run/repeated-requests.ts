@@ -19,6 +19,7 @@ import { isAuthorsCall } from './source-positions.ts';
 /** The schema of `FetchHint`. */
 export const FetchHintSchema = Type.Object(
   {
+    isLive: Type.Optional(Type.Literal(true)),
     repeats: Type.Optional(
       Type.Object({ seq: Type.Integer(), callers: Type.String({ maxLength: 1_000 }) }, closed),
     ),

@@ -14,6 +14,7 @@ import {
   type Usage,
 } from '../../contracts/index.ts';
 import type { HostEffects } from '../capabilities/dispatch.ts';
+import type { PartSink } from '../capabilities/live-response.ts';
 import type { RunPolicy } from '../policy/policy-check.ts';
 import type { HeldExecution } from './call-hold.ts';
 import type { CheckpointSink } from './checkpoints.ts';
@@ -106,6 +107,10 @@ export interface RunRequest {
   readonly readStorage?: ((requests: Json) => Promise<Result<Json>>) | undefined;
   /** Awaited before the first host call is served. If it fails, every call fails the same way. */
   readonly beforeCalls?: () => Promise<Result<null>>;
+  /** Receives each item that the skill emits, once, with the length of its JSON. */
+  readonly onItem?: ((item: Json, length: number) => void) | undefined;
+  /** Receives the response to the `fetch` of a workflow while it arrives. */
+  readonly onPart?: PartSink | undefined;
   /** Receives the effect log while the skill executes. */
   readonly checkpoints?: CheckpointSink | undefined;
   readonly onHostCallBegun?: (call: HostCallBegun) => void;

@@ -66,7 +66,11 @@ function decoded(base64: string | null): Bytes {
 }
 
 /** Unlike in the standard, `text` respects the charset of the response. */
-export function receivedContent({ body, encoding, originalBase64 }: HttpResponse): Content {
+export function receivedContent({
+  body,
+  encoding,
+  originalBase64,
+}: Pick<HttpResponse, 'body' | 'encoding' | 'originalBase64'>): Content {
   if (encoding === 'base64')
     return {
       text: () => utf8toStringLoose(decoded(body)),

@@ -1,5 +1,5 @@
 /** The current run, which the sandbox exposes to the platform globals. */
-import type { FetchHint } from '../../contracts/index.ts';
+import type { FetchHint, ResponsePart } from '../../contracts/index.ts';
 import type { HttpRequest, HttpResponse, SkillContext } from '../../skill.ts';
 
 /** The host call of a `fetch`. */
@@ -15,7 +15,11 @@ export interface Run {
   readonly ctx: SkillContext;
   /** Settles after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<unknown>;
-  readonly startFetch?: (request: HttpRequest, hint: FetchHint) => StartedFetch;
+  readonly startFetch?: (
+    request: HttpRequest,
+    hint: FetchHint,
+    onPart?: (part: ResponsePart) => void,
+  ) => StartedFetch;
   /** The run began before network errors were TypeErrors, and its history may hold their messages. */
   readonly keepsErrors?: boolean;
   /** The async context of a workflow. */

@@ -4,7 +4,12 @@
  */
 
 import { fromBase64 } from '@exodus/bytes/base64.js';
-import { DOUBT_MS, type FetchHint, isSafeMethod } from '../../contracts/fetch-protocol.ts';
+import {
+  DOUBT_MS,
+  type FetchHint,
+  hasIdempotencyKey,
+  isSafeMethod,
+} from '../../contracts/fetch-protocol.ts';
 import type { HttpRequest } from '../../skill.ts';
 import type { Run } from './context.ts';
 
@@ -21,7 +26,6 @@ interface Doubted {
 }
 
 const UNANSWERED = /^(EFFECT_UNKNOWN|EGRESS_(FAILED|TIMEOUT|TOO_LARGE)|SKILL_WALL_EXCEEDED)$/;
-const KEY_HEADER = /idempotency-(key|token)$/;
 const CALLERS_MAX = 40;
 const PIECE_BYTES = 8_192;
 
@@ -38,7 +42,7 @@ export class Doubt {
   constructor(run: Run, request: HttpRequest) {
     const { method, headers = {} } = request;
     this.#request = request;
-    if (isSafeMethod(method) || Object.keys(headers).some((name) => KEY_HEADER.test(name))) return;
+    if (isSafeMethod(method) || hasIdempotencyKey(headers)) return;
     const all = ofRuns.get(run) ?? new Map<string, Doubted>();
     ofRuns.set(run, all);
     for (const [key, { untilMs }] of all) if (untilMs <= Date.now()) all.delete(key);

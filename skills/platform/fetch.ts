@@ -1,25 +1,23 @@
 /**
- * Implements `fetch` over `ctx.http`. Bodies are buffered whole in both directions.
+ * Implements `fetch` over `ctx.http`. The body of a request is buffered whole.
  *
  * The classes are Skein's own, because those of `undici` need Node's I/O modules and create a stream
  * for every body. `tests/drills/clients` compares the two.
  */
-import type { HttpResponse } from '../../skill.ts';
+import { isEventType } from '../../contracts/fetch-protocol.ts';
 import { BodySource } from './body-source.ts';
 import { receivedContent } from './content.ts';
 import { isEarlierRun } from './context.ts';
 import { dataResponse } from './data-url.ts';
 import { immutableHeaders, sentHeaders } from './headers.ts';
+import { EVENT_CHUNK_BYTES } from './live-body.ts';
 import { type RequestInit, type RequestState, requestStateOf } from './request.ts';
 import { NULL_BODY_STATUSES, REDIRECT_STATUSES, type Response, responseOf } from './response.ts';
-import { send } from './send.ts';
+import { type Incoming, send } from './send.ts';
 
 export { Request } from './request.ts';
 export { Response } from './response.ts';
 
-/** Parsers of events copy the rest of a chunk after each event, so one large chunk takes quadratic time. */
-const EVENT_CHUNK_BYTES = 4_096;
-const EVENT_TYPE = /event-?stream|ndjson|jsonl/i;
 /** A comma separates two cookies only before a name, and not within a date. */
 const COOKIE_SEPARATOR = /, (?=[^\s,;=]+=)/;
 
@@ -76,14 +74,14 @@ const uploaded = <Content>(content: Promise<Content>, { signal }: RequestState):
     throw signal?.aborted ? signal.reason : new TypeError('fetch failed', { cause });
   });
 
-function responseTo({ url, method, signal }: RequestState, received: HttpResponse): Response {
+function responseTo({ url, method, signal }: RequestState, received: Incoming): Response {
   const { status, statusText = '' } = received;
   const { 'skein-final-url': finalUrl, 'set-cookie': cookieList, ...headers } = received.headers;
   const cookies = received.cookies ?? cookieList?.split(COOKIE_SEPARATOR) ?? [];
-  const payload = new BodySource(receivedContent(received), {
+  const payload = new BodySource(received.live?.stream() ?? receivedContent(received), {
     // The body has arrived within the timeout, however much later a workflow reads it.
     signal: signal?.endsMs === undefined ? signal : null,
-    chunkBytes: EVENT_TYPE.test(headers['content-type'] ?? '') ? EVENT_CHUNK_BYTES : undefined,
+    chunkBytes: isEventType(headers['content-type']) ? EVENT_CHUNK_BYTES : undefined,
   });
   return responseOf({
     type: 'basic',

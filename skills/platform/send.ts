@@ -1,9 +1,10 @@
 /** Sends the request of a `fetch` as an `http.request` host call, so that the policy of `ctx.http` applies. */
-import type { FetchHint } from '../../contracts/index.ts';
+import type { FetchHint, ResponsePart } from '../../contracts/index.ts';
 import type { HttpRequest, HttpResponse } from '../../skill.ts';
-import { type Run, runOf, type StartedFetch } from './context.ts';
+import { runOf, type StartedFetch } from './context.ts';
 import { Doubt, type HostError } from './doubt.ts';
 import type { AbortSignal } from './events.ts';
+import { LiveBody } from './live-body.ts';
 
 export interface Outgoing extends Pick<HttpRequest, 'url' | 'body' | 'encoding'> {
   readonly method: string;
@@ -17,11 +18,12 @@ interface Reply extends HttpResponse {
   readonly next?: { readonly request: HttpRequest; readonly hasBody: boolean };
 }
 
-/** A node of an earlier release has only `ctx.http`. */
-const start = (run: Run, request: HttpRequest, hint: FetchHint): StartedFetch =>
-  run.startFetch?.(request, hint) ?? { seq: 0, response: run.ctx.http.request(request) };
+/** A response, or with `live` only its head. */
+export interface Incoming extends HttpResponse {
+  readonly live?: LiveBody;
+}
 
-export function send({ redirect, signal, ...rest }: Outgoing): Promise<HttpResponse> {
+export function send({ redirect, signal, ...rest }: Outgoing): Promise<Incoming> {
   signal?.throwIfAborted();
   const run = runOf('fetch');
   const request: HttpRequest = {
@@ -31,14 +33,33 @@ export function send({ redirect, signal, ...rest }: Outgoing): Promise<HttpRespo
     ...(signal?.endsMs === undefined ? {} : { timeoutMs: Math.max(1, signal.endsMs - Date.now()) }),
   };
   const doubt = new Doubt(run, request);
-  let call = start(run, request, doubt.hint());
+  let call = start(request, doubt.hint());
   const { seq } = call;
-  const aborted = signal ? Promise.withResolvers<never>() : undefined;
+  /** Settles before the response if the request is aborted, or its body arrives in parts. */
+  const early = signal || !run.keepsErrors ? Promise.withResolvers<Incoming>() : undefined;
+  let live: LiveBody | undefined;
+
+  /** A node of an earlier release has only `ctx.http`. */
+  function start(hop: HttpRequest, hint: FetchHint): StartedFetch {
+    const started = run.startFetch?.(hop, hint, run.keepsErrors ? undefined : onPart);
+    return started ?? { seq: 0, response: run.ctx.http.request(hop) };
+  }
+
+  function onPart(part: ResponsePart): void {
+    if (live || signal?.aborted) return live?.add(part);
+    const head = part as HttpResponse;
+    const body = new LiveBody(head.status, () => call.abort?.());
+    live = body;
+    doubt.resolve();
+    response.then((whole) => body.complete(whole)).catch((error: unknown) => body.fail(error));
+    early?.resolve({ ...head, live });
+  }
 
   function onAbort(): void {
-    doubt.raise(seq, signal?.reason);
+    if (live) live.abort(signal?.reason);
+    else doubt.raise(seq, signal?.reason);
     call.abort?.();
-    aborted?.reject(signal?.reason);
+    early?.reject(signal?.reason);
   }
 
   function onReply(reply: Reply): HttpResponse | Promise<HttpResponse> {
@@ -46,7 +67,7 @@ export function send({ redirect, signal, ...rest }: Outgoing): Promise<HttpRespo
     if (signal?.aborted) return reply;
     if (reply.next) {
       const body = reply.next.hasBody && { body: request.body };
-      call = start(run, { ...reply.next.request, ...body }, {});
+      call = start({ ...reply.next.request, ...body }, {});
       return call.response.then(onReply, onError);
     }
     signal?.removeEventListener('abort', onAbort);
@@ -63,7 +84,7 @@ export function send({ redirect, signal, ...rest }: Outgoing): Promise<HttpRespo
 
   signal?.addEventListener('abort', onAbort, { once: true });
   const response = call.response.then(onReply, onError);
-  return aborted ? Promise.race([response, aborted.promise]) : response;
+  return early ? Promise.race([response, early.promise]) : response;
 }
 
 function causeCodeOf({ code, details: { reason = '' } = {} }: HostError): string | undefined {

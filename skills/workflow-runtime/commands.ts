@@ -1,5 +1,10 @@
 /** The commands that the code has issued, and whose results have not arrived. */
-import type { CommandKind, WorkflowHost, WorkflowStatus } from '../../contracts/index.ts';
+import type {
+  CommandKind,
+  ResponsePart,
+  WorkflowHost,
+  WorkflowStatus,
+} from '../../contracts/index.ts';
 import { encodeValue, UnsupportedValueError } from '../../workflow.ts';
 import { type Interruptible, onAbort } from './abort.ts';
 import { PERMANENT_SHIELD } from './shields.ts';
@@ -9,10 +14,11 @@ import { type Pending, pending, rejected } from './tasks.ts';
 export interface IssueOptions extends Interruptible {
   /** A child that its parent takes with it. */
   readonly isChild?: boolean;
+  readonly onPart?: ((part: ResponsePart) => void) | undefined;
   readonly [option: string]: unknown;
 }
 
-export interface OpenCommand extends Pending, Interruptible {
+export interface OpenCommand extends Pending, Interruptible, Pick<IssueOptions, 'onPart'> {
   /** Set if the command is a timer. */
   readonly deadlineMs: number | undefined;
   readonly isChild: boolean;
@@ -79,7 +85,7 @@ export class Commands {
     input: unknown,
     options: IssueOptions,
   ): Promise<unknown> {
-    const { isChild = false, shield, signal, ...sent } = options;
+    const { isChild = false, shield, signal, onPart, ...sent } = options;
     try {
       this.post(kind, target, input, sent);
     } catch (thrown) {
@@ -99,6 +105,7 @@ export class Commands {
       shield: shield && !isTimer ? PERMANENT_SHIELD : shield,
       signal,
       isChild,
+      onPart,
       site: new Error(),
     };
     this.open.set(this.#issued, command);

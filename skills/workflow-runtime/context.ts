@@ -22,6 +22,7 @@ import {
   waitOptionsOf,
 } from './arguments.ts';
 import { atSite } from './call-sites.ts';
+import type { IssueOptions } from './commands.ts';
 import type { Operations } from './operations.ts';
 import { runsOf } from './runs.ts';
 import { stores } from './scope.ts';
@@ -85,6 +86,7 @@ export function contextOf(
     },
     signal: (name: string, options?: WaitOptions) =>
       nextSignal(run, name, waitOptionsOf(options, 'ctx.signal')),
+    emit: (value: unknown) => run.emit(value),
     patched: (name: string) => run.patched(nameOf(name)),
     callback: (options: Parameters<WorkflowContext['callback']>[0]) => {
       const { timeout = CALLBACK_TIMEOUT, title, raw, ...others } = optionsObject(options);
@@ -110,8 +112,9 @@ export function contextOf(
   const wait = (ms: number): Promise<unknown> =>
     run.commands.issue('sleep', 'sleep', Date.now() + ms, { shield: PERMANENT_SHIELD });
   const timers = run.isFirstVersion ? undefined : run.timers;
-  const startFetch = (request: unknown, fetch: FetchHint) => {
-    const response = atSite(() => run.issue('host', 'http.request', [request], { fetch }));
+  const startFetch = (request: unknown, hint: FetchHint, onPart?: IssueOptions['onPart']) => {
+    const fetch = onPart ? { ...hint, isLive: true } : hint;
+    const response = atSite(() => run.issue('host', 'http.request', [request], { fetch, onPart }));
     const seq = run.commands.seqOf(response) ?? 0;
     return { seq, response, abort: () => run.commands.abort(response) };
   };

@@ -4,6 +4,7 @@
  */
 import type {
   Json,
+  ResponsePart,
   WorkflowEnding,
   WorkflowGuest,
   WorkflowHost,
@@ -52,6 +53,7 @@ export class Instance implements WorkflowGuest, Operations {
   #patches = new Patches({});
   #isProbe: true | undefined;
   #inputs = 0;
+  #isAnswering = false;
   /** Why the code may start nothing more outside a shielded block. */
   #stopped: string | undefined;
   #cancellation: Cancellation | undefined;
@@ -91,6 +93,7 @@ export class Instance implements WorkflowGuest, Operations {
     watchFailures();
     if (input.kind === 'start') void this.#start(input);
     else if (input.kind === 'cancel') this.#cancel(input.message);
+    else if (input.kind === 'part') this.#receive(input.seq, input.value as ResponsePart);
     else if (input.kind !== 'signal') this.#settle(input);
     else {
       this.mailbox.add({ ...input, value: decodeValue(input.value), position });
@@ -157,6 +160,11 @@ export class Instance implements WorkflowGuest, Operations {
       this.#warnings = [...this.#warnings, text].slice(-WARNINGS_MAX);
   }
 
+  emit(value: unknown): void {
+    if (this.#isAnswering) throw new TypeError('a query only reads, so it cannot call ctx.emit');
+    this.host.emit(JSON.stringify(encodeValue(value ?? null)));
+  }
+
   patched(name: string): boolean {
     return this.#patches.applies(name, this.#inputs);
   }
@@ -219,7 +227,15 @@ export class Instance implements WorkflowGuest, Operations {
     }
   }
 
-  #settle(input: Extract<WorkflowInput, { seq: number }>): void {
+  #receive(seq: number, part: ResponsePart): void {
+    const command = this.commands.open.get(seq);
+    if (!command) this.#ending = { kind: 'diverged', seq };
+    if (!command || (this.#hasCrashed && !command.shield)) return;
+    command.task.resumed();
+    command.onPart?.(part);
+  }
+
+  #settle(input: Extract<WorkflowInput, { kind: 'result' | 'failure' }>): void {
     const { seq } = input;
     const command = this.commands.close(seq);
     if (!command) {
@@ -345,10 +361,13 @@ export class Instance implements WorkflowGuest, Operations {
     const [name, input] = JSON.parse(query) as [string, Json];
     const handler = this.queries.get(name);
     if (!handler) return { kind: 'unknown', known: [...this.queries.keys()] };
+    this.#isAnswering = true;
     try {
       return { kind: 'value', value: encodeValue(handler(decodeValue(input)) ?? null) };
     } catch (thrown) {
       return endingOf(thrown, this);
+    } finally {
+      this.#isAnswering = false;
     }
   }
 }

@@ -31,6 +31,7 @@ export interface Operations {
   throwIfStopped(): void;
   /** Adds a warning to the run's log and report. */
   warn(message: string): void;
+  emit(value: unknown): void;
   patched(name: string): boolean;
   /** Rejects if the run is cancelled while its handlers finish. */
   continueAsNew(state: unknown, upgrade: boolean): Promise<never>;

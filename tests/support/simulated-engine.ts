@@ -30,8 +30,9 @@ const poolActor = defineActor({
   kind: 'skills',
   initial: (skills) => skills,
   receive: {
-    invoke: (skills, { skill, input, attempt }, ctx) => {
-      const answer = Promise.resolve(skills[skill.manifest.name](input, attempt));
+    invoke: (skills, { skill, input, attempt, outputTo: { run, ...place } = {} }, ctx) => {
+      const tell = (type, message) => ctx.system.tell(run, type, { ...place, ...message });
+      const answer = Promise.resolve(skills[skill.manifest.name](input, attempt, tell));
       return ctx.replyLater(answer.then((result) => ({ ...EXECUTION, result })));
     },
     giveUp: () => undefined,

@@ -8,6 +8,7 @@ import type { WorkflowProgram, WorkflowSandbox } from '../../../actors/index.ts'
 import {
   type Activation,
   type ActivationReport,
+  type EmittedItems,
   failure,
   keepNewest,
   type Result,
@@ -15,7 +16,7 @@ import {
   success,
 } from '../../../contracts/index.ts';
 import { isInspected, letBreakpointsBind } from '../../../host/index.ts';
-import { WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
+import { inputOfItem, WORKFLOW_PRELUDE } from '../../../sandbox/guest/workflow-prelude.ts';
 import { commandDigest, scriptOf, withoutMap } from '../../../sandbox/index.ts';
 import { debugMapOf, loadSkillPackage, originOf } from '../../../skills/index.ts';
 
@@ -94,15 +95,25 @@ export class VmContext {
   }
 
   activate(
-    { from, inputs, seed, recorded, isReplay, query }: Omit<Activation, 'instance'>,
+    {
+      from,
+      inputs,
+      seed,
+      recorded,
+      isReplay,
+      query,
+      emitsFrom = Infinity,
+    }: Omit<Activation, 'instance'>,
     { resources, grants }: WorkflowProgram['contract'],
   ): ActivationReport {
     const report = { commands: [] as string[], logs: [] as string[], status: '' };
+    const items: EmittedItems[] = [];
     if (from === 0) this.#commands = 0;
     this.#post = (kind, text) => {
       if (kind === 'status') report.status = text;
       else if (kind === 'command')
         report.commands.push(++this.#commands <= recorded ? commandDigest(text) : text);
+      else if (inputOfItem(kind) >= emitsFrom) items.push([inputOfItem(kind), text]);
       else if (kind === 'log' && grants.log && !isReplay) report.logs.push(text);
     };
     const { outputBytes: bytes, logBytes } = resources;
@@ -110,7 +121,7 @@ export class VmContext {
     if (from === 0) this.#enter('load', this.load, JSON.stringify(settings));
     for (const [atMs, json] of inputs) this.#enter('deliver', atMs, json);
     while (report.status === '') this.#enter('status', query);
-    return report;
+    return items.length > 0 ? { ...report, items } : report;
   }
 
   #enter(...args: unknown[]): void {

@@ -1,0 +1,29 @@
+/**
+ * Guest source text: `ctx.emit` of a skill. It shares a closure with the rest of the prelude, and comes
+ * last, so that it moves no line that a recorded stack trace can show.
+ */
+import { LIMITS } from '../../contracts/index.ts';
+
+export const ITEM_CAP = {
+  bytes: LIMITS.streamItemBytes,
+  depth: 32,
+  nodes: LIMITS.skillOutputNodes,
+};
+/** Each item is charged this much on top of its JSON. */
+export const ITEM_UNITS = 32;
+export const ITEM_TOO_LARGE = `ctx.emit takes at most ${ITEM_CAP.bytes} bytes and ${ITEM_CAP.depth} levels`;
+export const ITEMS_TOO_LARGE = `one call of a skill can emit at most ${LIMITS.skillIoBytesMax} bytes`;
+
+/** `config` is replaced for each run, so the count starts again with it. */
+export const GUEST_EMIT = `function emit(value) {
+  let text;
+  try { text = encode(value, ${JSON.stringify(ITEM_CAP)}); }
+  catch (thrown) {
+    throw isRefusal(thrown) && thrown.kind === 'large' ? new RangeError('${ITEM_TOO_LARGE}') : new TypeError('ctx.emit: ' + refusalText(thrown));
+  }
+  if (settled) return;
+  const units = (ownValue(config, 'itemUnits') ?? 0) + text.length + ${ITEM_UNITS};
+  if (units > ${LIMITS.skillIoBytesMax}) throw new RangeError('${ITEMS_TOO_LARGE}');
+  hide(config, 'itemUnits', units);
+  post('item', text);
+}`;
