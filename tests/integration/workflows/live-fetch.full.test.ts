@@ -84,14 +84,14 @@ let count = 0;
 async function start(kind, name, stepOptions?) {
   const path = `/hold/${++count}/`;
   const input = { name, url: `http://${service.host}${path}` };
-  const plan = { name: 'p', steps: [{ id: 'a', skill: kind, input, ...stepOptions }] };
+  const plan = { plan: 'p', steps: [{ id: 'a', skill: kind, input, ...stepOptions }] };
   const run = await startWorkflow(node, kind, {
     grants,
     ...(stepOptions ? { target: { kind: 'plan', plan } } : { input }),
   });
   const events = [];
   const ended = (async () => {
-    for await (const event of node.stream(run.runId)) events.push(event);
+    for await (const event of node.runs.stream(run.runId)) events.push(event);
   })().catch(() => undefined);
   const respond = async (type = 'text/event-stream', nth = 0) => {
     await until('the request has arrived', () => service.at(path).length > nth);

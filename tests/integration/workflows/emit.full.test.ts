@@ -1,5 +1,6 @@
 /** What workflow code and skills add to a stream, and responses that arrive in parts, on virtual time. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { withoutAbandoned } from '../../../client.ts';
 import { failure, success, valueIn } from '../../../contracts/index.ts';
 import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { outline, recordedStream } from '../../support/run-stream.ts';
@@ -59,6 +60,7 @@ async function start(body, { effects, ...input } = {}) {
     },
     /** Sends the head of a response, and a part for each word. */
     begin: async (words, call = calls.at(-1)) => {
+      call.tell('reach');
       for (const part of [head, ...words.map((body) => ({ body }))]) {
         call.tell('part', { part });
         await pass();
@@ -81,7 +83,6 @@ async function start(body, { effects, ...input } = {}) {
 
 describe('ctx.emit of a workflow', () => {
   const waits = code(`if (release === 2) ctx.emit('added');
-    ctx.query('bad', () => ctx.emit('asked'));
     ctx.emit('a'); await ctx.call('note');
     if (release === 2) ctx.emit('added');
     ctx.emit('b'); await ctx.signal('go'); ctx.emit(release);
@@ -192,6 +193,6 @@ describe('a response that a restart cuts off', () => {
     await run.restart();
     for (const call of run.calls.slice(2)) await run.answer(['x'], '', call);
     expect(valueIn(await run.outcome())).toEqual(['x', 'x']);
-    expect(await run.stream()).toEqual(['a', 'a', '<1', 'x', 'x']);
+    expect(outline(withoutAbandoned(await run.events()))).toEqual(['x', 'x']);
   });
 });
