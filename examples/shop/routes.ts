@@ -2,12 +2,14 @@
 import { Hono } from 'hono';
 import { type App, SkeinHttpError } from 'skein/app';
 import { z } from 'zod';
+import { supportRoutes } from './support/routes.ts';
 import type * as backOffice from './workflows/back-office.ts';
 import type * as customers from './workflows/customers.ts';
 import type { loyalty } from './workflows/loyalty.ts';
 import type * as orders from './workflows/orders.ts';
+import type * as support from './workflows/support.ts';
 
-export type Workflows = typeof orders | typeof customers | typeof backOffice;
+export type Workflows = typeof orders | typeof customers | typeof backOffice | typeof support;
 
 const Line = z.object({ sku: z.string(), quantity: z.int().min(1).max(100) });
 const Order = z.object({ customer: z.email(), lines: z.array(Line).min(1) });
@@ -16,6 +18,7 @@ const Products = z.array(z.object({ sku: z.string(), cents: z.int().positive() }
 /** The client chooses each ID, so it can repeat a request on any replica. */
 export function routesOf(app: App<Workflows>): Hono {
   const api = new Hono();
+  api.route('/support', supportRoutes(app));
 
   api.put('/orders/:id', async (c) => {
     const order = { id: c.req.param('id'), ...Order.parse(await c.req.json()) };

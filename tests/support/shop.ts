@@ -11,7 +11,7 @@ export function installShop(folder, source = root) {
   fs.cpSync(join(source, 'examples/shop'), folder, { recursive: true });
   fs.mkdirSync(join(folder, 'node_modules'));
   fs.symlinkSync(source, join(folder, 'node_modules/skein'));
-  for (const name of ['@hono', 'hono', 'pg', 'zod'])
+  for (const name of ['@ai-sdk', '@hono', 'ai', 'hono', 'pg', 'zod'])
     fs.symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name));
   return { folder, flags: source === root ? ['--conditions=skein-source'] : [] };
 }
@@ -35,6 +35,7 @@ export async function startShop({ folder, flags }, variables) {
   };
   const url = await until('the shop is open', address, 180_000);
   return {
+    url,
     request: async (method, path, body = undefined) => {
       const response = await fetch(url + path, { method, body: JSON.stringify(body) });
       return { status: response.status, ...(await response.json()) };
