@@ -35,7 +35,7 @@ export interface AttemptOfRun extends OfAttempt {
 export type CallOutput =
   | { readonly from: number; readonly items: readonly Json[] }
   | { readonly at: number; readonly text: string }
-  | 'restart';
+  | { readonly restart: 'execution' | 'answer' };
 
 /** An event that only current listeners receive. It is not journaled. */
 export type TransientEvent = SkillLogged;

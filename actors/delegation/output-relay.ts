@@ -14,6 +14,7 @@ const isMessage = fits(
     output: Type.Union([
       Type.Object({ from: count, items: Type.Array(Type.Unknown()) }, closed),
       Type.Object({ at: count, text: Type.String() }, closed),
+      Type.Object({ restart: Type.Literal('answer') }, closed),
     ]),
   }),
 );
@@ -44,7 +45,7 @@ export class OutputRelay {
 
   /** Voids the output so far, because another node executes the same attempt. */
   restart({ outputTo }: Invocation): void {
-    if (outputTo) this.#tell(outputTo, 'restart');
+    if (outputTo) this.#tell(outputTo, { restart: 'execution' });
   }
 
   receive(node: NodeId | undefined, message: unknown): void {

@@ -82,7 +82,13 @@ export const effectsActor = defineActor({
       const answer = calls.serve(request, (signal) =>
         models.complete(request, signal, output?.addText),
       );
-      return ctx.replyLater(answer.finally(() => output?.drained));
+      return ctx.replyLater(
+        answer.then(async (result) => {
+          if (!result.ok) output?.abandonText();
+          await output?.drained;
+          return result;
+        }),
+      );
     },
     embed: ({ calls, models }, request: Embedding, ctx) =>
       ctx.replyLater(calls.serve(request, (signal) => models.embed(request, signal))),

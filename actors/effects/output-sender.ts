@@ -10,6 +10,7 @@ const MESSAGE_BYTES = 128 * 1024;
 type Queued = { bytes: number } & (
   | { readonly from: number; readonly items: Json[] }
   | { readonly at: number; text: string }
+  | { readonly restart: 'answer' }
 );
 
 export class OutputSender {
@@ -38,6 +39,11 @@ export class OutputSender {
     if (open && 'text' in open) open.text += text;
     else this.#queue({ at, text, bytes: text.length });
   };
+
+  /** Voids the text so far, because the model has failed in the middle of it. */
+  abandonText(): void {
+    if (this.drained) this.#queue({ restart: 'answer', bytes: 0 });
+  }
 
   readonly sendPart: PartSink = async (part) => {
     const { run, ...attempt } = this.to;

@@ -63,7 +63,7 @@ export const runActor = defineActor({
       ctx.replyLater(recordFor(run, checkpoint, () => checkpointEvent(checkpoint, run.log))),
     /** A skill or a model adds to the run's stream. */
     output: (run, { output, ...attempt }: OfAttempt & { readonly output: CallOutput }) => {
-      if (output === 'restart') run.turn(() => run.stream.restart(attempt), false);
+      if ('restart' in output) run.turn(() => run.stream.restart(attempt, output.restart), false);
       else if ('text' in output) void run.stream.addText(attempt, output.text, output.at);
       else
         void run.stream.add(

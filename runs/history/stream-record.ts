@@ -13,6 +13,8 @@ interface Contribution {
   savedItems: number;
   /** The sequence of its first event after those. */
   firstUnsaved: number | undefined;
+  /** The sequence at which a model's latest answer begins, unless an item has followed. */
+  firstOfAnswer?: number | undefined;
 }
 
 export interface StreamRecord {
@@ -45,7 +47,7 @@ function applyEntry(record: StreamRecord, entry: StreamEntry): void {
   const { step, attempt, sequence = 0 } = entry;
   if (step === undefined) return;
   const key = sourceKeyOf(entry);
-  const own = record.calls.get(key) ?? {
+  const own: Contribution = record.calls.get(key) ?? {
     attempt,
     first: sequence,
     items: 0,
@@ -54,9 +56,12 @@ function applyEntry(record: StreamRecord, entry: StreamEntry): void {
   };
   record.calls.set(key, own);
   if (entry.type === 'stream.emitted') own.items += entry.count;
+  if (entry.type !== 'model.streamed') own.firstOfAnswer = undefined;
+  else if (entry.at === 0) own.firstOfAnswer = sequence;
   if (entry.type !== 'stream.abandoned') own.firstUnsaved ??= sequence;
   else if (entry.from === own.first) record.calls.delete(key);
-  else Object.assign(own, { items: own.savedItems, firstUnsaved: undefined });
+  else if (entry.from === own.firstUnsaved)
+    Object.assign(own, { items: own.savedItems, firstUnsaved: undefined });
 }
 
 /** Applies one event of any type. */
@@ -67,6 +72,7 @@ export function applyToStream(record: StreamRecord, event: RunEvent): void {
       record.last = event.after;
       return;
     case 'attempt.checkpoint':
+    case 'attempt.delayed':
     case 'step.waiting': {
       const own = event.tape && record.calls.get(sourceKeyOf(event));
       if (own) Object.assign(own, { savedItems: own.items, firstUnsaved: undefined });

@@ -95,10 +95,11 @@ export class StreamWriter implements RunStream {
       this.#abandon(event, 'firstUnsaved');
   }
 
-  /** Records that an attempt executes again on another node. */
-  restart(source: OfAttempt): void {
+  /** Records that an attempt executes again on another node, or asks a model again. */
+  restart(source: OfAttempt, what: 'execution' | 'answer'): void {
     this.#record();
-    if (this.#isOpen(source)) this.#abandon(source, 'firstUnsaved');
+    if (this.#isOpen(source))
+      this.#abandon(source, what === 'answer' ? 'firstOfAnswer' : 'firstUnsaved');
   }
 
   next(): number {
@@ -106,7 +107,7 @@ export class StreamWriter implements RunStream {
     return this.#run.record.stream.last + 1;
   }
 
-  #abandon({ step, call }: OfCall, since: 'first' | 'firstUnsaved'): void {
+  #abandon({ step, call }: OfCall, since: 'first' | 'firstUnsaved' | 'firstOfAnswer'): void {
     const own = this.#run.record.stream.calls.get(sourceKeyOf({ step, call }));
     const from = own?.[since];
     if (!own || from === undefined) return;

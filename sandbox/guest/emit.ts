@@ -2,17 +2,16 @@
  * Guest source text: `ctx.emit` of a skill. It shares a closure with the rest of the prelude, and comes
  * last, so that it moves no line that a recorded stack trace can show.
  */
-import { LIMITS } from '../../contracts/index.ts';
 
-export const ITEM_CAP = {
-  bytes: LIMITS.streamItemBytes,
-  depth: 32,
-  nodes: LIMITS.skillOutputNodes,
-};
+const MIB = 1024 * 1024;
+/** `bytes` equals `LIMITS.streamItemBytes`, which a host process does not load. */
+export const ITEM_CAP = { bytes: MIB, depth: 32, nodes: MIB };
+/** The node holds the items of one call in memory until its run takes them. */
+export const ITEMS_BYTES = 32 * MIB;
 /** Each item is charged this much on top of its JSON. */
 export const ITEM_UNITS = 32;
 export const ITEM_TOO_LARGE = `ctx.emit takes at most ${ITEM_CAP.bytes} bytes and ${ITEM_CAP.depth} levels`;
-export const ITEMS_TOO_LARGE = `one call of a skill can emit at most ${LIMITS.skillIoBytesMax} bytes`;
+export const ITEMS_TOO_LARGE = `one call of a skill can emit at most ${ITEMS_BYTES} bytes`;
 
 /** `config` is replaced for each run, so the count starts again with it. */
 export const GUEST_EMIT = `function emit(value) {
@@ -23,7 +22,7 @@ export const GUEST_EMIT = `function emit(value) {
   }
   if (settled) return;
   const units = (ownValue(config, 'itemUnits') ?? 0) + text.length + ${ITEM_UNITS};
-  if (units > ${LIMITS.skillIoBytesMax}) throw new RangeError('${ITEMS_TOO_LARGE}');
+  if (units > ${ITEMS_BYTES}) throw new RangeError('${ITEMS_TOO_LARGE}');
   hide(config, 'itemUnits', units);
   post('item', text);
 }`;

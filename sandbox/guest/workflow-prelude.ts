@@ -6,9 +6,9 @@
  * The runtime behind this prelude is part of the workflow's bundle, and is not trusted.
  */
 
-import { LIMITS } from '../../contracts/index.ts';
 import { GUEST_BUFFERS } from './buffers.ts';
 import { REALM_DIAGNOSTICS, spanning } from './diagnostics.ts';
+import { ITEM_CAP } from './emit.ts';
 import { GUEST_ENCODE } from './encode.ts';
 import { GUEST_GLOBALS } from './globals.ts';
 
@@ -129,7 +129,7 @@ return (operation, first, second, untilMs) => {
   }
 };
 function emit(json) {
-  if (typeof json === 'string' && json.length > ${LIMITS.streamItemBytes}) throw new RangeError('ctx.emit takes at most ${LIMITS.streamItemBytes} bytes');
+  if (typeof json === 'string' && json.length > ${ITEM_CAP.bytes}) throw new RangeError('ctx.emit takes at most ${ITEM_CAP.bytes} bytes');
   post('item ' + position, json);
 }
 `;

@@ -89,6 +89,8 @@ export class WorkflowBatch {
       this.#activations.map(({ inputs }, at) => {
         if (at === culprit) return limit;
         if (at < culprit && this.#reports[at] !== undefined) return this.#reports[at];
+        // The node does not accept that the first activation is deferred whole.
+        if (at === 0) return null;
         return { commands: [], logs: [], status: '', deferred: inputs.length };
       }),
     );

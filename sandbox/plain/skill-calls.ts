@@ -5,13 +5,18 @@
  */
 
 import { compileFunction } from 'node:vm';
-import type { FetchHint, Json, TokenBucket } from '../../contracts/index.ts';
-import { LIMITS, type ResponsePart } from '../../contracts/index.ts';
+import type { FetchHint, Json, ResponsePart, TokenBucket } from '../../contracts/index.ts';
 import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
 import { diagnostics, isInstance } from '../diagnostics.ts';
-import { ITEM_CAP, ITEM_TOO_LARGE, ITEM_UNITS, ITEMS_TOO_LARGE } from '../guest/emit.ts';
+import {
+  ITEM_CAP,
+  ITEM_TOO_LARGE,
+  ITEM_UNITS,
+  ITEMS_BYTES,
+  ITEMS_TOO_LARGE,
+} from '../guest/emit.ts';
 import { GUEST_ENCODE } from '../guest/encode.ts';
 import { LOG_FULL } from '../guest/reporting.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
@@ -218,7 +223,7 @@ export class SkillCalls {
     }
     if (this.isSettled) return;
     this.#itemUnits += json.length + ITEM_UNITS;
-    if (this.#itemUnits > LIMITS.skillIoBytesMax) throw new RangeError(ITEMS_TOO_LARGE);
+    if (this.#itemUnits > ITEMS_BYTES) throw new RangeError(ITEMS_TOO_LARGE);
     this.#outlets.item(JSON.parse(json));
   }
 

@@ -1,7 +1,7 @@
 /** What passes while a skill executes: the items that it emits, and the parts of its responses. */
 import { type Json, LIMITS } from '../../contracts/index.ts';
 import type { Demand } from '../capabilities/live-response.ts';
-import { ITEM_UNITS } from '../guest/emit.ts';
+import { ITEM_UNITS, ITEMS_BYTES } from '../guest/emit.ts';
 import type { RunRequest } from './run-request.ts';
 
 export class LiveOutput {
@@ -27,7 +27,7 @@ export class LiveOutput {
   emit(item: Json): string | undefined {
     const { length } = JSON.stringify(item);
     this.#unitsInHost += length + ITEM_UNITS;
-    if (length > LIMITS.streamItemBytes || this.#unitsInHost > LIMITS.skillIoBytesMax)
+    if (length > LIMITS.streamItemBytes || this.#unitsInHost > ITEMS_BYTES)
       return 'more stream items than allowed';
     if (++this.#itemsInHost <= this.#items) return undefined;
     this.#items++;

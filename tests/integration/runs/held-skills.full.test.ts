@@ -116,6 +116,15 @@ it('an at-most-once skill passes several approvals, and its effects, log lines a
   expect(lines).toEqual(['locked']);
 });
 
+it('a skill that is held emits each item once', async () => {
+  const ended = node.execute(
+    planOf(`ctx.emit(await post('/one')); await ctx.kv.set('e', 1); ctx.emit('two');`),
+  );
+  await approve('e');
+  const events = await Array.fromAsync(node.runs.stream((await ended).runId));
+  expect(events.map(({ payload }) => payload)).toEqual(['1', 'two']);
+});
+
 it('a call that is in flight finishes before the skill is held', async () => {
   const ended = node.execute(
     planOf(`const first = post('/slow');
