@@ -16,15 +16,20 @@ export type Effects = 'none' | 'read' | 'idempotent' | 'once';
 
 /** The options of one call. */
 export interface CallOptions {
-  /** Retries a failed call with exponential backoff. `attempts` includes the first and is at most 10. */
+  /** Retries a failed call with exponential backoff. It needs `attempts`, `for` or both. */
   readonly retry?: {
-    readonly attempts: number;
+    /** The most attempts, including the first. */
+    readonly attempts?: number;
+    /** How long the retries go on, from the start of the first attempt. */
+    readonly for?: Duration;
     readonly minMs?: number;
     readonly maxMs?: number;
     readonly jitterRatio?: number;
   };
-  /** The timeout of one attempt. Default and maximum: 10 minutes. */
+  /** The timeout of one attempt. Default: 10 minutes, or a year with `heartbeatTimeout`. Only a tool can have more than 10 minutes. */
   readonly timeout?: Duration;
+  /** Times out an attempt of a tool that calls neither `ctx.heartbeat` nor `ctx.emit` for this long. At least 1 s. */
+  readonly heartbeatTimeout?: Duration;
   /**
    * Cancels the call, which then rejects with the signal's reason. An attempt that is executing finishes
    * first, so the call still resolves if that has taken effect.
@@ -74,7 +79,7 @@ export interface ToolContext {
   readonly tenant: string;
   /** The run's correlation ID, for logs. Skein always sets it. */
   readonly correlationId?: string;
-  /** Aborts when the call times out or is cancelled. For an embedded tool, also when its run stops on this node. */
+  /** Aborts when the call times out or is cancelled, or a long call is handed over. For an embedded tool, also when its run stops on this node. */
   readonly signal: AbortSignal;
   /**
    * `emit(value: unknown): Promise<void>` adds an item to the run's stream, and throws if it is not data or is over 1 MiB.

@@ -131,13 +131,24 @@ export { verifierActor } from './verification/verifier-actor.ts';
 export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.ts';
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
 export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
+export { HeartbeatWatch } from './workflow/heartbeat-watch.ts';
 export {
   LocalCalls,
   type LocalCallsParts,
   type RunsSender,
 } from './workflow/local-calls.ts';
+export { PendingItems } from './workflow/pending-items.ts';
 export { isToolName, TOOL_NAME, type ToolSet } from './workflow/tool-definitions.ts';
-export { type LocalCall, resultOfToolReply, toolRequestOf } from './workflow/tool-messages.ts';
+export {
+  handedOver,
+  isHandover,
+  type LocalCall,
+  missedHeartbeat,
+  resultOfToolReply,
+  type ToolSink,
+  timedOut,
+  toolRequestOf,
+} from './workflow/tool-messages.ts';
 export { readTools, ToolRegistry } from './workflow/tool-registry.ts';
 export {
   WorkflowLanes,

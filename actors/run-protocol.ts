@@ -38,7 +38,7 @@ export type CallOutput =
   | { readonly restart: 'execution' | 'answer' };
 
 /** An event that only current listeners receive. It is not journaled. */
-export type TransientEvent = SkillLogged;
+export type TransientEvent = SkillLogged | StepProgressed;
 
 /** A chunk of a language model's streamed response. */
 export type ModelStreamed = {
@@ -53,6 +53,14 @@ export type ModelStreamed = {
   readonly sequence?: number;
   readonly attempt?: number;
 } & OfCall;
+
+/** A tool has reported new progress, or an attempt that the history omits has failed. */
+export type StepProgressed = {
+  readonly type: 'step.progressed';
+  /** It is in the form of `encodeValue`. */
+  readonly progress?: Json;
+  readonly error?: SkeinError;
+} & OfAttempt;
 
 /** A log line of a skill. */
 export type SkillLogged = {

@@ -15,6 +15,8 @@ export const TOOL_PROTOCOL = {
   resultKeptMs: 3_600_000,
   /** The largest progress of a heartbeat, as JSON. */
   progressBytes: 16 * 1024,
+  /** How long an interrupted tool has to stop and to report its last progress. */
+  stopMs: 5_000,
 } as const;
 
 /** What a replica declares about one tool. */
@@ -55,6 +57,10 @@ export interface ToolRequest {
   readonly runId: string;
   readonly tenant: string;
   readonly correlationId: string;
+  /** The last progress of the earlier attempts. */
+  readonly progress?: Json;
+  /** Set for a long call. A replica that is stopping interrupts it after this time. */
+  readonly drainMs?: number;
   readonly traceparent?: string;
   readonly tracestate?: string;
 }
@@ -71,6 +77,7 @@ export type ToolReply =
   /** `error` has the properties of an `Error`, and `thrown` is any value. */
   | { readonly error: Readonly<Record<string, Json>> }
   | { readonly thrown: Json }
+  | { readonly interrupted: true }
   | {
       readonly invalidInput: {
         readonly pointer: string;
@@ -84,6 +91,8 @@ export type ToolReply =
 export type FromReplica =
   | ReplicaHello
   | ({ readonly type: 'result'; readonly id: string } & ToolReply)
+  | ({ readonly type: 'items'; readonly id: string } & ItemBatch)
+  | { readonly type: 'heartbeat'; readonly id: string; readonly progress?: Json }
   | { readonly type: 'pong' | 'drain' | 'bye' };
 
 /** A message to a replica. */
@@ -91,6 +100,7 @@ export type ToReplica =
   | { readonly type: 'welcome' | 'ping' | 'drained' }
   | ({ readonly type: 'call'; readonly id: string } & ToolRequest)
   | { readonly type: 'cancel'; readonly id: string }
+  | { readonly type: 'recorded'; readonly id: string; readonly count: number }
   | { readonly type: 'ack'; readonly ids: readonly string[] }
   | {
       readonly type: 'error';

@@ -105,7 +105,7 @@ export const WORKFLOW_ERRORS = {
   )<{ tool: string; timeoutMs: number; isHeartbeat?: true }>(
     (d) =>
       `${d.tool} ${d.isHeartbeat ? 'sent no heartbeat' : 'did not return'} within ${d.timeoutMs} ms`,
-    'Raise the call’s `timeout` option, up to 10 minutes. For longer work, start it in one call and wait for a signal. The `timeout` of a child workflow has no maximum.',
+    'Raise the call’s `timeout` option. For long work, set `heartbeatTimeout` instead, and call `ctx.heartbeat` in the tool more often than that. The `timeout` of a child workflow has no maximum.',
   ),
   TOOL_MISSING: runError<{ tool: string }>(
     (d) => `the run needs the tool ${d.tool}, which this node does not have`,

@@ -61,6 +61,17 @@ export const timedOut = (tool: string, { timeoutMs }: LocalCall): Failure =>
 export const missedHeartbeat = (tool: string, { heartbeatTimeoutMs = 0 }: LocalCall): Failure =>
   failure('TOOL_TIMEOUT', { tool, timeoutMs: heartbeatTimeoutMs, isHeartbeat: true });
 
+const HANDOVER = 'the call was interrupted, because its process is stopping or its run is moving';
+
+/** Returns the failure of a long attempt that was interrupted so that another process can continue the call. */
+export function handedOver(thread: string): Failure {
+  const { error } = failure('THREAD_LOST', { thread, reason: HANDOVER });
+  return { ok: false, error: { ...error, message: HANDOVER } };
+}
+
+/** Returns whether an error is that of `handedOver`. */
+export const isHandover = ({ message }: SkeinError): boolean => message === HANDOVER;
+
 /** Returns the fields of a `ToolContext` that identify the attempt. */
 export const factsOfCall = ({ task, attempt, runId, tenant, correlationId }: LocalCall) => ({
   idempotencyKey: task,
@@ -79,12 +90,14 @@ export const toolRequestOf = (
   tool,
   ...(input !== undefined && { input }),
   ...factsOfCall(call),
+  ...(call.progress !== undefined && { progress: call.progress }),
   ...(call.trace && traceHeadersOf(call.trace, call.callerTrace)),
 });
 
 /** Returns the result of a call that a replica has answered. */
 export function resultOfToolReply(tool: string, reply: ToolReply, call: LocalCall): Result<Json> {
   if ('output' in reply) return success(reply.output);
+  if ('interrupted' in reply) return handedOver('replica');
   if ('invalidInput' in reply) return failure('INPUT_INVALID', { of: tool, ...reply.invalidInput });
   if ('unsupportedOutput' in reply)
     return failure('VALUE_UNSUPPORTED', {

@@ -18,7 +18,7 @@ import { toolSetOf } from './tools/serve-tools.ts';
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
 declare const SKEIN_PACKAGE: string | undefined;
 
-/** The longest timeout of a call. */
+/** The longest time for which a stopping node lets a call continue. */
 const CALL_MS_MAX = 600_000;
 /** A call that takes longer still finishes, but can no longer use the connection. */
 const FINISH_MS = 5_000;

@@ -99,6 +99,21 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     rule: Type.Optional(text('The ID of the failure rule that decided what follows.')),
     error: failed('Why the attempt failed.'),
   }),
+  'attempt.omitted': event('Several attempts failed, which the history does not list one by one.', {
+    ...ofAttempt,
+    count: count('Their number. `attempt` is the last of them.'),
+    error: failed('Why the last one failed.'),
+  }),
+  'step.progressed': event(
+    'A tool reported progress, or an omitted attempt failed. It has no number and is not replayed.',
+    {
+      ...ofAttempt,
+      progress: Type.Optional(
+        Type.Unknown({ description: 'What the tool gave to `ctx.heartbeat`.' }),
+      ),
+      error: Type.Optional(failed('Why the attempt failed.')),
+    },
+  ),
   'attempt.delayed': event('An infrastructure fault stopped an execution, which resumes later.', {
     ...ofAttempt,
     retryInMs: count('The delay before it resumes.'),
@@ -132,6 +147,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
   'run.moved': null,
   'run.approval': null,
   'attempt.reached': null,
+  'step.noted': null,
   'attempt.checkpoint': null,
   'attempt.recovered': null,
   'workflow.activated': null,

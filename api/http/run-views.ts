@@ -159,6 +159,15 @@ export const RunSchema = object({
           'In a workflow: the file, line and column that issued the step, and the text of that line.',
         ),
       ),
+      progress: Type.Optional(
+        object(
+          { value: Type.Unknown(), at: text },
+          'Until the call succeeds: what its tool last gave to `ctx.heartbeat`, and when that changed.',
+        ),
+      ),
+      lastError: Type.Optional(
+        object({ code: text, detail: text }, 'While a call is retried: its latest failure.'),
+      ),
       child: Type.Optional(Type.String({ description: 'The child run that the step started.' })),
     }),
   ),
@@ -312,6 +321,12 @@ export function viewOf(report: RunReport): RunView {
       ...(each.via && { via: each.via }),
       ...(each.code && { code: each.code }),
       ...(each.source && { source: each.source }),
+      ...(each.progress && {
+        progress: { value: each.progress.value, at: new Date(each.progress.atMs).toISOString() },
+      }),
+      ...(each.lastError && {
+        lastError: { code: each.lastError.code, detail: detailOf(each.lastError) },
+      }),
       ...(each.child && { child: each.child }),
     })),
     ...workflowOf(report),

@@ -48,6 +48,14 @@ function calleeOf({ via, skill, child }: Step): string {
   return via === 'timer' || via === 'callback' ? via : `${via} ${printable(skill)}`;
 }
 
+function callLines({ progress, lastError }: RunReport['steps'][number]): readonly string[] {
+  const at = progress && `${new Date(progress.atMs).toISOString().slice(0, 19)}Z`;
+  return [
+    ...(progress ? [`progress at ${at}: ${JSON.stringify(progress.value)}`] : []),
+    ...(lastError ? [`last error: ${lastError.message}`] : []),
+  ];
+}
+
 /** Lists the steps in the order of their commands, and marks where the report has left some out. */
 export function commandLines(
   { steps, run, workflow }: RunReport,
@@ -74,6 +82,7 @@ export function commandLines(
       ...(omitted > 0 ? [dim(`… ${omitted} more`)] : []),
       row,
       ...(place ? [dim(truncate(`  ${printable(place)}`, COLUMNS))] : []),
+      ...callLines(step).map((line) => truncate(`  ${printable(line)}`, COLUMNS)),
     ];
   });
   return table(rows, {

@@ -2,14 +2,17 @@
  * Prints the progress of workflow code: one line for each finished call, and what the run waits for.
  * A run may make many thousands of calls, so after the first lines it prints about one a second.
  */
+
 import { counted, printable } from '../../contracts/index.ts';
 import { encodeValue } from '../../contracts/rich-values.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
+import { truncate } from '../shared/table.ts';
 import { signalCommandLine } from './signal-hint.ts';
 
 const UNTHROTTLED_LINES = 100;
 const THROTTLE_MS = 1_000;
+const PROGRESS_LENGTH = 200;
 const PREVIEW_LENGTH = 40;
 const EMPTY_RESULTS = [null, undefined].map((value) => JSON.stringify(encodeValue(value)));
 
@@ -66,6 +69,14 @@ export class WorkflowProgress {
       case 'step.failed':
         this.#ended(event);
         return true;
+      case 'step.progressed':
+        this.#progressed(event);
+        return true;
+      case 'attempt.omitted':
+        this.#throttled(
+          `${event.step}: attempts ${event.attempt - event.count + 1} to ${event.attempt} failed`,
+        );
+        return true;
       case 'step.paused':
         this.#paused(event);
         return true;
@@ -110,6 +121,13 @@ export class WorkflowProgress {
     this.#throttled(
       `${event.step}: attempt ${attempt} ${red(error.code)}: ${printable(error.message)}; ${next}`,
     );
+  }
+
+  #progressed({ step, attempt, progress = null, error }: EventOf<'step.progressed'>): void {
+    const text = error
+      ? `${red(error.code)}: ${printable(error.message)}`
+      : `progress ${truncate(printable(JSON.stringify(progress)), PROGRESS_LENGTH)}`;
+    this.#throttled(`${step}: attempt ${attempt} ${text}`);
   }
 
   #ended(event: EventOf<'step.succeeded' | 'step.failed'>): void {

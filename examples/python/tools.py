@@ -21,6 +21,8 @@ from urllib.parse import urlsplit
 SILENCE_SECONDS = 12
 RESULT_KEPT_SECONDS = 3600
 LAST_RESULTS_SECONDS = 20
+STOP_SECONDS = 5
+UNRECORDED_ITEMS_MAX = 1000
 TEXT, CLOSE, PING, PONG = 1, 8, 9, 10
 
 
@@ -85,7 +87,10 @@ class WebSocket:
 
 
 class Replica:
-    """`tools` maps each name to its effects and its function, which gets the input and the call."""
+    """`tools` maps each name to its effects and its function, which gets the input and the call.
+
+    The call has the fields of its message, the event `cancelled`, and the functions `emit` and `heartbeat`.
+    """
 
     def __init__(self, name: str, tools: dict, concurrency: int = 8) -> None:
         self.tools = tools
@@ -95,7 +100,7 @@ class Replica:
             "concurrency": concurrency,
             "tools": {tool: {"effects": effects} for tool, (effects, _) in tools.items()},
         }
-        self.lock = threading.Lock()
+        self.lock = threading.Condition()
         self.link = None
         # A call stays here, with its result, until a node acknowledges it.
         self.calls = {}
@@ -111,6 +116,8 @@ class Replica:
         with self.lock:
             self.is_draining = True
             self.send({"type": "drain"})
+            for call in self.calls.values():
+                self.hand_over_later(call)
         deadline = time.monotonic() + LAST_RESULTS_SECONDS
         while (self.calls or not self.is_drained) and time.monotonic() < deadline:
             if any("result" not in call for call in list(self.calls.values())):
@@ -135,6 +142,7 @@ class Replica:
                 message = json.loads(link.receive())
                 with self.lock:
                     self.handle(message, link)
+                    self.lock.notify_all()
         finally:
             with self.lock:
                 self.link = None
@@ -146,18 +154,31 @@ class Replica:
         if kind == "welcome":
             self.link = link
             for call in self.calls.values():
+                for at, item in enumerate(call["items"], start=call["recorded"]):
+                    self.send({"type": "items", "id": call["id"], "from": at, "items": [item]})
+                if "progress" in call:
+                    self.send({"type": "heartbeat", "id": call["id"], "progress": call["progress"]})
                 if "result" in call:
                     self.send(call["result"])
             if self.is_draining:
                 self.send({"type": "drain"})
         elif kind == "call":
-            call = self.calls[message["id"]] = {**message, "cancelled": threading.Event()}
+            call = self.calls[message["id"]] = {**message, "cancelled": threading.Event(), "items": [], "recorded": 0}
+            call["emit"] = lambda item: self.emit(call, item)
+            call["heartbeat"] = lambda progress=None: self.heartbeat(call, progress)
+            if self.is_draining:
+                self.hand_over_later(call)
             threading.Thread(target=self.execute, args=(call,), daemon=True).start()
         elif kind == "cancel" and message["id"] in self.calls:
             self.calls[message["id"]]["cancelled"].set()
+        elif kind == "recorded" and message["id"] in self.calls:
+            call = self.calls[message["id"]]
+            del call["items"][: max(0, message["count"] - call["recorded"])]
+            call["recorded"] = max(call["recorded"], message["count"])
         elif kind == "ack":
             for id in message["ids"]:
-                self.calls.pop(id, None)
+                if id in self.calls:
+                    self.calls.pop(id)["cancelled"].set()
         elif kind == "ping":
             self.send({"type": "pong"})
             now = time.monotonic()
@@ -170,11 +191,40 @@ class Replica:
     def execute(self, call: dict) -> None:
         _, function = self.tools[call["tool"]]
         try:
-            # This fails the call if its output is not JSON.
-            reply = {"output": json.loads(json.dumps(function(call.get("input"), call), allow_nan=False))}
+            reply = {"output": as_json(function(call.get("input"), call))}
         except Exception as error:
             reply = {"error": {"name": type(error).__name__, "message": str(error)}}
+        self.finish(call, {"interrupted": True} if call.get("is_interrupted") else reply)
+
+    def emit(self, call: dict, item) -> None:
         with self.lock:
+            self.lock.wait_for(lambda: len(call["items"]) < UNRECORDED_ITEMS_MAX or call["id"] not in self.calls)
+            if call["id"] in self.calls:
+                at = call["recorded"] + len(call["items"])
+                call["items"].append(as_json(item))
+                self.send({"type": "items", "id": call["id"], "from": at, "items": [item]})
+
+    def heartbeat(self, call: dict, progress) -> None:
+        fields = {} if progress is None else {"progress": as_json(progress)}
+        with self.lock:
+            call.update(fields)
+            self.send({"type": "heartbeat", "id": call["id"], **fields})
+
+    def hand_over_later(self, call: dict) -> None:
+        def interrupt() -> None:
+            time.sleep(call["drainMs"] / 1000)
+            call["is_interrupted"] = True
+            call["cancelled"].set()
+            time.sleep(STOP_SECONDS)
+            self.finish(call, {"interrupted": True})
+
+        if "drainMs" in call:
+            threading.Thread(target=interrupt, daemon=True).start()
+
+    def finish(self, call: dict, reply: dict) -> None:
+        with self.lock:
+            if "result" in call:
+                return
             call["result"] = {"type": "result", "id": call["id"], **reply}
             call["expires"] = time.monotonic() + RESULT_KEPT_SECONDS
             self.send(call["result"])
@@ -188,10 +238,25 @@ class Replica:
             self.link.socket.close()
 
 
+def as_json(value):
+    """Returns a copy of a value, or raises if it is not JSON."""
+    return json.loads(json.dumps(value, allow_nan=False))
+
+
 def median(numbers: list, call: dict) -> float:
     return statistics.median(numbers)
 
 
+def count(last: int, call: dict) -> int:
+    """A long call, which continues from the progress of its previous attempt."""
+    reached = call.get("progress", 0)
+    while reached < last and not call["cancelled"].wait(0.1):
+        reached += 1
+        call["emit"](reached)
+        call["heartbeat"](reached)
+    return reached
+
+
 if __name__ == "__main__":
-    replica = Replica("statistics", {"median": ("none", median)})
+    replica = Replica("statistics", {"median": ("none", median), "count": ("none", count)})
     replica.serve(os.environ["SKEIN_URL"].split(","), os.environ["SKEIN_API_KEY"])

@@ -60,6 +60,7 @@ export class RunOwnership {
     const { catalog, runs, system } = this.#parts;
     const pinned = await catalog.pinnedTo(system.node, partition);
     if (pinned.ok && pinned.value.length > 0) return 'pinned';
+    if (runs.longTools.hasAny(this.#isIn(partition))) return 'pinned';
     return runs.isActive(this.#isIn(partition)) ? 'active' : 'idle';
   }
 

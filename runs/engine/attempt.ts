@@ -30,13 +30,14 @@ import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
+import type { CallStep } from './call-step.ts';
 import { readsFiles } from './step-items.ts';
 
 /** Everything needed to make one attempt of a call. */
 export interface Attempt {
   readonly runId: string;
   readonly tenant: TenantId;
-  readonly step: Step;
+  readonly step: CallStep;
   readonly skill: SkillPackage;
   readonly contract: CallContract;
   readonly call: number;

@@ -2,12 +2,18 @@
  * The calls of a run that wait for their next attempt. Each deadline follows from the event history,
  * so the run can be suspended meanwhile.
  */
+
 import { CODE_LABEL, isOutage, isOutageBeforeEffect } from '../../contracts/index.ts';
 import type { ActorContext } from '../../kernel/index.ts';
 import { isLost } from '../history/run-record.ts';
+import { keepsFailing } from './call-notes.ts';
+import { isLong } from './call-step.ts';
 import type { LiveCall } from './live-step.ts';
 import type { RunContext } from './run-context.ts';
 import { SUSPEND_MIN_MS } from './waits.ts';
+
+/** Suspending a run adds events, so a call that keeps failing waits in memory, unless its backoff is longer than this. */
+const OMITTED_BACKOFF_MS_MAX = 6 * 3_600_000;
 
 export class Backoffs {
   readonly #run: RunContext;
@@ -24,11 +30,13 @@ export class Backoffs {
 
   /** Whether a backoff needs the run to stay in memory. */
   get keepsAwake(): boolean {
-    const { budget, record } = this.#run;
-    for (const [{ live }, dueMs] of this.#dueMs) {
+    const { args, budget, record } = this.#run;
+    for (const [call, dueMs] of this.#dueMs) {
       const leftMs = dueMs - this.#ctx.clock.monotonicMs();
       // The history does not say which calls the code has cancelled.
-      if (leftMs < SUSPEND_MIN_MS || live.cancellation) return true;
+      if (leftMs < SUSPEND_MIN_MS || call.live.cancellation) return true;
+      const wantsToStay = keepsFailing(call) && leftMs <= OMITTED_BACKOFF_MS_MAX;
+      if (wantsToStay && budget.callLeftMs === Infinity && !args.lease.isScarce) return true;
       // The time budget of submitted code includes its waits, and only an actor enforces it.
       if (CODE_LABEL in record.started.labels && leftMs > budget.leftMs) return true;
     }
@@ -60,7 +68,7 @@ export class Backoffs {
     const { live, step, call: index } = call;
     const { error } = this.#run.recordOf(step.id, index) ?? {};
     const isInDoubt = error && (isLost(error) || (isOutage(error) && !isOutageBeforeEffect(error)));
-    if (!live.cancellation || isInDoubt) this.#attempt(call);
+    if (!live.cancellation || (isInDoubt && !isLong(step))) this.#attempt(call);
     else this.#run.completeCall(live, index, { ok: false, error: live.cancellation });
   }
 }

@@ -2,10 +2,14 @@
  * The calls of a run to tools that replicas serve. The replica is recorded before it gets a call, so the
  * run's next incarnation can fetch the result from it, on any node.
  */
+
 import {
   type Execution,
+  isOnce,
   type LocalCall,
+  missedHeartbeat,
   resultOfToolReply,
+  timedOut,
   toolRequestOf,
 } from '../../actors/index.ts';
 import {
@@ -23,6 +27,7 @@ import type { Slot } from '../tools/replica-slots.ts';
 import { refuseConnectedTool } from '../workflow/uploaded-tools.ts';
 import { warn } from '../workflow/warnings.ts';
 import { nameOf, placeOf } from './attempt.ts';
+import { CANCELLED_MS, drainMsOf, ignoredCancellation, isLong } from './call-step.ts';
 import type { ConnectedTarget, LiveCall } from './live-step.ts';
 import type { RunEnd } from './run-args.ts';
 import type { RunContext } from './run-context.ts';
@@ -38,6 +43,8 @@ type Age = 'new' | 'inherited' | 'stale';
 const AWAKE_MS = 5_000;
 /** A name that no replica has ever served may be misspelt, or belong to a service that is still being deployed. */
 const UNKNOWN_TOOL_MS = 300_000;
+/** The time that an overdue call gets to deliver a result which its replica already has. */
+const LAST_POLL_MS = 5_000;
 const ID_BYTES = 12;
 
 export class ConnectedCalls {
@@ -126,7 +133,7 @@ export class ConnectedCalls {
     const { step, live, connected } = call;
     const { error, effects } = this.#run.recordOf(step.id, call.call) ?? {};
     // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
-    const isInDoubt = error && isLost(error) && effects === 'idempotent';
+    const isInDoubt = error && isLost(error) && effects === 'idempotent' && !isLong(step);
     if (live.cancellation && !isInDoubt) return live.cancellation;
     if (this.#tools.slots.isPrivate(connected.wanted))
       return refuseConnectedTool(connected.wanted.tool).error;
@@ -182,9 +189,18 @@ export class ConnectedCalls {
       if (answer === 'unsent') this.dispatch(call);
       else run.onAttemptDone(call, answer);
       void run.durable().then((error) => {
-        if (!error && this.#end !== 'cut') this.#tools.deliveries.acknowledge(delivery);
+        if (error || this.#end === 'cut') return;
+        if (isLong(call.step)) this.#tools.deliveries.revoke(delivery);
+        else this.#tools.deliveries.acknowledge(delivery);
       });
     });
+  }
+
+  /** The timeout of a long call must not start again with each deploy of the nodes. */
+  #timeLeftMs({ step, call }: ConnectedCall, { timeoutMs }: LocalCall): number {
+    const { nowMs } = this.#run;
+    const { atMs = nowMs } = this.#run.recordOf(step.id, call)?.delivery ?? {};
+    return Math.min(timeoutMs, Math.max(LAST_POLL_MS, atMs + timeoutMs - nowMs));
   }
 
   async #execute(
@@ -194,9 +210,14 @@ export class ConnectedCalls {
   ): Promise<Execution | SkeinError | 'unsent' | 'detached'> {
     const run = this.#run;
     const { wanted, input, perform } = call.connected;
-    const isRepeatAfterCancel = age === 'new' && call.live.cancellation !== undefined;
+    const isRepeatAfterCancel =
+      age === 'new' && call.live.cancellation !== undefined && !isLong(call.step);
     const refused = await run.beforeEffect(call);
     if (refused) return refused;
+    const long = isLong(call.step)
+      ? { restarting: run.restarting, cancelledMs: CANCELLED_MS }
+      : undefined;
+    const drain = long && { drainMs: drainMsOf(!isOnce(call.skill)) };
     let state: DeliveryEnd['state'] | undefined;
     const execution = await perform(call, async (local) => {
       if (call.live.cancellation && !isRepeatAfterCancel) local.abort.abort();
@@ -205,14 +226,20 @@ export class ConnectedCalls {
       if (allowed && !allowed.ok) return allowed;
       const end = await this.#tools.deliveries.follow(delivery, {
         wanted,
-        request: age === 'new' ? toolRequestOf(wanted.tool, input, local) : undefined,
-        timeoutMs: Math.max(0, local.timeoutMs),
+        request:
+          age === 'new' ? { ...toolRequestOf(wanted.tool, input, local), ...drain } : undefined,
+        timeoutMs:
+          long && age !== 'new' ? this.#timeLeftMs(call, local) : Math.max(0, local.timeoutMs),
+        heartbeatTimeoutMs: local.heartbeatTimeoutMs,
+        sink: local.sink,
+        long,
         cancellation: local.abort.signal,
         isDetached: () => this.#end !== undefined,
         isMoving: () => run.isResting && !run.record.paused,
         losses: run.recordOf(call.step.id, call.call)?.lost ?? 0,
       });
       ({ state } = end);
+      if (state === 'ignored') return ignoredCancellation(call.skill);
       return resultOf(end, wanted.tool, delivery, local);
     });
     if (state === 'detached' || (state === 'unsent' && age !== 'stale')) return state;
@@ -227,7 +254,9 @@ function resultOf(
   call: LocalCall,
 ): Result<Json> {
   if (end.state === 'done') return resultOfToolReply(tool, end.reply, call);
-  if (end.state === 'timeout') return failure('TOOL_TIMEOUT', { tool, timeoutMs: call.timeoutMs });
+  if (end.state === 'timeout') return timedOut(tool, call);
+  if (end.state === 'silent') return missedHeartbeat(tool, call);
+  if (end.state === 'refused') return { ok: false, error: end.error };
   const reason =
     end.state === 'lost'
       ? `the replica ${replica} stopped or lost its connection during the call`

@@ -1,4 +1,5 @@
 /** A step in progress: its calls, their concurrency limit, and their results in order. */
+
 import { basename } from 'node:path';
 import type { Execution, LocalCall } from '../../actors/index.ts';
 import {
@@ -15,6 +16,7 @@ import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Slot, WantedTool } from '../tools/replica-slots.ts';
 import type { Attempt } from './attempt.ts';
+import type { CallStep } from './call-step.ts';
 import { type Item, readsFiles } from './step-items.ts';
 import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './tool-calls.ts';
 
@@ -24,7 +26,7 @@ export interface LiveCall extends Attempt {
   /** The call's skill, as the plan names it. */
   readonly wanted: string;
   /** Executes an attempt in place of the skill pool. Never rejects. */
-  readonly perform?: (attempt: Attempt) => Promise<Execution>;
+  readonly perform?: (attempt: LiveCall) => Promise<Execution>;
   /** Set for a tool that replicas serve. */
   readonly connected?: ConnectedTarget;
   /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
@@ -64,7 +66,7 @@ export type CallTarget = Pick<
 > & { readonly contract?: LiveCall['contract'] };
 
 export class LiveStep {
-  readonly step: Step;
+  readonly step: CallStep;
   readonly scope: Scope;
   /** The items of a `forEach` step. Undefined for any other step. */
   items: readonly Item[] | undefined;

@@ -35,6 +35,7 @@ import { isOwnHalt } from './attempt.ts';
 import { findDeployed } from './deployed-code.ts';
 import { ExternalEvents } from './external-events.ts';
 import { InheritedKeys } from './inherited-keys.ts';
+import { LongTools } from './long-tools.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
 import { RelatedRuns } from './related-runs.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
@@ -92,6 +93,7 @@ export class NodeRuns {
   readonly approvals: RunApprovals;
   readonly related: RelatedRuns;
   readonly keys: BusinessKeys;
+  readonly longTools: LongTools;
   readonly acceptance: AcceptanceClock;
   readonly inheritedKeys: InheritedKeys;
 
@@ -115,6 +117,7 @@ export class NodeRuns {
     });
     this.acceptance = acceptance;
     this.handles = handles;
+    this.longTools = new LongTools(parts.system.timers);
     this.#scheduler = scheduler;
     this.#starts = new RunStarts(parts, {
       handles,
@@ -166,6 +169,7 @@ export class NodeRuns {
       append: (runId, event) => this.events.append(runId, event),
       onEnded: (record) => {
         this.approvals.ended(record);
+        this.longTools.abandon((runId) => runId === record.started.runId);
         void parts.workflows.flow?.leave(record);
       },
       enqueue: (run, priority) => this.#queue.enqueue(run, priority),
@@ -292,7 +296,7 @@ export class NodeRuns {
   /** Suspends the matching runs, and settles when their in-flight calls have finished and are recorded. */
   async suspend(matches: (runId: RunId) => boolean): Promise<void> {
     const active = [...this.handles.all()].filter(({ runId }) => matches(runId));
-    for (const { ref } of active) if (ref) this.#parts.system.tell(ref, 'rest', undefined);
+    for (const { ref } of active) if (ref) this.#parts.system.tell(ref, 'leave', undefined);
     await Promise.all(active.map(({ done }) => done));
   }
 
@@ -300,6 +304,7 @@ export class NodeRuns {
   abandon(matches: (runId: RunId) => boolean): void {
     this.#queue.remove(matches);
     this.streams.release(matches);
+    this.longTools.abandon(matches);
     for (const run of [...this.handles.all()].filter(({ runId }) => matches(runId))) {
       const error = skeinError('RUN_INTERRUPTED', { runId: run.runId, reason: MOVED });
       if (run.ref) this.#parts.system.tell(run.ref, 'interrupt', error);
@@ -329,7 +334,7 @@ export class NodeRuns {
   rest(): void {
     this.#isResting = true;
     for (const run of this.handles.all())
-      if (run.ref) this.#parts.system.tell(run.ref, 'rest', undefined);
+      if (run.ref) this.#parts.system.tell(run.ref, 'leave', undefined);
       else this.handles.interrupt(run, 'the node has suspended its runs');
   }
 
@@ -349,6 +354,7 @@ export class NodeRuns {
     this.#isClosing = true;
     this.#queue.due.close();
     this.streams.close();
+    this.longTools.abandon(() => true);
     for (const run of this.handles.all())
       if (!run.ref) this.handles.interrupt(run, 'the node stopped');
   }
@@ -422,6 +428,7 @@ export class NodeRuns {
       peers,
       workflows,
       keys: this.keys,
+      longTools: this.longTools,
       related: this.related,
       lookup: {
         registry,
@@ -459,6 +466,7 @@ export class NodeRuns {
     if (context) this.#parts.traces?.add(context.correlationId, end?.kind === 'over', runId);
     const isQuiet = end?.kind === 'over' ? end.outcome.ok : end?.kind === 'parked';
     if (!isQuiet) this.#parts.giveUpCalls?.(runId);
+    if (!isQuiet) this.longTools.abandon((each) => each === runId);
     if (end?.kind === 'over' && [...definition.skills.values()].some(({ peer }) => peer))
       void peers?.()?.withdraw(runId);
     if (answer.kind !== 'answered') this.handles.interrupt(run, answer.error.message);

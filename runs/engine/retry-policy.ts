@@ -1,9 +1,10 @@
 /** Decides what follows a failed attempt: a retry, a pause, a fallback value or failure of the call. */
 
-import { isOnce } from '../../actors/index.ts';
+import { isHandover, isOnce } from '../../actors/index.ts';
 import {
   isOutage,
   type Json,
+  LIMITS,
   type Random,
   type Retry,
   type SkeinError,
@@ -33,6 +34,9 @@ export const FREE_RETRIES = 2;
 const CONFLICT_TRIES = 20;
 /** The longest `Retry-After` that is honoured. */
 const RETRY_AFTER_MS_MAX = 600_000;
+
+/** Retries without a limit must not become a busy loop. */
+const LATE_DELAY_MS_MIN = 10;
 
 /** Reports a budget error if the call hit a limit that the run's budget had lowered. */
 export const attributeToBudget = (
@@ -106,13 +110,18 @@ export interface RetryDecision {
   readonly rule?: string;
   /** If set, the run pauses until an operator resumes it, and this names the cause. */
   readonly pausedBy?: string;
+  /** The attempt counts against no limit. */
+  readonly isExcused?: true;
   /** A fallback value to use as the output. */
   readonly instead?: Json;
 }
 
 /** Decides what follows a failed attempt, based on the error, the plan and the failure rules. */
 export function decideRetry(
-  call: Pick<Attempt, 'step' | 'skill' | 'attempt' | 'retriesThrown' | 'isSingleEffect' | 'isTool'>,
+  call: Pick<
+    Attempt,
+    'step' | 'skill' | 'attempt' | 'retriesThrown' | 'isSingleEffect' | 'isTool' | 'startWallMs'
+  >,
   error: SkeinError,
   before: Partial<CallRecord>,
   {
@@ -128,8 +137,20 @@ export function decideRetry(
   const { skill } = call;
   if (error.code === 'BUDGET_EXCEEDED' && budget.pausesWhenSpent && !isOnce(skill))
     return { retryInMs: 0, pausedBy: 'its budget' };
+  const hasProgressed = before.progress !== undefined && before.progress.attempt === call.attempt;
+  if (isLost(error) && (hasProgressed || isHandover(error)))
+    return { retryInMs: LATE_DELAY_MS_MIN, isExcused: true };
   const found = ruleFor(failureRules(), error, skill.manifest.name);
-  const retryInMs = retryDelayMs(call, error, before, system, found);
+  const delayMs = retryDelayMs(call, error, before, system, found);
+  const { retryForMs } = call.step;
+  const isFree = isLost(error) && (before.lost ?? 0) < FREE_RETRIES;
+  const retryInMs =
+    delayMs === null || retryForMs === undefined || isFree
+      ? delayMs
+      : withinDeadline(
+          delayMs,
+          (before.failingSinceMs ?? call.startWallMs) + retryForMs - system.clock.wallMs(),
+        );
   // The tool may be what crashes its nodes or replicas, so an operator decides whether it runs again.
   if (!found && retryInMs === null && call.isTool && isLost(error))
     return {
@@ -145,6 +166,10 @@ export function decideRetry(
     return { retryInMs: 0, rule, pausedBy: `rule ${rule}` };
   return value === undefined ? { retryInMs, rule } : { retryInMs, rule, instead: value as Json };
 }
+
+/** The last attempt starts at the deadline. */
+const withinDeadline = (delayMs: number, leftMs: number): number | null =>
+  leftMs > 0 ? Math.min(delayMs, Math.ceil(leftMs)) : null;
 
 /** Returns the delay before the next attempt, or null if the call is not retried. */
 export function retryDelayMs(
@@ -180,5 +205,6 @@ export function retryDelayMs(
   const between = { minMs, maxMs: Math.max(minMs, maxMs), jitterRatio };
   const { retryAfterMs = 0 } = error.details as { readonly retryAfterMs?: number };
   const delayMs = backoffDelayMs(between, attempt - excused, random);
-  return Math.round(Math.max(delayMs, Math.min(retryAfterMs, RETRY_AFTER_MS_MAX)));
+  const leastMs = Math.min(attempt, attempts) > LIMITS.retryAttempts ? LATE_DELAY_MS_MIN : 0;
+  return Math.round(Math.max(delayMs, leastMs, Math.min(retryAfterMs, RETRY_AFTER_MS_MAX)));
 }

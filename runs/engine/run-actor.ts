@@ -112,7 +112,9 @@ export const runActor = defineActor({
     /** Interrupts the run because its node has halted itself. */
     interrupt: (run, error: SkeinError) => run.interrupt(error),
     /** Starts no more calls, records the results of in-flight calls, and then suspends the run. */
-    rest: (run) => run.turn(() => run.rest(), false),
+    rest: (run) => run.turn(() => run.restart(), false),
+    /** Like `rest`, for a run that will not continue in this process. */
+    leave: (run) => run.turn(() => run.leave(), false),
   },
   signals: {
     /** The caller is notified at once, and the run resumes from its event history. */

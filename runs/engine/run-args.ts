@@ -10,6 +10,7 @@ import type {
 import type {
   FlowGate,
   Json,
+  KeyValue,
   NodeId,
   ResourceLimits,
   Result,
@@ -32,6 +33,7 @@ import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
 import { type DeploymentLookup, withDeploymentLabel } from './deployments.ts';
 import type { FailureRule } from './failure-rules.ts';
+import type { LongTools } from './long-tools.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-definition.ts';
 import type { RunLease } from './run-lease.ts';
@@ -89,6 +91,8 @@ export interface FlowGates {
 export interface WorkflowParts {
   readonly sandbox: WorkflowSandbox;
   readonly tools: ToolRegistry;
+  /** Holds the notes of open calls. */
+  readonly values: KeyValue;
   /** Without it, a run waits only for the tools that its node had when it started. */
   readonly deployedTools?: DeployedTools | undefined;
   readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'authorizeTool' | 'actor' | 'authorize'>;
@@ -133,6 +137,7 @@ export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
 export interface RunArgs extends RunDefinition, RunParts {
   readonly log: RunLog;
   readonly lease: RunLease;
+  readonly longTools: LongTools;
   /** How long a run that resumes has been queued, if it had to wait. */
   readonly queuedMs?: number | undefined;
   readonly related: RunRelations;

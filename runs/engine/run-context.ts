@@ -38,6 +38,11 @@ export interface RunContext {
   readonly isOver: boolean;
   /** Whether the run starts nothing more in this incarnation, because it is being paused or moved, or is over. */
   readonly isResting: boolean;
+  /** Whether the run rests because it is moving to another node, or its node is stopping. */
+  readonly isLeaving: boolean;
+  /** Aborts when the next incarnation is wanted. This one then stops following its long calls. */
+  readonly restarting: AbortSignal;
+  readonly notes: { setProgress(attempt: OfAttempt, progress: Json): void };
   /** Whether nothing is executing, so that the run only waits. */
   readonly isWaiting: boolean;
   recordOf(step: string, call: number): CallRecord | undefined;

@@ -53,6 +53,11 @@ export class RunLease {
     return this.#parts.memory.isCrowdedOut(this.#reservedBytes);
   }
 
+  /** Whether new runs of the tenant wait for the memory of its active ones. */
+  get isScarce(): boolean {
+    return !this.#parts.memory.hasRoom(this.#tenant, 'start');
+  }
+
   /** Returns whether the run has a place now. If not, `onGranted` is called when it gets one. */
   takePlace(onGranted: (queuedMs: number) => void): boolean {
     const { clock, places, onQueued } = this.#parts;

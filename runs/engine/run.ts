@@ -55,6 +55,8 @@ import {
   suppliedOutput,
 } from './attempt.ts';
 import { Backoffs } from './backoffs.ts';
+import { CallNotes } from './call-notes.ts';
+import { isLong, refuseLongCall } from './call-step.ts';
 import { isUnwanted, loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
 import {
@@ -67,6 +69,7 @@ import { ConnectedCalls, isConnected } from './connected-calls.ts';
 import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
+import { DETACHED } from './long-tools.ts';
 import { isMidwayFailure } from './midway-failures.ts';
 import { delayOf } from './outage-delays.ts';
 import { PlanDriver } from './plan-driver.ts';
@@ -107,6 +110,9 @@ export class Run implements RunContext {
   readonly budget: RunBudget;
   readonly children: ChildCalls = new ChildCalls(this);
   readonly stream: StreamWriter = new StreamWriter(this);
+  readonly notes: CallNotes = new CallNotes(this);
+  isLeaving = false;
+  readonly #restarting = new AbortController();
   readonly #driver: RunDriver;
   readonly #backoffs: Backoffs;
   readonly #pacing: RunPacing;
@@ -161,6 +167,10 @@ export class Run implements RunContext {
     return this.#phase.kind !== 'active';
   }
 
+  get restarting(): AbortSignal {
+    return this.#restarting.signal;
+  }
+
   get isWaiting(): boolean {
     if (this.#outcome || this.#scheduled.length > 0 || this.#pending > 0) return false;
     if (this.isResting) return true;
@@ -184,6 +194,10 @@ export class Run implements RunContext {
       // This is a bug in Skein. The run fails with it instead of hanging.
       this.end({ error: errorOf(thrown) });
     }
+    // A paused run follows its long calls until it is resumed or cancelled.
+    const { paused, workflow } = this.record;
+    if (this.#phase.kind === 'resting' && (!paused || workflow?.cancellation))
+      this.#restarting.abort();
     if (this.#phase.kind !== 'interrupted') this.#write();
   }
 
@@ -200,6 +214,18 @@ export class Run implements RunContext {
   rest(): void {
     if (this.#phase.kind === 'active') this.#phase = { kind: 'resting' };
     this.#forwarding.stop();
+  }
+
+  /** Rests without waiting for long calls, even if the run is paused. */
+  restart(): void {
+    this.rest();
+    this.#restarting.abort();
+  }
+
+  leave(): void {
+    this.isLeaving = true;
+    this.args.longTools.drain(this.args.runId);
+    this.restart();
   }
 
   pause(by: string, why?: { readonly spent: SkeinError }): void {
@@ -254,6 +280,11 @@ export class Run implements RunContext {
     const { step } = live;
     const { runId, tenant } = this.args;
     const { skill, input } = target;
+    const isRefused = skill.manifest.workflow
+      ? step.heartbeatTimeoutMs
+      : isLong(step) && !target.isTool;
+    if (isRefused) return this.completeCall(live, index, refuseLongCall(step));
+    if (this.notes.restore(step.id, () => this.startCall(live, index, target))) return;
     // The peer cluster sets the grants and limits of its own skills.
     const contract = target.contract
       ? success(target.contract)
@@ -302,6 +333,7 @@ export class Run implements RunContext {
       case 'running':
         if (before.delivery && isConnected(call))
           return this.#connected?.recover(call, before.delivery);
+        if (isLong(call.step) && this.args.longTools.has(call)) return this.#schedule(call);
         return this.#cutOff(call, interruptedExecution(call));
       default:
         return this.#backoffs.resume(call);
@@ -323,7 +355,8 @@ export class Run implements RunContext {
     if (this.isResting) return;
     const go = (granted: Result<Granted>): void => this.#begin(call, granted);
     const reservation = { call: nameOf(call, call.attempt + 1), go };
-    const wanted = { attempts: 1, cpuMs: call.contract.resources.cpuMs };
+    // A tool is charged no CPU time, and other calls would wait for days for what it has reserved.
+    const wanted = { attempts: 1, cpuMs: isLong(call.step) ? 0 : call.contract.resources.cpuMs };
     if (call.skill.peer) this.budget.reserveAll(reservation);
     else this.budget.reserve({ ...reservation, wanted });
   }
@@ -333,7 +366,8 @@ export class Run implements RunContext {
     if (this.isResting) return;
     const error = this.whyStopped() ?? (granted.ok ? undefined : granted.error);
     if (error) return this.cannotStart(before, error);
-    const call = nextAttempt(before, granted, this.nowMs);
+    const trace = this.notes.omits(before) ? undefined : this.args.context;
+    const call = nextAttempt({ ...before, trace }, granted, this.nowMs);
     this.emit(startOfAttempt(call, granted.ok ? granted.value : {}));
     if (call.skill.peer) this.#forwarding.poll(call);
     else this.#schedule(call);
@@ -352,6 +386,8 @@ export class Run implements RunContext {
   async beforeEffect(call: LiveCall): Promise<SkeinError | undefined> {
     // Lets the current turn end first.
     await undefined;
+    const unsaved = this.notes.omits(call) && (await this.notes.save(call));
+    if (unsaved) return unsaved;
     const refused = await (hasSideEffects(call.skill)
       ? durableBeforeEffect(call, this.#written, this.#ctx.clock)
       : this.#written);
@@ -377,6 +413,7 @@ export class Run implements RunContext {
     if ('result' in answer) {
       const { result } = answer;
       if (result.ok) return this.#succeeded(call, answer, result.value);
+      if (result.error === DETACHED.error) return;
       if (isOwnHalt(result.error)) return this.interrupt(result.error);
       const isHeld = result.error.code === 'APPROVAL_REQUIRED' && mayWait(call, answer);
       if (isHeld && this.args.approvals) return this.#awaitApproval(call, answer, result.error);
@@ -458,14 +495,16 @@ export class Run implements RunContext {
     const before = this.recordOf(step.id, call.call) ?? {};
     const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };
     // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
-    const mayCancel = !isLost(error);
+    const mayCancel = !isLost(error) || isLong(step);
     const decision: RetryDecision =
       live.cancellation && mayCancel
         ? { retryInMs: null }
         : decideRetry(call, error, before, terms);
     const { retryInMs, pausedBy, instead, ...by } = decision;
     const place = { step: step.id, call: call.call, attempt, ...packageOf(skill), thread };
-    const tape = storeReplayData(execution, step, this.args.log);
+    const isOmitted = retryInMs !== null && this.notes.omits(call);
+    const tape = isOmitted ? {} : storeReplayData(execution, step, this.args.log);
+    this.notes.beforeFailure(call);
     this.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs, ...tape, ...by });
     // The call is retried when the run is resumed.
     if (pausedBy) return this.isResting ? undefined : this.pause(pausedBy, { spent: error });
@@ -604,6 +643,10 @@ export class Run implements RunContext {
   emit(event: RunEvent): void {
     this.stream.before(event);
     applyEvent(this.record, event, this.nowMs);
+    if (!this.notes.withholds(event)) this.addToHistory(event);
+  }
+
+  addToHistory(event: RunEvent): void {
     this.#events.push(event);
   }
 
@@ -663,6 +706,7 @@ export class Run implements RunContext {
     const wakeAtMs =
       this.#driver.queuedUntilMs ??
       earliest(mayPark ? [...waitsIn(this.record), nextCheck, nextTimer] : []);
+    if (mayPark) this.notes.release();
     if (mayPark && !this.isResting) {
       this.#driver.suspend?.();
       const code = this.#connected?.waitCode;
@@ -690,7 +734,8 @@ export class Run implements RunContext {
         ...invocationOf(call),
         ...spends,
         ...reach,
-        ...(takesCheckpoints(call) && { checkpointTo: outputTo }),
+        ...(takesCheckpoints(call) &&
+          (isOnce(call.skill) || !this.notes.omits(call)) && { checkpointTo: outputTo }),
         outputTo,
         ...(resumes && { resumes }),
         ...(callerTrace && { callerTrace }),
@@ -737,6 +782,7 @@ export class Run implements RunContext {
   #finish(end: RunEnd, writeError: SkeinError | undefined): void {
     this.#forwarding.stop();
     this.stream.close();
+    this.notes.close();
     this.#connected?.release(writeError ? 'cut' : end.kind);
     this.#driver.release?.();
     if (!writeError && end.kind === 'over') this.args.related.ended(this.record);

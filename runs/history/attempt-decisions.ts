@@ -102,6 +102,8 @@ function retryIn(
   outcome: StructuredOutcome | null,
 ): AttemptDecisions['retry'] {
   if (event.type !== 'attempt.failed' || event.rule !== undefined) return undefined;
+  // The clock decides a retry for a stated time, and a replay does not have it.
+  if (event.isExcused || (policy && 'for' in policy)) return undefined;
   const { step, call, retryInMs: delayMs } = event;
   // A workflow that is cancelled or ends early withdraws its open calls, and no event says so.
   const isAwaited = outcome?.ok ? !outcome.continuedAs : outcome?.step === step;

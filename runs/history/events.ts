@@ -2,6 +2,7 @@
  * The events of a run. They are journaled in a gap-free sequence, streamed to followers, and are
  * the only source of the run's state.
  */
+
 import type { Cost, OfAttempt, OfCall, PeerAnswered, TransientEvent } from '../../actors/index.ts';
 import type {
   Behaviour,
@@ -19,6 +20,7 @@ import type {
 import type { StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
 import type { ToolDelivery } from '../tools/deliveries.ts';
+import type { AttemptsOmitted, CallNoted } from './call-events.ts';
 import type { StreamContinued, StreamEntry } from './stream-events.ts';
 import type { InheritedIdentity, RecordedCommand, WorkflowEvent } from './workflow-events.ts';
 
@@ -160,6 +162,8 @@ export type RunEvent =
       readonly command?: RecordedCommand;
     }
   | WorkflowEvent
+  | CallNoted
+  | AttemptsOmitted
   | StreamEntry
   | StreamContinued
   /** Written before the skill is called, so an attempt without this event never started. */
@@ -208,6 +212,8 @@ export type RunEvent =
       readonly usage: Usage;
       readonly error: SkeinError;
       readonly retryInMs: number | null;
+      /** A tool was handed over, or was lost after it had made progress. Its losses so far count against no limit. */
+      readonly isExcused?: true;
       /** The ID of the failure rule that decided what follows. */
       readonly rule?: string;
       readonly tape?: StoredValue;
@@ -324,7 +330,8 @@ export type RunEvent =
  * Returns whether an event is transient: it is not journaled and has no position in the event
  * history.
  */
-export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean => type === 'skill.logged';
+export const isTransient = ({ type }: Pick<RunEvent, 'type'>): boolean =>
+  type === 'skill.logged' || type === 'step.progressed';
 
 /** Returns whether an event is only for the readers of the run's stream. Its followers do not get it. */
 export const isStreamOnly = ({ type }: Pick<RunEvent, 'type'>): boolean =>

@@ -22,6 +22,7 @@ import {
   isWaiver,
   newAdmissionRecord,
 } from './admission-record.ts';
+import type { CallProgress } from './call-events.ts';
 import type { RecordedOutcome, RunEvent, RunFailure, RunStarted } from './events.ts';
 import { applyToStream, newStreamRecord, type StreamRecord } from './stream-record.ts';
 import {
@@ -75,6 +76,11 @@ export interface CallRecord {
   readonly error?: SkeinError;
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
   readonly retryAtMs?: number | undefined;
+  /** When the first failed attempt of a workflow's call started. A manual retry resets it. */
+  readonly failingSinceMs?: number | undefined;
+  readonly progress?: CallProgress;
+  /** The call may have a `CallNote`. */
+  readonly isNoted?: true;
   readonly forwarded?: Forwarded;
   /** What the latest replica has declared about the tool. */
   readonly effects?: ToolDelivery['effects'];
@@ -276,7 +282,7 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
         return change(record, event, {
           state: 'running',
           effects: event.delivery.effects,
-          delivery: { ...event.delivery, atMs },
+          delivery: { atMs, ...event.delivery },
         });
       return change(record, event, { hasReached: true, isInDoubt: true });
     case 'attempt.checkpoint': {
@@ -290,15 +296,15 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       if (callIn(record, event)?.isDelayed || callIn(record, event)?.state === 'waiting')
         return change(record, event, { state: 'running', isDelayed: false });
       return change(record, event, { recoveries: (callIn(record, event)?.recoveries ?? 0) + 1 });
-    case 'attempt.failed': {
-      spend(record, event.step, event);
-      dropProgress(record, event);
-      const { error, retryInMs } = event;
-      const lost = (callIn(record, event)?.lost ?? 0) + (isLost(error) ? 1 : 0);
-      const state = retryInMs === null ? 'failed' : 'retrying';
-      const retryAtMs = retryInMs ? Math.ceil(atMs + retryInMs) : undefined;
-      return change(record, event, { state, lost, error, retryAtMs });
+    case 'attempt.failed':
+      return applyFailure(record, event, atMs);
+    case 'attempt.omitted': {
+      const { attempt, count, usage, error, retryAtMs, lost, excused } = event;
+      spend(record, event.step, { attempts: count, usage });
+      return change(record, event, { attempt, error, retryAtMs, lost, excused, state: 'retrying' });
     }
+    case 'step.noted':
+      return change(record, event, { isNoted: true, progress: event.progress });
     case 'attempt.succeeded': {
       const { usage, output, outputHash, facts, rule, hasFailed } = event;
       spend(record, event.step, { usage });
@@ -343,6 +349,34 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     default:
       return applyLifecycleEvent(record, event, atMs);
   }
+}
+
+function applyFailure(
+  record: RunRecord,
+  event: Extract<RunEvent, { type: 'attempt.failed' }>,
+  atMs: number,
+): void {
+  spend(record, event.step, event);
+  dropProgress(record, event);
+  const { error, retryInMs, isExcused } = event;
+  const {
+    lost,
+    excused,
+    startWallMs,
+    failingSinceMs = startWallMs,
+  } = callIn(record, event) ?? NOT_STARTED;
+  const counts = isExcused
+    ? { lost: 0, excused: excused + lost + 1 }
+    : { lost: lost + (isLost(error) ? 1 : 0) };
+  const state = retryInMs === null ? 'failed' : 'retrying';
+  const retryAtMs = retryInMs ? Math.ceil(atMs + retryInMs) : undefined;
+  change(record, event, {
+    state,
+    error,
+    retryAtMs,
+    ...counts,
+    ...(record.workflow && { failingSinceMs }),
+  });
 }
 
 function applyDelay(
@@ -491,7 +525,8 @@ function dropCutOffProgress(record: RunRecord): void {
 function endBackoffs(record: RunRecord): void {
   for (const [step, { called }] of record.steps)
     for (const [call, { state }] of called)
-      if (state === 'retrying') change(record, { step, call }, { retryAtMs: undefined });
+      if (state === 'retrying')
+        change(record, { step, call }, { retryAtMs: undefined, failingSinceMs: undefined });
 }
 
 /** Lifts a pause, whatever caused it. */
@@ -546,7 +581,7 @@ function retry(
       const isMissed = call.state === 'waiting' && call.waitsFor?.kind === 'signal';
       const isLeft = call.error?.code === 'EFFECT_UNKNOWN' && !isReported;
       // A call that timed out waiting for a signal starts a new wait.
-      const { waitsFor: _, ...begun } = call;
+      const { waitsFor: _, failingSinceMs: __, ...begun } = call;
       // A child run is not started a second time. Its outcome is read again.
       if (call.state === 'failed' && call.waitsFor?.kind === 'child')
         each.called.set(index, { ...call, state: 'waiting' });

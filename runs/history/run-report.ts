@@ -7,6 +7,7 @@ import {
   type Budget,
   failure,
   type Json,
+  type KeyValue,
   keepNewest,
   type Result,
   type RunId,
@@ -17,6 +18,7 @@ import {
 } from '../../contracts/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { Wait } from '../engine/waits.ts';
+import { applyNotes } from './call-report.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
 import { type RunRecord, waitsIn } from './run-record.ts';
@@ -90,6 +92,7 @@ export async function reportRun(
   journal: JournalReader,
   runs: RunTable,
   { withOutput = false, orContinuation, tenant }: ReportOptions = {},
+  notes?: KeyValue,
 ): Promise<Result<RunReport>> {
   let found = await runs.find(id);
   if (orContinuation && found.ok && !found.value) found = await runs.newestInChain(id);
@@ -98,7 +101,7 @@ export async function reportRun(
   if (tenant !== undefined && found.value?.tenant !== tenant)
     return failure('RUN_NOT_FOUND', { runId: id });
   if (!found.value) return failure('RUN_NOT_FOUND', { runId: id });
-  const made = await reportOf(found.value, journal, runs);
+  const made = await reportOf(found.value, journal, runs, notes);
   if (!made.ok) return made;
   const { value: where, ...report } = made.value;
   if (report.workflow?.continuedAs) {
@@ -128,6 +131,7 @@ async function reportOf(
   run: RunSummary,
   journal: JournalReader,
   runs: RunTable,
+  notes: KeyValue | undefined,
 ): Promise<Result<CachedReport>> {
   const known = cache.get(runs) ?? new Map<string, CachedReport>();
   cache.set(runs, known);
@@ -139,6 +143,7 @@ async function reportOf(
   if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = loaded.value;
   const { record } = past;
+  if (notes && !record.outcome) await applyNotes(record, notes);
   const { attempts, usage: used, outcome } = record;
   const progress = record.workflow
     ? await reportWorkflow(loaded.value, record.workflow, journal)

@@ -1,12 +1,14 @@
 /** The report of one step, of a plan or of workflow code. */
+
 import type { CallSite, Plan, RunId } from '../../contracts/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
+import { type CallReport, reportCall } from './call-report.ts';
 import type { RunRecord } from './run-record.ts';
 import type { CommandRoute } from './workflow-record.ts';
 
 /** The progress of one step. */
-export interface StepReport {
+export interface StepReport extends CallReport {
   readonly step: string;
   readonly skill: string;
   /** `left out` means that the step had no calls to make. */
@@ -81,5 +83,6 @@ export function reportStep(
     replaced: called.filter(({ rule }) => rule !== undefined).length,
     attempts: called.reduce((sum, { attempt }) => sum + attempt, 0),
     elapsedMs: record.endedAtMs === undefined ? null : record.endedAtMs - record.startedAtMs,
+    ...reportCall(record),
   };
 }

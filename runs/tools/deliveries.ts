@@ -2,9 +2,23 @@
  * Sends calls to replicas and follows them to their end, wherever the replica reconnects. A delivery is
  * recorded in its run before it is sent, and is sent at most once.
  */
-import { type Result, type ServedTool, sleep, type ToolRequest } from '../../contracts/index.ts';
+import type { ToolSink } from '../../actors/index.ts';
+import {
+  type Result,
+  type ServedTool,
+  type SkeinError,
+  sleep,
+  TOOL_PROTOCOL,
+  type ToolRequest,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { type CallNode, type CallPoll, type CallStatus, checkCallStatus } from './peer-messages.ts';
+import {
+  type CallNews,
+  type CallNode,
+  type CallPoll,
+  type CallStatus,
+  checkCallStatus,
+} from './peer-messages.ts';
 import { ReconnectWait } from './reconnect-wait.ts';
 import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
 import type { ReplicaSlots, WantedTool } from './replica-slots.ts';
@@ -32,6 +46,10 @@ export interface FollowOptions {
   /** Undefined if an earlier incarnation of the run has sent it, or may have. */
   readonly request: ToolRequest | undefined;
   readonly timeoutMs: number;
+  readonly heartbeatTimeoutMs: number | undefined;
+  readonly sink: ToolSink;
+  /** Set for a long call, which is detached when `restarting` aborts, and may ignore its cancellation for `cancelledMs`. */
+  readonly long: { readonly restarting: AbortSignal; readonly cancelledMs: number } | undefined;
   /** Asks the tool to stop. Its result still counts. */
   readonly cancellation: AbortSignal;
   /** Returns whether the run has stopped on this node. The tool then continues. */
@@ -42,16 +60,20 @@ export interface FollowOptions {
   readonly losses: number;
 }
 
-/** `detached`: the next incarnation of the run follows the delivery further. */
+/** `detached`: the next incarnation of the run follows the delivery further. `ignored`: the tool has ignored its cancellation. */
 export type DeliveryEnd =
   | Extract<CallStatus, { readonly state: 'done' }>
-  | { readonly state: 'unsent' | 'timeout' | 'lost' | 'detached' };
+  /** The run cannot record the tool's items. */
+  | { readonly state: 'refused'; readonly error: SkeinError }
+  | { readonly state: 'unsent' | 'timeout' | 'silent' | 'ignored' | 'lost' | 'detached' };
 
 const RETRY_MS = 250;
 const POLL_TIMEOUT_MS = 60_000;
 const ACK_DELAY_MS = 10;
-const ACK_TRIES = 20;
 const ACK_RETRY_MS = 500;
+const ACK_TRIES = 20;
+/** A long call that was given up would otherwise continue when its replica returns. */
+const LONG_ACK_TRIES = TOOL_PROTOCOL.resultKeptMs / ACK_RETRY_MS;
 
 export class Deliveries {
   readonly #parts: DeliveriesParts;
@@ -66,22 +88,38 @@ export class Deliveries {
   async follow(delivery: ToolDelivery, options: FollowOptions): Promise<DeliveryEnd> {
     const { system, slots, isCutOff, stopping } = this.#parts;
     const { id, replica, effects = 'once' } = delivery;
-    const { wanted, cancellation, isDetached, isMoving, losses } = options;
+    const { wanted, cancellation, isDetached, isMoving, losses, heartbeatTimeoutMs, sink, long } =
+      options;
     let { request, timeoutMs } = options;
     let isQueued = false;
+    let cancelledMs = 0;
+    const known: Pick<CallPoll, 'recorded' | 'progressTag'> = {};
     const wait = new ReconnectWait({ isRepeatable: effects !== 'once', losses, timeoutMs });
-    while (!isDetached()) {
+    while (!isDetached() && (request || !long?.restarting.aborted)) {
       const startMs = system.clock.monotonicMs();
       const withdraws = isQueued && (isMoving() || slots.hasIdleBesides(replica, wanted));
       const poll = { replica, id, timeoutMs, isCancelled: cancellation.aborted, withdraws };
-      const status = await this.#poll({ ...poll, ...(request && { request }) }, cancellation);
+      const status = await this.#poll(
+        {
+          ...poll,
+          ...known,
+          ...(heartbeatTimeoutMs && { heartbeatTimeoutMs }),
+          ...(request && { request }),
+        },
+        options,
+      );
       request = undefined;
+      const error = status && (await passOn(status, sink, known));
+      if (error) return { state: 'refused', error };
       if (status?.state === 'done') return status;
       const state = status?.state;
-      if (state === 'unsent' || state === 'timeout' || state === 'lost') return { state };
+      if (state === 'unsent' || state === 'timeout' || state === 'silent' || state === 'lost')
+        return { state };
+      const elapsedMs = system.clock.monotonicMs() - startMs;
+      if (poll.isCancelled) cancelledMs += elapsedMs;
+      if (long && cancelledMs >= long.cancelledMs) return { state: 'ignored' };
       isQueued = state === 'queued';
-      if (!isQueued)
-        timeoutMs = Math.max(RETRY_MS, timeoutMs - (system.clock.monotonicMs() - startMs));
+      if (!isQueued) timeoutMs = Math.max(RETRY_MS, timeoutMs - elapsedMs);
       if (state !== 'disconnected' || isCutOff()) wait.reset();
       if (state !== 'disconnected') continue;
       if (stopping.aborted || isMoving()) break;
@@ -104,9 +142,14 @@ export class Deliveries {
     });
   }
 
-  async #sendAcks(replica: string, ids: readonly string[]): Promise<void> {
+  /** Like `acknowledge`, but waits for a replica that is disconnected. */
+  revoke({ id, replica }: ToolDelivery): void {
+    void this.#sendAcks(replica, [id], LONG_ACK_TRIES);
+  }
+
+  async #sendAcks(replica: string, ids: readonly string[], triesMax = ACK_TRIES): Promise<void> {
     const { system, directory, call, stopping } = this.#parts;
-    for (let tries = 0; tries < ACK_TRIES; tries++) {
+    for (let tries = 0; tries < triesMax; tries++) {
       const route = directory.find(replica);
       const reply =
         route && (await call(route.node, 'toolAcks', { replica, ids }, 10 * ACK_RETRY_MS));
@@ -116,11 +159,11 @@ export class Deliveries {
   }
 
   /** Returns undefined if the poll must be repeated at once. */
-  async #poll(poll: CallPoll, cancellation: AbortSignal): Promise<CallStatus | undefined> {
+  async #poll(poll: CallPoll, options: FollowOptions): Promise<CallStatus | undefined> {
     const { system, directory, slots } = this.#parts;
     const route = directory.find(poll.replica);
     if (!route) return { state: poll.request ? 'unsent' : 'disconnected' };
-    const reply = await this.#ask(route, poll, cancellation);
+    const reply = await this.#ask(route, poll, options);
     if (!reply) return undefined;
     const isValid = reply.ok && (route.node === system.node || checkCallStatus(reply.value).ok);
     const isUnsent = poll.request && !reply.ok && reply.error.code === 'PEER_AWAY';
@@ -136,7 +179,7 @@ export class Deliveries {
   async #ask(
     { id, node, connection }: ListedReplica,
     poll: CallPoll,
-    cancellation: AbortSignal,
+    { cancellation, long }: FollowOptions,
   ): Promise<Result<unknown> | undefined> {
     const { directory, call } = this.#parts;
     const { promise: interrupted, resolve } = Promise.withResolvers<undefined>();
@@ -145,9 +188,26 @@ export class Deliveries {
       if (directory.find(id)?.connection !== connection) interrupt();
     });
     cancellation.addEventListener('abort', interrupt);
+    long?.restarting.addEventListener('abort', interrupt);
     const reply = await Promise.race([call(node, 'toolCall', poll, POLL_TIMEOUT_MS), interrupted]);
     cancellation.removeEventListener('abort', interrupt);
+    long?.restarting.removeEventListener('abort', interrupt);
     unwatch();
     return reply;
   }
+}
+
+/** Gives a tool's output to its run, and adds it to what the next poll reports as `known`. */
+async function passOn(
+  { batch, progress }: CallNews,
+  sink: ToolSink,
+  known: Pick<CallPoll, 'recorded' | 'progressTag'>,
+): Promise<SkeinError | undefined> {
+  if (progress) {
+    known.progressTag = progress.tag;
+    sink.setProgress(progress.value);
+  }
+  if (!batch) return undefined;
+  known.recorded = batch.from + batch.items.length;
+  return sink.addItems(batch);
 }

@@ -1,7 +1,15 @@
 /** What the owner of a run and the node that holds a replica's connection tell each other. */
 import Type, { type Static } from 'typebox';
-import { checker, type NodeId, type Result, type ToolReply } from '../../contracts/index.ts';
-import { ResultSchema, ToolsSchema } from './replica-messages.ts';
+import {
+  checker,
+  type ItemBatch,
+  type Json,
+  LIMITS,
+  type NodeId,
+  type Result,
+  type ToolReply,
+} from '../../contracts/index.ts';
+import { ItemBatchSchema, ResultSchema, ToolsSchema } from './replica-messages.ts';
 
 const text = Type.String({ maxLength: 400 });
 const count = Type.Integer({ minimum: 0 });
@@ -41,26 +49,50 @@ const PollSchema = Type.Object({
   /** Only the first poll of a delivery has the request, so no call is sent twice. */
   request: Type.Optional(Type.Object({ tool: text, tenant: text })),
   /** How much longer the call may execute. */
-  timeoutMs: Type.Number({ minimum: 0, maximum: 2 ** 31 }),
+  timeoutMs: Type.Number({ minimum: 0, maximum: LIMITS.workflowWallMs }),
+  heartbeatTimeoutMs: Type.Optional(Type.Integer({ minimum: 1 })),
+  /** How many items of the attempt are known to be durable. */
+  recorded: Type.Optional(count),
+  /** The `tag` of the latest progress that the run has. */
+  progressTag: Type.Optional(text),
   isCancelled: Type.Boolean(),
   /** Withdraws the call if it is still queued. */
   withdraws: Type.Boolean(),
 });
 export type CallPoll = Static<typeof PollSchema>;
 
-const WITHOUT_REPLY = ['queued', 'running', 'unsent', 'timeout', 'disconnected', 'lost'] as const;
+const WITHOUT_REPLY = [
+  'queued',
+  'running',
+  'unsent',
+  'timeout',
+  'silent',
+  'disconnected',
+  'lost',
+] as const;
 /**
  * `unsent`: the replica has not received the call, and never will. `disconnected`: it may reconnect with
- * a result. `lost`: it has stopped during the call.
+ * a result. `lost`: it has stopped during the call. `silent`: the tool has missed its heartbeat.
  */
-export type CallStatus =
+export type CallState =
   | { readonly state: (typeof WITHOUT_REPLY)[number] }
   | { readonly state: 'done'; readonly reply: ToolReply };
 
+/** What the tool has reported and its run does not have yet. A call does not end before its last item is recorded. */
+export interface CallNews {
+  readonly batch?: ItemBatch;
+  readonly progress?: { readonly tag: string; readonly value: Json };
+}
+export type CallStatus = CallState & CallNews;
+
+const news = {
+  batch: Type.Optional(ItemBatchSchema),
+  progress: Type.Optional(Type.Object({ tag: text, value: Type.Unknown() })),
+};
 export const checkCallStatus = checker(
   Type.Union([
-    Type.Object({ state: Type.Enum([...WITHOUT_REPLY]) }),
-    Type.Object({ state: Type.Literal('done'), reply: ResultSchema }),
+    Type.Object({ state: Type.Enum([...WITHOUT_REPLY]), ...news }),
+    Type.Object({ state: Type.Literal('done'), reply: ResultSchema, ...news }),
   ]),
 );
 

@@ -14,6 +14,8 @@ const GROWTH = 6;
 const ONCE_MS = 60_000;
 /** After an outage, the replicas reconnect within this time of each other. */
 const STRAGGLER_MS = 5_000;
+/** The timeout of a long call may be a year. */
+const ALONE_MS_MAX = 600_000;
 
 export class ReconnectWait {
   readonly #leastMs: number;
@@ -23,7 +25,7 @@ export class ReconnectWait {
 
   constructor({ isRepeatable, losses, timeoutMs }: WaitingCall) {
     this.#leastMs = isRepeatable ? REPEATABLE_MS * GROWTH ** Math.min(losses, 2) : ONCE_MS;
-    this.#mostMs = Math.max(this.#leastMs, timeoutMs);
+    this.#mostMs = Math.max(this.#leastMs, Math.min(timeoutMs, ALONE_MS_MAX));
   }
 
   /**

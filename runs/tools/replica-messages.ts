@@ -61,6 +61,7 @@ const result = { type: Type.Literal('result'), id };
 const place = { pointer: phrase, found: phrase };
 export const ResultSchema = Type.Union([
   Type.Object({ ...result, output: Type.Unknown() }, closed),
+  Type.Object({ ...result, interrupted: Type.Literal(true) }, closed),
   Type.Object({ ...result, thrown: Type.Unknown() }, closed),
   Type.Object({ ...result, error: Type.Object({ message: Type.String() }) }, closed),
   Type.Object(
@@ -69,9 +70,34 @@ export const ResultSchema = Type.Union([
   ),
   Type.Object({ ...result, unsupportedOutput: Type.Object(place, closed) }, closed),
 ]);
-const checkResult = checker(ResultSchema);
+export const ItemBatchSchema = Type.Object({
+  from: Type.Integer({ minimum: 0, maximum: 2 ** 48 }),
+  items: Type.Array(Type.Unknown()),
+});
+const checkHeartbeat = (message: object) => ({
+  ok:
+    !('progress' in message) ||
+    Buffer.byteLength(JSON.stringify(message.progress)) <= TOOL_PROTOCOL.progressBytes,
+});
+const ABOUT_CALLS = {
+  result: {
+    check: checker(ResultSchema),
+    flaw: 'a result message that does not follow the protocol',
+  },
+  items: {
+    check: checker(ItemBatchSchema),
+    flaw: 'an items message that does not follow the protocol',
+  },
+  heartbeat: {
+    check: checkHeartbeat,
+    flaw: `a progress of more than ${TOOL_PROTOCOL.progressBytes} bytes`,
+  },
+};
 const checkEnvelope = checker(
-  Type.Union([Type.Object(result), Type.Object({ type: Type.Enum(['pong', 'drain', 'bye']) })]),
+  Type.Union([
+    Type.Object({ type: Type.Enum(['result', 'items', 'heartbeat']), id }),
+    Type.Object({ type: Type.Enum(['pong', 'drain', 'bye']) }),
+  ]),
 );
 
 /** Fails with ARGUMENT_INVALID. */
@@ -89,7 +115,7 @@ export function readHello(text: string): Result<ReplicaHello> {
 }
 
 /**
- * Reads a later message. An unusable result fails only its call, because the replica would send it
+ * Reads a later message. An unusable one about a call fails only that call, because the replica would send it
  * again on every connection. Fails with ARGUMENT_INVALID.
  */
 export function readMessage(text: string): Result<Exclude<FromReplica, ReplicaHello>> {
@@ -100,11 +126,11 @@ export function readMessage(text: string): Result<Exclude<FromReplica, ReplicaHe
       ? failure('ARGUMENT_INVALID', { argument: 'message', ...envelope.mismatch })
       : parsed;
   const message = envelope.value;
-  if (message.type !== 'result' || (parsed.ok && checkResult(message).ok))
-    return success(message as Exclude<FromReplica, ReplicaHello>);
-  const found = parsed.ok
-    ? 'a result message that does not follow the protocol'
-    : (parsed.error as SkeinError<'ARGUMENT_INVALID'>).details.found;
+  if (message.type !== 'result' && message.type !== 'items' && message.type !== 'heartbeat')
+    return success({ type: message.type });
+  const { check, flaw } = ABOUT_CALLS[message.type];
+  if (parsed.ok && check(message).ok) return success(message as Exclude<FromReplica, ReplicaHello>);
+  const found = parsed.ok ? flaw : (parsed.error as SkeinError<'ARGUMENT_INVALID'>).details.found;
   return success({ type: 'result', id: message.id, unsupportedOutput: { pointer: '', found } });
 }
 

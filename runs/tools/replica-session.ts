@@ -2,6 +2,7 @@
  * One connection of a replica. It knows exactly which calls the replica has: those of its `hello`, and
  * those sent since. Every node's calls pass through it, so it also enforces the concurrency limit.
  */
+import { HeartbeatWatch } from '../../actors/index.ts';
 import {
   type Clock,
   type FromReplica,
@@ -15,6 +16,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { CallPoll, CallStatus, ReplicaOffer, ReplicaStatus } from './peer-messages.ts';
+import { RelayedOutput } from './relayed-output.ts';
 
 export interface SessionParts {
   readonly id: string;
@@ -33,6 +35,8 @@ interface HeldCall {
   ending?: CallStatus;
   readonly polls: Set<() => void>;
   timeout?: TimerHandle;
+  heartbeats?: HeartbeatWatch;
+  readonly output: RelayedOutput;
   isCancelled?: true;
   isAcknowledged?: true;
   /** The monotonic time at which the call is dropped. */
@@ -48,6 +52,9 @@ const ABANDONED_MS = 60_000;
 const FENCED_MAX = 2 * TOOL_PROTOCOL.concurrencyMax;
 /** The most characters of results that a replica may bring from its earlier connections. */
 const INHERITED_LENGTH_MAX = 4 * TOOL_PROTOCOL.messageBytes;
+/** The most output that a connection may have waiting for its runs. */
+const OUTPUT_BYTES_MAX = 4 * TOOL_PROTOCOL.messageBytes;
+const ITEMS_MISSING = { pointer: '', found: 'an items message that skips some items' };
 
 export class ReplicaSession {
   readonly #parts: SessionParts;
@@ -61,6 +68,7 @@ export class ReplicaSession {
   readonly #pings: (() => void)[] = [];
   #missedPings = 0;
   #inheritedLength = 0;
+  #outputBytes = 0;
   #isDraining = false;
   #isClosed = false;
   /** The replica has stopped for good, so this connection was its last. */
@@ -88,13 +96,15 @@ export class ReplicaSession {
     this.#missedPings = 0;
     if (wasSilent) this.#parts.onChange();
     if (message.type === 'result') return this.#onResult(message.id, message, length);
+    if (message.type === 'items' || message.type === 'heartbeat')
+      return this.#onOutput(message, length);
     if (message.type === 'pong') return this.#pings.shift()?.();
     if (message.type === 'drain') return this.#drain();
     this.#hasLeft = true;
     this.close();
   }
 
-  /** Sends a call if the poll has its request. Settles when the call has ended, or after a while. */
+  /** Sends a call if the poll has its request. Settles when the call has output or has ended, or after a while. */
   async poll(poll: CallPoll): Promise<CallStatus> {
     const { id, request, isCancelled, withdraws } = poll;
     if (request && !this.#calls.has(id)) {
@@ -106,9 +116,10 @@ export class ReplicaSession {
     if (!call) return this.#confirmUnsent(id);
     if (!call.isAcknowledged) call.expiresAtMs = this.#in(TOOL_PROTOCOL.resultKeptMs);
     if (this.#queued.has(call) && (isCancelled || withdraws)) this.#withdraw(call);
-    if (this.#executing.has(call)) this.#limit(call, poll.timeoutMs);
+    if (this.#executing.has(call)) this.#limit(call, poll);
     if (isCancelled) this.#cancel(call);
-    if (!call.ending) {
+    this.#changeOutput(call, () => call.output.confirm(poll.recorded ?? 0));
+    if (!call.ending && !call.output.newsFor(poll)) {
       const { promise: ended, resolve } = Promise.withResolvers<void>();
       call.polls.add(resolve);
       await within(
@@ -118,7 +129,9 @@ export class ReplicaSession {
       );
       call.polls.delete(resolve);
     }
-    return call.ending ?? { state: this.#queued.has(call) ? 'queued' : 'running' };
+    const news = call.output.newsFor(poll);
+    if (call.ending && !news?.batch) return { ...call.ending, ...news };
+    return { state: this.#queued.has(call) ? 'queued' : 'running', ...news };
   }
 
   /** Drops calls that their runs no longer need. One that is still executing is cancelled first. */
@@ -159,6 +172,7 @@ export class ReplicaSession {
     const call: HeldCall = {
       id,
       polls: new Set(),
+      output: new RelayedOutput(this.connection),
       expiresAtMs: this.#in(TOOL_PROTOCOL.resultKeptMs),
     };
     this.#calls.set(id, call);
@@ -167,19 +181,27 @@ export class ReplicaSession {
 
   #advance(): void {
     const { offer, send } = this.#parts;
-    for (const [call, { request, timeoutMs }] of this.#queued) {
+    for (const [call, poll] of this.#queued) {
       if (this.#executing.size >= offer.concurrency) return;
       this.#queued.delete(call);
       this.#executing.add(call);
-      this.#limit(call, timeoutMs);
-      send({ ...(request as ToolRequest), type: 'call', id: call.id });
+      this.#limit(call, poll);
+      send({ ...(poll.request as ToolRequest), type: 'call', id: call.id });
     }
   }
 
-  #limit(call: HeldCall, timeoutMs: number): void {
-    call.timeout ??= this.#parts.timers.after(timeoutMs, () => {
+  #limit(call: HeldCall, { timeoutMs, heartbeatTimeoutMs }: CallPoll): void {
+    if (call.timeout) return;
+    const { timers } = this.#parts;
+    const stop = (state: 'timeout' | 'silent'): void => {
       this.#cancel(call);
-      this.#end(call, { state: 'timeout' });
+      this.#end(call, { state });
+    };
+    call.timeout = timers.after(timeoutMs, () => stop('timeout'));
+    if (heartbeatTimeoutMs === undefined) return;
+    call.heartbeats = new HeartbeatWatch(timers, heartbeatTimeoutMs, {
+      isHeldUp: () => call.output.hasItems,
+      onMissed: () => stop('silent'),
     });
   }
 
@@ -197,7 +219,35 @@ export class ReplicaSession {
   #end(call: HeldCall, status: CallStatus): void {
     call.ending ??= status;
     call.timeout?.cancel();
+    call.heartbeats?.stop();
     for (const answer of call.polls) answer();
+  }
+
+  #onOutput(message: Extract<FromReplica, { type: 'items' | 'heartbeat' }>, length: number): void {
+    const { id } = message;
+    const call = this.#calls.get(id);
+    if (!call || call.ending || call.isAcknowledged || !this.#executing.has(call)) return;
+    call.heartbeats?.beat();
+    if (message.type === 'heartbeat' && message.progress === undefined) return;
+    this.#changeOutput(call, () => {
+      if (message.type === 'heartbeat') call.output.setProgress(message.progress ?? null, length);
+      else if (!call.output.addItems(message, length))
+        this.receive({ type: 'result', id, unsupportedOutput: ITEMS_MISSING }, 0);
+    });
+    if (this.#outputBytes > OUTPUT_BYTES_MAX) this.close();
+    for (const answer of call.polls) answer();
+  }
+
+  #changeOutput(call: HeldCall, change: () => void): void {
+    const { bytes } = call.output;
+    change();
+    this.#outputBytes += call.output.bytes - bytes;
+    if (call.output.isReceiptDue) this.#sendReceipt(call);
+  }
+
+  #sendReceipt({ id, output }: HeldCall): void {
+    const count = output.takeReceipt();
+    if (count !== undefined && !this.#isClosed) this.#parts.send({ type: 'recorded', id, count });
   }
 
   #onResult(id: string, reply: ToolReply, length: number): void {
@@ -215,7 +265,7 @@ export class ReplicaSession {
     if (calls.length === 0) return;
     for (const call of calls) {
       this.#end(call, { state: 'lost' });
-      this.#calls.delete(call.id);
+      if (this.#calls.delete(call.id)) this.#outputBytes -= call.output.bytes;
       this.#queued.delete(call);
       this.#executing.delete(call);
     }
@@ -249,6 +299,7 @@ export class ReplicaSession {
       if (this.#isClosed || this.#missedPings++ >= MISSED_PINGS_MAX) return this.close();
       if (this.#missedPings === SILENT_PINGS) this.#parts.onChange();
       void this.#ping();
+      for (const call of this.#executing) this.#sendReceipt(call);
       const nowMs = this.#parts.clock.monotonicMs();
       this.#drop([...this.#calls.values()].filter(({ expiresAtMs }) => expiresAtMs <= nowMs));
       this.#scheduleHeartbeat();

@@ -28,6 +28,7 @@ import {
 import { isHeldHere } from '../../contracts/schemas.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
+import { isLong } from '../engine/call-step.ts';
 import type { CallTarget, ConnectedTarget } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
@@ -311,12 +312,16 @@ export class CallTargets {
       return success({ ...target, connected });
     }
     if (!tool) return failure('TOOL_MISSING', { tool: name });
+    const execute = async (call: LocalCall) =>
+      storable(name, await workflows.calls.tool(name, tool, input, call));
     return success({
       ...target,
       perform: (attempt) =>
-        this.#perform(attempt, ATTEMPT_MS, async (call) =>
-          storable(name, await workflows.calls.tool(name, tool, input, call)),
-        ),
+        this.#perform(attempt, ATTEMPT_MS, (call) => {
+          if (!isLong(attempt.step)) return execute(call);
+          if (attempt.live.cancellation) call.abort.abort();
+          return this.#run.args.longTools.follow(attempt, call, this.#run, execute);
+        }),
     });
   }
 
@@ -425,6 +430,8 @@ export class CallTargets {
     const abort = new AbortController();
     this.#executing.set(step.id, abort);
     const startMs = system.clock.monotonicMs();
+    const place = { step: step.id, call, attempt };
+    const { progress } = this.#run.recordOf(step.id, call) ?? {};
     const result = await execute({
       caller: this.#code,
       grants: contract.grants,
@@ -433,10 +440,11 @@ export class CallTargets {
       correlationId,
       attempt,
       abort,
+      heartbeatTimeoutMs: step.heartbeatTimeoutMs,
+      progress: progress && JSON.parse(progress.json),
       sink: {
-        addItems: ({ from, items }) =>
-          this.#run.stream.add({ step: step.id, call, attempt }, from, items),
-        setProgress: () => undefined,
+        addItems: ({ from, items }) => this.#run.stream.add(place, from, items),
+        setProgress: (value) => this.#run.notes.setProgress(place, value),
       },
       trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
       callerTrace,

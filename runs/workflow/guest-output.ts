@@ -1,4 +1,5 @@
 /** Parses and validates what a workflow's code sends, none of which is trusted. */
+
 import Type from 'typebox';
 import {
   type Checked,
@@ -20,6 +21,7 @@ import {
 } from '../../contracts/index.ts';
 import { StepSchema } from '../../contracts/schemas.ts';
 import { commandDigest, FetchHintSchema } from '../../sandbox/index.ts';
+import { type Timing, TimingSchema, timingOf } from './call-options.ts';
 
 /** Something that a workflow's code asks for. */
 export interface Command {
@@ -29,12 +31,13 @@ export interface Command {
   readonly options: Json;
 }
 
-export type CommandOptions = Pick<Step, 'retry' | 'timeoutMs' | 'verify' | 'place'> & {
-  readonly detached?: boolean;
-  /** Submitted code has passed `undefined`, which a command holds as `null`. */
-  readonly withoutInput?: boolean;
-  readonly fetch?: FetchHint;
-};
+export type CommandOptions = Timing &
+  Pick<Step, 'verify' | 'place'> & {
+    readonly detached?: boolean;
+    /** Submitted code has passed `undefined`, which a command holds as `null`. */
+    readonly withoutInput?: boolean;
+    readonly fetch?: FetchHint;
+  };
 
 export interface LogLine {
   readonly level: 'debug' | 'info' | 'warn' | 'error';
@@ -115,11 +118,10 @@ const checkLine = checker(
   ]),
 );
 const checkAny = checker(value);
-const { retry, timeoutMs, verify, place } = StepSchema.properties;
+const { verify, place } = StepSchema.properties;
 const flag = Type.Optional(Type.Boolean());
 const OPTIONS = {
-  retry,
-  timeoutMs,
+  ...TimingSchema.properties,
   verify,
   place,
   detached: flag,
@@ -207,6 +209,13 @@ export function optionsOf({ options, target }: Command, isChild: boolean): Resul
       expected: asWritten(expected),
     });
   }
+  const { retry, heartbeatTimeout: _, ...others } = checked.value;
+  if (retry && retry.attempts === undefined && retry.for === undefined)
+    return failure('ARGUMENT_INVALID', {
+      argument: `retry in the ${argument}`,
+      found: 'no limit',
+      expected: "attempts, a duration such as for: '3d', or both",
+    });
   const { replicas, quorum, confidence } = checked.value.verify ?? {};
   const isPaired = replicas === undefined ? !quorum : (quorum ?? Infinity) <= replicas;
   if (
@@ -225,7 +234,7 @@ export function optionsOf({ options, target }: Command, isChild: boolean): Resul
     const problem = { found: 'a peer cluster', expected: 'labels or elsewhere' };
     return failure('ARGUMENT_INVALID', { argument, pointer: '/place', ...problem });
   }
-  return success(checked.value);
+  return success({ ...others, ...timingOf(checked.value) } as CommandOptions);
 }
 
 /** Returns undefined for a malformed line. */

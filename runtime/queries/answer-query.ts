@@ -93,7 +93,7 @@ export async function answerFromJournal(
 async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>> {
   switch (query.kind) {
     case 'run': {
-      const found = await reportRun(query.run, parts.journal, parts.runs, query);
+      const found = await reportRun(query.run, parts.journal, parts.runs, query, parts.keyValue);
       if (!found.ok || found.value.run.state !== 'running') return found;
       const { run, waits } = found.value;
       const nats = parts.awaitsNats(run.runId) ? [{ kind: 'nats', untilMs: null } as const] : [];

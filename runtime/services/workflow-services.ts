@@ -43,6 +43,7 @@ export function openWorkflows(
   return {
     sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, cores, busyHosts),
     tools,
+    values: opened.values,
     // A temporary node serves one command, which must not wait for a deploy.
     deployedTools:
       options.resumesRuns === false

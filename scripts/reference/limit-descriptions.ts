@@ -125,7 +125,7 @@ export const DESCRIBED_LIMITS: Readonly<
     turns: ['The largest `turns` of a step', 'PLAN_INVALID'],
     callsOfTurn: ['Tool calls in one turn', 'SKILL_OUTPUT_INVALID'],
     modelTools: ['Tools in one request to a model', 'HOST_CALL_INVALID'],
-    retryAttempts: ['Attempts in a retry policy', 'PLAN_INVALID'],
+    retryAttempts: ['Attempts in the retry policy of a plan', 'PLAN_INVALID'],
     verifyReplicas: ['Replicas of a verified step', 'PLAN_INVALID'],
     examples: ['Examples of `skein skills evolve`', 'CONFIG_INVALID'],
     examplesBytes: ['A file of examples', 'FILE_UNREADABLE'],

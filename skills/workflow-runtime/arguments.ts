@@ -55,7 +55,14 @@ export function signalOf(signal: AbortSignal | null | undefined): AbortSignal | 
 export function callOptionsOf<T extends CallOptions>(options: T | undefined) {
   const { timeout, signal, ...rest } = optionsObject(options);
   const timeoutMs = timeout === undefined ? undefined : millisecondsOf(timeout);
-  return { ...rest, timeoutMs, signal: signalOf(signal) };
+  const { heartbeatTimeout, retry } = rest as CallOptions;
+  return {
+    ...rest,
+    ...(heartbeatTimeout !== undefined && { heartbeatTimeout: millisecondsOf(heartbeatTimeout) }),
+    ...(retry?.for !== undefined && { retry: { ...retry, for: millisecondsOf(retry.for) } }),
+    timeoutMs,
+    signal: signalOf(signal),
+  };
 }
 
 export function waitOptionsOf(options: WaitOptions | undefined, method: string) {

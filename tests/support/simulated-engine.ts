@@ -19,7 +19,7 @@ import {
   RunIndex,
 } from '../../runs/index.ts';
 import { NodeActors } from '../../runtime/services/package-actors.ts';
-import { Contents, memoryJournal } from '../../store/index.ts';
+import { Contents, memoryJournal, memoryKeyValue } from '../../store/index.ts';
 import { NODE, recordingLog } from './systems.ts';
 import { runOn } from './virtual-run.ts';
 
@@ -84,6 +84,7 @@ export function simulatedEngine({
   const time = patientTime();
   const journal = memoryJournal(time);
   const index = new RunIndex(journal, time.timers);
+  const values = memoryKeyValue(time.clock);
   const windows = new RateWindows(time.clock);
   const queuedMs: number[] = [];
   const find = (name: string) => {
@@ -120,7 +121,7 @@ export function simulatedEngine({
     const gate = new RunGate({ node: NODE, clock, timers, onWork: () => undefined });
     const toolSet = Object.entries(tools).map(([name, run]) => [
       name,
-      { run, effects: 'idempotent' },
+      typeof run === 'function' ? { run, effects: 'idempotent' } : run,
     ]);
     const virtual = VirtualActors.open({
       system,
@@ -161,6 +162,7 @@ export function simulatedEngine({
     });
     const workflows = {
       flow,
+      values,
       connected: connect?.({ time, system, life, index, runs: () => runs }),
       sandbox: { open },
       deliveries: () => control,
@@ -218,6 +220,7 @@ export function simulatedEngine({
     time,
     journal,
     index,
+    values,
     queuedMs,
     server,
     /** Returns the value of a `Result`, and lets the time pass that it needs. */

@@ -116,14 +116,15 @@ export function simulatedReplicas(options) {
         ...identity,
       },
       timers: timersOf(time, life),
+      nowMs: time.clock.monotonicMs,
       backoffMs: () => 50,
       open: (events) => {
         handle.link = open(via[handle.connections++ % via.length], events, grant, life);
         handle.link.isBlackHole = handle.isUnreachable;
         return handle.link;
       },
-      execute: (request, signal) =>
-        executeTool(tools.get(request.tool), request, signal, () => undefined),
+      execute: (request, controls) =>
+        executeTool(tools.get(request.tool), request, controls, () => undefined),
       onWelcome: () => undefined,
       onFailure: (_, refusal) => refusal && handle.refusals.push(refusal),
     });

@@ -1,19 +1,31 @@
 /** Executes one call of a tool in a connected application. */
+
 import { validateInput } from '../../../actors/workflow/tool-input.ts';
 import { decodeValue, UnsupportedValueError } from '../../../contracts/rich-values.ts';
 import { encodeThrown } from '../../../contracts/thrown-values.ts';
 import type { ToolReply, ToolRequest } from '../../../contracts/tool-protocol.ts';
 import { encodeToolResult } from '../../../contracts/tool-results.ts';
 import type { Tool } from '../../../workflow.ts';
+import type { CallControls } from './served-call.ts';
 
 /** Never rejects. `onThrow` gets what the tool threw, because its stack is not sent to the run. */
 export async function executeTool(
   tool: Tool,
-  { input, idempotencyKey, attempt, runId, tenant, correlationId }: ToolRequest,
-  signal: AbortSignal,
+  { input, idempotencyKey, attempt, runId, tenant, correlationId, progress }: ToolRequest,
+  { signal, emit, heartbeat }: CallControls,
   onThrow: (thrown: unknown) => void,
 ): Promise<ToolReply> {
-  const ctx = { idempotencyKey, attempt, runId, tenant, correlationId, signal };
+  const ctx = {
+    idempotencyKey,
+    attempt,
+    runId,
+    tenant,
+    correlationId,
+    signal,
+    emit,
+    heartbeat,
+    progress: decodeValue(progress),
+  };
   try {
     const valid = await validateInput(tool, decodeValue(input));
     if ('invalidInput' in valid) return valid;

@@ -1,4 +1,5 @@
 /** Executes the calls that arrive, and keeps each result until a node has recorded it. */
+
 import type { TimerHandle } from '../../../contracts/ports.ts';
 import {
   type ReplicaHello,
@@ -8,6 +9,7 @@ import {
   type ToReplica,
 } from '../../../contracts/tool-protocol.ts';
 import { type LinkPorts, ReplicaLink } from './replica-link.ts';
+import { type CallControls, ServedCall } from './served-call.ts';
 
 export interface ReplicaParts extends LinkPorts {
   readonly identity: Pick<
@@ -15,7 +17,9 @@ export interface ReplicaParts extends LinkPorts {
     'instance' | 'name' | 'deployment' | 'concurrency' | 'tools'
   >;
   /** Never rejects. */
-  readonly execute: (request: ToolRequest, signal: AbortSignal) => Promise<ToolReply>;
+  readonly execute: (request: ToolRequest, controls: CallControls) => Promise<ToolReply>;
+  /** Reads a monotonic clock. */
+  readonly nowMs: () => number;
   readonly onWelcome: () => void;
 }
 
@@ -27,8 +31,11 @@ const FAREWELL_MS = 2_000;
 export class Replica {
   readonly #parts: ReplicaParts;
   readonly #link: ReplicaLink;
-  readonly #executing = new Map<string, AbortController>();
-  readonly #results = new Map<string, { readonly text: string; readonly expiry: TimerHandle }>();
+  readonly #executing = new Map<string, ServedCall>();
+  readonly #results = new Map<
+    string,
+    { readonly call: ServedCall; readonly expiry: TimerHandle }
+  >();
   /** The results that `close` waits for. An older one has reached a node, and its acknowledgement was lost. */
   readonly #recent = new Map<string, TimerHandle>();
   #closing: PromiseWithResolvers<void> | undefined;
@@ -44,10 +51,11 @@ export class Replica {
     });
   }
 
-  /** Takes no more calls, and settles when those in flight have finished and are recorded. */
+  /** Takes no more calls, and settles when those in flight have finished or are handed over. */
   close(): Promise<void> {
     if (this.#closing) return this.#closing.promise;
     this.#closing = Promise.withResolvers();
+    for (const call of this.#executing.values()) call.drain();
     this.#link.send('{"type":"drain"}');
     this.#leaveIfIdle();
     return this.#closing.promise;
@@ -77,7 +85,7 @@ export class Replica {
   #receive(message: ToReplica): void {
     switch (message.type) {
       case 'welcome':
-        for (const [id, { text }] of this.#results) this.#sendResult(id, text);
+        this.#sendAgain();
         if (this.#closing && !this.#isDrained) this.#link.send('{"type":"drain"}');
         this.#parts.onWelcome();
         break;
@@ -87,7 +95,10 @@ export class Replica {
         void this.#execute(message.id, message);
         break;
       case 'cancel':
-        this.#executing.get(message.id)?.abort();
+        this.#executing.get(message.id)?.cancel();
+        break;
+      case 'recorded':
+        this.#executing.get(message.id)?.confirm(message.count);
         break;
       case 'ack':
         for (const id of message.ids) this.#drop(id);
@@ -101,22 +112,34 @@ export class Replica {
   }
 
   async #execute(id: string, request: ToolRequest): Promise<void> {
-    const { execute, timers } = this.#parts;
-    const cancellation = new AbortController();
-    this.#executing.set(id, cancellation);
-    const reply = await execute(request, cancellation.signal);
+    const { execute, timers, nowMs } = this.#parts;
+    const send = (text: string): void => this.#link.send(text);
+    const call = new ServedCall({ id, drainMs: request.drainMs, timers, nowMs, send });
+    this.#executing.set(id, call);
+    if (this.#closing) call.drain();
+    await call.execute((controls) => execute(request, controls));
     if (!this.#executing.delete(id)) return;
-    const text = resultMessage(id, reply);
     this.#results.set(id, {
-      text,
+      call,
       expiry: timers.after(TOOL_PROTOCOL.resultKeptMs, () => this.#drop(id)),
     });
-    this.#sendResult(id, text);
+    this.#sendResult(id, call);
     this.#leaveIfIdle();
   }
 
-  #sendResult(id: string, text: string): void {
-    this.#link.send(text);
+  #sendAgain(): void {
+    for (const call of this.#executing.values()) {
+      call.rewind();
+      call.send();
+    }
+    for (const [id, { call }] of this.#results) {
+      call.rewind();
+      this.#sendResult(id, call);
+    }
+  }
+
+  #sendResult(id: string, call: ServedCall): void {
+    call.send();
     this.#recent.get(id)?.cancel();
     this.#recent.set(
       id,
@@ -125,7 +148,7 @@ export class Replica {
   }
 
   #drop(id: string): void {
-    this.#executing.get(id)?.abort();
+    this.#executing.get(id)?.abandon();
     this.#executing.delete(id);
     this.#results.get(id)?.expiry.cancel();
     this.#results.delete(id);
@@ -139,16 +162,4 @@ export class Replica {
     const waitMs = this.#results.size > 0 || this.#link.isOpen ? LAST_RESULTS_MS : FAREWELL_MS;
     this.#deadline ??= this.#parts.timers.after(waitMs, () => this.leave());
   }
-}
-
-/** A result that is too large would close every connection that it is sent over. */
-function resultMessage(id: string, reply: ToolReply): string {
-  let found = `more than ${TOOL_PROTOCOL.messageBytes} bytes`;
-  try {
-    const text = JSON.stringify({ type: 'result', id, ...reply });
-    if (Buffer.byteLength(text) <= TOOL_PROTOCOL.messageBytes) return text;
-  } catch (thrown) {
-    found = `a value that cannot be sent (${thrown})`;
-  }
-  return JSON.stringify({ type: 'result', id, unsupportedOutput: { pointer: '', found } });
 }

@@ -1,4 +1,5 @@
 /** Serves the tools of an application over a WebSocket. */
+
 import { hostname } from 'node:os';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
 import {
@@ -16,6 +17,7 @@ import { inTraceOf } from '../caller-trace.ts';
 import { executeTool } from './execute-tool.ts';
 import { Replica } from './replica.ts';
 import type { LinkPorts, Refusal, ReplicaSocket, SocketEvents } from './replica-link.ts';
+import type { CallControls } from './served-call.ts';
 
 export interface ServeOptions {
   readonly key: string;
@@ -82,12 +84,13 @@ export async function serveTools(
       new Replica({
         identity: identityOf(options),
         timers: TIMERS,
+        nowMs: () => performance.now(),
         backoffMs,
         open: (events) => {
           turn++;
           return openSocket(url(), options.key, events);
         },
-        execute: (request, signal) => inEmptyContext(() => execute(options, request, signal)),
+        execute: (request, controls) => inEmptyContext(() => execute(options, request, controls)),
         onFailure,
         onWelcome: () => {
           hasConnected = true;
@@ -122,7 +125,7 @@ function declarationOf(name: string, tool: Tool): ServedTool {
   return { ...effects, public: { description, input, output } };
 }
 
-function execute(options: ServeOptions, request: ToolRequest, signal: AbortSignal) {
+function execute(options: ServeOptions, request: ToolRequest, controls: CallControls) {
   const { tool: name, runId, attempt } = request;
   const onThrow = (cause: unknown): void =>
     report(
@@ -130,7 +133,7 @@ function execute(options: ServeOptions, request: ToolRequest, signal: AbortSigna
       new Error(`the tool ${name} threw in attempt ${attempt} of ${runId}`, { cause }),
     );
   return inTraceOf(request, () =>
-    executeTool(options.tools.get(name) as Tool, request, signal, onThrow),
+    executeTool(options.tools.get(name) as Tool, request, controls, onThrow),
   );
 }
 

@@ -4,6 +4,7 @@ import { Fragment } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { RunView, SkeinClient, SpanView, TraceView } from 'skein/client';
 import { shownStateOf, waitOfTimer } from '../timed-waits.ts';
+import { CallProgress } from './call-progress.tsx';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
 import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
@@ -139,6 +140,7 @@ function Steps({
                     <code>{source.line}</code>
                   </p>
                 )}
+                <CallProgress step={each} />
                 {open === step && <Detail client={client} run={run} step={each} />}
               </li>
             </Fragment>

@@ -2,11 +2,13 @@
  * A node that can crash at any moment, and restarts at once from its journal. Its methods act as a
  * careful client does: a request that a crash cuts off is repeated, and takes effect once.
  */
+
 import type { WorkflowSandbox } from '../../../actors/index.ts';
 import {
   decodeStreamEvent,
   type Journal,
   type Json,
+  type KeyValue,
   type Log,
   newRunId,
   type Result,
@@ -23,6 +25,7 @@ import {
   RunIndex,
   UPDATE_TIMEOUT_MS_MAX,
 } from '../../../runs/index.ts';
+import { memoryKeyValue } from '../../../store/index.ts';
 import { SimulatedLife, seededRandom } from '../../environment/index.ts';
 import { type Engine, type Surroundings, startEngine } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
@@ -62,6 +65,7 @@ export class CrashingNode {
   /** The stored events of each run, in the order in which the runs started. */
   readonly histories = new Map<RunId, RunEvent[]>();
   readonly #parts: CrashingNodeParts;
+  readonly #values: KeyValue;
   readonly #index: RunIndex;
   #current: Incarnation;
   #incarnations = 0;
@@ -70,6 +74,7 @@ export class CrashingNode {
 
   constructor(parts: CrashingNodeParts) {
     this.#parts = parts;
+    this.#values = memoryKeyValue(parts.time.clock);
     this.#index = new RunIndex(parts.journal, parts.time.timers);
     this.#current = this.#boot();
   }
@@ -187,6 +192,7 @@ export class CrashingNode {
         invoke: whileAlive(life, surroundings.invoke),
         askActor: whileAlive(life, surroundings.askActor),
       },
+      values: this.#values,
       journal: { ...journal, append: whileAlive(life, this.#append) },
       ports: {
         clock: time.clock,

@@ -11,6 +11,7 @@ import {
 } from '../../../actors/index.ts';
 import {
   type Journal,
+  type KeyValue,
   type Log,
   MAIN_THREAD,
   type NodeId,
@@ -36,6 +37,7 @@ export interface IncarnationParts {
   readonly surroundings: Surroundings;
   readonly sandbox: WorkflowSandbox;
   readonly journal: Journal;
+  readonly values: KeyValue;
   readonly index: RunIndex;
   readonly ports: Ports;
   readonly log: Log;
@@ -72,6 +74,7 @@ export function startEngine(parts: IncarnationParts): Engine {
   const system = new ActorSystem({ node: 'n-test' as NodeId, thread: MAIN_THREAD, ports, log });
   const pool = system.spawn(poolActor, surroundings.invoke);
   const workflows = {
+    values: parts.values,
     sandbox,
     tools: new ToolRegistry(surroundings.tools),
     calls: new ExplainedCalls({ system, policy: 'grants', askActor: surroundings.askActor }),

@@ -189,6 +189,7 @@ async function pollEvents(
   const stop = new AbortController();
   const take = (event: RunEvent): void => {
     if (event.type === 'skill.logged' || event.type === 'model.streamed' || !eventOf(event)) return;
+    if (event.type === 'step.progressed') return;
     const count = all.push(event);
     if (count === 1) timers.after(GATHER_MS, () => started.resolve(true));
     if (count === after + 1) timers.after(GATHER_MS, () => more.resolve(true));

@@ -109,6 +109,9 @@ withNats.it('every public event matches `RunEvent`', { timeout: 300_000 }, async
 
   const delayed = { type: 'attempt.delayed', step: 'a', call: 0, attempt: 1, retryInMs: 500 };
   events.push(eventOf({ ...delayed, error: outageBeforeEffect('the disk is full').error }));
+  const { error } = outageBeforeEffect('the disk is full');
+  events.push(eventOf({ ...delayed, type: 'attempt.omitted', count: 1, error }));
+  events.push(eventOf({ ...delayed, type: 'step.progressed', progress: { rows: 5 } }));
 
   const { RunEvent } = document.components.schemas;
   expect(events.filter((event) => violations(RunEvent, event).length > 0)).toEqual([]);

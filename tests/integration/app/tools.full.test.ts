@@ -43,6 +43,12 @@ async function serve(tools, options = {}) {
 /** The run is on the node that no replica is connected to. */
 const call = (tool, value = null, more = {}) =>
   runWorkflow(cluster.b, relay, { input: { tool, value }, ...more });
+function startPython() {
+  const env = { ...process.env, SKEIN_URL: cluster.url, SKEIN_API_KEY: cluster.key };
+  const python = spawn('python3', [join(root, 'examples/python/tools.py')], { env });
+  onTestFinished(() => void python.kill('SIGKILL'));
+  return python;
+}
 const startA = async () => {
   cluster.a = await cluster.nodes.start('a', { http: { port: cluster.port } });
 };
@@ -150,13 +156,39 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
     expect(await run.result()).toBe('here');
   });
 
+  it('continue a long call from its progress after a deploy and a kill of Python replicas', async () => {
+    const first = startPython();
+    await until('Python has connected', () =>
+      cluster.b.replicas.list().some(({ name }) => name === 'statistics'),
+    );
+    const long = files.make(`return ctx.call('count', 9999, { heartbeatTimeout: '20s' });`, {
+      name: 'long',
+    });
+    const { runId } = await startWorkflow(cluster.b, long);
+    const run = (await serve({ other: () => null })).run(runId);
+    const reaches = (attempts, count) =>
+      until(
+        `attempt ${attempts} has reached ${count}`,
+        async () => {
+          const [step] = (await run.status()).steps;
+          return step?.attempts === attempts && step.progress?.value >= count;
+        },
+        60_000,
+      );
+    await reaches(1, 5);
+    first.kill('SIGTERM');
+    expect(await once(first, 'exit')).toEqual([0, null]);
+    const second = startPython();
+    await reaches(2, (await run.status()).steps[0].progress.value + 5);
+    second.kill('SIGKILL');
+    await serve({ count: { effects: 'none', run: (_, { progress }) => progress } });
+    const progress = await run.result();
+    const items = (await Array.fromAsync(run.stream())).filter(({ type }) => type === 'item');
+    expect(items.map(({ payload }) => payload)).toEqual(items.map((_, at) => at + 1));
+    expect([0, 1]).toContain(items.length - progress);
+  });
+
   it('can be written in Python, and get the waiting calls of a node that has left', async () => {
-    const env = { ...process.env, SKEIN_URL: cluster.url, SKEIN_API_KEY: cluster.key };
-    const startPython = () => {
-      const python = spawn('python3', [join(root, 'examples/python/tools.py')], { env });
-      onTestFinished(() => void python.kill('SIGKILL'));
-      return python;
-    };
     const python = startPython();
     await until('Python has connected', () =>
       cluster.b.replicas.list().some(({ name }) => name === 'statistics'),
