@@ -321,6 +321,7 @@ export {
   type ReplicaHello,
   type ServedTool,
   TOOL_PROTOCOL,
+  type ToolProgress,
   type ToolReply,
   type ToolRequest,
   type ToReplica,

@@ -71,6 +71,12 @@ export interface ItemBatch {
   readonly items: readonly Json[];
 }
 
+/** What a tool has given to `ctx.heartbeat`, and how many items its attempt had emitted by then. */
+export interface ToolProgress {
+  readonly progress: Json;
+  readonly emitted: number;
+}
+
 /** How an attempt has ended. Values are in the form of `encodeValue`. */
 export type ToolReply =
   | { readonly output: Json }
@@ -92,7 +98,7 @@ export type FromReplica =
   | ReplicaHello
   | ({ readonly type: 'result'; readonly id: string } & ToolReply)
   | ({ readonly type: 'items'; readonly id: string } & ItemBatch)
-  | { readonly type: 'heartbeat'; readonly id: string; readonly progress?: Json }
+  | ({ readonly type: 'heartbeat'; readonly id: string } & Partial<ToolProgress>)
   | { readonly type: 'pong' | 'drain' | 'bye' };
 
 /** A message to a replica. */

@@ -2,13 +2,15 @@
  * A hashed timer wheel whose buckets are linked lists (Varghese and Lauck, 1987, scheme 6), which
  * serves thousands of deadlines with one timer. Adding and cancelling allocate nothing. A deadline
  * fires up to one bucket late, never early. The timer ticks at least every TICK_MS while deadlines
- * exist, so it need not be reset for each one.
+ * are near, so it need not be reset for each one.
  */
 import type { Clock, TimerHandle, Timers } from '../contracts/index.ts';
 
 const BUCKET_MS = 8;
 const BUCKETS = 256;
 const TICK_MS = 100;
+/** The tick while all deadlines are further away than this, so that days of virtual time pass quickly. */
+const IDLE_TICK_MS = 3_600_000;
 
 /** The base class of anything with a deadline. The object is its own list entry. */
 export abstract class Deadline {
@@ -75,9 +77,9 @@ export class Deadlines {
     this.#timer = undefined;
   }
 
-  #arm(bucket: number, nowMs: number): void {
+  #arm(bucket: number, nowMs: number, tickMs = TICK_MS): void {
     this.#timer?.cancel();
-    const delayMs = Math.min(TICK_MS, Math.max(0, bucket * BUCKET_MS - nowMs));
+    const delayMs = Math.min(tickMs, Math.max(0, bucket * BUCKET_MS - nowMs));
     this.#timerBucket = Math.min(bucket, Math.ceil((nowMs + delayMs) / BUCKET_MS));
     this.#timer = this.#timers.after(delayMs, this.#tick);
   }
@@ -93,7 +95,11 @@ export class Deadlines {
       each.expire();
     }
     // An expiry callback may have set the timer already.
-    if (this.#size > 0 && !this.#timer) this.#arm(this.#nextBucket(nowBucket + 1), nowMs);
+    if (this.#size === 0 || this.#timer) return;
+    const idleBucket = nowBucket + IDLE_TICK_MS / BUCKET_MS;
+    if (this.#size <= BUCKETS && this.list().every(({ bucket }) => bucket > idleBucket))
+      this.#arm(idleBucket, nowMs, IDLE_TICK_MS);
+    else this.#arm(this.#nextBucket(nowBucket + 1), nowMs);
   };
 
   /** Returns the expired entries of the buckets since the last scan, in deadline order. */

@@ -14,6 +14,7 @@ import {
   type SkillPackage,
   success,
   type TenantId,
+  type ToolProgress,
   type ToolReply,
   type ToolRequest,
   type TraceContext,
@@ -27,7 +28,7 @@ import { diagnostics, thrownDetails } from '../../sandbox/index.ts';
 export interface ToolSink {
   /** Settles when the items are durable. Returns an error if the attempt must stop. */
   readonly addItems: (batch: ItemBatch) => Promise<SkeinError | undefined>;
-  readonly setProgress: (progress: Json) => void;
+  readonly setProgress: (progress: ToolProgress) => void;
 }
 
 /** One attempt of a call. */

@@ -1,7 +1,6 @@
 /** Holds what a tool reports while it executes. `skein/app` loads this module, so it must stay light. */
 import { LIMITS } from '../../contracts/limits.ts';
-import type { Json } from '../../contracts/outcome.ts';
-import { TOOL_PROTOCOL } from '../../contracts/tool-protocol.ts';
+import { TOOL_PROTOCOL, type ToolProgress } from '../../contracts/tool-protocol.ts';
 import { encodeToolResult } from '../../contracts/tool-results.ts';
 import { PendingItems } from './pending-items.ts';
 
@@ -13,7 +12,7 @@ const ACCEPTED = Promise.resolve();
 export interface OutputListener {
   /** Called once for the items that were emitted together. */
   readonly onItems: () => void;
-  readonly onHeartbeat: (progress: Json | undefined) => void;
+  readonly onHeartbeat: (progress: ToolProgress | undefined) => void;
 }
 
 export class ToolOutput {
@@ -44,11 +43,9 @@ export class ToolOutput {
 
   readonly heartbeat = (progress?: unknown): void => {
     if (this.#isClosed) return;
-    this.#listener.onHeartbeat(
-      progress === undefined
-        ? undefined
-        : encode(progress, 'the progress of ctx.heartbeat', TOOL_PROTOCOL.progressBytes).json,
-    );
+    if (progress === undefined) return this.#listener.onHeartbeat(undefined);
+    const { json } = encode(progress, 'the progress of ctx.heartbeat', TOOL_PROTOCOL.progressBytes);
+    this.#listener.onHeartbeat({ progress: json, emitted: this.pending.count });
   };
 
   /** Drops the first `count` items of the attempt, which its run has recorded. */

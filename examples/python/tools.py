@@ -156,8 +156,8 @@ class Replica:
             for call in self.calls.values():
                 for at, item in enumerate(call["items"], start=call["recorded"]):
                     self.send({"type": "items", "id": call["id"], "from": at, "items": [item]})
-                if "progress" in call:
-                    self.send({"type": "heartbeat", "id": call["id"], "progress": call["progress"]})
+                if "last_progress" in call:
+                    self.send(call["last_progress"])
                 if "result" in call:
                     self.send(call["result"])
             if self.is_draining:
@@ -205,10 +205,12 @@ class Replica:
                 self.send({"type": "items", "id": call["id"], "from": at, "items": [item]})
 
     def heartbeat(self, call: dict, progress) -> None:
-        fields = {} if progress is None else {"progress": as_json(progress)}
+        message = {"type": "heartbeat", "id": call["id"]}
         with self.lock:
-            call.update(fields)
-            self.send({"type": "heartbeat", "id": call["id"], **fields})
+            if progress is not None:
+                message.update(progress=as_json(progress), emitted=call["recorded"] + len(call["items"]))
+                call["last_progress"] = message
+            self.send(message)
 
     def hand_over_later(self, call: dict) -> None:
         def interrupt() -> None:

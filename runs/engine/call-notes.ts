@@ -1,6 +1,6 @@
 /** Tracks the calls of a run that report progress or keep failing, and gives each its `NotedCall`. */
 import type { OfAttempt } from '../../actors/index.ts';
-import { type Json, LIMITS, type SkeinError } from '../../contracts/index.ts';
+import { LIMITS, type SkeinError, type ToolProgress } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { Attempt } from './attempt.ts';
 import { hasManyAttempts } from './call-step.ts';
@@ -37,7 +37,7 @@ export class CallNotes {
   }
 
   /** Ignores the progress of an attempt that has ended. It may be called outside a turn. */
-  setProgress({ step, call, attempt }: OfAttempt, progress: Json): void {
+  setProgress({ step, call, attempt }: OfAttempt, progress: ToolProgress): void {
     const now = this.#run.recordOf(step, call);
     if (!this.#isClosed && now?.attempt === attempt && now.state === 'running')
       this.#of(step).setProgress(attempt, progress);

@@ -12,6 +12,7 @@ import {
   type TimerHandle,
   type Timers,
   TOOL_PROTOCOL,
+  type ToolProgress,
 } from '../../contracts/index.ts';
 import { type Attempt, nameOf } from './attempt.ts';
 import { CANCELLED_MS, drainMsOf, ignoredCancellation } from './call-step.ts';
@@ -32,7 +33,7 @@ class LongCall {
   readonly #deadlines: TimerHandle[] = [];
   #sink: ToolSink | undefined;
   #attached = Promise.withResolvers<void>();
-  #progress: Json | undefined;
+  #progress: ToolProgress | undefined;
   #isDraining = false;
   #isEnded = false;
   /** Replaces the result of a tool that was interrupted, which may have returned early. */

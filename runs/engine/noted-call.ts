@@ -3,6 +3,7 @@
  * run's state as usual, but are stored in a note, which each of them overwrites. They reach the history,
  * summed up, before any other event of the call. See docs/internals/workflows.md#long-calls.
  */
+
 import type { OfCall } from '../../actors/index.ts';
 import {
   addUsage,
@@ -14,6 +15,7 @@ import {
   type SkeinError,
   success,
   type TimerHandle,
+  type ToolProgress,
 } from '../../contracts/index.ts';
 import {
   type AttemptsOmitted,
@@ -24,6 +26,7 @@ import {
 } from '../history/call-events.ts';
 import type { RunEvent } from '../history/events.ts';
 import { applyEvent, type CallRecord } from '../history/run-record.ts';
+import { sourceKeyOf } from '../history/stream-record.ts';
 import type { RunContext } from './run-context.ts';
 
 type Written = Promise<SkeinError | undefined>;
@@ -53,6 +56,8 @@ export class NotedCall {
   /** Set while attempts are omitted. */
   #withheld: Pick<CallNote, 'after' | 'events'> | undefined;
   #recordedVersion: number;
+  /** The oldest and the newest progress that is ahead of the recorded items. */
+  #early: readonly ToolProgress[] = [];
   #saved: Written = Promise.resolve(undefined);
   #failedSaves = 0;
   #isReporting = false;
@@ -100,17 +105,38 @@ export class NotedCall {
     return claimed.error.code === 'JOURNAL_CONFLICT' ? this.claim() : claimed;
   }
 
-  setProgress(attempt: number, value: Json): void {
+  /** A progress counts once the items before it are recorded, because the next attempt would skip those. */
+  setProgress(attempt: number, progress: ToolProgress): void {
+    this.#early = [...this.#early.slice(0, 1), progress];
+    this.#catchUp(attempt);
+  }
+
+  #catchUp(attempt: number): void {
+    const { items = 0 } = this.#run.record.stream.calls.get(sourceKeyOf(this.#place)) ?? {};
+    const reached = this.#early.findLast(({ emitted }) => emitted <= items);
+    this.#early = this.#early.filter(({ emitted }) => emitted > items);
+    if (reached) this.#applyProgress(attempt, reached);
+  }
+
+  #applyProgress(attempt: number, { progress: value, emitted }: ToolProgress): void {
     const { record, nowMs } = this.#run;
     const json = JSON.stringify(value);
     if (json === this.#record.progress?.json) return;
-    const progress = { json, version: this.#version + 1, attempt, atMs: Math.floor(nowMs) };
+    const progress = {
+      json,
+      version: this.#version + 1,
+      attempt,
+      emitted,
+      atMs: Math.floor(nowMs),
+    };
     applyEvent(record, { ...this.#noted, progress }, nowMs);
     if (!this.#isReporting) void this.#report();
   }
 
   /** Takes an event of the call that has been applied, and returns whether it stays out of the history. */
   withholds(event: RunEvent): boolean {
+    if (event.type === 'attempt.failed') this.#early = [];
+    if (event.type === 'stream.emitted') this.#catchUp(event.attempt ?? 0);
     const withheld = this.#withheld;
     const events = withheld && this.#extended(withheld.events, event);
     const isRetry = event.type === 'attempt.failed' && event.retryInMs !== null;

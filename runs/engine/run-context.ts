@@ -1,7 +1,14 @@
 /** The part of a running `Run` that its helpers (driver, forwarding, children, verification) may use. */
 
 import type { Execution, OfAttempt } from '../../actors/index.ts';
-import type { Json, ResponsePart, Result, RunId, SkeinError } from '../../contracts/index.ts';
+import type {
+  Json,
+  ResponsePart,
+  Result,
+  RunId,
+  SkeinError,
+  ToolProgress,
+} from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { Demand } from '../../sandbox/index.ts';
 import type { RunEvent, RunFailure } from '../history/events.ts';
@@ -42,7 +49,7 @@ export interface RunContext {
   readonly isLeaving: boolean;
   /** Aborts when the next incarnation is wanted. This one then stops following its long calls. */
   readonly restarting: AbortSignal;
-  readonly notes: { setProgress(attempt: OfAttempt, progress: Json): void };
+  readonly notes: { setProgress(attempt: OfAttempt, progress: ToolProgress): void };
   /** Whether nothing is executing, so that the run only waits. */
   readonly isWaiting: boolean;
   recordOf(step: string, call: number): CallRecord | undefined;

@@ -12,6 +12,8 @@ export interface CallProgress {
   /** The attempt that changed it, and the time at which it did. */
   readonly attempt: number;
   readonly atMs: number;
+  /** How many items that attempt had emitted by then. A retry abandons only the later ones. */
+  readonly emitted: number;
 }
 
 /** Records a call's progress. From here on, the call may have a note that is newer than its history. */

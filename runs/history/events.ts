@@ -102,7 +102,7 @@ export type RecordedOutcome =
 /**
  * An event of a run, distinguished by `type`. Events are journaled before listeners receive them,
  * and arrive in order. The history starts with `run.started` and, once the run has finished, ends
- * with `run.completed`; a retry continues it. `skill.logged` is transient:
+ * with `run.completed`; a retry continues it. `skill.logged` is transient, as is `step.progressed`:
  * only current listeners receive it, and a node that is more than 1,000 log lines behind skips
  * the oldest. Those are still written to the node's log.
  * @example

@@ -9,6 +9,8 @@ interface Contribution {
   /** The sequence of its first event. */
   readonly first: number;
   items: number;
+  /** The first sequence of each write of items, and the number of items before it. */
+  readonly writes: { readonly sequence: number; readonly after: number }[];
   /** The number of items that follow from the attempt's recorded host calls. */
   savedItems: number;
   /** The sequence of its first event after those. */
@@ -35,6 +37,12 @@ export const newStreamRecord = (): StreamRecord => ({
 
 export const sourceKeyOf = ({ step, call }: StreamSource): string => `${step}/${call}`;
 
+/** Returns the sequence of the item that follows the first `count` of an attempt, if there is one. */
+export function sequenceAfter({ items, writes }: Contribution, count: number): number | undefined {
+  const write = count < items ? writes.findLast(({ after }) => after <= count) : undefined;
+  return write && write.sequence + count - write.after;
+}
+
 function bytesOf(entry: StreamEntry): number {
   if (entry.type !== 'stream.emitted') return 'text' in entry ? entry.text.length : 0;
   return 'value' in entry.items ? JSON.stringify(entry.items.value).length : entry.items.bytes;
@@ -51,13 +59,17 @@ function applyEntry(record: StreamRecord, entry: StreamEntry): void {
     attempt,
     first: sequence,
     items: 0,
+    writes: [],
     savedItems: 0,
     firstUnsaved: undefined,
   };
   record.calls.set(key, own);
-  if (entry.type === 'stream.emitted') own.items += entry.count;
   if (entry.type !== 'model.streamed') own.firstOfAnswer = undefined;
   else if (entry.at === 0) own.firstOfAnswer = sequence;
+  if (entry.type === 'stream.emitted') {
+    own.writes.push({ sequence, after: own.items });
+    own.items += entry.count;
+  }
   if (entry.type !== 'stream.abandoned') own.firstUnsaved ??= sequence;
   else if (entry.from === own.first) record.calls.delete(key);
   else if (entry.from === own.firstUnsaved)
@@ -70,6 +82,9 @@ export function applyToStream(record: StreamRecord, event: RunEvent): void {
   switch (event.type) {
     case 'stream.continued':
       record.last = event.after;
+      return;
+    case 'attempt.started':
+      record.calls.delete(sourceKeyOf(event));
       return;
     case 'attempt.checkpoint':
     case 'attempt.delayed':

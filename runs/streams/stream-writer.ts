@@ -12,7 +12,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunContext, RunStream } from '../engine/run-context.ts';
 import type { RunEvent } from '../history/events.ts';
-import { sourceKeyOf } from '../history/stream-record.ts';
+import { sequenceAfter, sourceKeyOf } from '../history/stream-record.ts';
 
 type Written = Promise<SkeinError | undefined>;
 type Output = { readonly source: OfAttempt } & (
@@ -109,7 +109,12 @@ export class StreamWriter implements RunStream {
 
   #abandon({ step, call }: OfCall, since: 'first' | 'firstUnsaved' | 'firstOfAnswer'): void {
     const own = this.#run.record.stream.calls.get(sourceKeyOf({ step, call }));
-    const from = own?.[since];
+    const { progress } = this.#run.recordOf(step, call) ?? {};
+    // A tool continues from its progress, so the items before that still count.
+    const from =
+      own && progress && progress.attempt === own.attempt
+        ? sequenceAfter(own, progress.emitted)
+        : own?.[since];
     if (!own || from === undefined) return;
     const source = { step, call, attempt: own.attempt };
     this.#run.emit({

@@ -3,10 +3,10 @@ import Type, { type Static } from 'typebox';
 import {
   checker,
   type ItemBatch,
-  type Json,
   LIMITS,
   type NodeId,
   type Result,
+  type ToolProgress,
   type ToolReply,
 } from '../../contracts/index.ts';
 import { ItemBatchSchema, ResultSchema, ToolsSchema } from './replica-messages.ts';
@@ -81,13 +81,15 @@ export type CallState =
 /** What the tool has reported and its run does not have yet. A call does not end before its last item is recorded. */
 export interface CallNews {
   readonly batch?: ItemBatch;
-  readonly progress?: { readonly tag: string; readonly value: Json };
+  readonly progress?: { readonly tag: string; readonly value: ToolProgress };
 }
 export type CallStatus = CallState & CallNews;
 
 const news = {
   batch: Type.Optional(ItemBatchSchema),
-  progress: Type.Optional(Type.Object({ tag: text, value: Type.Unknown() })),
+  progress: Type.Optional(
+    Type.Object({ tag: text, value: Type.Object({ progress: Type.Unknown(), emitted: count }) }),
+  ),
 };
 export const checkCallStatus = checker(
   Type.Union([

@@ -1,6 +1,6 @@
 /** The items and the progress of one call, on their way from a replica's connection to the owner of the run. */
 import { PendingItems } from '../../actors/index.ts';
-import type { ItemBatch, Json } from '../../contracts/index.ts';
+import type { ItemBatch, ToolProgress } from '../../contracts/index.ts';
 import type { CallNews, CallPoll } from './peer-messages.ts';
 
 /** The replica is told at once when it can drop this much, and otherwise with the next ping. */
@@ -41,7 +41,7 @@ export class RelayedOutput {
     return true;
   }
 
-  setProgress(value: Json, bytes: number): void {
+  setProgress(value: ToolProgress, bytes: number): void {
     this.#progress = { tag: `${this.#connection}/${++this.#heartbeats}`, value };
     this.#progressBytes = bytes;
   }

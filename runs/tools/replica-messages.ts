@@ -74,11 +74,18 @@ export const ItemBatchSchema = Type.Object({
   from: Type.Integer({ minimum: 0, maximum: 2 ** 48 }),
   items: Type.Array(Type.Unknown()),
 });
-const checkHeartbeat = (message: object) => ({
-  ok:
-    !('progress' in message) ||
-    Buffer.byteLength(JSON.stringify(message.progress)) <= TOOL_PROTOCOL.progressBytes,
-});
+const checkProgress = checker(
+  Type.Object({
+    progress: Type.Optional(Type.Unknown()),
+    emitted: Type.Optional(ItemBatchSchema.properties.from),
+  }),
+);
+function checkHeartbeat(message: object): { readonly ok: boolean } {
+  const checked = checkProgress(message);
+  if (!checked.ok) return checked;
+  const bytes = Buffer.byteLength(JSON.stringify(checked.value.progress ?? null));
+  return { ok: bytes <= TOOL_PROTOCOL.progressBytes };
+}
 const ABOUT_CALLS = {
   result: {
     check: checker(ResultSchema),
@@ -90,7 +97,7 @@ const ABOUT_CALLS = {
   },
   heartbeat: {
     check: checkHeartbeat,
-    flaw: `a progress of more than ${TOOL_PROTOCOL.progressBytes} bytes`,
+    flaw: `a heartbeat that is malformed or has more than ${TOOL_PROTOCOL.progressBytes} bytes`,
   },
 };
 const checkEnvelope = checker(

@@ -230,7 +230,11 @@ export class ReplicaSession {
     call.heartbeats?.beat();
     if (message.type === 'heartbeat' && message.progress === undefined) return;
     this.#changeOutput(call, () => {
-      if (message.type === 'heartbeat') call.output.setProgress(message.progress ?? null, length);
+      if (message.type === 'heartbeat')
+        call.output.setProgress(
+          { progress: message.progress ?? null, emitted: message.emitted ?? 0 },
+          length,
+        );
       else if (!call.output.addItems(message, length))
         this.receive({ type: 'result', id, unsupportedOutput: ITEMS_MISSING }, 0);
     });

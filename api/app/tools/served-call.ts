@@ -1,8 +1,11 @@
 /** One call in a replica. It keeps what it has sent, and sends it again over a new connection. */
 import { ToolOutput } from '../../../actors/workflow/tool-output.ts';
-import type { Json } from '../../../contracts/outcome.ts';
 import type { TimerHandle } from '../../../contracts/ports.ts';
-import { TOOL_PROTOCOL, type ToolReply } from '../../../contracts/tool-protocol.ts';
+import {
+  TOOL_PROTOCOL,
+  type ToolProgress,
+  type ToolReply,
+} from '../../../contracts/tool-protocol.ts';
 import type { LinkPorts } from './replica-link.ts';
 
 /** The parts of a `ToolContext` that lead back to the run. */
@@ -29,7 +32,7 @@ export class ServedCall {
     onHeartbeat: (progress) => this.#onHeartbeat(progress),
   });
   #sentItems = 0;
-  #progress: Json | undefined;
+  #progress: ToolProgress | undefined;
   #isProgressSent = true;
   #heartbeatAtMs = -Infinity;
   #nextHeartbeat: TimerHandle | undefined;
@@ -108,7 +111,7 @@ export class ServedCall {
   }
 
   /** The clock decides, and not only a timer, because a tool that computes gives timers no turn. */
-  #onHeartbeat(progress: Json | undefined): void {
+  #onHeartbeat(progress: ToolProgress | undefined): void {
     const { timers, nowMs } = this.#parts;
     if (progress !== undefined) {
       this.#progress = progress;
@@ -126,7 +129,7 @@ export class ServedCall {
     this.#nextHeartbeat = undefined;
     this.#heartbeatAtMs = nowMs();
     this.#isProgressSent = true;
-    send(JSON.stringify({ type: 'heartbeat', id, progress }));
+    send(JSON.stringify({ type: 'heartbeat', id, ...progress }));
   }
 }
 

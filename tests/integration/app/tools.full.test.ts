@@ -1,4 +1,5 @@
 /** Connected tools over real WebSockets, on two nodes with separate data directories. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,6 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { ApiKeys } from '../../../api/http/index.ts';
 import { connect } from '../../../app.ts';
+import { withoutAbandoned } from '../../../client.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { root } from '../../../scripts/run.ts';
@@ -183,9 +185,9 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
     second.kill('SIGKILL');
     await serve({ count: { effects: 'none', run: (_, { progress }) => progress } });
     const progress = await run.result();
-    const items = (await Array.fromAsync(run.stream())).filter(({ type }) => type === 'item');
+    const items = withoutAbandoned(await Array.fromAsync(run.stream()));
     expect(items.map(({ payload }) => payload)).toEqual(items.map((_, at) => at + 1));
-    expect([0, 1]).toContain(items.length - progress);
+    expect(items).toHaveLength(progress);
   });
 
   it('can be written in Python, and get the waiting calls of a node that has left', async () => {

@@ -1,6 +1,7 @@
 /** Items, heartbeats and long retries of embedded and connected tools, on virtual time. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { withoutAbandoned } from '../../../client.ts';
 import { decodeValue, failure, sleep, success, valueIn } from '../../../contracts/index.ts';
 import { readRun } from '../../../runs/history/load-run.ts';
 import { reportRun } from '../../../runs/index.ts';
@@ -130,6 +131,21 @@ describe.each(['embedded', 'connected'])('%s tools', (mode) => {
       new Date(100),
       new Date(200),
     ]);
+  });
+
+  it('keep the items from before their last progress when they are retried', async () => {
+    const run = await started(mode, { retry: { attempts: 4 } }, (ctx) => {
+      const next = (ctx.progress ?? 0) + 1;
+      ctx.emit(next);
+      if (ctx.attempt !== 3) ctx.heartbeat(next);
+      if (ctx.attempt === 2) ctx.emit('unfinished');
+      return failsUntil(4)(ctx);
+    });
+    expect(await run.ending(1_500)).toBe(4);
+    const { events } = await run.engine.must(
+      run.engine.runs.streams.read({ run: run.runId, waitMs: 0 }),
+    );
+    expect(withoutAbandoned(events).map(({ payload }) => payload)).toEqual([1, 2, 3]);
   });
 
   it('report progress without an event for each heartbeat, and leave no note behind', async () => {
@@ -297,7 +313,7 @@ describe('a replica', () => {
 
 describe('a call', () => {
   it('can take 40 days', async () => {
-    const calls = { work: counter(4, { everyMs: 240 * HOUR_MS }) };
+    const calls = { work: (_, ctx) => counter(4, { everyMs: 240 * HOUR_MS })(ctx) };
     const tested = await testWorkflow(files.write('flow.ts', SOURCE), {
       input: { timeout: '50d' },
       calls,
