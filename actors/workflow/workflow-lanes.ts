@@ -43,6 +43,13 @@ const INSTANCES_MAX = 256;
 const OVERFLOW_SHARE = 2 / 3;
 const OVERFLOW_MS = 600_000;
 
+/**
+ * Estimates how many instances fit a host before any has overflowed it. One of the AI SDK takes a little more
+ * memory than its bundle has characters, and the garbage collector needs as much again.
+ */
+const likelyFit = ({ skill, contract }: WorkflowProgram): number =>
+  Math.ceil((contract.resources.memoryMiB * 1024 * 1024) / (3 * skill.source.length));
+
 /** What the lanes of all packages have in common. */
 interface NodeLanes {
   readonly system: ActorSystem;
@@ -117,7 +124,7 @@ class ProgramLanes implements LaneSource {
 
   #sharedLane(): Lane {
     const { extra, extraMax, cores } = this.#node;
-    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax());
+    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax(), likelyFit(this.#program));
     const lanesMax = sessionsMax < SESSIONS_PER_LANE ? LANES_MAX_FOR_MEMORY : LANES_MAX;
     const lanes: Lane[] = [];
     const crowded: Lane[] = [];

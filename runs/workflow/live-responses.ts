@@ -35,10 +35,12 @@ export class LiveResponses {
     const call = run.recordOf(step, 0);
     const kept = this.#kept.get(step);
     if (call?.attempt !== attempt || call.state !== 'running' || kept === 'body') return undefined;
+    const { parts, inputs, activated } = this.#history;
+    const backlog = inputs.length - activated;
     const head = 'status' in part && { isHead: true as const };
     if (!head || kept !== 'head')
       run.emit({ type: 'workflow.received', request: step, part: run.log.store(part), ...head });
-    return { hasEmitted: run.record.stream.last > 0, parts: this.#history.parts };
+    return { hasEmitted: run.record.stream.last > 0, parts, backlog };
   }
 
   /** Returns a promise if a request must wait for a rewind. */

@@ -14,6 +14,8 @@ export interface Demand {
   readonly hasEmitted: boolean;
   /** The number of parts that it has received, of all responses. */
   readonly parts: number;
+  /** The number of inputs that wait for it. */
+  readonly backlog?: number;
 }
 
 /** Gives a part to the code. Resolves to undefined if it takes no more. */
@@ -32,9 +34,12 @@ const PAUSE_MS = 20;
 const PAUSE_MS_MAX = 1_000;
 const PARTS_PER_PAUSE_MS = 100;
 
-/** Each part is recorded and replayed, so they become rarer as their number grows. */
-const pauseMsOf = ({ hasEmitted, parts }: Demand, sent: number): number =>
-  Math.min(PAUSE_MS_MAX, PAUSE_MS * (hasEmitted ? 1 : 1.5 ** sent) + parts / PARTS_PER_PAUSE_MS);
+/** Each part is recorded and replayed, so they become rarer as their number grows, and while the code lags. */
+const pauseMsOf = ({ hasEmitted, parts, backlog = 0 }: Demand, sent: number): number =>
+  Math.min(
+    PAUSE_MS_MAX,
+    PAUSE_MS * 1.5 ** (hasEmitted ? backlog : sent) + parts / PARTS_PER_PAUSE_MS,
+  );
 
 function kindOf({ headers }: HttpHead): typeof EVENTS | undefined {
   const type = headers['content-type'] ?? '';

@@ -236,6 +236,7 @@ const STAGES: readonly Rule[] = [
       'skills/deployments/build.ts': 'compresses the bundles of a folder, and executes nothing',
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
+      'actors/workflow/workflow-lanes.ts': 'measures its length',
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
       'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',

@@ -6,7 +6,7 @@ import { failure, NO_USAGE, success } from '../../../contracts/index.ts';
 import { runRequest } from '../../support/sandbox.ts';
 
 /** Returns the number of lanes that the last wave of runs used. */
-async function lanesUsed({ runs, cores, slots = 8, isIdle = false }) {
+async function lanesUsed({ runs, cores, slots = 8, isIdle = false, bundleShare = 0 }) {
   const lanes = new Set();
   const ask = async (_pool, _type, { lane, input }) => {
     lanes.add(lane);
@@ -15,7 +15,8 @@ async function lanesUsed({ runs, cores, slots = 8, isIdle = false }) {
   };
   const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask }, {}, cores, slots);
   const { skill, tenant, resources } = runRequest('source');
-  const program = { skill, tenant, contract: { resources, grants: {} } };
+  const source = skill.source.padEnd(bundleShare * resources.memoryMiB * 2 ** 20);
+  const program = { skill: { ...skill, source }, tenant, contract: { resources, grants: {} } };
   const activate = (session) => session.activate({ from: 0, inputs: [] });
   for (let wave = 0; wave < 4; wave++) {
     lanes.clear();
@@ -30,6 +31,11 @@ async function lanesUsed({ runs, cores, slots = 8, isIdle = false }) {
 it.each([
   ['a few busy runs share one lane', { runs: 8, cores: 4 }, 1],
   ['many runs that mostly wait share one lane', { runs: 60, cores: 4, isIdle: true }, 1],
+  [
+    'the runs of a large bundle spread before they overflow a host',
+    { runs: 60, cores: 4, isIdle: true, bundleShare: 1 / 64 },
+    3,
+  ],
   ['many busy runs get a lane for each core', { runs: 60, cores: 2 }, 2],
   ['busy runs on one core share one lane', { runs: 60, cores: 1 }, 1],
   ['runs that fill the lanes get more than one for each core', { runs: 150, cores: 2 }, 3],
