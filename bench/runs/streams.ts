@@ -27,6 +27,7 @@ export default workflow('bench', (ctx, index) => ctx.call('produce', index));`,
 export default defineDurableActor({
   kind: 'feed',
   state: () => ({}),
+  events: { item: { '~standard': { version: 1, vendor: 'bench', validate: (value) => ({ value }) } } },
   methods: { add: (_state, sentMs, ctx) => void ctx.publish('item', sentMs) },
 });`,
 };
