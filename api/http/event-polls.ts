@@ -48,7 +48,9 @@ export class EventPolls {
   /** Returns the next page, or undefined once `signal` aborts. */
   next(poll: Poll, signal: AbortSignal): Promise<Result<SerialisedPage> | undefined> {
     if (signal.aborted) return Promise.resolve(undefined);
-    const name = JSON.stringify(poll);
+    const source =
+      'run' in poll ? `run ${poll.run} ${poll.tenant}` : `actor ${poll.kind} ${poll.key}`;
+    const name = `${poll.after} ${poll.waitMs} ${source}`;
     // The latest sequence in a shared answer could predate this subscriber, which is harmless: it
     // then gets a few earlier events, and misses none.
     const readers = this.#polls.get(name) ?? this.#start(name, poll);
@@ -93,10 +95,11 @@ export class EventPolls {
     const page = await within(this.#timers, limitMs, answer).catch(() => 'late' as const);
     if (page === 'late') return failure('NODE_AWAY', { reason: 'the node did not answer' });
     if (!page.ok) return page;
+    const { last, run, end }: Omit<SerialisedPage, 'events'> = page.value;
     const events = page.value.events.map((event) => ({
       sequence: event.sequence,
       json: JSON.stringify(event),
     }));
-    return success({ ...page.value, events });
+    return success({ events, last, run, end });
   }
 }

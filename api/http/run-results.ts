@@ -1,10 +1,16 @@
 /** The operations with which a client waits for the results of runs. */
+
 import Type, { type Static } from 'typebox';
-import { closed, success } from '../../contracts/index.ts';
-import type { RunReport, RunSummary } from '../../runs/index.ts';
-import { type Operation, operation } from './operation.ts';
+import { closed, isRunId, type RunId, success } from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { RunReport, RunSummary, StreamPage } from '../../runs/index.ts';
+import { RUN_STREAM_PATH } from '../control/protocol.ts';
+import { type ApiRequest, type Operation, operation } from './operation.ts';
 import { RunSummarySchema, ThrownValueSchema, viewOf } from './run-views.ts';
-import { awaitedRun, isFinished, WaitSchema } from './tenant-runs.ts';
+import { awaitedRun, isFinished, runIdFor, WaitSchema } from './tenant-runs.ts';
+
+/** A poll cannot be cancelled, so it is short. */
+const POLL_MS = 10_000;
 
 const runId = RunSummarySchema.properties.id;
 const RunIds = Type.Object({ runs: Type.Array(runId, { maxItems: 1_000 }) }, closed);
@@ -35,6 +41,25 @@ function resultOf(report: RunReport): RunResultView {
   return { run, isFinished: output !== undefined, output };
 }
 
+/**
+ * Returns the latest run if it is still open when no time is left. Unlike a report, this does not read the
+ * history again for each request, which a stream can make long. Returns undefined after any error too.
+ */
+async function stillOpen(
+  { node, caller, name, signal }: ApiRequest,
+  leftMs: () => number,
+): Promise<RunId | undefined> {
+  let run = isRunId(name) ? name : runIdFor(caller, name);
+  do {
+    const waitMs = Math.min(POLL_MS, leftMs());
+    const poll = { run, tenant: caller.tenant, waitMs, isEndOnly: true };
+    const page = await node.postFrequent<StreamPage>(RUN_STREAM_PATH, poll);
+    if (!page.ok || page.value.end) return undefined;
+    run = page.value.run;
+  } while (leftMs() > 0 && !signal.aborted);
+  return run;
+}
+
 export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
   operation('getResult', {
     method: 'GET',
@@ -45,7 +70,12 @@ export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
     query: WaitSchema,
     answer: RunResultSchema,
     handle: async (request) => {
-      const found = await awaitedRun(request, request.name, request.query.waitMs);
+      const { clock } = realPorts;
+      const untilMs = clock.monotonicMs() + (request.query.waitMs ?? 0);
+      const leftMs = (): number => Math.max(0, Math.ceil(untilMs - clock.monotonicMs()));
+      const run = leftMs() > 0 && (await stillOpen(request, leftMs));
+      if (run) return success({ run, isFinished: false });
+      const found = await awaitedRun(request, request.name, leftMs());
       return found.ok ? success(resultOf(found.value)) : found;
     },
   }),

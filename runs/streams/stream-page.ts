@@ -18,6 +18,8 @@ export interface StreamPoll {
   readonly after?: number | undefined;
   /** How long to wait if there is no event yet. */
   readonly waitMs: number;
+  /** Waits only for the latest run to finish, and gets no events. */
+  readonly isEndOnly?: boolean | undefined;
 }
 
 export const StreamPollSchema = Type.Object(
@@ -25,6 +27,7 @@ export const StreamPollSchema = Type.Object(
     run: Type.String({ minLength: 1, maxLength: 255 }),
     tenant: Type.Optional(Type.String({ maxLength: 64 })),
     after: Type.Optional(Type.Integer()),
+    isEndOnly: Type.Optional(Type.Boolean()),
     waitMs: Type.Integer({ minimum: 0, maximum: 60_000 }),
   },
   closed,

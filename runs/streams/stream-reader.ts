@@ -16,7 +16,7 @@ import type { RunEvent } from '../history/events.ts';
 import { runStream } from '../history/run-log.ts';
 import type { RunTable } from '../history/run-table.ts';
 import type { StreamContinued } from '../history/stream-events.ts';
-import type { ReadStream, StreamPoll } from './stream-page.ts';
+import type { ReadStream, StreamPage, StreamPoll } from './stream-page.ts';
 import { runEventOf, StreamTail } from './stream-tail.ts';
 
 export interface StreamReaderParts extends Pick<Ports, 'clock' | 'timers'> {
@@ -42,6 +42,7 @@ export class StreamReader {
   readonly #tails = new Map<string, StreamTail>();
   #sweep: TimerHandle | undefined;
   #isClosed = false;
+  readonly #pause = (): Promise<void> => new Promise((go) => this.#parts.timers.immediate(go));
 
   constructor(parts: StreamReaderParts) {
     this.#parts = parts;
@@ -68,19 +69,42 @@ export class StreamReader {
 
   readonly read: ReadStream = async (poll) => {
     if (this.#isClosed) return failure('NODE_AWAY', { reason: 'the node is stopping' });
+    if (poll.isEndOnly) return this.#awaitEnd(poll);
     const position = this.#livePosition(poll) ?? (await this.#locate(poll));
     if (!position.ok) return position;
     const { tail, after } = position.value;
     tail.isUsed = true;
-    if (poll.waitMs > 0 && after === tail.last && !tail.outcome)
-      await this.#changeOf(tail, poll.waitMs);
+    if (poll.waitMs > 0 && after === tail.last && !tail.outcome) await this.#changeOf(tail, poll);
     const events = await tail.eventsAfter(after);
     if (!events.ok) return events;
-    const { runId: run, last, outcome, continuedAs } = tail;
+    const { runId: run, last } = tail;
     const page = { run, events: events.value, last: events.value.length > 0 ? last : after };
-    if (!outcome || continuedAs || after + events.value.length < last) return success(page);
-    return success({ ...page, end: outcome.ok ? {} : { error: outcome.error } });
+    return success(after + events.value.length < last ? page : withEnd(page, tail));
   };
+
+  async #awaitEnd(poll: StreamPoll): Promise<Result<StreamPage>> {
+    const named = await this.#named(poll);
+    const newest = named.ok ? await this.#newest(named.value) : named;
+    if (!newest.ok) return newest;
+    const tail = newest.value;
+    if (poll.waitMs > 0 && !tail.outcome) await this.#changeOf(tail, poll);
+    const run = tail.continuedAs ?? tail.runId;
+    return success(withEnd({ run, events: [], last: tail.last }, tail));
+  }
+
+  /** The tenant is checked first, so that no history is read for a caller who may not see it. */
+  async #named({ run, tenant }: StreamPoll): Promise<Result<StreamTail>> {
+    const named = await this.#tailOf(run, tenant);
+    if (!named.ok) return named;
+    return named.value ? success(named.value) : failure('RUN_NOT_FOUND', { runId: run });
+  }
+
+  async #newest(named: StreamTail): Promise<Result<StreamTail>> {
+    const row = await this.#parts.index.newestInChain(named.runId);
+    if (!row.ok) return row;
+    const found = row.value ? await this.#tailOf(row.value.runId) : success(named);
+    return found.ok ? success(found.value ?? named) : found;
+  }
 
   /** Returns the position of an open subscription without a query, if the run that it names has it. */
   #livePosition({ run, tenant, after, waitMs }: StreamPoll): Result<Position> | undefined {
@@ -92,11 +116,9 @@ export class StreamReader {
 
   /** Finds the run of the chain that has, or will have, the event after the poll's position. */
   async #locate(poll: StreamPoll): Promise<Result<Position>> {
-    const { run, tenant, after = 0 } = poll;
-    const named = await this.#tailOf(run);
+    const { after = 0 } = poll;
+    const named = await this.#named(poll);
     if (!named.ok) return named;
-    if (!named.value || (tenant !== undefined && named.value.tenant !== tenant))
-      return failure('RUN_NOT_FOUND', { runId: run });
     const isExact = poll.after !== undefined && after >= 0;
     const isNear = isExact && after >= named.value.base && after <= named.value.last;
     const near = isNear ? await this.#forward(named.value, after) : success(undefined);
@@ -107,10 +129,9 @@ export class StreamReader {
 
   /** Searches the chain from its newest run. Unless `isExact`, deleted events are skipped. */
   async #search(named: StreamTail, position: number, isExact: boolean): Promise<Result<Position>> {
-    const row = await this.#parts.index.newestInChain(named.runId);
-    const found = row.ok ? await this.#tailOf((row.value ?? named).runId) : row;
+    const found = await this.#newest(named);
     if (!found.ok) return found;
-    const newest = found.value ?? named;
+    const newest = found.value;
     const wanted = position < 0 ? Math.max(0, newest.last + position) : position;
     const oldest = await this.#back(newest.runId, wanted);
     if (!oldest.ok) return oldest;
@@ -126,6 +147,7 @@ export class StreamReader {
   async #forward(from: StreamTail, after: number): Promise<Result<StreamTail | undefined>> {
     let tail: StreamTail | undefined = from;
     while (tail?.continuedAs && after >= tail.last) {
+      await this.#pause();
       const next = await this.#tailOf(tail.continuedAs);
       if (!next.ok) return next;
       tail = next.value;
@@ -143,6 +165,7 @@ export class StreamReader {
       if (!previous.ok) return previous;
       if (!previous.value) return this.#tailOf(run);
       run = previous.value.runId;
+      await this.#pause();
     }
   }
 
@@ -159,12 +182,14 @@ export class StreamReader {
   }
 
   /** Returns the current tail of a run, or undefined if there is no such run. */
-  async #tailOf(id: string): Promise<Result<StreamTail | undefined>> {
+  async #tailOf(id: string, tenant?: string): Promise<Result<StreamTail | undefined>> {
     const { index, journal } = this.#parts;
     const found = await index.find(id);
     if (!found.ok) return found;
-    if (!found.value) return success(undefined);
-    const tail = this.#tails.get(found.value.runId) ?? new StreamTail(found.value, journal);
+    if (!found.value || (tenant !== undefined && found.value.tenant !== tenant))
+      return success(undefined);
+    const tail =
+      this.#tails.get(found.value.runId) ?? new StreamTail(found.value, journal, this.#pause);
     tail.isUsed = true;
     this.#tails.set(tail.runId, tail);
     this.#sweepLater();
@@ -172,7 +197,10 @@ export class StreamReader {
     return read.ok ? success(tail) : read;
   }
 
-  #changeOf(tail: StreamTail, waitMs: number): Promise<void> | undefined {
+  #changeOf(
+    tail: StreamTail,
+    { waitMs, isEndOnly = false }: StreamPoll,
+  ): Promise<void> | undefined {
     if (!tail.isCurrent || this.#tails.get(tail.runId) !== tail) return undefined;
     return new Promise((resolve) => {
       const wake = (): void => {
@@ -185,7 +213,7 @@ export class StreamReader {
         tail.rest();
         resolve();
       });
-      tail.waiting.add(wake);
+      tail.waiting.set(wake, isEndOnly);
     });
   }
 
@@ -205,6 +233,11 @@ export class StreamReader {
       if (this.#tails.size > 0) this.#sweepLater();
     });
   }
+}
+
+function withEnd(page: StreamPage, { outcome, continuedAs }: StreamTail): StreamPage {
+  if (!outcome || continuedAs) return page;
+  return { ...page, end: outcome.ok ? {} : { error: outcome.error } };
 }
 
 const expired = ({ runId }: StreamTail, after: number, last: number): Failure =>

@@ -46,11 +46,13 @@ export class StreamTail {
   base = 0;
   last = 0;
   outcome: RecordedOutcome | undefined;
-  /** The polls that wait for a change. Each is called once. */
-  readonly waiting = new Set<() => void>();
+  /** The polls that wait for a change. Each is called once, and has whether it waits only for the end. */
+  readonly waiting = new Map<() => void, boolean>();
   /** Whether it has been polled since the last sweep. */
   isUsed = true;
   readonly #journal: JournalReader;
+  /** Yields to the event loop. */
+  readonly #pause: () => Promise<void>;
   /** The number of history events that it has applied, and the number that is known to exist. */
   #length = 0;
   #heardLength = 0;
@@ -60,7 +62,8 @@ export class StreamTail {
   #recent: TimedEntry[] = [];
   #reading: Promise<Result<void>> | undefined;
 
-  constructor({ runId, tenant }: RunSummary, journal: JournalReader) {
+  constructor({ runId, tenant }: RunSummary, journal: JournalReader, pause: () => Promise<void>) {
+    this.#pause = pause;
     this.runId = runId;
     this.tenant = tenant;
     this.#journal = journal;
@@ -82,7 +85,7 @@ export class StreamTail {
     if (isStreamEntry(event)) {
       this.last = lastSequenceOf(event);
       if (this.#recent.push({ entry: event, atMs }) > RECENT_MAX) this.#recent.shift();
-      this.wake();
+      this.wake('readers');
     } else if (event.type === 'stream.continued') {
       this.base = event.after;
       this.last = event.after;
@@ -95,9 +98,12 @@ export class StreamTail {
     if (++this.#length % MARK_EVERY === 0) this.#marks.push(this.last);
   }
 
-  wake(): void {
-    for (const wake of this.waiting) wake();
-    this.waiting.clear();
+  wake(whom: 'readers' | 'all' = 'all'): void {
+    for (const [wake, isEndOnly] of this.waiting) {
+      if (isEndOnly && whom === 'readers') continue;
+      this.waiting.delete(wake);
+      wake();
+    }
   }
 
   /** Frees the entries of a quiet stream, and makes the next poll compare it with the journal. */
@@ -159,6 +165,7 @@ export class StreamTail {
       if (!page.ok) return page;
       if (page.value.length === 0) break;
       for (const each of page.value) this.add(runEventOf(each), each.streamSequence, each.atMs);
+      if (page.value.length >= EVENTS_PER_READ) await this.#pause();
     }
     this.#isCompared = true;
     return success(undefined);

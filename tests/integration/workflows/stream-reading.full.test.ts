@@ -109,6 +109,14 @@ it('does not wake a suspended run, and hides it from another tenant', async () =
   expect([payloads(live.events), live.end]).toEqual([[1, 2], 'RUN_CANCELLED']);
 });
 
+it('does not answer a wait for the end with items', async () => {
+  const { engine, runId, send } = await started();
+  await send('continue');
+  const page = engine.runs.streams.read({ run: runId, waitMs: 10_000, isEndOnly: true });
+  await send([1], [2], 'end');
+  expect(await engine.must(page)).toMatchObject({ events: [], last: 2, end: {} });
+});
+
 it('ends with a failure, and goes on after a retry', async () => {
   let attempts = 0;
   const { engine, runId, send, reader, readAll } = await started(async (_, ctx) => {
