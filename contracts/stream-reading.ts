@@ -10,6 +10,7 @@ export interface StreamOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** What an error says that `from` must be. */
 export const STREAM_FROM_RULE = 'a whole number: a sequence, or -n for the latest n events';
 
 /** Converts `from` to the `after` of a poll. */
@@ -18,17 +19,14 @@ export function positionBefore(from = 0): number | undefined {
   return from < 0 ? from : from - 1;
 }
 
+/** Restores the value of an item from its JSON form. */
 export const decodeStreamEvent = <Item>(event: StreamEvent): StreamEvent<Item> =>
   event.type === 'item' ? { ...event, payload: decodeValue(event.payload) as Item } : event;
 
 /** Returns the same text for the events of one call, or of the workflow's own code. */
 export const sourceOf = ({ step = '', call = 0 }: StreamSource): string => `${step}/${call}`;
 
-/**
- * Returns the events that count: neither `abandoned` events, nor those that they declare void.
- * @example
- * const events = withoutAbandoned(await Array.fromAsync(run.stream()));
- */
+/** Returns the events that count: neither `abandoned` events, nor those that they declare void. */
 export function withoutAbandoned<Item>(
   events: readonly StreamEvent<Item>[],
 ): Exclude<StreamEvent<Item>, { readonly type: 'abandoned' }>[] {

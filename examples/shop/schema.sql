@@ -19,6 +19,9 @@ CREATE TABLE IF NOT EXISTS stock_moves (key text PRIMARY KEY, sku text NOT NULL,
 CREATE TABLE IF NOT EXISTS payments (key text PRIMARY KEY, order_id text NOT NULL, cents integer NOT NULL);
 CREATE TABLE IF NOT EXISTS shipments (key text PRIMARY KEY, order_id text NOT NULL);
 
+-- A return and a support chat may both refund an order.
+CREATE UNIQUE INDEX IF NOT EXISTS one_refund ON payments (order_id) WHERE cents < 0;
+
 -- This stands for a mail provider that takes no idempotency key.
 CREATE TABLE IF NOT EXISTS mails (recipient text NOT NULL, subject text NOT NULL);
 

@@ -22,6 +22,7 @@ export interface StreamPoll {
   readonly isEndOnly?: boolean | undefined;
 }
 
+/** Validates a poll from a gateway or another node. */
 export const StreamPollSchema = Type.Object(
   {
     run: Type.String({ minLength: 1, maxLength: 255 }),
@@ -33,6 +34,7 @@ export const StreamPollSchema = Type.Object(
   closed,
 );
 
+/** The answer to a poll. */
 export interface StreamPage {
   /** The run of the chain that has these events. */
   readonly run: RunId;

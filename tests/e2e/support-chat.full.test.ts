@@ -116,6 +116,8 @@ withChromium('the support chat', () => {
       for (const chat of [live, late])
         expect([chat.error, textsIn(chat.lastMessage.parts)]).toEqual([undefined, recorded]);
       expect(postgres.ask('SELECT cents FROM payments ORDER BY 1')).toBe('-1200\n1200');
+      // The database would drop a second refund, but not its mail.
+      expect(postgres.ask("SELECT count(*) FROM mails WHERE subject LIKE '%refunded'")).toBe('1');
     },
     600_000,
   );

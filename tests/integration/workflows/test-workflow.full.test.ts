@@ -37,6 +37,7 @@ describe('a workflow under test', () => {
     expect(await testWorkflow(order, { input, calls, signals })).toEqual({
       value: shipped,
       error: undefined,
+      stream: [],
       calls: [
         { name: 'charge', input },
         { name: 'ship', input: 'tea' },

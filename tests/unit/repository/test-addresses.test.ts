@@ -42,6 +42,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/integration/workflows/callbacks.test.ts',
     'tests/support/mcp-conformance-tools.ts',
   ],
+  'the test replaces the port with that of its own server': ['examples/shop/workflows/support.ts'],
   'the test starts the server itself, on a documented port or in its own network namespace': [
     'examples/recipes/anchor_root/index.ts',
     'tests/drills/anchor.ts',
