@@ -9,6 +9,8 @@ export const TOOL_PROTOCOL = {
   version: 1,
   path: '/v1/replica',
   messageBytes: 64 * 1024 * 1024,
+  /** Separates the messages that a replica sends together. JSON cannot contain it. */
+  separator: '\u001e',
   concurrencyMax: 10_000,
   pingMs: 3_000,
   /** A result that no node has acknowledged may be dropped after this time. */

@@ -267,6 +267,12 @@ export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   return isOfCaller ? message : advice;
 }
 
+/** The advice for these errors does not fit a call that is still being retried. */
+function detailOfAttempt(error: SkeinError): string {
+  if (error.code === 'THREAD_LOST') return 'The attempt was cut off with its node or replica.';
+  return error.code === 'TOOL_TIMEOUT' ? error.message : detailOf(error);
+}
+
 /** Holds the ID of the API key that started the run. */
 export const KEY_LABEL = 'skein/key';
 
@@ -325,7 +331,7 @@ export function viewOf(report: RunReport): RunView {
         progress: { value: each.progress.value, at: new Date(each.progress.atMs).toISOString() },
       }),
       ...(each.lastError && {
-        lastError: { code: each.lastError.code, detail: detailOf(each.lastError) },
+        lastError: { code: each.lastError.code, detail: detailOfAttempt(each.lastError) },
       }),
       ...(each.child && { child: each.child }),
     })),

@@ -1,4 +1,5 @@
 /** What a report says about a call that has not succeeded: its progress and its last error. */
+import { isHandover } from '../../actors/index.ts';
 import type { Json, KeyValue, SkeinError } from '../../contracts/index.ts';
 import { type CallNote, newEventsIn, noteKeyOf } from './call-events.ts';
 import { applyEvent, type RunRecord, type StepRecord } from './run-record.ts';
@@ -16,7 +17,7 @@ export function reportCall({ state, called }: StepRecord): CallReport {
   const { progress, error } = called.get(0) ?? {};
   return {
     ...(progress && { progress: { value: JSON.parse(progress.json), atMs: progress.atMs } }),
-    ...(error && state === 'running' && { lastError: error }),
+    ...(error && state === 'running' && !isHandover(error) && { lastError: error }),
   };
 }
 

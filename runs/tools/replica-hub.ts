@@ -8,6 +8,7 @@ import {
   type Result,
   type SkeinError,
   success,
+  TOOL_PROTOCOL,
   type ToReplica,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
@@ -86,7 +87,7 @@ export class ReplicaHub {
       timeout.cancel();
       session?.close();
     });
-    readLines(stream, (line) => {
+    const receive = (line: string): void => {
       if (phase === 'ended') return;
       if (phase === 'new') {
         phase = 'greeted';
@@ -95,6 +96,14 @@ export class ReplicaHub {
       const message = session ? readMessage(line) : TOO_EARLY;
       if (message.ok) session?.receive(message.value, line.length);
       else refuse(message.error);
+    };
+    readLines(stream, (line) => {
+      for (let from = 0; from <= line.length && phase !== 'ended'; ) {
+        const at = line.indexOf(TOOL_PROTOCOL.separator, from);
+        const to = at < 0 ? line.length : at;
+        receive(line.slice(from, to));
+        from = to + 1;
+      }
     });
   }
 

@@ -21,6 +21,8 @@ export type Refusal = Extract<ToReplica, { readonly type: 'error' }>;
 
 export interface LinkPorts {
   readonly timers: Pick<Timers, 'after'>;
+  /** Reads a monotonic clock. */
+  readonly nowMs: () => number;
   /** Opens a socket to the next node. It reports no event before it has returned. */
   readonly open: (events: SocketEvents) => ReplicaSocket;
   readonly backoffMs: (failures: number) => number;
@@ -39,6 +41,8 @@ const SILENT_TICKS = (4 * TOOL_PROTOCOL.pingMs) / TICK_MS;
 const SLOW_LINK_TICKS = 3 * SILENT_TICKS;
 const CONNECT_TICKS = 5;
 const REFUSED_DELAY_MS = 5_000;
+const BATCH_MS = 1;
+const BATCH_LENGTH_MAX = 64 * 1024;
 
 export class ReplicaLink {
   readonly #ports: LinkPorts;
@@ -51,6 +55,9 @@ export class ReplicaLink {
   #silentTicks = SILENT_TICKS;
   #connections = 0;
   #failures = 0;
+  #batch = '';
+  #batchTimer: TimerHandle | undefined;
+  #batchSentAtMs = -Infinity;
 
   constructor(ports: LinkPorts, owner: LinkOwner) {
     this.#ports = ports;
@@ -64,7 +71,27 @@ export class ReplicaLink {
 
   /** A message is dropped while there is no connection. */
   send(text: string): void {
+    this.#flush();
     if (this.#isWelcomed) this.#socket?.send(text);
+  }
+
+  /** Like `send`, but messages that follow each other closely share one system call. */
+  sendBatched(text: string): void {
+    const { timers, nowMs } = this.#ports;
+    if (!this.#isWelcomed) return;
+    this.#batch += this.#batch === '' ? text : TOOL_PROTOCOL.separator + text;
+    if (this.#batch.length >= BATCH_LENGTH_MAX || nowMs() - this.#batchSentAtMs >= BATCH_MS)
+      this.#flush();
+    else this.#batchTimer ??= timers.after(BATCH_MS, () => this.#flush());
+  }
+
+  #flush(): void {
+    if (this.#batch === '') return;
+    this.#batchTimer?.cancel();
+    this.#batchTimer = undefined;
+    this.#socket?.send(this.#batch);
+    this.#batch = '';
+    this.#batchSentAtMs = this.#ports.nowMs();
   }
 
   close(): void {
@@ -72,6 +99,8 @@ export class ReplicaLink {
     this.#socket = undefined;
     this.#isWelcomed = false;
     this.#timer?.cancel();
+    // Without a socket, this drops the batch.
+    this.#flush();
     socket?.close();
   }
 

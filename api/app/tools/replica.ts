@@ -18,8 +18,6 @@ export interface ReplicaParts extends LinkPorts {
   >;
   /** Never rejects. */
   readonly execute: (request: ToolRequest, controls: CallControls) => Promise<ToolReply>;
-  /** Reads a monotonic clock. */
-  readonly nowMs: () => number;
   readonly onWelcome: () => void;
 }
 
@@ -113,8 +111,7 @@ export class Replica {
 
   async #execute(id: string, request: ToolRequest): Promise<void> {
     const { execute, timers, nowMs } = this.#parts;
-    const send = (text: string): void => this.#link.send(text);
-    const call = new ServedCall({ id, drainMs: request.drainMs, timers, nowMs, send });
+    const call = new ServedCall({ id, drainMs: request.drainMs, timers, nowMs, link: this.#link });
     this.#executing.set(id, call);
     if (this.#closing) call.drain();
     await call.execute((controls) => execute(request, controls));

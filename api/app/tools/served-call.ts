@@ -6,18 +6,17 @@ import {
   type ToolProgress,
   type ToolReply,
 } from '../../../contracts/tool-protocol.ts';
-import type { LinkPorts } from './replica-link.ts';
+import type { LinkPorts, ReplicaLink } from './replica-link.ts';
 
 /** The parts of a `ToolContext` that lead back to the run. */
 export type CallControls = Pick<ToolOutput, 'emit' | 'heartbeat'> & {
   readonly signal: AbortSignal;
 };
 
-export interface ServedCallParts extends Pick<LinkPorts, 'timers'> {
+export interface ServedCallParts extends Pick<LinkPorts, 'timers' | 'nowMs'> {
   readonly id: string;
   readonly drainMs: number | undefined;
-  readonly send: (text: string) => void;
-  readonly nowMs: () => number;
+  readonly link: Pick<ReplicaLink, 'send' | 'sendBatched'>;
 }
 
 /** Heartbeats are sent at most this often. */
@@ -60,7 +59,7 @@ export class ServedCall {
   send(): void {
     this.#sendItems();
     if (!this.#isProgressSent) this.#sendHeartbeat();
-    if (this.#result !== undefined) this.#parts.send(this.#result);
+    if (this.#result !== undefined) this.#parts.link.send(this.#result);
   }
 
   /** Makes `send` repeat whatever an earlier connection may have lost. */
@@ -101,12 +100,12 @@ export class ServedCall {
   }
 
   #sendItems(): void {
-    const { id, send } = this.#parts;
+    const { id, link } = this.#parts;
     for (;;) {
       const batch = this.#output.pending.batchAfter(this.#sentItems);
       if (!batch) return;
       this.#sentItems = batch.from + batch.items.length;
-      send(JSON.stringify({ type: 'items', id, ...batch }));
+      link.sendBatched(JSON.stringify({ type: 'items', id, ...batch }));
     }
   }
 
@@ -123,13 +122,13 @@ export class ServedCall {
   }
 
   #sendHeartbeat(): void {
-    const { id, send, nowMs } = this.#parts;
+    const { id, link, nowMs } = this.#parts;
     const progress = this.#isProgressSent ? undefined : this.#progress;
     this.#nextHeartbeat?.cancel();
     this.#nextHeartbeat = undefined;
     this.#heartbeatAtMs = nowMs();
     this.#isProgressSent = true;
-    send(JSON.stringify({ type: 'heartbeat', id, ...progress }));
+    link.send(JSON.stringify({ type: 'heartbeat', id, ...progress }));
   }
 }
 

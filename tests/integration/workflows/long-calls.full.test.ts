@@ -1,6 +1,6 @@
 /** Items, heartbeats and long retries of embedded and connected tools, on virtual time. */
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { withoutAbandoned } from '../../../client.ts';
 import { decodeValue, failure, sleep, success, valueIn } from '../../../contracts/index.ts';
 import { readRun } from '../../../runs/history/load-run.ts';
@@ -271,6 +271,18 @@ describe('a replica', () => {
     expect(await run.items()).toEqual(upTo(150));
   });
 
+  it('sends items that follow each other closely in one message', async () => {
+    const run = await started('connected', {}, async (ctx) => {
+      await ctx.sleep(100);
+      for (const item of upTo(50)) await ctx.emit(item);
+      return NEVER;
+    });
+    const send = vi.spyOn(run.replica.link, 'send');
+    await run.pass(200);
+    expect(await run.items()).toEqual(upTo(50));
+    expect(send).toHaveBeenCalledTimes(2);
+  });
+
   it('hands a long call over when it closes, any number of times and without losing progress', async () => {
     const run = await started('connected', LONG, counter(20, { emits: true }));
     let { replica } = run;
@@ -331,6 +343,20 @@ describe('a call', () => {
     expect(await run.history()).toHaveLength(length);
     expect(await run.ending(5_000)).toBe('HTTP_STATUS');
     expect(run.calls).toHaveLength(31);
+  });
+
+  it('starts without progress in a fork', async () => {
+    const run = await started('embedded', { retry: { attempts: 20, maxMs: 100 } }, (ctx) => {
+      ctx.heartbeat(ctx.attempt);
+      return failsUntil(15)(ctx);
+    });
+    expect(await run.ending(3_000)).toBe(15);
+    const fork = await run.engine.must(
+      run.engine.control.fork(run.runId, { by: 'ada', from: 'work-1' }),
+    );
+    await run.pass(3_000);
+    expect(await run.engine.outcomeOf(fork)).toMatchObject({ value: 15, attempts: 15 });
+    expect(run.calls[15]).toMatchObject({ attempt: 1, progress: undefined });
   });
 
   it('falls back on the history while notes cannot be written', async () => {
