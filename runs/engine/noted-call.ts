@@ -17,13 +17,8 @@ import {
   type TimerHandle,
   type ToolProgress,
 } from '../../contracts/index.ts';
-import {
-  type AttemptsOmitted,
-  type CallNote,
-  type CallNoted,
-  newEventsIn,
-  noteKeyOf,
-} from '../history/call-events.ts';
+import type { AttemptsOmitted, CallNoted } from '../history/call-events.ts';
+import { type CallNote, newEventsIn, noteKeyOf } from '../history/call-note.ts';
 import type { RunEvent } from '../history/events.ts';
 import { applyEvent, type CallRecord } from '../history/run-record.ts';
 import { sourceKeyOf } from '../history/stream-record.ts';

@@ -1,7 +1,6 @@
-/** The events that keep the history of a long call short, and the note that has what the history lacks. */
+/** The events that keep the history of a long call short. */
 import type { OfAttempt, OfCall } from '../../actors/index.ts';
 import type { SkeinError, Usage } from '../../contracts/index.ts';
-import type { RunEvent } from './events.ts';
 
 /** What a tool has last given to `ctx.heartbeat`. */
 export interface CallProgress {
@@ -33,26 +32,3 @@ export type AttemptsOmitted = {
   readonly lost: number;
   readonly excused: number;
 } & OfAttempt;
-
-/** One entry of the key-value store, which each heartbeat or attempt of an open call overwrites. */
-export interface CallNote {
-  readonly noted: CallNoted;
-  /** `events` continue a history whose latest attempt of the call is this one. */
-  readonly after: number;
-  readonly events: readonly RunEvent[];
-}
-
-/** Returns the namespace and the key of a note. Namespaces below `skill/` move with a node that joins a cluster. */
-export const noteKeyOf = (
-  { tenant, runId }: { readonly tenant: string; readonly runId: string },
-  step: string,
-): readonly [string, string] => [`skill/_calls/${tenant}`, `${runId}/${step}`];
-
-/** Returns the events of a note that the history does not have. */
-export function newEventsIn(
-  { noted, after, events }: CallNote,
-  recorded: { readonly attempt?: number; readonly progress?: CallProgress },
-): readonly RunEvent[] {
-  const isNewer = (noted.progress?.version ?? 0) > (recorded.progress?.version ?? 0);
-  return [...(after === recorded.attempt ? events : []), ...(isNewer ? [noted] : [])];
-}

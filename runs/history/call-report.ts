@@ -1,7 +1,7 @@
 /** What a report says about a call that has not succeeded: its progress and its last error. */
 import { isHandover } from '../../actors/index.ts';
 import type { Json, KeyValue, SkeinError } from '../../contracts/index.ts';
-import { type CallNote, newEventsIn, noteKeyOf } from './call-events.ts';
+import { type CallNote, newEventsIn, noteKeyOf } from './call-note.ts';
 import { applyEvent, type RunRecord, type StepRecord } from './run-record.ts';
 
 /** The state of a step that has one call and has not succeeded. */

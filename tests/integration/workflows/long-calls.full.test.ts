@@ -335,7 +335,7 @@ describe('a call', () => {
 
   it('of a skill is retried without suspending its run each time', async () => {
     const retry = { for: '90s', minMs: 3_000, maxMs: 3_000, jitterRatio: 0 };
-    const down = () => failure('HTTP_STATUS', { url: 'https://a.test', status: 503 });
+    const down = () => failure('HTTP_STATUS', { url: '/rates', status: 503 });
     const run = await started('skill', { retry }, down);
     await run.pass(36_000);
     const { length } = await run.history();
@@ -346,10 +346,15 @@ describe('a call', () => {
   });
 
   it('starts without progress in a fork', async () => {
-    const run = await started('embedded', { retry: { attempts: 20, maxMs: 100 } }, (ctx) => {
-      ctx.heartbeat(ctx.attempt);
-      return failsUntil(15)(ctx);
-    });
+    const run = await started(
+      'embedded',
+      { retry: { attempts: 20, maxMs: 100 } },
+      (ctx) => {
+        ctx.heartbeat(ctx.attempt);
+        return failsUntil(15)(ctx);
+      },
+      { effects: 'none' },
+    );
     expect(await run.ending(3_000)).toBe(15);
     const fork = await run.engine.must(
       run.engine.control.fork(run.runId, { by: 'ada', from: 'work-1' }),

@@ -37,6 +37,7 @@ it('describes exactly the routes that the server has, except HEAD and the files 
 it('has a schema for every type of run event that is not marked as internal', () => {
   const sources = [
     'runs/history/events.ts',
+    'runs/history/call-events.ts',
     'runs/history/workflow-events.ts',
     'runs/history/stream-events.ts',
     'actors/run-protocol.ts',
