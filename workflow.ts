@@ -309,7 +309,7 @@ export interface WorkflowContext<Calls = UntypedCalls>
   /**
    * Adds an item to the run's stream. It is no step, and a replay does not emit it again.
    * @example
-   * for await (const text of answer.textStream) ctx.emit(text);
+   * ctx.emit({ stage: 'packed' });
    */
   readonly emit: (value: unknown) => void;
   /** Whether the run has been asked to cancel. */

@@ -13,7 +13,7 @@ const bodies = [];
 const code = (body) => bodies.push(body) - 1;
 const sourceOf = (release) => `import { workflow } from 'skein/workflow';
 const release = ${release};
-const ask = (more) => fetch('https://model.test/', { method: 'POST', ...more });
+const ask = (more) => fetch('http://localhost/', { method: 'POST', ...more });
 const words = (response) => response.body.pipeThrough(new TextDecoderStream());
 const bodies = [${bodies.map((body) => `async (ctx, input) => {\n${body}\n}`)}];
 export default workflow('flow', (ctx, input) => bodies[input.body](ctx, input), { effects: 'idempotent' });`;

@@ -72,6 +72,7 @@ const DIRECT_IMPORTS = new Set([
   'api/console/app/session.ts > contracts/parse-json.ts',
   // The platform, the workflow runtime and run_code run in the sandbox, which lacks Node too.
   'skills/platform/doubt.ts > contracts/fetch-protocol.ts',
+  'skills/platform/fetch.ts > contracts/fetch-protocol.ts',
   'skills/run_code/index.ts > contracts/code-protocol.ts',
   'skills/run_code/logs.ts > contracts/causes.ts',
   'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
