@@ -23,7 +23,7 @@ export const BUILT_IN_HASHES: Readonly<Record<string, readonly string[]>> = {
     '8cb3ac3607787510530aca84e80b2fbc8a453af25df23ba0ee5b2c8032486d27',
     '009a288296578a29f76452dc97581b0b61f35936a81aee4b992cb9c67e594da7',
     'f6f8cad43fde664469618e69e2da0bafcecd173c19fb734a4f0386b85951e3ae',
-    '178b3a1c9ad6121d600b2da25846abf45ef09a2302bee1cc13fcb1c9f42faae4',
+    '04aa07237bc4fb26be3889822163e759876cd8e47068c7a5a7203973ec8c3a71',
   ],
   'forget@1.0.0': [
     'a72c7ec311b00cc5ce0f37e0784fb7b638514c03d5c10b62c4f242e4230f94d8', // 7ea7b46b

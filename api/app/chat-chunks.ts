@@ -42,9 +42,7 @@ export class ChatChunks {
   of(event: StreamEvent<unknown>): readonly ChatChunk[] {
     if (event.type === 'abandoned') return this.#retract(event);
     if (!isChunk(event)) return [];
-    const { payload: chunk, step, sequence } = event;
-    // A call can be retried as a whole, so all that it emits stays in one step.
-    if (chunk.type === 'start-step' && step !== undefined) return [];
+    const { payload: chunk, sequence } = event;
     this.#shown.push(event);
     if (chunk.type !== 'start-step') return [this.#named(chunk)];
     const isNeeded = !this.#hasSpareStep;

@@ -27,6 +27,8 @@ export interface LiveCall extends Attempt {
   readonly wanted: string;
   /** Executes an attempt in place of the skill pool. Never rejects. */
   readonly perform?: (attempt: LiveCall) => Promise<Execution>;
+  /** Returns the terms on which a failed attempt is retried, if they depend on how far it got. */
+  readonly afterFailure?: (call: LiveCall, error: SkeinError) => LiveCall;
   /** Set for a tool that replicas serve. */
   readonly connected?: ConnectedTarget;
   /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
@@ -55,6 +57,7 @@ export type CallTarget = Pick<
   | 'input'
   | 'wanted'
   | 'perform'
+  | 'afterFailure'
   | 'connected'
   | 'child'
   | 'executes'

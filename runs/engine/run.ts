@@ -487,10 +487,11 @@ export class Run implements RunContext {
   }
 
   /** `hasReachedOutside`: the attempt may have caused a side effect. */
-  #failed(call: LiveCall, execution: Execution, hasReachedOutside: boolean): void {
-    const { step, skill, attempt, live } = call;
+  #failed(made: LiveCall, execution: Execution, hasReachedOutside: boolean): void {
     const { result, thread, usage } = execution;
     if (result.ok) return;
+    const call = made.afterFailure?.(made, result.error) ?? made;
+    const { step, skill, attempt, live } = call;
     const error = classifyFailure(result.error, call, this.budget, hasReachedOutside);
     const before = this.recordOf(step.id, call.call) ?? {};
     const terms = { system: this.#ctx.system, args: this.args, budget: this.budget };

@@ -194,10 +194,12 @@ export class StreamWriter implements RunStream {
   #eventOf(output: Output): RunEvent {
     const { record, log, nowMs: atMs } = this.#run;
     const { step, call, attempt } = output.source;
-    const facts = { sequence: record.stream.last + 1, step, call, attempt, atMs };
-    if ('text' in output)
-      return { type: 'model.streamed', ...facts, text: output.text, at: output.at };
-    const { items } = output;
-    return { type: 'stream.emitted', ...facts, count: items.length, items: log.store(items) };
+    const sequence = record.stream.last + 1;
+    if ('text' in output) {
+      const { text, at } = output;
+      return { type: 'model.streamed', sequence, step, call, attempt, atMs, text, at };
+    }
+    const [count, items] = [output.items.length, log.store(output.items)];
+    return { type: 'stream.emitted', sequence, step, call, attempt, atMs, count, items };
   }
 }

@@ -94,7 +94,12 @@ export class Deliveries {
     let isQueued = false;
     let cancelledMs = 0;
     const known: Pick<CallPoll, 'recorded' | 'progressTag'> = {};
-    const wait = new ReconnectWait({ isRepeatable: effects !== 'once', losses, timeoutMs });
+    const wait = new ReconnectWait({
+      isRepeatable: effects !== 'once',
+      losses,
+      timeoutMs,
+      heartbeatTimeoutMs,
+    });
     while (!isDetached() && (request || !long?.restarting.aborted)) {
       const startMs = system.clock.monotonicMs();
       const withdraws = isQueued && (isMoving() || slots.hasIdleBesides(replica, wanted));

@@ -5,6 +5,7 @@ export interface WaitingCall {
   /** How often it has been lost before. */
   readonly losses: number;
   readonly timeoutMs: number;
+  readonly heartbeatTimeoutMs?: number | undefined;
 }
 
 const REPEATABLE_MS = 10_000;
@@ -23,8 +24,10 @@ export class ReconnectWait {
   #missingMs = 0;
   #replacedMs = 0;
 
-  constructor({ isRepeatable, losses, timeoutMs }: WaitingCall) {
-    this.#leastMs = isRepeatable ? REPEATABLE_MS * GROWTH ** Math.min(losses, 2) : ONCE_MS;
+  constructor({ isRepeatable, losses, timeoutMs, heartbeatTimeoutMs = Infinity }: WaitingCall) {
+    const usualMs = isRepeatable ? REPEATABLE_MS * GROWTH ** Math.min(losses, 2) : ONCE_MS;
+    // A replica needs some time to find another node, however short the heartbeat timeout is.
+    this.#leastMs = Math.min(usualMs, Math.max(heartbeatTimeoutMs, REPEATABLE_MS));
     this.#mostMs = Math.max(this.#leastMs, Math.min(timeoutMs, ALONE_MS_MAX));
   }
 

@@ -6,14 +6,15 @@ import {
   type Json,
   LIMITS,
   type Result,
-  type SkillPackage,
+  type SkeinError,
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import { judgeRepetition } from '../../sandbox/index.ts';
-import type { CallTarget } from '../engine/live-step.ts';
+import type { CallTarget, LiveCall } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
+import { isLost } from '../history/run-record.ts';
 import { codeOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
 import { warn } from './warnings.ts';
@@ -21,6 +22,9 @@ import { warn } from './warnings.ts';
 /** After a cancellation, a request that changes something may still finish, so that clean-up knows its result. */
 const GRACE_MS = LIMITS.skillWallMs;
 const CHECK_MS = 1_000;
+const CUT_OFF_RETRY = { attempts: 3, minMs: 500 };
+const NOT_REPEATED =
+  "a response was cut off, and its request was not sent again; to allow that, declare effects: 'idempotent' in the workflow, or set an Idempotency-Key header";
 
 export const isHttpRequest = ({ kind, target }: Command): boolean =>
   kind === 'host' && target === 'http.request';
@@ -49,8 +53,9 @@ export class HttpSteps {
     given: CallTarget,
   ): Result<CallTarget> {
     const { args } = this.#run;
-    const skill = this.#isCutOff(step) ? this.#asCutOff(given.skill, command) : given.skill;
-    const target = { ...given, skill, isAborted: () => this.#aborted.has(step) };
+    const afterFailure: CallTarget['afterFailure'] = (call, error) =>
+      this.#run.record.workflow?.received.has(step) ? this.#cutOff(call, error, command) : call;
+    const target = { ...given, afterFailure, isAborted: () => this.#aborted.has(step) };
     if (!fetch) return success(target);
     const { repeats, isLive } = fetch;
     // An operator who retries the run has checked the effect.
@@ -62,23 +67,16 @@ export class HttpSteps {
     return verdict.refusal ?? success({ ...target, fetch: { key, isLive } });
   }
 
-  #isCutOff(step: string): boolean {
-    const run = this.#run;
-    return (
-      run.record.workflow?.received.has(step) === true && run.recordOf(step, 0)?.state === 'running'
-    );
-  }
-
-  /** A client library retries a keyed request only until its response begins, so from then on the engine does. */
-  #asCutOff(skill: SkillPackage, command: Command): SkillPackage {
-    if (!isOnce(skill)) return skill;
-    if (hasIdempotencyKey(requestOf(command)?.headers))
-      return { ...skill, manifest: { ...skill.manifest, effects: 'idempotent' } };
-    warn(
-      this.#run,
-      "a response was cut off, and its request was not sent again; to allow that, declare effects: 'idempotent' in the workflow, or set an Idempotency-Key header",
-    );
-    return skill;
+  /** A client library retries a request only until its response begins, so from then on the engine does. */
+  #cutOff(call: LiveCall, error: SkeinError, command: Command): LiveCall {
+    if (error.code !== 'EGRESS_FAILED' && !isLost(error)) return call;
+    const { skill, step } = call;
+    if (isOnce(skill) && !hasIdempotencyKey(requestOf(command)?.headers)) {
+      warn(this.#run, NOT_REPEATED);
+      return call;
+    }
+    const manifest = { ...skill.manifest, effects: 'idempotent' } as const;
+    return { ...call, skill: { ...skill, manifest }, step: { ...step, retry: CUT_OFF_RETRY } };
   }
 
   /** Returns whether the run has been retried since it issued this step. */

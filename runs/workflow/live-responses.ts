@@ -1,7 +1,7 @@
 /**
  * Gives workflow code the parts of its responses as inputs. If a request is sent again, its answer may
  * differ, so the code is first rewound to where the response began. That is possible unless a recorded
- * command depends on the parts. The code then waits for the whole answer, which must begin as before.
+ * command depends on the parts. The new answer must then begin as the previous one did.
  */
 import type { OfAttempt } from '../../actors/index.ts';
 import { type ResponsePart, type Result, success } from '../../contracts/index.ts';
@@ -16,8 +16,6 @@ export class LiveResponses {
   readonly #history: WorkflowRecord;
   /** The requests that wait to be sent again. */
   readonly #waiting = new Map<string, (value: undefined) => void>();
-  /** What the code still has of the previous answer to a request. */
-  readonly #kept = new Map<string, 'nothing' | 'head' | 'body'>();
 
   constructor(run: RunContext) {
     this.#run = run;
@@ -33,13 +31,11 @@ export class LiveResponses {
   receive({ step, attempt }: OfAttempt, part: ResponsePart): Demand | undefined {
     const run = this.#run;
     const call = run.recordOf(step, 0);
-    const kept = this.#kept.get(step);
-    if (call?.attempt !== attempt || call.state !== 'running' || kept === 'body') return undefined;
+    if (call?.attempt !== attempt || call.state !== 'running') return undefined;
     const { parts, inputs, activated } = this.#history;
     const backlog = inputs.length - activated;
     const head = 'status' in part && { isHead: true as const };
-    if (!head || kept !== 'head')
-      run.emit({ type: 'workflow.received', request: step, part: run.log.store(part), ...head });
+    run.emit({ type: 'workflow.received', request: step, part: run.log.store(part), ...head });
     return { hasEmitted: run.record.stream.last > 0, parts, backlog };
   }
 
@@ -49,10 +45,7 @@ export class LiveResponses {
     return new Promise((release) => this.#waiting.set(request, release));
   }
 
-  /** Lets a request be sent, after this rewind or without one. */
-  release(request: string, rewound: Rewound | undefined): void {
-    const afterRewind = rewound?.keepsHead ? 'head' : 'nothing';
-    this.#kept.set(request, rewound ? afterRewind : 'body');
+  release(request: string): void {
     this.#waiting.get(request)?.(undefined);
     this.#waiting.delete(request);
   }

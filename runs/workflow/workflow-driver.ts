@@ -185,7 +185,7 @@ export class WorkflowDriver implements RunDriver {
     const find = () => this.#responses.findRewind(request, (history) => this.#instanceOf(history));
     this.#work(this.#withRetries(find), (found) => {
       if (!found.ok) return this.#run.interrupt(found.error);
-      this.#responses.release(request, found.value);
+      this.#responses.release(request);
       if (!found.value) return;
       this.#run.emit(found.value);
       this.#steps.forgetDropped();

@@ -1,28 +1,23 @@
 /** The body of a response that is still arriving. Its parts come first, and then the whole response. */
 import type { ResponsePart } from '../../contracts/index.ts';
 import type { HttpResponse } from '../../skill.ts';
-import type { Bytes } from './bytes.ts';
+import { type Bytes, joined } from './bytes.ts';
 import { receivedContent } from './content.ts';
 import { byteStreamOf } from './lazy-streams.ts';
 
 /** Parsers of events copy the rest of a chunk after each event, so one large chunk takes quadratic time. */
 export const EVENT_CHUNK_BYTES = 4_096;
 
-const FNV_OFFSET = 0x811c9dc5;
-const FNV_PRIME = 0x01000193;
-
-function checksumOf(bytes: Uint8Array, before = FNV_OFFSET): number {
-  let sum = before;
-  for (let at = 0; at < bytes.length; at++) sum = Math.imul(sum ^ (bytes[at] as number), FNV_PRIME);
-  return sum;
-}
+const DIFFERS =
+  'terminated: the response was cut off after the code had acted on it, and its repetition differs';
 
 export class LiveBody {
   readonly #status: number;
   readonly #onCancel: () => void;
   readonly #unread: Bytes[] = [];
-  #length = 0;
-  #checksum = FNV_OFFSET;
+  readonly #received: Bytes[] = [];
+  /** The bytes that the code has, and that the current answer has yet to repeat. */
+  #expected: Bytes = new Uint8Array();
   #end: 'complete' | { readonly error: unknown } | undefined;
   #wake: (() => void) | undefined;
 
@@ -43,27 +38,28 @@ export class LiveBody {
     });
   }
 
-  add(part: ResponsePart): void {
+  /** A part with a status begins the answer again. */
+  add(part: ResponsePart | HttpResponse): void {
     if (this.#end) return;
+    const { status = this.#status } = part;
+    if (part.status !== undefined) this.#expected = joined(this.#received);
     const bytes = receivedContent(part).bytes();
-    this.#length += bytes.length;
-    this.#checksum = checksumOf(bytes, this.#checksum);
-    this.#unread.push(bytes);
+    const repeated = bytes.subarray(0, this.#expected.length);
+    if (status !== this.#status || repeated.some((byte, at) => byte !== this.#expected[at])) {
+      this.#onCancel();
+      return this.fail(new TypeError(DIFFERS));
+    }
+    this.#expected = this.#expected.subarray(repeated.length);
+    const fresh = bytes.subarray(repeated.length);
+    this.#received.push(fresh);
+    this.#unread.push(fresh);
     this.#wake?.();
   }
 
-  /** Adds the rest of the body. Throws if a repeated request has had another answer than the parts so far. */
   complete(whole: HttpResponse): void {
-    if (this.#end) return;
-    const bytes = receivedContent(whole).bytes();
-    const isSame = checksumOf(bytes.subarray(0, this.#length)) === this.#checksum;
-    if (!isSame || whole.status !== this.#status)
-      throw new TypeError(
-        'terminated: the response was cut off after the code had acted on it, and its repetition differs',
-      );
-    this.#unread.push(bytes.subarray(this.#length));
-    this.#end = 'complete';
-    this.#wake?.();
+    this.add(whole);
+    this.#received.length = 0;
+    this.#end ??= this.#expected.length > 0 ? { error: new TypeError(DIFFERS) } : 'complete';
   }
 
   /** Fails the read after the parts that have arrived. */

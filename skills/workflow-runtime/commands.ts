@@ -26,6 +26,7 @@ export interface OpenCommand extends Pending, Interruptible, Pick<IssueOptions, 
   readonly site: Error;
   /** A call that the code left to finish when it returned. */
   isOwed?: boolean;
+  hasParts?: true;
 }
 
 /** The sandbox finds the source line of a command in a stack trace, which begins with the runtime's own frames. */

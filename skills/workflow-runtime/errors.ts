@@ -24,12 +24,18 @@ export interface Validated {
 /** The command whose failure each error reports. */
 const origins = new WeakMap<object, Origin>();
 
-const refusedRetries = new WeakSet<object>();
+/** The errors that decide how a run ends, even if an SDK wraps them in its own. */
+const decisive = new WeakSet<object>();
 const WRAPPERS_MAX = 4;
 
 const text = (value: unknown): string => String(value).slice(0, 4_000).toWellFormed();
 
 export const isFailureOfCall = (thrown: unknown): boolean => origins.has(thrown as object);
+
+export function asDecisive(error: Error): Error {
+  decisive.add(error);
+  return error;
+}
 
 /** What a tool or a child workflow threw is thrown again here, with its causes and properties. */
 export function errorOf(error: SkeinError, origin: Origin, isFirstVersion: boolean): Error {
@@ -44,7 +50,7 @@ export function errorOf(error: SkeinError, origin: Origin, isFirstVersion: boole
       configurable: true,
     });
   origins.set(made, origin);
-  if (error.code === 'EFFECT_UNKNOWN' && 'isRepeat' in error.details) refusedRetries.add(made);
+  if (error.code === 'EFFECT_UNKNOWN' && 'isRepeat' in error.details) decisive.add(made);
   return made;
 }
 
@@ -60,22 +66,22 @@ export function endingOf(
   thrown: unknown,
   { host, isCancelled }: { readonly host: WorkflowHost; readonly isCancelled: boolean },
 ): WorkflowEnding {
-  const origin = origins.get(thrown as object) ?? refusedRetryIn(thrown, WRAPPERS_MAX);
+  const inner = decisiveIn(thrown, WRAPPERS_MAX) ?? thrown;
+  const origin = origins.get(thrown as object) ?? origins.get(inner as object);
   if (origin) return { kind: 'failed', seq: origin.seq, stack: text(origin.site.stack) };
-  const own = ownEndingOf(thrown, isCancelled);
+  const own = ownEndingOf(inner, isCancelled);
   if (own) return own;
   const described = host.describe(thrown);
   const stack = described.stack && text(described.stack + siteFrameOf(thrown));
   return { kind: 'threw', ...described, stack, thrown: encodeThrown(thrown) };
 }
 
-/** An SDK wraps the refusal of its retry in an error of its own, but the operator must learn that an effect is unknown. */
-function refusedRetryIn(thrown: unknown, depth: number): Origin | undefined {
-  if (refusedRetries.has(thrown as object)) return origins.get(thrown as object);
+function decisiveIn(thrown: unknown, depth: number): unknown {
+  if (decisive.has(thrown as object)) return thrown;
   try {
     if (depth === 0 || !(thrown instanceof Error)) return undefined;
     return Object.values(Object.getOwnPropertyDescriptors(thrown))
-      .map(({ value }) => refusedRetryIn(value, depth - 1))
+      .map(({ value }) => decisiveIn(value, depth - 1))
       .find(Boolean);
   } catch {
     // The value is a proxy whose traps throw.

@@ -17,7 +17,7 @@ import { Cancellation } from './cancellation.ts';
 import { Commands } from './commands.ts';
 import { Conditions } from './conditions.ts';
 import { contextOf } from './context.ts';
-import { endingOf, errorOf, invalidInput, type Validated } from './errors.ts';
+import { asDecisive, endingOf, errorOf, invalidInput, type Validated } from './errors.ts';
 import { Failures } from './failures.ts';
 import { drainHandlers, type Finishing } from './finishing.ts';
 import { issueGates, replayGates } from './gates.ts';
@@ -232,6 +232,7 @@ export class Instance implements WorkflowGuest, Operations {
     if (!command) this.#ending = { kind: 'diverged', seq };
     if (!command || (this.#hasCrashed && !command.shield)) return;
     command.task.resumed();
+    command.hasParts = true;
     command.onPart?.(part);
   }
 
@@ -257,11 +258,13 @@ export class Instance implements WorkflowGuest, Operations {
       // Nothing waits for an aborted timer, while `fetch` learns that its request has not left.
       if (deadlineMs !== undefined) return;
     }
-    if (!isEndedEarly || !command.isCancelling)
-      return reject(errorOf(input.error, { seq, site }, this.isFirstVersion));
+    if (!isEndedEarly || !command.isCancelling) {
+      const error = errorOf(input.error, { seq, site }, this.isFirstVersion);
+      return reject(command.hasParts ? asDecisive(error) : error);
+    }
     // The code has returned and cannot handle this, so the run must not report success.
     if (command.isOwed) this.#ending = { kind: 'cancelled' };
-    reject(this.#interruption());
+    reject(command.onPart ? asDecisive(this.#interruption()) : this.#interruption());
   }
 
   /** Returns the error for a call or a wait of a run that has stopped. */

@@ -71,6 +71,7 @@ async function start(body, { effects, ...input } = {}) {
       call.end(success({ ...head, body: words.join('') + rest }));
       await pass();
     },
+    cancel: () => engine.control.cancel(runId, { by }),
     deploy: () => Object.assign(packages, { flow: releases[1] }),
     outcome: () => engine.outcomeOf({ runId }),
     latest: async () => (await engine.must(engine.runs.related.latest(runId))).runId,
@@ -126,7 +127,7 @@ describe('ctx.emit of a workflow', () => {
   });
 });
 
-describe('a response that a restart cuts off', () => {
+describe('a response that is cut off', () => {
   const chat = code(`ctx.on('ping', () => ctx.call('note', 'ping'));
     ctx.emit('start');
     let text = '';
@@ -166,9 +167,11 @@ describe('a response that a restart cuts off', () => {
     const run = await start(chat, { notesWords: true });
     await run.begin(['a', 'b']);
     await run.restart();
-    await run.answer(['a', second, 'c']);
-    expect(await run.outcome()).toMatchObject(outcome);
+    await run.begin([`a${second}`, 'c']);
     expect(run.notes).toEqual(notes);
+    run.calls[1].end(success({ status: 200, headers: {}, body: `a${second}c` }));
+    await run.pass();
+    expect(await run.outcome()).toMatchObject(outcome);
   });
 
   it('is not requested again if that is not allowed, until an operator retries', async () => {
@@ -180,6 +183,31 @@ describe('a response that a restart cuts off', () => {
     await run.act('retry', { by });
     await run.answer(['x']);
     expect(await run.stream()).toEqual(['start', 'a', '<2', 'x']);
+  });
+
+  const dropped = failure('EGRESS_FAILED', { url: 'u', reason: 'the response was cut off' });
+  const wrapped = code(`try { for await (const word of words(await ask())) ctx.emit(word); }
+    catch (cause) { throw new Error('the SDK has failed', { cause }); }`);
+  it('is requested twice more if its connection breaks', async () => {
+    const run = await start(wrapped);
+    for (const word of ['a', 'b', 'c']) {
+      await run.begin([word]);
+      run.calls.at(-1).end(dropped);
+      await run.pass(5_000);
+    }
+    expect(await run.stream()).toEqual(['a', '<1', 'b', '<3', 'c']);
+    expect((await run.outcome()).error.code).toBe('EGRESS_FAILED');
+  });
+
+  it('ends as cancelled, although an SDK wraps the cancellation', async () => {
+    const run = await start(wrapped);
+    await run.begin(['a']);
+    const cancelled = run.cancel();
+    await run.pass();
+    run.calls[0].end(failure('RUN_CANCELLED', { reason: 'the request was aborted' }));
+    await run.pass(5_000);
+    valueIn(await cancelled);
+    expect((await run.outcome()).error.code).toBe('RUN_CANCELLED');
   });
 
   const both = code(`return Promise.all([1, 2].map(async () => {

@@ -53,10 +53,10 @@ it.each([
   }
 });
 
-it('retracts all steps of a call that is retried', async () => {
-  const chat = chatClient(() => responseOf(restarted(0, 10, { step: 'agent', call: 0 }), 0));
+it('keeps the steps of a call apart, because they order the next request to the model', async () => {
+  const chat = chatClient(() => responseOf(restarted(0, 4, { step: 'agent', call: 0 }), 0));
   await chat.sendMessage({ text: 'Hi' });
-  expect([chat.error, partsOf(chat)]).toEqual([undefined, ['One.', 'Two three.']]);
+  expect([chat.error, partsOf(chat)]).toEqual([undefined, PARTS]);
 });
 
 it('reports an error if it cannot retract a finished step, and is right after a resume', async () => {
