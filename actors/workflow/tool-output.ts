@@ -34,7 +34,9 @@ export class ToolOutput {
         `over ${PENDING_BYTES_MAX} bytes of items are not recorded yet; await ctx.emit to slow the tool down`,
       );
     this.pending.push(json, bytes);
-    if (!this.#isAnnounced) queueMicrotask(this.#announce);
+    // A tool that computes gives microtasks no turn, but is alive.
+    if (this.#isAnnounced) this.#listener.onHeartbeat(undefined);
+    else queueMicrotask(this.#announce);
     this.#isAnnounced = true;
     if (this.pending.bytes < BACKPRESSURE_BYTES) return ACCEPTED;
     this.#drained ??= Promise.withResolvers();

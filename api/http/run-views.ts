@@ -257,7 +257,7 @@ export const callOf = (
  */
 export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   const { code, message } = error;
-  if (adviceOf(error).isUnrepeatable) return message;
+  if (adviceOf(error).isUnrepeatable || code === 'TOOL_TIMEOUT') return message;
   const { httpStatus, category, advice } = ERROR_TABLE[code];
   // The advice is for a command on the node's machine.
   if (code === 'NODE_UNREACHABLE')
@@ -267,10 +267,10 @@ export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   return isOfCaller ? message : advice;
 }
 
-/** The advice for these errors does not fit a call that is still being retried. */
+/** The advice for a lost thread does not fit a call that is still being retried. */
 function detailOfAttempt(error: SkeinError): string {
   if (error.code === 'THREAD_LOST') return 'The attempt was cut off with its node or replica.';
-  return error.code === 'TOOL_TIMEOUT' ? error.message : detailOf(error);
+  return detailOf(error);
 }
 
 /** Holds the ID of the API key that started the run. */

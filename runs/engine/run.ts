@@ -49,7 +49,6 @@ import {
   nextAttempt,
   packageOf,
   placeOf,
-  reachOf,
   attemptStarted as startOfAttempt,
   storeReplayData,
   suppliedOutput,
@@ -57,7 +56,7 @@ import {
 import { Backoffs } from './backoffs.ts';
 import { CallNotes } from './call-notes.ts';
 import { isLong, refuseLongCall } from './call-step.ts';
-import { isUnwanted, loadCheckpoints, mayRecover, takesCheckpoints } from './checkpoints.ts';
+import { isUnwanted, loadCheckpoints, mayRecover } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
 import {
   finalFailure,
@@ -68,6 +67,7 @@ import {
 import { ConnectedCalls, isConnected } from './connected-calls.ts';
 import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
+import { linkedInvocation } from './linked-invocation.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { DETACHED } from './long-tools.ts';
 import { isMidwayFailure } from './midway-failures.ts';
@@ -716,7 +716,7 @@ export class Run implements RunContext {
     this.#isParked = mayPark;
     const begun = this.#scheduled;
     this.#scheduled = [];
-    const { pool, lease, callerTrace } = this.args;
+    const { pool, lease } = this.args;
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     const written = this.#append();
     if (outcome) {
@@ -726,21 +726,8 @@ export class Run implements RunContext {
       return this.#ctx.stop();
     }
     for (const call of begun) {
-      const purse = { run: this.#ctx.self, call: nameOf(call, call.attempt) };
-      const spends = this.budget.boundsCalls(call.step.id) ? { purse } : {};
-      const reach = reachOf(call, this.#ctx.self);
-      const { resumes } = call;
-      const outputTo = { run: this.#ctx.self, ...placeOf(call) };
-      const invocation = {
-        ...invocationOf(call),
-        ...spends,
-        ...reach,
-        ...(takesCheckpoints(call) &&
-          (isOnce(call.skill) || !this.notes.omits(call)) && { checkpointTo: outputTo }),
-        outputTo,
-        ...(resumes && { resumes }),
-        ...(callerTrace && { callerTrace }),
-      };
+      const link = { run: this.#ctx.self, isOmitted: this.notes.omits(call) };
+      const invocation = linkedInvocation(call, this, link);
       const send = async (): Promise<Execution | SkeinError> =>
         this.isOver
           ? RUN_STOPPED

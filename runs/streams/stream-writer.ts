@@ -15,7 +15,7 @@ import type { RunEvent } from '../history/events.ts';
 import { sequenceAfter, sourceKeyOf } from '../history/stream-record.ts';
 
 type Written = Promise<SkeinError | undefined>;
-type Output = { readonly source: OfAttempt } & (
+type Output = { readonly by: OfAttempt } & (
   | { readonly items: Json[] }
   | { text: string; readonly at: number }
 );
@@ -67,7 +67,7 @@ export class StreamWriter implements RunStream {
     return this.#enqueue(source, bytes, (outputs) => {
       const last = outputs.at(-1);
       if (last && 'items' in last) for (const item of fresh) last.items.push(item);
-      else if (fresh.length > 0) outputs.push({ source, items: fresh });
+      else if (fresh.length > 0) outputs.push({ by: source, items: fresh });
     });
   }
 
@@ -76,7 +76,7 @@ export class StreamWriter implements RunStream {
     return this.#enqueue(source, text.length, (outputs) => {
       const last = outputs.at(-1);
       if (last && 'text' in last && last.at + last.text.length === at) last.text += text;
-      else outputs.push({ source, text, at });
+      else outputs.push({ by: source, text, at });
     });
   }
 
@@ -193,7 +193,7 @@ export class StreamWriter implements RunStream {
 
   #eventOf(output: Output): RunEvent {
     const { record, log, nowMs: atMs } = this.#run;
-    const { step, call, attempt } = output.source;
+    const { step, call, attempt } = output.by;
     const sequence = record.stream.last + 1;
     if ('text' in output) {
       const { text, at } = output;

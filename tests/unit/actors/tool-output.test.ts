@@ -15,6 +15,13 @@ it('a tool that emits faster than its run records is slowed down, and refused if
   expect(() => output.emit(1)).toThrow('await ctx.emit');
 });
 
+it('items count as heartbeats although the tool never yields', () => {
+  const onHeartbeat = vi.fn();
+  const output = new ToolOutput({ onItems: vi.fn(), onHeartbeat });
+  for (const item of [1, 2, 3]) void output.emit(item);
+  expect(onHeartbeat).toHaveBeenCalledTimes(2);
+});
+
 it('a heartbeat is not missed while the tool waits for its items to be recorded', () => {
   const due = [];
   const tick = (times) => Array.from({ length: times }, () => due.shift()());

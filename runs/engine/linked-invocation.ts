@@ -1,0 +1,25 @@
+/** Links the execution of an attempt to its run, to which it reports its spending, its effects and its output. */
+import { type Invocation, isOnce } from '../../actors/index.ts';
+import type { ActorRef } from '../../kernel/index.ts';
+import { type Attempt, invocationOf, nameOf, placeOf, reachOf } from './attempt.ts';
+import { takesCheckpoints } from './checkpoints.ts';
+import type { RunContext } from './run-context.ts';
+
+/** `isOmitted`: the history leaves this attempt out, so it takes only the checkpoints that prevent a repeat. */
+export function linkedInvocation(
+  call: Attempt,
+  { budget, args: { callerTrace } }: RunContext,
+  { run, isOmitted }: { readonly run: ActorRef; readonly isOmitted: boolean },
+): Invocation {
+  const { step, skill, attempt, resumes } = call;
+  const outputTo = { run, ...placeOf(call) };
+  return {
+    ...invocationOf(call),
+    ...(budget.boundsCalls(step.id) && { purse: { run, call: nameOf(call, attempt) } }),
+    ...reachOf(call, run),
+    ...(takesCheckpoints(call) && (isOnce(skill) || !isOmitted) && { checkpointTo: outputTo }),
+    outputTo,
+    ...(resumes && { resumes }),
+    ...(callerTrace && { callerTrace }),
+  };
+}
