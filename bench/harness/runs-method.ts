@@ -20,6 +20,10 @@ listed have their defaults.
 In the rows "connected", an application starts a workflow of three tool calls with \`skein/app\` and awaits its result. It connects to
 \`skein up\` on the same machine, and its baseline has \`dataDir\` instead. Both use the packed package, and start their runs by HTTP.
 
+In the rows "streams", connected tools emit 10,000 items a second, and each run has a reader by server-sent events. The delay is from
+\`ctx.emit\` to the reader, and includes the commit. The baseline is the delay from a call of an actor to the reader of its event, on an
+idle node. The application, the gateway and the node share the machine's cores.
+
 The baselines execute their steps in the client's process. Temporal's development server is not built for throughput, so its
 figures do not describe a production deployment. All servers listen on loopback only, with telemetry off. Restate has no setting
 for its update check, so it runs in a network namespace where bubblewrap is installed.`;

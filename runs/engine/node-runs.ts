@@ -397,7 +397,7 @@ export class NodeRuns {
   async #execute(
     run: RunHandle,
     definition: RunDefinition,
-    { context, past, lease, queuedMs }: Incarnation,
+    { context, past, lease, queuedMs, staysPaused }: Incarnation,
   ): Promise<void> {
     const { system, gate, pool, verifier, approvals, halted } = this.#parts;
     const { runId, tenant } = run;
@@ -418,6 +418,7 @@ export class NodeRuns {
       log,
       lease,
       queuedMs,
+      staysPaused,
       pool,
       verifier,
       approvals,

@@ -14,6 +14,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import { loadRun, type Past } from '../history/load-run.ts';
+import { hasDeliveries } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import type { RunGate } from './admission.ts';
@@ -49,6 +50,8 @@ export interface Incarnation {
   readonly context: TraceContext | undefined;
   readonly past?: Past;
   readonly queuedMs?: number | undefined;
+  /** See `RunArgs.staysPaused`. */
+  readonly staysPaused?: boolean | undefined;
 }
 
 /** A recorded run that needs an actor. */
@@ -251,13 +254,14 @@ export class ResumeQueue {
     // A run that was not executing when it was halted resumes once the halt is lifted.
     if (halted?.({ tenant: definition.tenant })) return 'later';
     const { paused } = past.record;
-    if (paused && !(await this.#endsByItself(runId, paused.spent)) && !this.#released.has(runId))
-      return 'skip';
+    const staysPaused =
+      paused && !(await this.#endsByItself(runId, paused.spent)) && !this.#released.has(runId);
+    if (staysPaused && !hasDeliveries(past.record)) return 'skip';
     await restoreApprovals(past.record, { approvals, journal, system });
     if (!this.isOwned(runId)) return 'skip';
-    this.#released.delete(runId);
+    if (!staysPaused) this.#released.delete(runId);
     const current = past.record.undoing ? compensationOf(definition, past) : definition;
-    this.#target.execute(current, { lease, past, context, queuedMs });
+    this.#target.execute(current, { lease, past, context, queuedMs, staysPaused });
     return undefined;
   }
 }

@@ -140,6 +140,8 @@ export interface RunArgs extends RunDefinition, RunParts {
   readonly longTools: LongTools;
   /** How long a run that resumes has been queued, if it had to wait. */
   readonly queuedMs?: number | undefined;
+  /** The run is paused, and only records the output of the calls that its replicas still execute. */
+  readonly staysPaused?: boolean | undefined;
   readonly related: RunRelations;
   readonly keys: KeyHandover;
   /** Where a workflow finds the skills that it calls by name. */

@@ -264,10 +264,11 @@ export class Run implements RunContext {
   }
 
   begin(): Promise<RunEnd> {
-    const { past, queuedMs } = this.args;
+    const { past, queuedMs, staysPaused } = this.args;
     this.turn(() => {
-      if (past)
-        this.emit({ type: 'run.resumed', node: this.system.node, ...(queuedMs && { queuedMs }) });
+      const facts = { ...(queuedMs && { queuedMs }), ...(staysPaused && { isPaused: true }) };
+      if (past) this.emit({ type: 'run.resumed', node: this.system.node, ...facts });
+      if (staysPaused) this.rest();
       this.#pacing.watchBudget();
       this.#driver.begin();
     }, false);

@@ -204,6 +204,10 @@ export const isLost = ({ code, details }: SkeinError): boolean =>
 export const isUndelivered = ({ state, waitsFor, attempt }: CallRecord): boolean =>
   state === 'waiting' && waitsFor?.kind === 'tool' && attempt === 1;
 
+/** Returns whether a replica has an open call of the run. */
+export const hasDeliveries = ({ steps }: RunRecord): boolean =>
+  steps.values().some(({ state, called }) => state === 'running' && called.get(0)?.delivery);
+
 /** Folds events into a run's state. Returns undefined if there is no `run.started` event. */
 export function recordOf(
   events: readonly Pick<RecordedEvent, 'type' | 'body' | 'atMs'>[],

@@ -131,6 +131,7 @@ export class Deliveries {
       const hasOthers = slots.candidates(wanted).length > 0;
       if (wait.pass(RETRY_MS, hasOthers || cancellation.aborted)) return { state: 'lost' };
       await sleep(system.timers, RETRY_MS);
+      if (poll.isCancelled) cancelledMs += RETRY_MS;
     }
     return { state: 'detached' };
   }

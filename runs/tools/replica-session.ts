@@ -201,8 +201,19 @@ export class ReplicaSession {
     if (heartbeatTimeoutMs === undefined) return;
     call.heartbeats = new HeartbeatWatch(timers, heartbeatTimeoutMs, {
       isHeldUp: () => call.output.hasItems,
-      onMissed: () => stop('silent'),
+      onMissed: () => {
+        this.#suspect();
+        stop('silent');
+      },
     });
+  }
+
+  /** The whole replica may be frozen, so it gets no retry until it has answered a ping. */
+  #suspect(): void {
+    if (this.#missedPings >= SILENT_PINGS) return;
+    this.#missedPings = SILENT_PINGS;
+    this.#parts.onChange();
+    void this.#ping();
   }
 
   #cancel(call: HeldCall): void {

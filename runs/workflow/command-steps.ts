@@ -166,6 +166,16 @@ export class CommandSteps {
     for (const step of later) this.#queued.add(step);
   }
 
+  /** Resumes only the steps that a replica is executing. */
+  followDeliveries(steps: readonly (readonly [id: string, command: Command])[]): void {
+    this.inherit(steps.filter(([id]) => this.#run.recordOf(id, 0)?.delivery));
+    for (const step of this.#queued) {
+      this.#queued.delete(step);
+      this.#inFlight.add(step);
+      this.#start(step);
+    }
+  }
+
   /** An unknown name is recorded as a skill. By now it may have turned out to be a tool or a workflow. */
   #reroute(step: string, command: Command): void {
     if (this.#history.commands.get(step)?.via !== 'skill' || this.#run.recordOf(step, 0)) return;

@@ -134,6 +134,7 @@ export class WorkflowDriver implements RunDriver {
     if (this.#history.activated === 0) return;
     this.#work(this.#restore(), (restored) => {
       if (!restored.ok) this.#fail(restored.error);
+      else if (this.#run.args.staysPaused) this.#steps.followDeliveries(this.#inherited);
     });
   }
 

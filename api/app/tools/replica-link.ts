@@ -41,7 +41,8 @@ const SILENT_TICKS = (4 * TOOL_PROTOCOL.pingMs) / TICK_MS;
 const SLOW_LINK_TICKS = 3 * SILENT_TICKS;
 const CONNECT_TICKS = 5;
 const REFUSED_DELAY_MS = 5_000;
-const BATCH_MS = 1;
+/** The node commits once for each batch, so under load a shorter interval increases the delay. */
+const BATCH_MS = 8;
 const BATCH_LENGTH_MAX = 64 * 1024;
 
 export class ReplicaLink {

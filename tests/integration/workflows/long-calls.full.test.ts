@@ -410,3 +410,49 @@ describe('a call', () => {
     expect(await run.ending()).toBe('ARGUMENT_INVALID');
   });
 });
+
+it.each(['restart', 'upgrade'])(
+  'a paused run records the output of its replica after its %s',
+  async (change) => {
+    const run = await started('connected', LONG, counter(20, { emits: true }), { effects: 'once' });
+    const { engine, runId } = run;
+    await engine.must(engine.control.pause(runId, 'ada'));
+    await (change === 'restart'
+      ? engine.restart()
+      : engine.must(engine.control.upgrade(runId, { by: 'ada' })));
+    await engine.must(engine.control.signal(runId, 'ping', { by: 'ada' }));
+    await run.pass(20_000);
+    expect(await run.items()).toEqual(upTo(20));
+    expect([(await run.report()).run.state, run.pongs]).toEqual(['paused', []]);
+    run.replica.kill();
+    await engine.restart();
+    await run.connect();
+    await engine.must(engine.control.resume(runId));
+    expect(await run.ending(2_000)).toBe(20);
+    expect(run.calls).toHaveLength(1);
+  },
+);
+
+it('a retry after a missed heartbeat waits for a replica that is not frozen', async () => {
+  const work = ({ attempt }) => (attempt === 1 ? NEVER : attempt);
+  const run = await started('connected', { ...LONG, retry: { attempts: 2 } }, work);
+  run.replica.link.isBlackHole = true;
+  await run.pass(4_000);
+  await run.connect();
+  expect(await run.ending(4_000)).toBe(2);
+});
+
+it.each([
+  ['is repeated within seconds each time', LONG, false],
+  ['ends a minute after its cancellation', { timeout: '30d' }, true],
+])('a long call whose replicas are killed %s', async (_, options, cancels) => {
+  const run = await started('connected', options, () => NEVER);
+  run.replica.kill();
+  const second = await run.connect();
+  while (run.calls.length < 2) await run.pass(500);
+  second.kill();
+  if (cancels) await run.engine.must(run.engine.control.cancel(run.runId, 'ada'));
+  else await run.connect();
+  expect(await run.ending(cancels ? 62_000 : 11_500)).toBe(cancels ? 'RUN_CANCELLED' : undefined);
+  expect(run.calls).toHaveLength(cancels ? 2 : 3);
+});
