@@ -1,4 +1,5 @@
 /** Deletes what has expired outside runs, and compacts the node's databases. `Retention` deletes runs. */
+
 import { join } from 'node:path';
 import {
   cleanupIntervalOf,
@@ -8,6 +9,7 @@ import {
   type NodeId,
   type Ports,
   reasonOf,
+  sleep,
   type TimerHandle,
   valueIn,
 } from '../../contracts/index.ts';
@@ -32,6 +34,8 @@ export interface NodeCleanupParts {
   readonly others: () => readonly NodeId[] | undefined;
 }
 
+/** A step of compaction takes a few milliseconds, and steps in a row would delay a busy node. */
+const COMPACTION_PAUSE_MS = 20;
 /** The interval of compaction, the delay of every first pass, and that after a failed one. */
 const SOON_MS = 5_000;
 const DEPLOYMENTS_MS = 300_000;
@@ -47,7 +51,9 @@ export class NodeCleanup {
 
   constructor(parts: NodeCleanupParts) {
     this.#parts = parts;
-    this.#compactor = new Compactor(parts.options.dataDir, this.#pause);
+    this.#compactor = new Compactor(parts.options.dataDir, () =>
+      sleep(parts.ports.timers, COMPACTION_PAUSE_MS),
+    );
   }
 
   /** Why expired data is piling up. */

@@ -18,6 +18,7 @@ import { acceptAppend, acceptFollow, acceptRead } from './event-limits.ts';
 import type { EventStore } from './event-store.ts';
 import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { scanEvents } from './integrity-check.ts';
+import { MatchBlocks } from './match-blocks.ts';
 import { PageCache } from './page-cache.ts';
 import { StreamIndex, type StreamLookup } from './stream-index.ts';
 
@@ -55,13 +56,22 @@ export function durableJournal(
    * lose them.
    */
   let readableTo = Infinity;
-  const reader = journalReader(store, index, () => readableTo);
+  const reader = journalReader(
+    store,
+    index,
+    () => readableTo,
+    (texts, after) => matches.skip(texts, after, writer.head().count),
+  );
   const pages = new PageCache(reader.read, timers);
+  const matches = new MatchBlocks();
   const writer = chainWriter({
     index,
     head,
     durability: 'fsynced',
-    store: store.add,
+    store: (sequence, text, hash) => {
+      matches.note(sequence, text);
+      store.add(sequence, text, hash);
+    },
     format,
   });
   const commits = groupCommit({
@@ -163,6 +173,7 @@ export function journalReader(
   { file, isOpen, rowAt, rowsAfter }: Pick<EventStore, 'file' | 'isOpen' | 'rowAt' | 'rowsAfter'>,
   index: StreamLookup,
   readableTo: () => number = () => Infinity,
+  skip: (texts: readonly string[], after: number) => number = (_texts, after) => after,
 ): JournalReader {
   let currentSequence = 0;
   /** Turns an exception into a failure that names the sequence being read. */
@@ -198,7 +209,17 @@ export function journalReader(
         if (!accepted.ok) return accepted;
         currentSequence = afterSequence + 1;
         const readable = (after: number) => upTo(readableTo(), rowsAfter(after));
-        return followVerified({ ...accepted.value, containing, rowsAfter: readable, rowAt, file });
+        const skipped = containing ? Math.min(skip(containing, afterSequence), readableTo()) : 0;
+        // A deleted event may have no row, and so no hash from which the chain could be verified.
+        const start = skipped > afterSequence && rowAt(skipped) && { afterSequence: skipped };
+        return followVerified({
+          ...accepted.value,
+          ...start,
+          containing,
+          rowsAfter: readable,
+          rowAt,
+          file,
+        });
       }),
   };
 }
