@@ -264,7 +264,10 @@ it('replays compensation steps', FULL, async () => {
   });
   expect(ok).toBe(false);
   const recording = await recordingOf(runId);
-  const back = recording.calls.filter(({ step }) => step === 'undo:fetch');
+  // The calls execute at once, and either may end first.
+  const back = recording.calls
+    .filter(({ step }) => step === 'undo:fetch')
+    .sort((one, other) => one.call - other.call);
   expect(back.map(({ input }) => input)).toEqual([
     { ok: true, value: { text: 'back', chunk: 4 } },
     { ok: true, value: { text: 'back', chunk: 5 } },
