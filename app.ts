@@ -4,7 +4,17 @@
  */
 export { connect } from './api/app/connect.ts';
 export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from './api/app/options.ts';
-export type { App, MessageOptions, RunHandle, StartOptions } from './api/app/types.ts';
+export type { TenantSecrets } from './api/app/secrets.ts';
+export type { TenantAdmin, TenantSettings } from './api/app/tenant-admin.ts';
+export type { TenantApi } from './api/app/tenant-api.ts';
+export type {
+  App,
+  MessageOptions,
+  RunHandle,
+  StartOptions,
+  TenantClient,
+  TenantHandle,
+} from './api/app/types.ts';
 export { SkeinHttpError } from './api/client/http-error.ts';
 export type { RunStreamOptions, StreamToken } from './api/client/run-stream.ts';
 export type { StreamEvent } from './contracts/run-stream.ts';

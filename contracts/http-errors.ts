@@ -50,6 +50,14 @@ export const HTTP_ERRORS = {
       `this operation needs an API key with the role ${d.role}, but the key has the role ${d.has}`,
     'Create a key with the required role: `skein keys create NAME --role ROLE`.',
   ),
+  TENANT_NOT_FOUND: missing<{ tenant: string }>(
+    (d) => `the tenant ${d.tenant} does not exist`,
+    'Create it with `app.tenant(name).configure()` or `POST /v1/tenant`.',
+  ),
+  TENANT_SUSPENDED: denied<{ tenant: string; isDeleting: boolean }>(
+    (d) => `the tenant ${d.tenant} is ${d.isDeleting ? 'being deleted' : 'suspended'}`,
+    'An admin can resume a suspended tenant with `app.tenant(name).resume()`. The name of a deleted tenant is free once its data has been erased.',
+  ),
   WORKER_REFUSED: denied<{ reason: string }>(
     (d) => `the cluster refused this worker: ${d.reason}`,
     'Trying again will not help until the cluster changes. Pass the message on to its operator.',

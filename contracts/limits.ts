@@ -172,6 +172,11 @@ export const LIMITS = {
   deploymentSourceBytes: 64 * MIB,
   deploymentWorkflows: 200,
   deploymentActors: 20,
+  /** The tenants that are managed at run time, and the parts of the record of each. */
+  tenants: 50_000,
+  tenantSettingsBytes: 12 * KIB,
+  tenantKeyBytes: 11 * KIB,
+  tenantSecretBytes: 40 * KIB,
   /** The stored versions of all deployments of one tenant. */
   tenantDeploymentBytes: 64 * MIB,
   /** The actor kinds of all tenants' deployments. The rest of `virtualKinds` is the operator's. */

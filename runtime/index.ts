@@ -22,11 +22,13 @@ export {
 export { readEffects } from './config/effects-file.ts';
 export { readCeiling } from './config/resource-limits-file.ts';
 export { membershipOf, nodeOptionsOf } from './config/settings.ts';
+export { refuseInactive, TENANT_STATES } from './config/tenant-state.ts';
 export {
   readTenants,
   TENANTS_FILE,
   type Tenant,
   TenantLimits,
+  TenantSchema,
 } from './config/tenants-file.ts';
 export type { ApplyReport, ApplyRequest, ConfigChange } from './configuration/apply.ts';
 export { CachedConfig, type FollowedItems } from './configuration/config-cache.ts';
@@ -119,3 +121,6 @@ export type { ActiveActor, LiveActor } from './services/package-actors.ts';
 export { PROCESS_FAULT_TEXT } from './services/process-faults.ts';
 export type { NodeStatus, SkeinNode } from './skein-node.ts';
 export { startNodeWith } from './start-node.ts';
+export type { TenantEntry } from './tenants/node-tenants.ts';
+export { type TenantChange, TenantChangeSchema } from './tenants/tenant-changes.ts';
+export { TENANT_ROLES, type TenantAccess } from './tenants/tenant-record.ts';

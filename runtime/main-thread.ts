@@ -1,7 +1,7 @@
 /** Starts the threads of a node, the main thread's actor system, and span collection. */
 import { firstEpochOf, LIMITS, type Result, type ThreadName } from '../contracts/index.ts';
 import { type ActorRef, ActorSystem } from '../kernel/index.ts';
-import { createSharedSecrets, type SharedSecrets } from '../sandbox/index.ts';
+import { createSharedSecrets, type SharedSecrets, SharedTenantSecrets } from '../sandbox/index.ts';
 import {
   type NodeTree,
   startThreads,
@@ -31,6 +31,7 @@ export interface MainThread {
   readonly spans: LiveSpans;
   /** The cluster's secrets, which all threads read. */
   readonly secrets: SharedSecrets;
+  readonly tenantSecrets: SharedTenantSecrets;
   /** Settles once every thread is linked. Fails with THREAD_START_FAILED. */
   readonly linked: () => Promise<Result<void>>;
   readonly close: () => Promise<void>;
@@ -61,6 +62,7 @@ export function startMainThread(
   ports.equip?.(system);
   const tree = treeOf(system, ports.restartLimit);
   const secrets = createSharedSecrets(node);
+  const tenantSecrets = new SharedTenantSecrets(node, 'create');
   const group = new ThreadGroup({
     node,
     firstEpoch,
@@ -88,11 +90,13 @@ export function startMainThread(
     names,
     supervisor,
     secrets,
+    tenantSecrets,
     spans: { flush, of: (id) => spans.trace(id), take: (id) => spans.take(id) },
     linked: () => threadsLinked(system, names),
     close: async () => {
       await group.close();
       secrets.release();
+      tenantSecrets.release();
       tracing.stop();
     },
   };

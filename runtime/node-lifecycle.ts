@@ -58,6 +58,7 @@ export class NodeLifecycle {
     if (!committed.ok) return committed;
     if (parts.base.options.resumesRuns !== false)
       await parts.base.opened.stores.rewrite?.(main.system.log);
+    await parts.tenants.start();
     this.#enter(phase);
     const hosted = await this.#hostActors(virtual.value);
     if (!hosted.ok) return hosted;
@@ -103,6 +104,7 @@ export class NodeLifecycle {
       place && within(ports.timers, graceMs, place.delegation.idle()),
     ]);
     parts.connected.close();
+    parts.tenants.close();
     await parts.config.close();
     rules.close();
     await parts.traces.settle();

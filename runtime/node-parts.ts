@@ -10,6 +10,7 @@ import {
   type Result,
   type RunId,
   success,
+  type TenantId,
 } from '../contracts/index.ts';
 import { groupDirOf } from '../data-directory/index.ts';
 import type { ActorRef } from '../kernel/index.ts';
@@ -47,7 +48,7 @@ import type { Cluster } from './cluster/open-cluster.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { NodeConfig } from './configuration/node-config.ts';
 import { RegistryItems } from './configuration/registry-items.ts';
-import { openSecretCipher } from './configuration/secret-cipher.ts';
+import { openSecretCipher, type SecretCipher } from './configuration/secret-cipher.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
 import { openDeployments } from './deployments/open-deployments.ts';
 import type { DeploymentUpkeep } from './deployments/upkeep.ts';
@@ -60,6 +61,7 @@ import { poolCounts } from './observability/node-activity.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
+import { auditTo } from './policy/audit-operator.ts';
 import { delegationPolicy, isDecidedHere } from './policy/delegation-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
@@ -72,6 +74,8 @@ import { type NodeActors, termsOfActors } from './services/package-actors.ts';
 import { abandonCalls, probeSandboxes } from './services/sandbox-managers.ts';
 import { openConnectedTools, openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
+import { NodeTenants } from './tenants/node-tenants.ts';
+import { TenantSecrets } from './tenants/tenant-secrets.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';
@@ -83,6 +87,8 @@ export class NodeParts {
   readonly base: NodeBase;
   readonly durability: 'memory' | 'fsynced';
   readonly config: NodeConfig;
+  readonly cipher: SecretCipher;
+  readonly tenants: NodeTenants;
   readonly services: NodeServices;
   readonly health: NodeHealth;
   readonly faults: NodeFaults;
@@ -141,9 +147,20 @@ export class NodeParts {
       journal,
       context: () => this.#featureContext(),
     });
+    this.cipher = openSecretCipher(dataDir, opened.secret.seed, opened.cluster, system.random);
     this.config = this.#openConfig();
+    this.tenants = new NodeTenants({
+      values: opened.values,
+      ports,
+      log: system.log,
+      secrets: new TenantSecrets(this.cipher, base.main.tenantSecrets),
+      audit: auditTo(journal, system.log),
+      announce: opened.cluster && (() => this.config.announceTenants()),
+      onState: (tenant) => this.runs.reconsider(tenant as TenantId),
+    });
     this.services = startServices(base, {
       config: this.config,
+      tenants: this.tenants,
       features: this.features,
       members,
       actors: () => this.actors,
@@ -268,6 +285,11 @@ export class NodeParts {
     });
   };
 
+  /** Runs do not execute under a halt order, or while their tenant is suspended. */
+  readonly #stopped: NodeServices['halts']['judge'] = (subject) =>
+    this.services.halts.judge(subject) ??
+    this.services.effects.tenants.refusal(subject.tenant ?? '')?.error;
+
   #takesWork(): boolean {
     return this.admission.work === 'ready' && !this.services.halts.whole() && !this.health.fault;
   }
@@ -343,12 +365,7 @@ export class NodeParts {
       journal: opened.stores.journal,
       registry: new RegistryItems(opened.skills.registry, async (name) => this.actors?.host(name)),
       secrets: {
-        cipher: openSecretCipher(
-          options.dataDir,
-          opened.secret.seed,
-          opened.cluster,
-          main.system.random,
-        ),
+        cipher: this.cipher,
         own: () => this.services.effects.secrets.own(),
         shared: main.secrets,
       },
@@ -357,6 +374,7 @@ export class NodeParts {
         const limits = this.services.effects.tenants.of(tenant);
         return limits.ok ? limits.value.runsPerSecond : undefined;
       },
+      syncTenants: () => this.tenants.sync(),
       install: () => this.#installConfig(),
     });
   }
@@ -453,7 +471,7 @@ export class NodeParts {
   #openRuns(): NodeRuns {
     const { options, ports, opened } = this.base;
     const { system, names } = this.base.main;
-    const { halts, rules, effects, keepers } = this.services;
+    const { rules, effects, keepers } = this.services;
     const pool = this.membership?.delegation.delegator ?? this.services.pool;
     return new NodeRuns({
       ...this.#prepare,
@@ -469,7 +487,7 @@ export class NodeParts {
       index: this.index,
       gate: this.admission,
       traces: this.traces,
-      halted: halts.judge,
+      halted: this.#stopped,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
       placement: this.partitioned?.placement,
       // A node that was started for one command reports a fault instead of waiting.
@@ -498,7 +516,7 @@ export class NodeParts {
       journal: this.journal,
       contents: this.#contents,
       index: this.index,
-      halted: this.services.halts.judge,
+      halted: this.#stopped,
       runs: this.runs,
       workflows: this.workflows,
       accounts: {

@@ -66,6 +66,7 @@ export class RunningNode implements SkeinNode {
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
   readonly deployments: SkeinNode['deployments'];
+  readonly tenants: SkeinNode['tenants'];
   readonly gateway: GatewaySupport;
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
@@ -127,6 +128,7 @@ export class RunningNode implements SkeinNode {
       isInCluster: opened.cluster !== undefined,
     });
     this.deployments = parts.deployments;
+    this.tenants = parts.tenants;
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
     this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {
       readStream,

@@ -56,6 +56,7 @@ import type { GatewaySupport } from './services/gateway-support.ts';
 import type { RegistryReport } from './services/node-skills.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import type { RunStreams } from './services/run-streams.ts';
+import type { NodeTenants } from './tenants/node-tenants.ts';
 
 /** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {
@@ -123,6 +124,8 @@ export interface SkeinNode {
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The workflows and actors that tenants have uploaded. */
   readonly deployments: NodeDeployments;
+  /** @internal The tenants that are managed at run time. */
+  readonly tenants: NodeTenants;
   /** @internal Serves the tokens and subscriptions of HTTP gateways. */
   readonly gateway: GatewaySupport;
   /** Describes the damaged files that `recoverJournal` quarantined at startup. */

@@ -31,6 +31,7 @@ export type { Demand, PartSink } from './capabilities/live-response.ts';
 export type { SandboxLevel } from './confinement/sandbox-level.ts';
 export { diagnostics, isInstance } from './diagnostics.ts';
 export { addressRefusal } from './egress/addresses.ts';
+export { grantedTarget } from './egress/egress.ts';
 export type { FileRequest } from './files/file-request.ts';
 export { parsePath } from './files/path-name.ts';
 export { fileText } from './files/serve-file.ts';
@@ -210,6 +211,7 @@ export {
   type SharedSecrets,
   sharedSecretsOf,
 } from './secrets/shared-secrets.ts';
+export { SharedTenantSecrets } from './secrets/shared-tenant-secrets.ts';
 export type { ServiceParts } from './services/endpoint.ts';
 export { postJson, RateLimiter } from './services/endpoint.ts';
 export { statusFailure } from './services/error-response.ts';

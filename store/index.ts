@@ -67,6 +67,7 @@ export { resolveDamage, unresolvedDamage, watchJournal } from './journal/journal
 export { memoryJournal } from './journal/memory-journal.ts';
 export { openSqliteJournal, type SqliteJournal } from './journal/sqlite-journal.ts';
 export { openStoppedJournal } from './journal/stopped-journal.ts';
+export { changeValue } from './kv/change-value.ts';
 export { readKeyValueFile, type StoredKeyValue } from './kv/key-value-file.ts';
 export { memoryKeyValue } from './kv/memory-key-value.ts';
 export { SharedKeyValue } from './kv/shared-key-value.ts';

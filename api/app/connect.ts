@@ -1,15 +1,13 @@
 /** Connects an application: reaches or starts a node, deploys the workflows and serves the tools. */
 
 import type { Workflow } from '../../workflow.ts';
-import { actorClient } from '../client/actor-client.ts';
 import { Connection } from '../client/connection.ts';
 import { embedNode } from './embedded-node.ts';
 import { publishWithReload } from './hot-reload.ts';
 import { type ConnectOptions, checkOptions } from './options.ts';
 import { publish } from './publication.ts';
-import { Requests } from './requests.ts';
-import { AppRuns } from './runs.ts';
-import { Streams } from './streams.ts';
+import { listTenants } from './tenant-admin.ts';
+import { TenantClients } from './tenant-clients.ts';
 import type { App } from './types.ts';
 
 /**
@@ -35,14 +33,14 @@ export async function connect<Workflows = Workflow>(
     await node?.release();
     throw thrown;
   });
-  const requests = new Requests(connection, key, options.timeoutMs);
-  const runs = new AppRuns(requests, publication, new Streams(connection));
+  const clients = new TenantClients(connection, key, options.timeoutMs);
+  const own = clients.open(publication);
 
   /** Requests end after the tools, because a tool that is finishing may still send some. */
   const disconnect = async (): Promise<void> => {
     await publication.close();
     await node?.finishCalls();
-    await runs.close();
+    await clients.close();
     await node?.release();
   };
   let closed: Promise<void> | undefined;
@@ -52,9 +50,9 @@ export async function connect<Workflows = Workflow>(
   };
   const app: App = {
     url: connection.url,
-    start: (name, ...[input, how]) => runs.start(name, input, how) as never,
-    run: (id) => runs.handle(id) as never,
-    actor: (kind, actorKey) => actorClient(connection, kind, actorKey),
+    ...own.client,
+    tenant: (name) => clients.of(name),
+    tenants: () => listTenants(own.requests),
     close,
     [Symbol.asyncDispose]: close,
   };

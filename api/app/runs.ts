@@ -25,11 +25,11 @@ function keyOf(method: string, options: MessageOptions): string {
 
 export class AppRuns {
   readonly #requests: Requests;
-  readonly #publication: Publication;
+  readonly #publication: Publication | undefined;
   readonly #results: Results;
   readonly #streams: Streams;
 
-  constructor(requests: Requests, publication: Publication, streams: Streams) {
+  constructor(requests: Requests, publication: Publication | undefined, streams: Streams) {
     this.#streams = streams;
     this.#publication = publication;
     this.#requests = requests;
@@ -56,7 +56,7 @@ export class AppRuns {
     };
     const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
     const send = async (): Promise<RunView> => {
-      const deployment = await this.#publication.deployment();
+      const deployment = await this.#publication?.deployment();
       return this.#requests.send({
         path: '/v1/runs',
         body: { ...body, deployment },
@@ -65,7 +65,7 @@ export class AppRuns {
     };
     const run = await send().catch(async (thrown: unknown) => {
       if (!isNotDeployed(thrown)) throw thrown;
-      await this.#publication.redeploy();
+      await this.#publication?.redeploy();
       return send();
     });
     return this.handle(id ?? run.id);

@@ -5,6 +5,8 @@ import type { StreamEvent } from '../../contracts/run-stream.ts';
 import type { Workflow } from '../../workflow.ts';
 import type { RunStreamOptions, StreamToken } from '../client/run-stream.ts';
 import type { RunView } from '../http/run-views.ts';
+import type { ListedTenant, TenantAdmin } from './tenant-admin.ts';
+import type { TenantApi } from './tenant-api.ts';
 
 /** Lists the workflows among definitions and modules, each with its name. */
 type EntriesOf<Source> = Source extends Workflow
@@ -88,10 +90,8 @@ export interface RunHandle<Output = unknown> {
   status(): Promise<RunView>;
 }
 
-/** A connected application. `Workflows` is the type of a module of workflows or of one workflow, or a union of those. */
-export interface App<Workflows = Workflow> extends AsyncDisposable {
-  /** The base URL of the HTTP API and the console. */
-  readonly url: string;
+/** The runs, actors and other resources of one tenant. */
+export interface TenantClient<Workflows = Workflow> extends TenantApi {
   /**
    * Starts a workflow, and resolves when the run is durable.
    * @example
@@ -112,6 +112,26 @@ export interface App<Workflows = Workflow> extends AsyncDisposable {
   ): RunHandle<RunOutput<DefinitionOf<Workflows, Name>>>;
   /** Returns the typed client of a durable actor. */
   actor<Actor extends AnyDurableActor>(kind: Actor['kind'], key: string): ActorClient<Actor>;
+}
+
+/** A tenant, as the platform acts for it. */
+export interface TenantHandle extends TenantClient, TenantAdmin {
+  /** The name of the tenant. */
+  readonly name: string;
+}
+
+/** A connected application. `Workflows` is the type of a module of workflows or of one workflow, or a union of those. */
+export interface App<Workflows = Workflow> extends TenantClient<Workflows>, AsyncDisposable {
+  /** The base URL of the HTTP API and the console. */
+  readonly url: string;
+  /**
+   * Returns the handle of a tenant. It sends no request. Only an admin key can act for another tenant than its own.
+   * @example
+   * await app.tenant('acme').configure({ runsPerSecond: 10 });
+   */
+  tenant(name: string): TenantHandle;
+  /** Yields all tenants, by name. It needs an admin key. */
+  tenants(): AsyncGenerator<ListedTenant, void>;
   /** Finishes the tool calls and requests in flight, and disconnects. A `result` that still waits rejects with APP_CLOSED. */
   close(): Promise<void>;
 }

@@ -1,5 +1,6 @@
 /** The nodes that a client talks to, and the credentials that it sends to them. */
 import { errorIn, invalidArgument, refuseUnknown, SkeinHttpError } from './http-error.ts';
+import { TENANT_HEADER } from './protocol.ts';
 
 /** The options of {@link SkeinClient}. */
 export interface ClientOptions {
@@ -64,7 +65,8 @@ export class Connection {
   readonly #tokens = new Map<string, Promise<string>>();
   /** The open subscriptions, each with its node and the time of its last message. */
   readonly streams = new Set<OpenStream>();
-  #current = 0;
+  #current = { index: 0 };
+  #headers: Readonly<Record<string, string>> = {};
 
   constructor(options: ConnectionOptions) {
     refuseUnknown('SkeinClient', options, ['url', 'key', 'token', 'transport', 'fetch']);
@@ -83,14 +85,22 @@ export class Connection {
     this.#options = options;
   }
 
+  /** Returns a connection whose requests act for a tenant. Both fail over together. */
+  forTenant(tenant: string): Connection {
+    const connection = new Connection({ ...this.#options, transport: 'sse' });
+    connection.#current = this.#current;
+    connection.#headers = { [TENANT_HEADER]: tenant };
+    return connection;
+  }
+
   /** The node to use next. */
   get url(): string {
-    return this.urls[this.#current] ?? '';
+    return this.urls[this.#current.index] ?? '';
   }
 
   /** Moves to the next node, unless a concurrent request has done so already. */
   failOver(from: string): void {
-    if (from === this.url) this.#current = (this.#current + 1) % this.urls.length;
+    if (from === this.url) this.#current.index = (this.#current.index + 1) % this.urls.length;
   }
 
   /**
@@ -132,7 +142,7 @@ export class Connection {
   async sendTo(url: string, credential: string, request: HttpRequest): Promise<Response> {
     const { fetch = globalThis.fetch } = this.#options;
     const { path, body, signal = null } = request;
-    const headers = { authorization: `Bearer ${credential}`, ...request.headers };
+    const headers = { authorization: `Bearer ${credential}`, ...this.#headers, ...request.headers };
     const post = body === undefined ? {} : { method: 'POST', body };
     const response = await fetch(`${url}${path}`, { headers, signal, ...post });
     if (response.ok) return response;

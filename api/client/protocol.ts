@@ -30,3 +30,6 @@ export type SubscriptionMessage =
   | { readonly after: number; readonly last?: number }
   | { readonly end: StreamEnd }
   | { readonly error: ProblemFields };
+
+/** Names the tenant for which an admin key acts. */
+export const TENANT_HEADER = 'skein-tenant';

@@ -45,6 +45,7 @@ import {
   type Query,
   RelaySchema,
   type SkeinNode,
+  TenantChangeSchema,
 } from '../../runtime/index.ts';
 import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
@@ -497,6 +498,26 @@ export const ROUTES: readonly Route[] = [
     group: anyNode,
   }),
 
+  post('/v1/tenant-access', closed({ tenant: text() }), {
+    node: ({ tenants }, { body }) => tenants.accessOf(body.tenant),
+    group: anyNode,
+  }),
+  post(
+    '/v1/tenant-lists',
+    closed({ prefix: Type.String(), after: Type.String(), limit: Type.Integer() }),
+    {
+      node: ({ tenants }, { body }) => tenants.list(body),
+      group: anyNode,
+    },
+  ),
+  post('/v1/tenants/:name/changes', closed({ change: TenantChangeSchema, by: text() }), {
+    node: ({ tenants }, { name, body }) => tenants.change(name, body.change, body.by),
+    group: anyNode,
+  }),
+  get('/v1/tenants/:name/secrets', {
+    node: ({ tenants }, { name }) => tenants.secretsOf(name),
+    group: anyNode,
+  }),
   get('/v1/tenants/:name/deployments', {
     node: ({ deployments }, { name }) => deployments.list(name),
     group: anyNode,

@@ -25,7 +25,12 @@ const NodesSchema = Type.Array(
     closed,
   ),
 );
-const KeySchema = Type.Object(
+export const LifetimeSchema = Type.Integer({
+  minimum: 1,
+  maximum: 2 ** 42,
+  description: 'The lifetime. Default: until revoked.',
+});
+export const KeySchema = Type.Object(
   {
     id: text,
     name: text,
@@ -39,7 +44,15 @@ const KeySchema = Type.Object(
 );
 
 const timeOf = (atMs: number): string => new Date(atMs).toISOString();
-const viewOf = ({ id, name, tenant, role, serves, createdAtMs, expiresAtMs }: ApiKey) => ({
+export const keyViewOf = ({
+  id,
+  name,
+  tenant,
+  role,
+  serves,
+  createdAtMs,
+  expiresAtMs,
+}: ApiKey) => ({
   id,
   name,
   tenant,
@@ -123,11 +136,11 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
     ...admin,
     method: 'GET',
     path: '/v1/keys',
-    summary: 'Lists the API keys of all tenants.',
+    summary: 'Lists the API keys of the configuration, for all tenants.',
     answer: Type.Object({ keys: Type.Array(KeySchema) }, closed),
     handle: async (request) => {
       const keys = keysOf(request).list();
-      return keys.ok ? success({ keys: keys.value.map(viewOf) }) : keys;
+      return keys.ok ? success({ keys: keys.value.map(keyViewOf) }) : keys;
     },
   }),
   operation('createKey', {
@@ -142,13 +155,7 @@ export const ADMIN_OPERATIONS: readonly Operation[] = [
         tenant: Type.String({ minLength: 1, maxLength: 64 }),
         role: Type.Enum([...ROLES]),
         serves: Type.Optional(ServesSchema),
-        forMs: Type.Optional(
-          Type.Integer({
-            minimum: 1,
-            maximum: 2 ** 42,
-            description: 'The lifetime. Default: until revoked.',
-          }),
-        ),
+        forMs: Type.Optional(LifetimeSchema),
       },
       closed,
     ),

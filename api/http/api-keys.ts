@@ -38,11 +38,19 @@ const SECRET_BYTES = 32;
 /** Returns the name of a key's item in the cluster's configuration. `key` is the key or its ID. */
 export const keyItemName = (key: string): string => `keys/${key.split('_')[1] ?? key}`;
 
+export function randomKey(random: Ports['random']): { readonly id: string; readonly key: string } {
+  const hex = (bytes: number): string => Buffer.from(random.bytes(bytes)).toString('hex');
+  const id = hex(4);
+  return { id, key: `skein_${id}_${hex(SECRET_BYTES)}` };
+}
+
 /** The identity behind an authenticated request. */
 export interface Caller extends Pick<ApiKey, 'id' | 'name' | 'role' | 'serves'> {
   readonly tenant: TenantId;
   /** Set if the caller has an actor token. The other fields then describe the key that created it. */
   readonly scope?: TokenScope;
+  /** The caller is a customer with a key of its tenant, or an admin who acts for one. */
+  readonly isHosted?: true;
 }
 
 /** What a token allows. That of a run has the kind `RUN_KIND`, and the run's ID as its key. */
@@ -133,9 +141,7 @@ export class ApiKeys {
     const before = this.#listNow();
     if (!before.ok) return before;
     const { clock, random } = this.#ports;
-    const hex = (bytes: number) => Buffer.from(random.bytes(bytes)).toString('hex');
-    const id = hex(4);
-    const key = `skein_${id}_${hex(SECRET_BYTES)}`;
+    const { id, key } = randomKey(random);
     const created = { id, ...options, hash: hash('sha256', key), createdAtMs: clock.wallMs() };
     const checked = checkKeys({ keys: [...this.#own, created] });
     if (!checked.ok) {

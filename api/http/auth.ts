@@ -6,7 +6,13 @@ import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import type { ActorMessage } from '../../actors/index.ts';
-import { failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type Result,
+  type SkeinError,
+  success,
+} from '../../contracts/index.ts';
 import { WEBSOCKET_PROTOCOL } from '../client/protocol.ts';
 import type { ControlClient } from '../control/client.ts';
 import { ACTOR_CALLS_PATH, isUnknownRoute } from '../control/protocol.ts';
@@ -16,7 +22,10 @@ import { LOOPBACK } from './listen-address.ts';
 
 /** The server settings that authentication depends on. */
 export interface AuthSettings {
-  readonly keys: Pick<ApiKeys, 'callerOf'>;
+  readonly keys: Pick<ApiKeys, 'callerOf'> & {
+    /** Prepares `callerOf` for a key that only the node knows. */
+    readonly loadKey?: (key?: string) => Promise<Result<unknown> | undefined>;
+  };
   readonly host: string;
   readonly names?: readonly string[];
   readonly tls?: { readonly cert: string } | undefined;
@@ -82,12 +91,22 @@ export async function identify(
 ): Promise<Result<Caller>> {
   const bearer = bearerOf(request.headers);
   const token = bearer ?? tokenInUrl(request);
-  if (!isActorToken(token)) return authenticate(request.headers, settings);
+  if (!isActorToken(token))
+    return (await loadKey(request.headers, settings)) ?? authenticate(request.headers, settings);
   const caller = await tokens.callerOf(token);
   if (!caller.ok || bearer !== undefined || caller.value.scope?.methods?.length === 0)
     return caller;
   const reason = 'proxies log URLs, so a token in the URL must be created with `methods: []`';
   return failure('TOKEN_INVALID', { reason });
+}
+
+/** Must precede the first `authenticate` or `holderOfKey` of a request. Fails if the node is needed and unavailable. */
+export async function loadKey(
+  headers: IncomingMessage['headers'],
+  { keys }: AuthSettings,
+): Promise<Failure | undefined> {
+  const loaded = await keys.loadKey?.(bearerOf(headers));
+  return loaded?.ok === false ? loaded : undefined;
 }
 
 /**

@@ -21,6 +21,7 @@ const OWN_CALLER: Caller = { id: '00000000', name: 'app', role: 'admin', tenant:
 function withOwnKey(keys: ApiKeys, ownKey: string): HttpServerOptions['keys'] {
   const digest = hash('sha256', ownKey, 'buffer');
   return {
+    list: () => keys.list(),
     callerOf: (key) =>
       timingSafeEqual(hash('sha256', key, 'buffer'), digest) ? OWN_CALLER : keys.callerOf(key),
   };

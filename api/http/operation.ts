@@ -5,6 +5,7 @@ import type { Result, TraceHeaders } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import type { ActorTokens } from './actor-tokens.ts';
 import type { Caller, Role } from './api-keys.ts';
+import type { GatewayTenants } from './gateway-tenants.ts';
 import type { Quotas } from './quotas.ts';
 
 /** The body limit of a request that carries a run's input. */
@@ -32,6 +33,7 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
   readonly body: Body;
   readonly idempotencyKey: string | undefined;
   readonly tokens: ActorTokens;
+  readonly tenants: GatewayTenants;
   /**
    * Checks the policy for this operation on a run, approval or actor, and records the decision in
    * the audit log. Call it after finding the target and before changing anything. Fails with
@@ -72,6 +74,8 @@ export interface Operation {
   readonly takesToken?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */
   readonly isReadOnly?: true;
+  /** Marks a POST that is also served for a tenant that is suspended, is being deleted or does not exist. */
+  readonly ignoresTenantState?: true;
   readonly handle: (request: ApiRequest<never, never>) => Promise<Result<unknown>>;
 }
 

@@ -57,6 +57,7 @@ import {
   tenantRun,
   WaitSchema,
 } from './tenant-runs.ts';
+import { TENANT_OPERATIONS } from './tenants.ts';
 
 /** This lies above the 2 MiB that a workflow takes by default. */
 const SIGNAL_BYTES = 4 * 1024 * 1024;
@@ -491,6 +492,7 @@ const OPERATIONS: readonly Operation[] = [
     handle: async ({ caller: { name, tenant, role } }) => success({ name, tenant, role }),
   }),
   ...SKILL_OPERATIONS,
+  ...TENANT_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,
   LIST_REPLICAS,
 ];

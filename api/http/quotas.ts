@@ -13,12 +13,14 @@ import {
   type ResourceLimits,
   type Result,
   type SkeinError,
+  success,
   type TenantId,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunSummary } from '../../runs/index.ts';
 import { CachedConfig, type Tenant, TenantLimits } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import type { TenantCache } from './tenant-cache.ts';
 
 interface QuotaRequest {
   readonly tenant: TenantId;
@@ -43,10 +45,22 @@ export class Quotas {
     dataDir: string,
     ports: Pick<Ports, 'clock'>,
     onBroken: (error: SkeinError) => void = () => undefined,
+    records?: Pick<TenantCache, 'of'>,
   ) {
     const cluster = new CachedConfig(dataDir);
-    this.#terms = new TenantLimits(dataDir, onBroken, () => cluster.current().get('tenants'));
+    this.#terms = new TenantLimits(
+      dataDir,
+      onBroken,
+      () => cluster.current().get('tenants'),
+      (tenant) => success(records?.of(tenant) ?? null),
+    );
     this.#windows = new RateWindows(ports.clock);
+  }
+
+  /** Returns the tenants that `tenants.yaml` names. */
+  configuredTenants(): readonly string[] {
+    const all = this.#terms.all();
+    return all.ok ? Object.keys(all.value).filter((name) => name !== '*') : [];
   }
 
   /** Fails as `readTenants` does. */

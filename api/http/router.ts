@@ -14,6 +14,7 @@ import {
   invariant,
   KeyedMutex,
   type Ports,
+  type Result,
   readTraceHeaders,
   type SkeinError,
 } from '../../contracts/index.ts';
@@ -42,6 +43,7 @@ import type {
   PublicRoute,
   RawRoute,
 } from './extension.ts';
+import type { GatewayTenants } from './gateway-tenants.ts';
 import { healthOf } from './health.ts';
 import { RequestLimits } from './limits.ts';
 import { type ApiRequest, EventData, type Operation, type Session } from './operation.ts';
@@ -87,6 +89,7 @@ const NORMAL_TARGET = /^(?:\/[\w-]+)+$/;
 interface RouterOptions {
   readonly context: HttpContext;
   readonly auth: AuthSettings;
+  readonly tenants: GatewayTenants;
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly subscriptions: Subscriptions;
   readonly extensions: readonly HttpExtension[];
@@ -109,7 +112,7 @@ const isSubscription = (request: IncomingMessage): boolean =>
   SUBSCRIPTIONS.find(request.method, pathOf(request)) !== undefined;
 
 export function createRouter(options: RouterOptions): Router {
-  const { context, auth, ports, subscriptions, extensions, mounted } = options;
+  const { context, auth, tenants, ports, subscriptions, extensions, mounted } = options;
   const { timers } = ports;
   const { node, quotas, dataDir, version } = context;
   const operations = operationsWith(extensions);
@@ -127,6 +130,11 @@ export function createRouter(options: RouterOptions): Router {
     sendProblem(response, error, (problem) =>
       Object.assign({}, ...extensions.map((each) => each.problemFields?.(problem, path, error))),
     );
+  }
+
+  async function callerOf(request: IncomingMessage): Promise<Result<Caller>> {
+    const caller = await identify(request, auth, tokens);
+    return caller.ok ? tenants.actingAs(caller.value, request.headers) : caller;
   }
 
   /** A token needs no second check, because its subscription ends when it expires. */
@@ -157,6 +165,7 @@ export function createRouter(options: RouterOptions): Router {
       idempotencyKey,
       name,
       tokens,
+      tenants,
       permit: (on = '', operation = id) => {
         onPolicyCheck();
         return permit(session, operation, on);
@@ -181,6 +190,9 @@ export function createRouter(options: RouterOptions): Router {
       const validated = await validate(incoming, { ...bound, advice: operation.bodyAdvice });
       if (!validated.ok) return validated;
       let isPolicyChecked = operation.method !== 'POST' || operation.isReadOnly === true;
+      const refused =
+        !isPolicyChecked && !operation.ignoresTenantState && (await tenants.refuseChange(caller));
+      if (refused) return refused;
       const request = requestOf(operation, session, name, validated.value, () => {
         isPolicyChecked = true;
       });
@@ -267,6 +279,8 @@ export function createRouter(options: RouterOptions): Router {
         const request = response.req;
         const bound = limits.bodyLimit(session.caller, response, raw.maxBodyBytes);
         const body = await readBoundedBody(request, raw.method, acceptAny, bound);
+        const refused = raw.method === 'POST' && (await tenants.refuseChange(session.caller));
+        if (refused) return refused;
         if (body.ok) return raw.handle({ request, response, session, body: body.value });
         if (!raw.parseError || !isMalformedBody(body.error)) return body;
         return sendJson(response, 400, raw.parseError(body.error.message));
@@ -302,7 +316,7 @@ export function createRouter(options: RouterOptions): Router {
     if (openRoute) return openRoute.handle(request, response);
 
     const signal = disconnectSignal(response);
-    const caller = await identify(request, auth, tokens);
+    const caller = await callerOf(request);
     if (!caller.ok) return caller;
     // The limits release a request when its response closes, which may have happened by now.
     if (signal.aborted) return;
@@ -352,7 +366,7 @@ export function createRouter(options: RouterOptions): Router {
       auth,
     );
     if (foreign) return { ok: false, error: foreign };
-    const identified = await identify(request, auth, tokens);
+    const identified = await callerOf(request);
     if (!identified.ok) return identified;
     const found = socketRoutes.find(request.method, pathOf(request));
     invariant(found !== undefined, 'only a subscription is upgraded');

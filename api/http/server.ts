@@ -19,6 +19,7 @@ import type { DirectRequest } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
+import { GatewayTenants } from './gateway-tenants.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import { checkListenAddress } from './listen-address.ts';
 import { Quotas } from './quotas.ts';
@@ -26,6 +27,7 @@ import { createRouter, isWebSocketSubscription } from './router.ts';
 import { SocketRoutes, socketRoutesOf } from './socket-routes.ts';
 import { WebSocketSubscriptions } from './subscription-websocket.ts';
 import { type SubscriptionSettings, Subscriptions } from './subscriptions.ts';
+import { TenantCache } from './tenant-cache.ts';
 
 /** TLS credentials, in PEM format. */
 export interface HttpTls {
@@ -38,7 +40,7 @@ export interface HttpTls {
 /** Where the server listens, and how it authenticates clients. */
 export interface HttpServerOptions {
   readonly dataDir: string;
-  readonly keys: Pick<ApiKeys, 'callerOf'>;
+  readonly keys: Pick<ApiKeys, 'callerOf'> & Partial<Pick<ApiKeys, 'list'>>;
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
@@ -92,12 +94,14 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const node = options.direct
     ? ControlClient.beside(dataDir, options.direct)
     : new ControlClient(dataDir, () => undefined);
-  const quotas = new Quotas(dataDir, ports, onTrouble);
+  const records = new TenantCache(node, ports);
+  const quotas = new Quotas(dataDir, ports, onTrouble, records);
+  const tenants = new GatewayTenants({ records, keys, quotas, clock: ports.clock });
   // Reports an invalid tenants.yaml now. The server still starts, so that tenants can read their runs.
   quotas.termsOf('');
   const context = { node, quotas, dataDir, version, behindProxy, onTrouble };
   const mounted = extensions.flatMap((extension) => extension.mount?.(context) ?? []);
-  const auth = { keys, host, names, tls, behindProxy };
+  const auth = { keys: tenants, host, names, tls, behindProxy };
   const longLived = { subscriptions: 0, sockets: 0 };
   const countOf = (kind: keyof typeof longLived) => (open: number) => {
     longLived[kind] = open;
@@ -110,7 +114,15 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
     settings: options.subscriptions,
     onCount: countOf('subscriptions'),
   });
-  const router = createRouter({ context, auth, ports, subscriptions, extensions, mounted });
+  const router = createRouter({
+    context,
+    auth,
+    tenants,
+    ports,
+    subscriptions,
+    extensions,
+    mounted,
+  });
   const webSockets = new WebSocketSubscriptions(router.onWebSocket, ports.timers);
   const settings = {
     ...LIMITS,

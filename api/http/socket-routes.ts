@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { errorOf, type Ports, type Result } from '../../contracts/index.ts';
 import type { ControlClient } from '../control/client.ts';
-import { type AuthSettings, checkHostAndOrigin, holderOfKey } from './auth.ts';
+import { type AuthSettings, checkHostAndOrigin, holderOfKey, loadKey } from './auth.ts';
 import type { MountedExtension, SocketRoute } from './extension.ts';
 import { replicaRoute } from './replicas.ts';
 import { problemOf } from './responses.ts';
@@ -50,9 +50,11 @@ export class SocketRoutes {
       this.#onCount(this.#sockets.size);
     });
     const authenticate = () => holderOfKey(request.headers, this.#auth);
-    const foreign = checkHostAndOrigin(request.headers, this.#auth);
-    const handled: Result<void> = foreign
-      ? { ok: false, error: foreign }
+    const error =
+      checkHostAndOrigin(request.headers, this.#auth) ??
+      (await loadKey(request.headers, this.#auth))?.error;
+    const handled: Result<void> = error
+      ? { ok: false, error }
       : await route
           .handle({ request, socket, head, authenticate })
           .catch((thrown) => ({ ok: false, error: errorOf(thrown) }));

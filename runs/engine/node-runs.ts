@@ -16,6 +16,7 @@ import {
   type StructuredOutcome,
   skeinError,
   success,
+  type TenantId,
   within,
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
@@ -327,6 +328,14 @@ export class NodeRuns {
     return ended;
   }
 
+  /** Holds the runs of a tenant that has been suspended, once their calls have finished, or lets them continue. */
+  reconsider(tenant: TenantId): void {
+    const { halted, system } = this.#parts;
+    if (halted?.({ tenant })?.code !== 'TENANT_SUSPENDED') return this.#queue.release(tenant);
+    for (const run of this.handles.all())
+      if (run.ref && run.tenant === tenant) system.tell(run.ref, 'leave', undefined);
+  }
+
   /**
    * Starts no more calls. In-flight calls finish, and the runs then stay suspended until `wake` or
    * the node's next start.
@@ -458,7 +467,8 @@ export class NodeRuns {
     const asked = system.ask(ref, 'start', undefined, options);
     run.done = asked;
     const isHalted = halted?.({ tenant });
-    if (isHalted) system.tell(ref, isOwnHalt(isHalted) ? 'interrupt' : 'halt', isHalted);
+    if (isHalted && isHalted.code !== 'HALTED') system.tell(ref, 'leave', undefined);
+    else if (isHalted) system.tell(ref, isOwnHalt(isHalted) ? 'interrupt' : 'halt', isHalted);
     const answer = await asked;
     run.ref = undefined;
     lease.end();

@@ -92,6 +92,8 @@ export class ResumeQueue {
   readonly #queue = new Map<RunId, () => void>();
   /** Runs whose event history is being loaded. */
   readonly #loading = new Set<RunId>();
+  /** Runs that could continue if their tenant were not suspended. */
+  readonly #held = new Map<RunId, TenantId>();
   readonly #packages = new Map<string, Json>();
   readonly due: DueRuns;
 
@@ -126,7 +128,9 @@ export class ResumeQueue {
     const { system, counter, halted } = this.#parts;
     this.#finding.delete(runId);
     if (!this.#mayExecute(runId) || this.has(runId) || handles.get(runId)?.ref) return;
-    if (halted?.({ tenant })) return this.addLater(runId);
+    const stopped = halted?.({ tenant });
+    if (stopped?.code === 'TENANT_SUSPENDED') return void this.#held.set(runId, tenant);
+    if (stopped) return this.addLater(runId);
     const resume = (queuedMs?: number): void =>
       void this.#resume(runId, scheduler.activate(tenant, bytes), queuedMs);
     if (scheduler.places.tryTake(tenant, priority)) return resume();
@@ -138,6 +142,13 @@ export class ResumeQueue {
       resume(queuedMs);
     });
     this.#queue.set(runId, withdraw);
+  }
+
+  /** Resumes the runs that a tenant's suspension has held. */
+  release(tenant: TenantId): void {
+    const runs = [...this.#held].flatMap(([runId, owner]) => (owner === tenant ? runId : []));
+    for (const runId of runs) this.#held.delete(runId);
+    this.add(runs);
   }
 
   /** Resumes a run after a delay, because what kept it from executing may be temporary. */
@@ -172,14 +183,14 @@ export class ResumeQueue {
 
   /** Forgets the requests to resume the matching runs. */
   remove(matches: (runId: RunId) => boolean): void {
-    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released])
+    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released, this.#held])
       for (const runId of runs.keys()) if (matches(runId)) this.delete(runId);
   }
 
   /** Forgets the requests to resume one run. */
   delete(runId: RunId): void {
     this.#queue.get(runId)?.();
-    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released])
+    for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released, this.#held])
       runs.delete(runId);
   }
 

@@ -5,6 +5,7 @@ import Type, { type Static } from 'typebox';
 import {
   checker,
   closed,
+  type Failure,
   failure,
   type ResourceLimits,
   type Result,
@@ -14,12 +15,14 @@ import {
 import { CeilingSchema } from '../../contracts/schemas.ts';
 import { configIn, readConfigSync } from '../../host/config-file.ts';
 import { ConfigReloader, fileStamp } from '../../host/index.ts';
+import { refuseInactive, type TenantState } from './tenant-state.ts';
 
 /** The name of the file in the data directory. */
 export const TENANTS_FILE = 'tenants.yaml';
 
 const { skills, resources, grants } = CeilingSchema.properties;
-const TenantSchema = Type.Object(
+/** The settings of one tenant. */
+export const TenantSchema = Type.Object(
   {
     runsAtOnce: Type.Optional(
       Type.Integer({
@@ -63,10 +66,16 @@ type Tenants = Readonly<Record<string, Tenant>>;
 /** The entry for tenants that have none of their own. */
 const OTHERS = '*';
 
-/** Follows `tenants.yaml`. While the file is invalid, its last valid content stays in effect. */
+/** Finds the record of a tenant that is managed at run time. */
+type RecordOf = (
+  tenant: string,
+) => Result<{ readonly state: TenantState; readonly settings: Tenant } | null>;
+
+/** Follows `tenants.yaml` and the records of tenants. While the file is invalid, its last valid content stays in effect. */
 export class TenantLimits {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
   readonly #shared: () => string | null | undefined;
+  readonly #recordOf: RecordOf;
   #parsed: { readonly text: string; readonly tenants: Result<Tenants> } | undefined;
 
   /**
@@ -77,7 +86,9 @@ export class TenantLimits {
     dataDir: string | undefined,
     onError: (error: SkeinError) => void,
     shared: () => string | null | undefined = () => undefined,
+    recordOf: RecordOf = () => success(null),
   ) {
+    this.#recordOf = recordOf;
     this.#shared = shared;
     if (dataDir === undefined) return;
     const file = join(dataDir, TENANTS_FILE);
@@ -109,9 +120,17 @@ export class TenantLimits {
     const read = this.all();
     if (!read.ok) return read;
     const tenants = read.value;
+    const configured = tenants[Object.hasOwn(tenants, tenant) ? tenant : OTHERS] ?? {};
+    const record = this.#recordOf(tenant);
     return success(
-      Object.hasOwn(tenants, tenant) ? (tenants[tenant] ?? {}) : (tenants[OTHERS] ?? {}),
+      record.ok && record.value ? { ...configured, ...record.value.settings } : configured,
     );
+  }
+
+  /** Fails with TENANT_SUSPENDED, or with NODE_AWAY while the state of the tenant is unknown. */
+  refusal(tenant: string): Failure | undefined {
+    const record = this.#recordOf(tenant);
+    return record.ok ? refuseInactive(tenant, record.value?.state) : record;
   }
 
   /**

@@ -22,6 +22,8 @@ const CONFIG = 'config';
 const REACH_MS = 10_000;
 /** A request waits this long for the node that counts its tenant, and is then counted here. */
 const RATE_MS = 500;
+/** A node that takes longer to read a change of the tenants finds it by itself. */
+const TENANTS_MS = 2_000;
 
 const VersionsSchema = Type.Array(
   Type.Object({ name: Type.String({ maxLength: NAME_MAX }), version: Type.Integer() }),
@@ -35,6 +37,7 @@ interface Handlers {
   readonly confirm: (versions: Versions) => Promise<string | null>;
   /** Counts one request against a tenant's rate limit. */
   readonly acquire: (tenant: string) => boolean;
+  readonly syncTenants: () => Promise<void>;
 }
 
 /** Any member may send to this actor, so it validates each message. */
@@ -48,6 +51,7 @@ const configActor = defineActor({
       ),
     acquire: ({ acquire }, tenant: unknown) =>
       typeof tenant === 'string' && tenant.length <= 64 && acquire(tenant),
+    syncTenants: ({ syncTenants }, _: unknown, ctx) => ctx.replyLater(syncTenants()),
   },
 });
 
@@ -57,6 +61,7 @@ export interface ConfigPeersParts {
   readonly memberKeysFile: string | undefined;
   readonly membership: () => Pick<NodeCluster, 'members' | 'dead'> | undefined;
   readonly confirm: Handlers['confirm'];
+  readonly syncTenants: Handlers['syncTenants'];
   /** Returns a tenant's `runsPerSecond` on this node. */
   readonly rateOf: (tenant: string) => number | undefined;
 }
@@ -72,8 +77,12 @@ export class ConfigPeers {
 
   /** Starts to answer other nodes. */
   listen(): void {
-    const { system, confirm } = this.#parts;
-    treeOf(system).start('peers', CONFIG, configActor, { confirm, acquire: this.#acquireHere });
+    const { system, confirm, syncTenants } = this.#parts;
+    treeOf(system).start('peers', CONFIG, configActor, {
+      confirm,
+      syncTenants,
+      acquire: this.#acquireHere,
+    });
   }
 
   /** Reports on every member, including those that have been declared dead. */
@@ -97,6 +106,17 @@ export class ConfigPeers {
         name: names.get(node) ?? null,
         problem: await problemOf(node),
       })),
+    );
+  }
+
+  /** Resolves when the live nodes have read the latest changes of the tenants, or are late. */
+  async announceTenants(): Promise<void> {
+    const { system, membership } = this.#parts;
+    const others = (membership()?.members() ?? []).flatMap(({ node, status }) =>
+      status === 'alive' && node !== system.node ? (this.#actorOn(node) ?? []) : [],
+    );
+    await Promise.all(
+      others.map((ref) => system.ask(ref, 'syncTenants', null, { timeoutMs: TENANTS_MS })),
     );
   }
 

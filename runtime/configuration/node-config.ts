@@ -42,7 +42,8 @@ import type { ConfigRole } from './rules.ts';
 import { configUnavailable } from './shared-entries.ts';
 import { appliedItems, inheritedItems, placeOf } from './standalone-items.ts';
 
-export interface NodeConfigParts extends Pick<ConfigPeersParts, 'membership' | 'rateOf'> {
+export interface NodeConfigParts
+  extends Pick<ConfigPeersParts, 'membership' | 'rateOf' | 'syncTenants'> {
   readonly system: ActorSystem;
   readonly options: NodeOptions;
   readonly cluster: Cluster | undefined;
@@ -139,6 +140,7 @@ export class NodeConfig implements ConfigControl {
       memberKeysFile: cluster?.options.memberKeysFile,
       membership: parts.membership,
       rateOf: parts.rateOf,
+      syncTenants: parts.syncTenants,
       confirm: (versions) => this.#confirm(versions),
     });
   }
@@ -274,6 +276,10 @@ export class NodeConfig implements ConfigControl {
 
   acquire(tenant: string): Promise<boolean> {
     return this.#peers.acquire(tenant);
+  }
+
+  announceTenants(): Promise<void> {
+    return this.#peers.announceTenants();
   }
 
   async close(): Promise<void> {

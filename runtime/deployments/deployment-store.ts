@@ -2,14 +2,15 @@
  * Stores deployments in the key-value store, which a cluster replicates and a backup includes. Each tenant
  * has namespaces of its own. Every method rejects with a `SkeinException` if the store fails.
  */
-import { type Json, type KeyValue, LIMITS, valueIn } from '../../contracts/index.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type KeyValue, LIMITS, valueIn } from '../../contracts/index.ts';
 import type { DefinedNames } from '../../skills/index.ts';
+import { changeValue } from '../../store/index.ts';
 import type { Catalog, Upload } from './catalog.ts';
 
 /** Namespaces below `skill/` move with a node that joins a cluster, and no tenant's name starts with `_`. */
 const ROOT = 'skill/_deployments';
 const CHUNK_LENGTH = LIMITS.kvValueBytes - 2;
-const WRITES_MAX = 50;
 
 interface DeployedKind {
   readonly passivateAfterIdleMs?: number;
@@ -91,16 +92,15 @@ export class DeploymentStore {
     empty: T,
     change: (value: T) => unknown,
   ): Promise<T> {
-    for (let writes = 1; ; writes++) {
-      const entry = valueIn(await this.#values.get(space, key));
-      const before = JSON.stringify(entry?.value ?? empty);
-      const value: T = JSON.parse(before);
-      await change(value);
-      if (JSON.stringify(value) === before) return value;
-      const expectedRevision = entry?.revision ?? 0;
-      const written = await this.#values.put(space, key, value as Json, { expectedRevision });
-      if (written.ok) return value;
-      if (written.error.code !== 'JOURNAL_CONFLICT' || writes === WRITES_MAX) valueIn(written);
-    }
+    const changed = await changeValue<T | undefined>(
+      this.#values,
+      { space, key },
+      async (stored) => {
+        const value = stored ?? structuredClone(empty);
+        await change(value);
+        return !stored && isDeepStrictEqual(value, empty) ? undefined : value;
+      },
+    );
+    return changed ?? empty;
   }
 }

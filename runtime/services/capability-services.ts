@@ -36,6 +36,7 @@ import type { NodeConfig } from '../configuration/node-config.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
+import type { NodeTenants } from '../tenants/node-tenants.ts';
 import { actorCalls } from './actor-calls.ts';
 import type { NodeActors } from './package-actors.ts';
 
@@ -46,6 +47,7 @@ export interface NodeEffectsParts {
   readonly features: Pick<FeatureHost, 'load'>;
   readonly halted: HaltCheck;
   readonly config: Pick<NodeConfig, 'document'>;
+  readonly tenants: Pick<NodeTenants, 'find'>;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
   /** Passes a transient event to the clients that follow a run. */
   readonly hear: (run: RunId, event: TransientEvent) => void;
@@ -114,6 +116,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     ({ message: error }) =>
       system.log.error('tenants.yaml reload failed; keeping the previous limits', { error }),
     () => parts.config.document('tenants'),
+    parts.tenants.find,
   );
   const notifier = new Notifier({
     http: ports.http,

@@ -31,7 +31,10 @@ export interface NodeBase {
 
 /** The parts that are built after the services. The services call them only once the node has started. */
 export interface LaterParts
-  extends Pick<NodeEffectsParts, 'config' | 'features' | 'members' | 'actors' | 'runs' | 'hear'> {
+  extends Pick<
+    NodeEffectsParts,
+    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear'
+  > {
   readonly onApproval: (event: ApprovalEvent) => void;
   readonly onSandboxUnavailable: () => void;
 }
@@ -64,6 +67,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     ports,
     options,
     config: later.config,
+    tenants: later.tenants,
     features: later.features,
     halted: halts.judge,
     members: later.members,

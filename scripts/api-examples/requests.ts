@@ -169,6 +169,16 @@ const administration: Scenario = async (api) => {
   await api.record('createKey', { body: { name: 'shop', tenant: 'acme', role: 'runner' } });
   const { keys } = await api.record('listKeys');
   await api.record('revokeKey', at(keys.find(({ name }: never) => name === 'shop').id, {}));
+  await api.record('setTenant', { body: { settings: { runsPerSecond: 500 } } });
+  const { id } = await api.record('createTenantKey', { body: { name: 'editor' } });
+  for (const operation of ['getTenant', 'listTenants']) await api.record(operation);
+  await api.record('revokeTenantKey', at(id, {}));
+  await api.record(
+    'setSecret',
+    at('crm', { value: 'an-example-token', hosts: ['crm.example.com'] }),
+  );
+  await api.record('listSecrets');
+  await api.record('deleteSecret', at('crm', {}));
   await api.record('sendCommand', { body: { method: 'GET', path: '/v1/schedules' } });
 };
 

@@ -54,6 +54,13 @@ export const DESCRIBED_LIMITS: Readonly<
     deploymentSourceBytes: ['The bundles of a deployment', 'SKILL_BUILD_FAILED'],
     deploymentWorkflows: ['Workflows of a deployment', 'PACKAGE_INVALID'],
     deploymentActors: ['Actors of a deployment', 'PACKAGE_INVALID'],
+    tenants: ['Tenants that are created at run time', 'ARGUMENT_INVALID'],
+    tenantSettingsBytes: ['The settings of such a tenant', 'ARGUMENT_INVALID'],
+    tenantKeyBytes: ['Its keys, of about 200 bytes each', 'ARGUMENT_INVALID'],
+    tenantSecretBytes: [
+      'The encrypted secrets of a tenant, about 130 ordinary ones',
+      'ARGUMENT_INVALID',
+    ],
     tenantDeploymentBytes: ['The stored deployments of a tenant', 'DEPLOYMENT_REFUSED'],
     tenantActorKinds: ['Actor kinds that only one tenant has deployed', 'DEPLOYMENT_REFUSED'],
     deployedActorKinds: ['Deployed actor kinds of a cluster', 'DEPLOYMENT_REFUSED'],

@@ -1,0 +1,13 @@
+/** What an application can do for a tenant besides using its runs and actors. */
+import type { Requests } from './requests.ts';
+import { secretsApi, type TenantSecrets } from './secrets.ts';
+
+/** The operations of one tenant. `App` has them for the tenant of its key. */
+export interface TenantApi {
+  /** The tenant's own secrets. */
+  readonly secrets: TenantSecrets;
+}
+
+export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
+  secrets: secretsApi(requests),
+});

@@ -1,0 +1,216 @@
+/** Creates, changes and follows the tenants that are managed at run time. */
+import {
+  failure,
+  type Json,
+  KeyedMutex,
+  type KeyValue,
+  LIMITS,
+  type Log,
+  type Ports,
+  type Result,
+  reasonOf,
+  resultOf,
+  success,
+  type TimerHandle,
+  valueIn,
+  within,
+} from '../../contracts/index.ts';
+import type { TenantState } from '../config/tenant-state.ts';
+import type { AuditEvent } from '../policy/audit-operator.ts';
+import {
+  applyChange,
+  auditedFields,
+  newRecord,
+  type StorableChange,
+  type TenantChange,
+} from './tenant-changes.ts';
+import { TenantDirectory } from './tenant-directory.ts';
+import type { TenantAccess, TenantRecord } from './tenant-record.ts';
+import type { TenantSecrets } from './tenant-secrets.ts';
+
+export interface NodeTenantsParts {
+  readonly values: KeyValue;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  readonly log: Pick<Log, 'debug'>;
+  readonly secrets: TenantSecrets;
+  readonly audit: (event: AuditEvent) => Promise<void>;
+  /** Makes the other nodes call `sync`, and waits briefly for them. Undefined on a standalone node. */
+  readonly announce: (() => Promise<void>) | undefined;
+  /** Called when a tenant may no longer work, or may again. */
+  readonly onState: (tenant: string) => void;
+}
+
+/** A tenant in a list. */
+export interface TenantEntry {
+  readonly name: string;
+  readonly state: TenantState;
+}
+
+/** A secret without its value. */
+export interface SecretEntry {
+  readonly name: string;
+  readonly hosts: readonly string[];
+  readonly plain: boolean;
+  readonly changedAt: string;
+}
+
+const FIRST_READ_MS = 10_000;
+/** A node that has missed the announcement of a change learns of it within this time. */
+const POLL_MS = 2_000;
+const POLLS_PER_VERIFICATION = 30;
+
+export class NodeTenants {
+  readonly #parts: NodeTenantsParts;
+  readonly #directory: TenantDirectory;
+  readonly #changes = new KeyedMutex();
+  #timer: TimerHandle | undefined;
+  #hasCurrentKeys = false;
+  #isClosed = false;
+
+  constructor(parts: NodeTenantsParts) {
+    this.#parts = parts;
+    this.#directory = new TenantDirectory(parts.values, parts.ports.timers, (name, now, before) => {
+      parts.secrets.install(name, now?.secrets ?? []);
+      if ((now?.state ?? 'active') !== (before?.state ?? 'active')) parts.onState(name);
+    });
+  }
+
+  /** A node starts even if the store is unavailable, but works for no tenant until it has read them. */
+  async start(): Promise<void> {
+    await within(this.#parts.ports.timers, FIRST_READ_MS, this.#poll(1));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** Takes the changes of other nodes. */
+  async sync(): Promise<void> {
+    if (this.#directory.isLoaded) await resultOf(() => this.#directory.sync());
+  }
+
+  /** Returns null for a tenant without a record. Fails with NODE_AWAY until the records have been read. */
+  readonly find = (tenant: string): Result<TenantRecord | null> =>
+    this.#directory.isLoaded
+      ? success(this.#directory.records.get(tenant) ?? null)
+      : failure('NODE_AWAY', { reason: 'the node has not read the tenants of its cluster yet' });
+
+  /** Like `find`, without the secrets. */
+  accessOf(tenant: string): Result<TenantAccess | null> {
+    const found = this.find(tenant);
+    if (!found.ok || !found.value) return found;
+    const { secrets: _, ...access } = found.value;
+    return success(access);
+  }
+
+  /** Fails like `find`. */
+  secretsOf(tenant: string): Result<readonly SecretEntry[]> {
+    const found = this.find(tenant);
+    if (!found.ok) return found;
+    const entries = (found.value?.secrets ?? []).map(
+      ({ name, item: { hosts, plain }, changedAtMs }) => ({
+        name,
+        hosts,
+        plain,
+        changedAt: new Date(changedAtMs).toISOString(),
+      }),
+    );
+    return success(entries.sort(byName));
+  }
+
+  /** Lists the tenants that have a record, by name. Fails like `find`. */
+  list({ prefix = '', after = '', limit = 100 }): Result<readonly TenantEntry[]> {
+    const loaded = this.find('');
+    if (!loaded.ok) return loaded;
+    const wanted = ({ name, state }: TenantEntry): boolean =>
+      state !== 'deleted' && name > after && name.startsWith(prefix);
+    return success(this.#entries().filter(wanted).sort(byName).slice(0, limit));
+  }
+
+  /** Returns the tenants whose data is being erased. */
+  deleting(): readonly string[] {
+    return this.#entries().flatMap(({ name, state }) => (state === 'deleting' ? name : []));
+  }
+
+  /** Creates the record if there is none. Fails as `applyChange`, `TenantSecrets.encrypt` and the store do. */
+  change(tenant: string, change: TenantChange, by: string): Promise<Result<TenantAccess | null>> {
+    const { secrets, audit } = this.#parts;
+    return resultOf(async () => {
+      this.#requireRoomFor(tenant);
+      const storable: StorableChange =
+        change.kind === 'secret.changed'
+          ? { ...change, item: valueIn(secrets.encrypt(tenant, change.name, change.secret)) }
+          : change;
+      await this.#write(tenant, (stored) =>
+        valueIn(applyChange(tenant, stored, storable, this.#nowMs())),
+      );
+      await audit({ type: change.kind, body: { ...auditedFields(change), tenant, by } as Json });
+      return valueIn(this.accessOf(tenant));
+    });
+  }
+
+  /** Stops a tenant's work, and deletes its keys and secrets. Fails as the store does. */
+  markDeleting(tenant: string): Promise<Result<void>> {
+    const deleting = ({ createdAtMs } = newRecord(this.#nowMs())): TenantRecord => ({
+      ...newRecord(createdAtMs),
+      state: 'deleting',
+    });
+    return resultOf(() => this.#write(tenant, deleting));
+  }
+
+  /** Frees the name of a tenant that has been erased. One that has been created again since then stays. */
+  forget(tenant: string): Promise<Result<void>> {
+    const deleted = (stored?: TenantRecord): TenantRecord =>
+      stored && stored.state !== 'deleting' ? stored : { ...newRecord(0), state: 'deleted' };
+    return resultOf(() => this.#write(tenant, deleted));
+  }
+
+  async #write(tenant: string, change: (stored?: TenantRecord) => TenantRecord): Promise<void> {
+    await this.#changes.take(tenant, () => this.#directory.change(tenant, change));
+    await this.#parts.announce?.();
+  }
+
+  #requireRoomFor(tenant: string): void {
+    if (valueIn(this.find(tenant)) || this.#directory.records.size < LIMITS.tenants) return;
+    const expected = `at most ${LIMITS.tenants} tenants in a cluster`;
+    valueIn(failure('ARGUMENT_INVALID', { argument: 'tenant', found: 'a new one', expected }));
+  }
+
+  async #poll(count: number): Promise<void> {
+    const { ports, log } = this.#parts;
+    try {
+      await this.#directory.sync();
+      if (count % POLLS_PER_VERIFICATION === 0) await this.#directory.verifyNextShard();
+      if (!this.#hasCurrentKeys) await this.#encryptForCluster();
+    } catch (thrown) {
+      // An outage of the store has alerts of its own.
+      log.debug('cannot read the tenants', { reason: reasonOf(thrown) });
+    }
+    if (!this.#isClosed)
+      this.#timer = ports.timers.after(POLL_MS, () => void this.#poll(count + 1));
+  }
+
+  /** The other nodes cannot read the secrets that this one stored while it was standalone. */
+  async #encryptForCluster(): Promise<void> {
+    for (const [tenant, known] of this.#directory.records) {
+      const renew = (stored = known): TenantRecord => ({
+        ...stored,
+        secrets: stored.secrets.map((each) => this.#parts.secrets.withCurrentKey(tenant, each)),
+      });
+      if (renew().secrets.some((each) => !known.secrets.includes(each)))
+        await this.#write(tenant, renew);
+    }
+    this.#hasCurrentKeys = true;
+  }
+
+  #entries(): TenantEntry[] {
+    return Array.from(this.#directory.records, ([name, { state }]) => ({ name, state }));
+  }
+
+  #nowMs(): number {
+    return Math.floor(this.#parts.ports.clock.wallMs());
+  }
+}
+
+const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
