@@ -8,6 +8,14 @@ export type { TenantSecrets } from './api/app/secrets.ts';
 export type { TenantAdmin, TenantSettings } from './api/app/tenant-admin.ts';
 export type { TenantApi } from './api/app/tenant-api.ts';
 export type {
+  PageOptions,
+  ScheduleOptions,
+  TenantSchedules,
+  TenantTriggers,
+  TenantWebhooks,
+  WebhookOptions,
+} from './api/app/triggers.ts';
+export type {
   App,
   MessageOptions,
   RunHandle,
@@ -17,5 +25,8 @@ export type {
 } from './api/app/types.ts';
 export { SkeinHttpError } from './api/client/http-error.ts';
 export type { RunStreamOptions, StreamToken } from './api/client/run-stream.ts';
+export type { ScheduleStatusView } from './api/http/schedules.ts';
+export type { WebhookView } from './api/http/triggers.ts';
 export type { StreamEvent } from './contracts/run-stream.ts';
 export { withoutAbandoned } from './contracts/stream-reading.ts';
+export type { EventRun, PublishedEvent } from './contracts/triggers.ts';

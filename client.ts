@@ -347,9 +347,15 @@ export class SkeinClient {
     return this.#request(`/v1/run-statistics?${queryOf(filter)}`);
   }
 
-  /** Lists the schedules that start runs for the tenant, ordered by name. */
-  async schedules(): Promise<readonly ScheduleStatusView[]> {
-    return (await this.#request<{ schedules: ScheduleStatusView[] }>('/v1/schedules')).schedules;
+  /**
+   * Lists the operator's schedules for the tenant and then up to `limit` of its own (default 100), each ordered
+   * by name. With `after`, it lists the tenant's own that follow that name.
+   */
+  async schedules(
+    page: { readonly after?: string; readonly limit?: number } = {},
+  ): Promise<readonly ScheduleStatusView[]> {
+    const path = `/v1/schedules?${queryOf(page)}`;
+    return (await this.#request<{ schedules: ScheduleStatusView[] }>(path)).schedules;
   }
   /** Pauses a schedule. Rejects with SCHEDULE_NOT_FOUND. */
   pauseSchedule(name: string): Promise<ScheduleStatusView> {

@@ -198,6 +198,8 @@ export interface WorkflowContext<Calls = UntypedCalls>
   readonly runId: string;
   /** The ID of the run that started this one as its child, if one did. */
   readonly parentRunId: string | undefined;
+  /** The event that started this run, if one did. */
+  readonly event?: { readonly name: string; readonly id: string } | undefined;
   /** Starts, signals and cancels other runs. */
   readonly runs: WorkflowRuns;
   /**
@@ -341,6 +343,8 @@ type Keyed<Input> = { readonly key?: (input: Input) => string | number };
  * a file's default export apply to all workflows in the file.
  */
 export interface WorkflowOptions<Input = Untyped> {
+  /** The events that start this workflow while it is deployed. An event's payload is the input. */
+  readonly on?: readonly string[];
   /** At most `limit` runs with the same key are unfinished at once. Further runs wait. */
   readonly concurrency?: Keyed<Input> & { readonly limit: number };
   /** At most `limit` runs with the same key start in any period of `per`. Further runs wait. */

@@ -132,6 +132,7 @@ export {
   type VirtualActorDefinition,
   type VirtualContext,
   type VirtualHandle,
+  type VirtualHandlers,
 } from './virtual/virtual-actor.ts';
 export {
   VIRTUAL_TERMS,

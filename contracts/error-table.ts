@@ -165,7 +165,7 @@ export const ERROR_TABLE = {
   ),
   SCHEDULE_NOT_FOUND: missing<{ schedule: string }>(
     (d) => `schedule ${d.schedule} was not found`,
-    'List the schedules with `skein schedules`. They are defined in the file given by --schedules.',
+    '`skein schedules` lists the schedules of the file given by --schedules, and `GET /v1/schedules` all those of a tenant.',
   ),
   RUN_INTERRUPTED: row(
     'run',

@@ -75,6 +75,28 @@ export const HTTP_ERRORS = {
     (d) => `the ${d.header} header is ${d.found}, which is not an allowed name for this server`,
     'Use the address that `skein serve` prints, or allow another name with `skein serve --name NAME` or `--http-name NAME`.',
   ),
+  TRIGGER_LIMIT_EXCEEDED: row(
+    'input',
+    409,
+    1,
+    'final',
+  )<{ tenant: string; limit: number; unit: string }>(
+    (d) => `tenant ${d.tenant} has reached its limit of ${d.limit} ${d.unit}`,
+    "Delete some of them. The operator can raise the number of schedules with the tenant's limit `schedules`.",
+  ),
+  WEBHOOK_NOT_FOUND: missing<Record<never, never>>(
+    () => 'this webhook URL is incomplete or unknown',
+    'Use the URL that `webhooks.set` returned. A webhook that is deleted and set again has a new one.',
+  ),
+  WEBHOOK_REFUSED: row(
+    'input',
+    403,
+    2,
+    'final',
+  )<{ reason: string }>(
+    (d) => `the webhook request was refused: ${d.reason}`,
+    "Check the webhook's scheme and secret, the sender's clock, and that no proxy changes the body.",
+  ),
   PATH_UNKNOWN: missing<{ found: string; expected: string }>(
     (d) => `the API does not serve ${d.found}: expected ${d.expected}`,
     '/v1/openapi.json lists every route.',

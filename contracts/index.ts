@@ -334,6 +334,16 @@ export {
   traceHeadersOf,
   traceparentFields,
 } from './trace-headers.ts';
+export {
+  EVENT_ID_LABEL,
+  EVENT_LABEL,
+  EVENT_NAME,
+  type EventRun,
+  type PublishedEvent,
+  TRIGGER_ID,
+  TRIGGER_ID_RULE,
+  WEBHOOK_PATH,
+} from './triggers.ts';
 export { trimmedValue } from './trimmed-value.ts';
 export { thrownValueOf } from './workflow-errors.ts';
 export type {

@@ -288,6 +288,15 @@ export const LIMITS = {
   ownedKeys: 1_000,
   /** Keys that a node is waiting to own while other nodes hold them. */
   claimedKeys: 10_000,
+  /** The payload of a published event, and the body of a webhook request. */
+  eventPayloadBytes: MIB,
+  /** A schedule that a tenant sets, with its input. */
+  scheduleBytes: 32 * KIB,
+  /** The default of a tenant's limit `schedules`. */
+  tenantSchedules: 10_000,
+  tenantWebhooks: 100,
+  /** All schedules of a tenant, and separately its waiting events. Each must fit `actorStorageBytes`. */
+  tenantTriggerBytes: 90 * MIB,
   /** Virtual actor types per node. Each has its own partitions. */
   virtualKinds: 100,
   /** Messages per actor type that wait on a node while their partitions are loaded. */

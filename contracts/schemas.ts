@@ -37,3 +37,13 @@ export {
 } from './skill.ts';
 export { checkTerms, PriceSchema } from './terms-file.ts';
 export { TraceHeadersSchema } from './trace-headers-schema.ts';
+export {
+  EventSchema,
+  type NewEvent,
+  type PageRequest,
+  PageSchema,
+  type ScheduleDefinition,
+  ScheduleDefinitionSchema,
+  type WebhookDefinition,
+  WebhookDefinitionSchema,
+} from './trigger-schemas.ts';

@@ -10,6 +10,7 @@ import { BudgetSchema } from './budget.ts';
 import { closed } from './check.ts';
 import type { PackageDeployment } from './deployment.ts';
 import { LIMITS } from './limits.ts';
+import { EVENT_NAME } from './triggers.ts';
 
 /** A host with an optional port, without a scheme or path. */
 export const HostSchema = Type.String({
@@ -261,6 +262,12 @@ const WorkflowSchema = Type.Object(
         maxItems: LIMITS.planSteps,
         description: 'The relative paths of the skills and workflows that the code calls.',
       }),
+    ),
+    on: Type.Optional(
+      Type.Array(
+        Type.String({ pattern: EVENT_NAME, takes: 'the name of an event, such as order.paid' }),
+        { maxItems: 50, description: 'The events that start the workflow while it is deployed.' },
+      ),
     ),
     flow: Type.Optional(Type.Literal(true, { description: 'The code uses flow control.' })),
     members: Type.Optional(

@@ -38,6 +38,7 @@ export type WorkflowInput =
       readonly workflow: string;
       readonly runId: string;
       readonly parentRunId?: string;
+      readonly event?: { readonly name: string; readonly id: string };
       readonly input: Json;
       readonly isContinuation?: true;
       /** See `Behaviour`. Default 1. */

@@ -6,7 +6,6 @@
 
 import { hash } from 'node:crypto';
 import { basename, dirname, resolve } from 'node:path';
-import { Cron } from 'croner';
 import Type from 'typebox';
 import {
   defineVirtualActor,
@@ -29,10 +28,8 @@ import {
   type Random,
   type Result,
   type RunId,
-  reasonOf,
   type SkeinError,
   SkeinException,
-  type StructuredOutcome,
   sleep,
   success,
   type Timers,
@@ -44,11 +41,20 @@ import { readConfig } from '../host/config-file.ts';
 import { readBounded } from '../host/index.ts';
 import type { ExecuteRequest } from './engine/prepare-run.ts';
 import { readRequest } from './engine/run-request.ts';
-import type { RunEvent } from './history/events.ts';
-import type { RunReport } from './history/run-report.ts';
-import type { RunState, RunSummary } from './history/run-summary.ts';
+import type { RunState } from './history/run-summary.ts';
 import { checkPlan, isModule, readPlan, rejectPlanModule } from './plan/plan-file.ts';
-import { FIRST_LABEL } from './workflow/definition.ts';
+import { lastBefore, nextAfter, type Times, timesProblem } from './triggers/cron.ts';
+import {
+  beginRun,
+  CLOCK_SKEW_MS,
+  decide,
+  isBusy,
+  type LastRun,
+  lastRunView,
+  type RunStarter,
+  statusOf,
+  WAIT_MS,
+} from './triggers/occurrences.ts';
 
 /** A plan and the times at which it runs. */
 export interface Schedule {
@@ -100,17 +106,12 @@ interface ScheduleState {
   isPaused: boolean;
   /** The due occurrence has waited for the previous run, so it is not missed however late it starts. */
   isWaiting?: boolean;
-  last: { runId: string; atMs: number } | null;
+  last: LastRun | null;
   skipped: number;
   error: string | null;
 }
 
 const check = checker(SchedulesFileSchema);
-/** An occurrence that is later than this counts as missed, because no node was available. */
-const LATE_MS = 60_000;
-/** A generous bound on the difference between the clocks of two nodes. */
-const CLOCK_SKEW_MS = 3_600_000;
-const WAIT_MS = 2_000;
 const PLAN_TRIES = 30;
 /** Monitoring waits this long for the schedules' actors. */
 const MONITOR_MS = 1_000;
@@ -185,73 +186,12 @@ async function planIn(name: string, file: string): Promise<Result<ExecuteRequest
   return plan.ok ? success({ kind: 'plan', plan: plan.value, folder: dirname(path) }) : plan;
 }
 
-function timesProblem(cron: string, timeZone: string) {
-  try {
-    new Intl.DateTimeFormat('en', { timeZone });
-  } catch {
-    const expected = 'a time zone, such as Europe/Vienna';
-    return { pointer: 'timeZone', found: timeZone.slice(0, 60), expected };
-  }
-  const expected = 'a cron expression, such as 0 2 * * * for 02:00 every day';
-  try {
-    // The library also takes a date, which would occur only once.
-    if (timesOf({ cron, timeZone }).getOnce())
-      return { pointer: 'cron', found: `${cron.slice(0, 60)}, which is a single date`, expected };
-    if (nextAfter({ cron, timeZone }, 0) !== undefined) return undefined;
-    return { pointer: 'cron', found: `${cron.slice(0, 60)}, which never occurs`, expected };
-  } catch (thrown) {
-    return { pointer: 'cron', found: `${cron.slice(0, 60)}: ${cronReasonOf(thrown)}`, expected };
-  }
-}
-
-/** Rewords the library's errors, which name its classes and modes, and count days and months from 0. */
-const cronReasonOf = (thrown: unknown): string =>
-  reasonOf(thrown)
-    .replace(/^\w*Error: (Cron\w+: )?(Syntax error, )?/, '')
-    .replace(/^(mode '|invalid configuration format).*/s, 'it needs 5 fields, or 6 with seconds')
-    .replace(/^Invalid value for (\w+):.*/s, 'the $1 is out of range')
-    .replace('dayOfWeek', 'weekday')
-    .replace(/^From value is larger.*/s, 'a range cannot wrap around')
-    .replace(/^configuration entry \d+ (\(.*\))/s, 'a field $1')
-    .replace(/^Invalid ISO8601.*/s, 'a field contains a colon')
-    .replace(/\.$/, '');
-
-type Times = Pick<Schedule, 'cron' | 'timeZone'>;
-/** As in Vixie cron, a time that a daylight saving change skips or repeats runs once. */
-const timesOf = ({ cron, timeZone }: Times): Cron =>
-  new Cron(cron, {
-    timezone: timeZone,
-    paused: true,
-    mode: '5-or-6-parts',
-    fixedTimeRule: 'no-wildcard',
-  });
-const nextAfter = (times: Times, atMs: number): number | undefined =>
-  timesOf(times).nextRun(new Date(atMs))?.getTime();
-/** Returns the latest occurrence before `atMs`. */
-const lastBefore = (times: Times, atMs: number): number | undefined =>
-  timesOf(times).previousRuns(1, new Date(atMs))[0]?.getTime();
-
 export interface ScheduledParts {
   readonly log: Log;
   readonly schedules: Schedules;
   /** Whether a schedule that this node lacks is known to be removed. Default: it is. */
   readonly isRemoved?: (name: string) => boolean;
-  readonly node: {
-    readonly execute: (
-      request: ExecuteRequest,
-      onEvent: (event: RunEvent) => void,
-      left: AbortSignal,
-    ) => Promise<StructuredOutcome>;
-    readonly query: {
-      (query: { readonly kind: 'run'; readonly run: string }): Promise<Result<RunReport>>;
-      (query: {
-        readonly kind: 'runs';
-        readonly label: string;
-        readonly sinceMs: number;
-        readonly limit: number;
-      }): Promise<Result<readonly RunSummary[]>>;
-    };
-  };
+  readonly node: RunStarter;
   readonly timers: Timers;
   readonly clock: Clock;
   readonly random: Random;
@@ -397,9 +337,6 @@ export class ScheduledRuns {
     if (answer.kind !== 'answered') return { ok: false, error: answer.error };
     const { times, nextAtMs, isPaused, last, skipped, error } = answer.value;
     const { cron, timeZone, overlap, request } = schedule;
-    const status = last && (await statusOf(last, this.#parts.node));
-    const { state = null, code } = (status?.ok && status.value) || {};
-    const cancelled = code === 'RUN_CANCELLED' && ({ isCancelled: true } as const);
     return success({
       name,
       cron,
@@ -411,7 +348,7 @@ export class ScheduledRuns {
       skipped,
       error,
       nextAtMs: isPaused || times === '' ? null : nextAtMs,
-      last: last && { runId: last.runId as RunId, atMs: last.atMs, state, ...cancelled },
+      last: await lastRunView(last, this.#parts.node),
     });
   }
 }
@@ -424,31 +361,6 @@ function namesIn(target: ExecuteRequest['target']): Pick<ScheduleView, 'target' 
   if (!checked?.ok) return { target: target.kind, skills: [] };
   const { plan, steps } = checked.value;
   return { target: plan, skills: [...new Set(steps.map(({ skill }) => nameOf(skill)))] };
-}
-
-/**
- * Returns a run's state and error code, or undefined if the run is no longer known. A workflow that has continued
- * as new is in the state of its latest run. Fails while the run's owner is unavailable.
- */
-async function statusOf(
-  { runId: run, atMs }: NonNullable<ScheduleState['last']>,
-  { query }: ScheduledParts['node'],
-): Promise<Result<Pick<RunSummary, 'state' | 'code'> | undefined>> {
-  let found = await query({ kind: 'run', run });
-  if (found.ok ? found.value.workflow?.continuedAs : !found.error.retryable) {
-    // Labels have no index, so without a start time this would read every retained run.
-    const sinceMs = atMs - CLOCK_SKEW_MS;
-    const newest = await query({ kind: 'runs', label: `${FIRST_LABEL}=${run}`, sinceMs, limit: 1 });
-    if (!newest.ok && newest.error.retryable) return newest;
-    const [latest] = newest.ok ? newest.value : [];
-    if (latest?.state !== 'succeeded') return success(latest);
-    found = await query({ kind: 'run', run: latest.runId });
-  }
-  // That run may itself have just continued.
-  while (found.ok && found.value.workflow?.continuedAs)
-    found = await query({ kind: 'run', run: found.value.workflow.continuedAs });
-  if (found.ok) return success(found.value.run);
-  return found.error.retryable ? found : success(undefined);
 }
 
 const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
@@ -483,12 +395,6 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     stored.error = error?.message ?? null;
     if (!error) stored.last = { runId, atMs };
     return error;
-  };
-  const isBusy = async ({ last }: ScheduleState): Promise<boolean | 'unknown'> => {
-    const status = last && (await statusOf(last, node));
-    if (status?.ok === false) return 'unknown';
-    const state = status?.value?.state;
-    return state !== undefined && state !== 'succeeded' && state !== 'failed';
   };
   return defineVirtualActor({
     kind: 'schedule',
@@ -537,13 +443,13 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         if (!schedule) return ctx.remind('due', { afterMs: WAIT_MS });
         const nowMs = ctx.clock.wallMs();
         const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
-        const { overlap, catchUpMs } = schedule;
-        const busy = overlap !== 'allow' && !stored.isPaused && (await isBusy(stored));
-        const isMissed = !stored.isWaiting && nowMs - atMs > Math.max(LATE_MS, catchUpMs);
-        const mustWait = overlap === 'wait' && (busy === true || (busy === 'unknown' && !isMissed));
-        if (mustWait) stored.isWaiting = true;
-        if (mustWait || busy === 'unknown') return ctx.remind('due', { afterMs: WAIT_MS });
-        if (isMissed || busy) stored.skipped++;
+        const busy =
+          schedule.overlap !== 'allow' && !stored.isPaused && (await isBusy(stored.last, node));
+        const decision = decide(schedule, { busy, lateMs: stored.isWaiting ? 0 : nowMs - atMs });
+        if (decision === 'wait') stored.isWaiting = true;
+        if (decision === 'wait' || decision === 'retry')
+          return ctx.remind('due', { afterMs: WAIT_MS });
+        if (decision === 'skip') stored.skipped++;
         else if (!stored.isPaused) {
           const error = await begin(stored, schedule, atMs, ctx.key);
           if (error?.retryable) return ctx.remind('due', { afterMs: WAIT_MS });
@@ -551,26 +457,5 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         setNext(stored, schedule, ctx);
       },
     },
-  });
-}
-
-/**
- * Starts a run and detaches from it once its start is recorded. Returns an error if it did not
- * start.
- */
-function beginRun(
-  request: ExecuteRequest,
-  { execute }: ScheduledParts['node'],
-): Promise<SkeinError | undefined> {
-  return new Promise((settle) => {
-    const left = new AbortController();
-    const onEvent = ({ type }: { readonly type: string }): void => {
-      if (type !== 'run.started') return;
-      left.abort();
-      settle(undefined);
-    };
-    void execute(request, onEvent, left.signal).then((outcome) =>
-      settle(outcome.ok ? undefined : outcome.error),
-    );
   });
 }

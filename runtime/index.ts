@@ -124,3 +124,5 @@ export { startNodeWith } from './start-node.ts';
 export type { TenantEntry } from './tenants/node-tenants.ts';
 export { type TenantChange, TenantChangeSchema } from './tenants/tenant-changes.ts';
 export { TENANT_ROLES, type TenantAccess } from './tenants/tenant-record.ts';
+export { type TriggerRequest, TriggerRequestSchema } from './triggers/node-triggers.ts';
+export type { AnyScheduleView } from './triggers/tenant-schedules.ts';

@@ -76,6 +76,8 @@ import { openConnectedTools, openWorkflows } from './services/workflow-services.
 import type { SkeinNode } from './skein-node.ts';
 import { NodeTenants } from './tenants/node-tenants.ts';
 import { TenantSecrets } from './tenants/tenant-secrets.ts';
+import type { NodeTriggers } from './triggers/node-triggers.ts';
+import { openTriggers } from './triggers/open-triggers.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';
@@ -105,6 +107,7 @@ export class NodeParts {
   readonly trace: Trace;
   readonly traces: StoredTraces;
   readonly flow: FlowControl;
+  readonly triggers: NodeTriggers;
   readonly deployments: NodeDeployments;
   readonly workflows: WorkflowParts;
   readonly runs: NodeRuns;
@@ -236,6 +239,7 @@ export class NodeParts {
       deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };
+    this.triggers = openTriggers(this, node);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
     const whole = this.partitioned?.attach({
@@ -542,6 +546,7 @@ export class NodeParts {
       ports,
       log: main.system.log,
       isGuest,
+      triggers: this.triggers,
       others,
       deployments,
       actors: () => this.actors,

@@ -174,6 +174,10 @@ export class RunningNode implements SkeinNode {
     return this.#parts.connected;
   }
 
+  get triggers(): SkeinNode['triggers'] {
+    return this.#parts.triggers;
+  }
+
   get workers(): SkeinNode['workers'] {
     return this.#parts.features.load('workers');
   }

@@ -57,6 +57,7 @@ import type { RegistryReport } from './services/node-skills.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import type { RunStreams } from './services/run-streams.ts';
 import type { NodeTenants } from './tenants/node-tenants.ts';
+import type { NodeTriggers } from './triggers/node-triggers.ts';
 
 /** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {
@@ -120,6 +121,8 @@ export interface SkeinNode {
   readonly askExposed: NodeActors['ask'];
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
+  /** @internal The events, schedules and webhooks of tenants. */
+  readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The workflows and actors that tenants have uploaded. */

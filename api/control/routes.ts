@@ -46,6 +46,7 @@ import {
   RelaySchema,
   type SkeinNode,
   TenantChangeSchema,
+  TriggerRequestSchema,
 } from '../../runtime/index.ts';
 import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
@@ -437,6 +438,10 @@ export const ROUTES: readonly Route[] = [
   post('/v1/rates', closed({ tenant: text(64) }), {
     node: async ({ config }, { body }) => success(await config.acquire(body.tenant)),
     group: oneNode,
+  }),
+  post('/v1/triggers', TriggerRequestSchema, {
+    node: ({ triggers }, { body }) => triggers.answer(body),
+    group: anyNode,
   }),
   get('/v1/schedules', { node: ({ schedules }) => schedules.list(), group: anyNode }),
   post(

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import {
   encodeValue,
+  type Failure,
   failure,
   type Json,
   jsonArgumentError,
@@ -38,16 +39,26 @@ export async function readCallbackBody(
   limit: BodyLimit,
   isRaw: boolean,
 ): Promise<Result<Json>> {
-  const { 'content-encoding': encoding = 'identity', 'content-type': type = '' } = request.headers;
-  if (!isRaw && encoding.toLowerCase() !== 'identity') {
-    const problem = { found: encoding.slice(0, 100), expected: 'an uncompressed body' };
-    return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
-  }
-  const bytes = await readBytes(request, { ...limit, advice: 'a smaller body' });
-  if (!bytes.ok) return bytes;
-  const body = isRaw
-    ? success(new Uint8Array(bytes.value))
-    : bodyOf(bytes.value, type.toLowerCase());
+  const refused = isRaw ? undefined : refuseCompressed(request);
+  const bytes = refused ?? (await readBytes(request, { ...limit, advice: 'a smaller body' }));
+  return bytes.ok ? encodedBody(request, bytes.value, isRaw) : bytes;
+}
+
+export function refuseCompressed({ headers }: IncomingMessage): Failure | undefined {
+  const { 'content-encoding': encoding = 'identity' } = headers;
+  if (encoding.toLowerCase() === 'identity') return undefined;
+  const problem = { found: encoding.slice(0, 100), expected: 'an uncompressed body' };
+  return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
+}
+
+/** Converts a body that has been read to the form of `encodeValue`. Fails with ARGUMENT_INVALID. */
+export function encodedBody(
+  { headers }: IncomingMessage,
+  bytes: Buffer,
+  isRaw: boolean,
+): Result<Json> {
+  const { 'content-type': type = '' } = headers;
+  const body = isRaw ? success(new Uint8Array(bytes)) : bodyOf(bytes, type.toLowerCase());
   if (!body.ok) return body;
   try {
     return success(encodeValue(body.value));

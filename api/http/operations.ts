@@ -58,6 +58,7 @@ import {
   WaitSchema,
 } from './tenant-runs.ts';
 import { TENANT_OPERATIONS } from './tenants.ts';
+import { TRIGGER_OPERATIONS } from './triggers.ts';
 
 /** This lies above the 2 MiB that a workflow takes by default. */
 const SIGNAL_BYTES = 4 * 1024 * 1024;
@@ -471,6 +472,7 @@ const OPERATIONS: readonly Operation[] = [
   }),
   ...RUN_DETAIL_OPERATIONS,
   ...SCHEDULE_OPERATIONS,
+  ...TRIGGER_OPERATIONS,
   ...CODE_OPERATIONS,
   ...GOVERNANCE_OPERATIONS,
   ...ACTOR_ACCESS_OPERATIONS,

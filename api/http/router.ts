@@ -61,6 +61,7 @@ import {
   type Validated,
   validatorFor,
 } from './validation.ts';
+import { isWebhookRequest, WEBHOOK_ROUTE, WebhookReceiver } from './webhook-receiver.ts';
 
 /** The body limit of an operation that sets none. */
 const DEFAULT_BODY_BYTES = 64 * 1024;
@@ -121,6 +122,7 @@ export function createRouter(options: RouterOptions): Router {
   const tokenOperations = new RouteTable(operations.filter(({ takesToken }) => takesToken));
   const limits = new RequestLimits();
   const callbacks = new CallbackRoutes(node, limits);
+  const webhooks = new WebhookReceiver(node, limits);
   // Each tenant runs one costly operation at a time.
   const costly = new KeyedMutex();
   let document: object | undefined;
@@ -298,8 +300,9 @@ export function createRouter(options: RouterOptions): Router {
       ? undefined
       : URL.parse(request.url ?? '/', 'http://skein');
     if (url) request.url = `${url.pathname}${url.search}`;
-    // A callback relies on no ambient credential, so any host name and origin may reach it.
+    // A callback or a webhook relies on no ambient credential, so any host name and origin may reach it.
     if (isCallbackRequest(request)) return callbacks.serve(request, response);
+    if (isWebhookRequest(request)) return webhooks.serve(request, response);
     const { headers } = request;
     const path = pathOf(request);
     const isPreflight = request.method === 'OPTIONS';
@@ -386,6 +389,7 @@ export function createRouter(options: RouterOptions): Router {
     ...open.routes,
     ...guarded.routes,
     ...CALLBACK_ROUTES,
+    WEBHOOK_ROUTE,
     { method: 'GET', path: OPENAPI_PATH },
   ];
   return { onRequest, onWebSocket, routes };

@@ -1,21 +1,27 @@
 /** The operations on the schedules that start a tenant's runs. The schedules of other tenants are invisible. */
 
 import Type, { type Static } from 'typebox';
-import { closed, failure, newRunId, type Result, success } from '../../contracts/index.ts';
+import { closed, newRunId, type Result, success } from '../../contracts/index.ts';
+import { PageSchema, ScheduleDefinitionSchema } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
 import type { ScheduleView } from '../../runs/index.ts';
+import type { AnyScheduleView } from '../../runtime/index.ts';
 import { type Caller, hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
 import { withStartAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
 import { nameOf, refuseUnlisted } from './tenant-runs.ts';
+import { askTriggers, changeTriggers, NextPageSchema } from './triggers.ts';
 
 const time = Type.String({ format: 'date-time' });
 
 const ScheduleStatusSchema = Type.Object(
   {
     name: Type.String({ examples: ['nightly-report'] }),
-    cron: Type.String({ examples: ['0 2 * * *'] }),
+    cron: Type.String({
+      examples: ['0 2 * * *'],
+      description: 'An interval is shown as `@every 5m`.',
+    }),
     timeZone: Type.String({ examples: ['Europe/Vienna'] }),
     target: Type.String({
       description: 'The plan, workflow or skill that it runs.',
@@ -52,8 +58,15 @@ const ScheduleStatusSchema = Type.Object(
         'How often no run started, because the previous one was unfinished or no node was available.',
     }),
     error: Type.Union([Type.String(), Type.Null()], {
-      description: 'Set if the last run could not start. Only operators see the reason.',
+      description:
+        'Set if the last run could not start. For a configured schedule, only operators see the reason.',
     }),
+    definition: Type.Optional(
+      Type.Object(ScheduleDefinitionSchema.properties, {
+        ...closed,
+        description: 'Present if the tenant has set the schedule. A list leaves out `input`.',
+      }),
+    ),
   },
   closed,
 );
@@ -63,7 +76,7 @@ export type ScheduleStatusView = Static<typeof ScheduleStatusSchema>;
 /** The reason may name the node's files. */
 const HIDDEN_ERROR = 'The last run could not start. An operator can see the reason.';
 
-function statusOf(view: ScheduleView, { role }: Caller): ScheduleStatusView {
+function statusOf({ definition, ...view }: AnyScheduleView, { role }: Caller): ScheduleStatusView {
   const { name, cron, timeZone, target, overlap, isPaused, nextAtMs, last, skipped, error } = view;
   return {
     name,
@@ -80,13 +93,30 @@ function statusOf(view: ScheduleView, { role }: Caller): ScheduleStatusView {
       ...(last.isCancelled && { isCancelled: true }),
     },
     skipped,
-    error: error === null || hasRole(role, 'operator') ? error : HIDDEN_ERROR,
+    error: error === null || definition || hasRole(role, 'operator') ? error : HIDDEN_ERROR,
+    ...(definition && { definition }),
   };
 }
 
+/** Returns the tenant's schedules in the operator's configuration. */
 async function schedulesOf({ node, caller }: Session): Promise<Result<readonly ScheduleView[]>> {
   const all = await node.get<readonly ScheduleView[]>('/v1/schedules');
   return all.ok ? success(all.value.filter(({ tenant }) => tenant === caller.tenant)) : all;
+}
+
+async function findSchedule(session: Session, id: string): Promise<Result<AnyScheduleView>> {
+  const { tenant } = session.caller;
+  const own = await askTriggers<AnyScheduleView>(session.node, {
+    kind: 'controlSchedule',
+    tenant,
+    id,
+    action: 'get',
+  });
+  if (own.ok || own.error.code !== 'SCHEDULE_NOT_FOUND') return own;
+  const configured = await schedulesOf(session);
+  if (!configured.ok) return configured;
+  const found = configured.value.find(({ name }) => name === id);
+  return found ? success(found) : own;
 }
 
 const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Operation =>
@@ -100,15 +130,24 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
     answer: ScheduleStatusSchema,
     handle: async (request) => {
       const { caller, node, name, quotas } = request;
-      const own = await schedulesOf(request);
-      if (!own.ok) return own;
-      const schedule = own.value.find((each) => each.name === name);
-      if (!schedule) return failure('SCHEDULE_NOT_FOUND', { schedule: name });
-      const permitted = await request.permit(name);
+      const found = await findSchedule(request, name);
+      if (!found.ok) return found;
+      const schedule = found.value;
+      const permitted = await request.permit(schedule.definition ? '' : name);
       if (!permitted.ok) return permitted;
-      const path = `/v1/schedules/${encodeURIComponent(name)}`;
-      const runId = action === 'run' ? newRunId(realPorts.random) : undefined;
-      const post = () => node.post<ScheduleView>(path, { wish: action, by: nameOf(caller), runId });
+      const runId = newRunId(realPorts.random);
+      const post = (): Promise<Result<AnyScheduleView>> => {
+        const own = { tenant: caller.tenant, id: name };
+        if (schedule.definition)
+          return askTriggers(
+            node,
+            action === 'run'
+              ? { kind: 'runSchedule', ...own, runId }
+              : { kind: 'controlSchedule', ...own, action },
+          );
+        const body = { wish: action, by: nameOf(caller), ...(action === 'run' && { runId }) };
+        return node.post(`/v1/schedules/${encodeURIComponent(name)}`, body);
+      };
       // An extra run is the tenant's request, so its quotas apply.
       const done = await (action === 'run'
         ? quotas.admit(
@@ -117,7 +156,7 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
           )
         : post());
       if (done.ok) return success(statusOf(done.value, caller));
-      return runId ? withStartAdvice({}, done.error, runId) : done;
+      return action === 'run' ? withStartAdvice({}, done.error, runId) : done;
     },
   });
 
@@ -127,14 +166,74 @@ export const SCHEDULE_OPERATIONS: readonly Operation[] = [
     path: '/v1/schedules',
     role: 'reader',
     status: 200,
-    summary: "Lists the tenant's schedules, with the next time and the last run of each.",
-    answer: Type.Object({ schedules: Type.Array(ScheduleStatusSchema) }, closed),
+    summary:
+      "Lists the tenant's schedules, with the next time and the last run of each. The first page also has all that the operator has configured.",
+    query: PageSchema,
+    answer: Type.Object(
+      { schedules: Type.Array(ScheduleStatusSchema), next: NextPageSchema },
+      closed,
+    ),
     handle: async (request) => {
-      const own = await schedulesOf(request);
+      const { node, caller, query } = request;
+      const configured = query.after ? success([]) : await schedulesOf(request);
+      if (!configured.ok) return configured;
+      const own = await askTriggers<{ schedules: AnyScheduleView[]; next: string | null }>(node, {
+        kind: 'listSchedules',
+        tenant: caller.tenant,
+        page: query,
+      });
       if (!own.ok) return own;
-      const byName = own.value.toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
-      return success({ schedules: byName.map((each) => statusOf(each, request.caller)) });
+      const byName = configured.value.toSorted((a, b) => a.name.localeCompare(b.name, 'en'));
+      const schedules = [...byName, ...own.value.schedules].map((each) => statusOf(each, caller));
+      return success({ schedules, next: own.value.next });
     },
+  }),
+  operation('getSchedule', {
+    method: 'GET',
+    path: '/v1/schedules/{id}',
+    role: 'reader',
+    status: 200,
+    summary: 'Returns a schedule with its next time and its last run.',
+    answer: ScheduleStatusSchema,
+    handle: async (request) => {
+      const found = await findSchedule(request, request.name);
+      return found.ok ? success(statusOf(found.value, request.caller)) : found;
+    },
+  }),
+  operation('setSchedule', {
+    method: 'POST',
+    path: '/v1/schedules/{id}',
+    role: 'runner',
+    status: 200,
+    summary: 'Creates or replaces a schedule. It keeps its next time unless its times change.',
+    body: ScheduleDefinitionSchema,
+    bodyAdvice: 'a smaller input',
+    answer: ScheduleStatusSchema,
+    handle: async (request) => {
+      const { caller, name: id, body: definition } = request;
+      const set = await changeTriggers<AnyScheduleView>(request, {
+        kind: 'setSchedule',
+        tenant: caller.tenant,
+        id,
+        definition,
+      });
+      return set.ok ? success(statusOf(set.value, caller)) : set;
+    },
+  }),
+  operation('deleteSchedule', {
+    method: 'POST',
+    path: '/v1/schedules/{id}/delete',
+    role: 'runner',
+    status: 200,
+    summary: 'Deletes a schedule that the tenant has set, if it exists. Its runs continue.',
+    body: Type.Object({}, closed),
+    answer: Type.Object({}, closed),
+    handle: (request) =>
+      changeTriggers(request, {
+        kind: 'deleteSchedule',
+        tenant: request.caller.tenant,
+        id: request.name,
+      }),
   }),
   scheduleAction('pause', 'Pauses a schedule: it starts no runs until it is resumed.'),
   scheduleAction('resume', 'Resumes a paused schedule from its next time.'),

@@ -16,6 +16,8 @@ import {
   type Activation,
   canonicalJson,
   type EmittedItems,
+  EVENT_ID_LABEL,
+  EVENT_LABEL,
   failure,
   type Json,
   LIMITS,
@@ -271,6 +273,7 @@ export class WorkflowInstance {
       const { runtime } = this.#history.behaviour;
       const parentRunId =
         definition.plan.labels?.[PARENT_LABEL] ?? this.#history.inherited?.parentRunId;
+      const { [EVENT_LABEL]: name, [EVENT_ID_LABEL]: id } = definition.plan.labels ?? {};
       const start = {
         kind: 'start',
         workflow: this.#name,
@@ -281,6 +284,7 @@ export class WorkflowInstance {
         handled: handledLength(this.#history),
         ...continued,
         ...(parentRunId !== undefined && { parentRunId }),
+        ...(name !== undefined && id !== undefined && { event: { name, id } }),
       } as const;
       if (this.#parts.isProbe) return success({ ...start, isProbe: true });
       const gates = [...this.#history.commands.values()].filter(({ via }) => via === 'gate');

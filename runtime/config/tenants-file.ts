@@ -37,6 +37,13 @@ export const TenantSchema = Type.Object(
         description: 'Rate limit for starting runs. It is also the burst size.',
       }),
     ),
+    schedules: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        maximum: 100_000,
+        description: 'Maximum number of schedules that the tenant sets. Default 10,000.',
+      }),
+    ),
     tokensPerDay: Type.Optional(
       Type.Integer({ minimum: 0, description: 'Maximum language model tokens per UTC day.' }),
     ),

@@ -20,6 +20,7 @@ import type { DeploymentUpkeep } from '../deployments/upkeep.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { auditExportedTo } from '../observability/export-cursors.ts';
 import type { OpenedNode } from '../opened-node.ts';
+import type { NodeTriggers } from '../triggers/node-triggers.ts';
 import type { NodeActors } from './package-actors.ts';
 
 export interface NodeCleanupParts {
@@ -28,6 +29,7 @@ export interface NodeCleanupParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly log: Log;
   readonly isGuest: boolean;
+  readonly triggers: Pick<NodeTriggers, 'resume'>;
   readonly deployments: DeploymentUpkeep;
   readonly actors: () => NodeActors | undefined;
   /** Returns the other running nodes of the cluster, or undefined while they are not known. */
@@ -82,6 +84,14 @@ export class NodeCleanup {
       await deleteExpired(opened.stores.keyValue);
       if (opened.cluster && this.#isLeader()) await deleteExpired(opened.values);
     });
+    this.#repeat(
+      'the schedules and waiting events of tenants are not started',
+      SOON_MS,
+      async () => {
+        const resumed = await this.#parts.triggers.resume();
+        if (!resumed.ok && !isOutage(resumed.error)) valueIn(resumed);
+      },
+    );
     this.#maintainDeployments();
     const periodMs = keep?.auditMs;
     if (periodMs === undefined) return;

@@ -3,6 +3,7 @@
  * `api.record` to the scenario that has the data it needs, and run `npm run contracts`.
  */
 
+import { createHmac } from 'node:crypto';
 import { invariant, TOOL_PROTOCOL } from '../../contracts/index.ts';
 import { newEnvelope } from '../../features/federation/envelope.ts';
 import { bodiesOf } from '../../features/federation/messages.ts';
@@ -84,11 +85,40 @@ const workflows: Scenario = async (api) => {
   await untilState(api, id, 'succeeded');
 };
 
-const schedules: Scenario = async (api) => {
+const triggers: Scenario = async (api) => {
   for (const operation of ['pauseSchedule', 'resumeSchedule', 'runSchedule'])
     await api.record(operation, at('greeting', {}));
   await api.until('listSchedules', {}, ({ schedules }) => schedules[0].last?.state === 'succeeded');
   await api.record('listSchedules');
+  const monthly = {
+    workflow: 'hello',
+    cron: '0 9 1 * *',
+    timeZone: 'Europe/Vienna',
+    input: { name: 'Ada' },
+  };
+  await api.record('setSchedule', at('monthly', monthly));
+  await api.record('getSchedule', { parameters: { id: 'monthly' } });
+  await api.record('deleteSchedule', at('monthly', {}));
+
+  const order = { total: 12 };
+  await api.record('publishEvent', {
+    body: { name: 'order.paid', id: 'order-1234', payload: order },
+  });
+  await api.record('listWaitingEvents');
+  const secret = 'an example secret';
+  const { url } = await api.record(
+    'setWebhook',
+    at('payments', { event: 'order.paid', scheme: 'hmac', secret }),
+  );
+  await api.record('receiveWebhook', {
+    parameters: { token: url.split('/').at(-1) },
+    headers: {
+      'x-signature': createHmac('sha256', secret).update(JSON.stringify(order)).digest('hex'),
+    },
+    body: order,
+  });
+  await api.record('listWebhooks');
+  await api.record('deleteWebhook', at('payments', {}));
 };
 
 const code: Scenario = async (api) => {
@@ -255,7 +285,7 @@ export const SCENARIOS: readonly Scenario[] = [
   finishedRuns,
   controlledRuns,
   workflows,
-  schedules,
+  triggers,
   code,
   governance,
   actors,

@@ -84,6 +84,13 @@ export async function readUpload(
 }
 
 function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<DeployedCode> {
+  const hidden = reported.workflows.find(
+    ({ files, options }) => files.length === 0 && options.some(([name]) => name === 'on'),
+  );
+  if (hidden) {
+    const reason = `the workflow ${hidden.data.name.slice(0, 64)} subscribes to events, so a file must export it`;
+    return failure('SKILL_BUILD_FAILED', { file: deployment, reason });
+  }
   const byName = new Map<string, { manifest: SkillManifest; bundle: FileBundle }>();
   for (const [manifest, bundle] of manifestsOf(reported, bundles)) {
     if (!manifest.ok) return manifest;

@@ -41,13 +41,18 @@ const HOST_CALLS = {
 
 export function contextOf(
   run: Operations,
-  { runId, parentRunId }: { readonly runId: string; readonly parentRunId?: string },
+  {
+    runId,
+    parentRunId,
+    event,
+  }: Pick<WorkflowContext, 'runId' | 'event'> & { readonly parentRunId?: string },
 ): WorkflowContext {
   const ctx = {
     ...capabilitiesOf(run),
     ...runsOf(run),
     runId,
     parentRunId,
+    event,
     sleep: (until: Duration | Date, options?: Pick<WaitOptions, 'signal'>) => {
       // `durations.map(ctx.sleep)` passes an index.
       const { signal, ...others } = (typeof options === 'object' && options) || {};

@@ -1,4 +1,6 @@
 /** The schedules of the tenant, which a user can pause, resume or run now. */
+
+import { useState } from 'preact/hooks';
 import type { ScheduleStatusView, SkeinClient } from 'skein/client';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { dayAndTime, runCount } from './format.ts';
@@ -6,6 +8,7 @@ import { linkTo } from './parameters.ts';
 import { ago, span, useAction, useQuery } from './session.ts';
 
 const EVERY_MS = 3_000;
+const PAGE = 100;
 
 function NextTime({ schedule: { isPaused, nextAt } }: { schedule: ScheduleStatusView }) {
   if (isPaused) return <span class="state paused">paused</span>;
@@ -82,18 +85,22 @@ function ScheduleRow({ client, schedule, mayAct }: RowProps) {
 }
 
 export function SchedulesPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
-  const query = useQuery(() => client.schedules(), EVERY_MS, []);
-  const schedules = query.value ?? [];
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const after = cursors.at(-1);
+  const query = useQuery(() => client.schedules({ after, limit: PAGE + 1 }), EVERY_MS, [after]);
+  const own = query.value?.filter(({ definition }) => definition) ?? [];
+  const schedules = query.value?.filter((each) => each !== own[PAGE]) ?? [];
+  const next = own[PAGE] && own[PAGE - 1]?.name;
   return (
     <>
       <div class="row heading">
         <h1>Schedules</h1>
       </div>
       <StaleNotice seen={query} />
-      {query.value?.length === 0 && (
+      {query.value?.length === 0 && !after && (
         <p class="card empty">
-          This tenant has no schedules. An operator defines them with{' '}
-          <code>skein up --schedules FILE</code>.
+          This tenant has no schedules. A program creates them with <code>schedules.set</code>, and
+          an operator with <code>skein up --schedules FILE</code>.
         </p>
       )}
       {schedules.length > 0 && (
@@ -126,6 +133,18 @@ export function SchedulesPage({ client, mayAct }: { client: SkeinClient; mayAct:
           </table>
         </section>
       )}
+      <div class="row">
+        {after && (
+          <button type="button" onClick={() => setCursors(cursors.slice(0, -1))}>
+            Previous page
+          </button>
+        )}
+        {next && (
+          <button type="button" onClick={() => setCursors([...cursors, next])}>
+            Next page
+          </button>
+        )}
+      </div>
     </>
   );
 }

@@ -4,6 +4,7 @@ import { TOOL_PROTOCOL } from '../../../contracts/index.ts';
 import { CLIENT_MODULE_PATH } from '../client-module.ts';
 import type { HttpExtension } from '../extension.ts';
 import { operationsWith } from '../operations.ts';
+import { WEBHOOK_ROUTE } from '../webhook-receiver.ts';
 import { describeOperation } from './describe-operation.ts';
 import {
   type DescribedRoute,
@@ -83,6 +84,19 @@ const BUILT_IN_ROUTES: readonly DescribedRoute[] = [
     method: 'PUT',
     operationId: 'putCallback',
     summary: "Completes a workflow's callback, as POST does.",
+  },
+  {
+    ...completion,
+    ...WEBHOOK_ROUTE,
+    operationId: 'receiveWebhook',
+    summary: "Checks a sender's signature, and publishes the body as the webhook's event.",
+    responses: {
+      200: {
+        description: 'The event is durable.',
+        content: jsonContent(Type.Object({ id: Type.String() })),
+      },
+      ...TENANT_PROBLEM_RESPONSES,
+    },
   },
   {
     method: 'GET',

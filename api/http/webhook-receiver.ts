@@ -1,0 +1,91 @@
+/** Serves the URLs of webhooks. A request needs no key, and its body is parsed only if its signature is valid. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { unescape as decodeLeniently } from 'node:querystring';
+import {
+  type Failure,
+  failure,
+  LIMITS,
+  type Result,
+  type TenantId,
+  WEBHOOK_PATH,
+} from '../../contracts/index.ts';
+import type { NewEvent } from '../../contracts/schemas.ts';
+import type { ControlClient } from '../control/client.ts';
+import { readBytes } from '../control/socket.ts';
+import { encodedBody, refuseCompressed } from './callback-body.ts';
+import type { RequestLimits } from './limits.ts';
+import { sendJson } from './responses.ts';
+import { pathOf } from './route-table.ts';
+import { askTriggers } from './triggers.ts';
+
+/** The route that `WebhookReceiver` serves. */
+export const WEBHOOK_ROUTE = { method: 'POST', path: `${WEBHOOK_PATH}{token}` } as const;
+/** Until its token has been checked, a request belongs to no tenant whose limits could hold it. */
+const UNCHECKED_MAX = 1_000;
+
+export const isWebhookRequest = ({ url = '' }: IncomingMessage): boolean =>
+  url.startsWith(WEBHOOK_PATH);
+
+export class WebhookReceiver {
+  readonly #node: ControlClient;
+  readonly #limits: RequestLimits;
+  #unchecked = 0;
+
+  constructor(node: ControlClient, limits: RequestLimits) {
+    this.#node = node;
+    this.#limits = limits;
+  }
+
+  async serve(request: IncomingMessage, response: ServerResponse): Promise<Failure | void> {
+    if (request.method !== 'POST') {
+      response.setHeader('allow', 'POST');
+      return failure('METHOD_REFUSED', {
+        found: `${request.method} on a webhook URL`,
+        expected: 'POST',
+      });
+    }
+    const token = decodeLeniently(pathOf(request).slice(WEBHOOK_PATH.length));
+    const owner = await this.#ownerOf(token);
+    if (!owner.ok) return owner;
+    // The limits release a request when its response closes, which may have happened by now.
+    if (response.closed) return;
+    const limit = this.#limits.bodyLimit(owner.value, response, LIMITS.eventPayloadBytes);
+    const bytes =
+      this.#limits.enter(owner.value, response) ??
+      refuseCompressed(request) ??
+      (await readBytes(request, { ...limit, advice: 'a smaller body' }));
+    if (!bytes.ok) return bytes;
+    const headers = Object.fromEntries(
+      Object.entries(request.headers).map(([name, value]) => [name, String(value)]),
+    );
+    const base64 = bytes.value.toString('base64');
+    const verified = await askTriggers<NewEvent>(this.#node, {
+      kind: 'verifyWebhook',
+      token,
+      headers,
+      base64,
+    });
+    if (!verified.ok) return verified;
+    const payload = encodedBody(request, bytes.value, false);
+    if (!payload.ok) return payload;
+    const event = { ...verified.value, payload: payload.value };
+    const published = await askTriggers(this.#node, {
+      kind: 'publish',
+      tenant: owner.value.tenant,
+      event,
+    });
+    // The sender is a third party, so it learns nothing about the workflows.
+    return published.ok ? sendJson(response, 200, { id: event.id }) : published;
+  }
+
+  async #ownerOf(token: string): Promise<Result<{ readonly tenant: TenantId }>> {
+    if (this.#unchecked >= UNCHECKED_MAX)
+      return failure('OVERLOADED', { reason: 'too many webhook requests are open' });
+    this.#unchecked++;
+    try {
+      return await askTriggers(this.#node, { kind: 'findWebhook', token });
+    } finally {
+      this.#unchecked--;
+    }
+  }
+}

@@ -1,0 +1,65 @@
+/** Starts the run of a tenant's event or schedule. Its ID follows from its cause, so a repeat starts no second one. */
+import {
+  type Json,
+  type ResourceLimits,
+  type RunId,
+  type SkeinError,
+  skeinError,
+  type TenantId,
+  type Timers,
+  within,
+} from '../../contracts/index.ts';
+import { runIdForKey } from '../engine/idempotent-start.ts';
+import { beginRun, type RunStarter } from './occurrences.ts';
+
+/** What the triggers of tenants need from their node. */
+export interface TriggerParts {
+  readonly node: RunStarter;
+  readonly timers: Timers;
+  readonly limitsOf: (tenant: TenantId) => ResourceLimits;
+}
+
+interface TriggeredRun {
+  readonly runId: RunId;
+  readonly tenant: TenantId;
+  readonly workflow: string;
+  readonly input: Json | undefined;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+/** The stored form of a failed start. */
+export type StartError = Pick<SkeinError, 'code' | 'message' | 'retryable'>;
+
+/** A run whose partition has no owner must not hold up the tenant's other runs for longer. */
+export const START_MS = 3_000;
+const MESSAGE_BYTES = 240;
+/** Room for a stored `StartError`. */
+export const ERROR_BYTES = MESSAGE_BYTES + 80;
+const NOT_YET = skeinError('OVERLOADED', { reason: 'the start of the run is not yet recorded' });
+
+/** A caller's key has no line break, so it cannot name the same run. Stored triggers depend on this formula. */
+export const triggeredRunId = (tenant: string, ...cause: readonly (string | number)[]): RunId =>
+  runIdForKey(tenant, `\n${JSON.stringify(cause)}`);
+
+/** Returns null once the run exists, or why it may not. */
+export async function startOnce(
+  { runId, tenant, workflow, input, labels }: TriggeredRun,
+  { node, timers, limitsOf }: TriggerParts,
+): Promise<StartError | null> {
+  const attempt = async (): Promise<SkeinError | undefined> => {
+    const target = { kind: 'skill', skill: workflow } as const;
+    const error = await beginRun(
+      { target, runId, tenant, input, labels, profile: limitsOf(tenant) },
+      node,
+    );
+    if (!error) return undefined;
+    // A repeat can be refused for any reason before its ID is found to be in use.
+    const earlier = await node.query({ kind: 'run', run: runId });
+    if (earlier.ok) return undefined;
+    return error.code === 'RUN_CONFLICT' || error.code === 'JOURNAL_CONFLICT' ? NOT_YET : error;
+  };
+  const ended = await within(timers, START_MS, attempt());
+  if (!ended) return null;
+  const { code, message, retryable } = ended === 'late' ? NOT_YET : ended;
+  return { code, retryable, message: Buffer.from(message).toString('utf8', 0, MESSAGE_BYTES) };
+}

@@ -1,0 +1,79 @@
+/** An internal actor type with one actor for each tenant. Nodes host it only once the cluster has used it. */
+import { moduleKey } from '../../actors/index.ts';
+import {
+  INTERNAL_ACCESS,
+  type VirtualActorDefinition,
+  type VirtualActors,
+  type VirtualHandlers,
+} from '../../cluster/index.ts';
+import { failure, type KeyValue, type TenantId, valueIn } from '../../contracts/index.ts';
+
+export interface TenantActorParts {
+  readonly values: KeyValue;
+  /** Returns undefined until the node has started. */
+  readonly virtual: () => VirtualActors | undefined;
+}
+
+/** Has a key for each type that is in use. */
+const SPACE = 'skill/_system-actors';
+/** This covers the failover of the actor. */
+const ASK_MS = 20_000;
+
+/** Its methods reject with a `SkeinException`. */
+export class TenantActor<State, Handlers extends VirtualHandlers<State>> {
+  readonly #definition: VirtualActorDefinition<State, Handlers>;
+  readonly #parts: TenantActorParts;
+  #hosting: Promise<VirtualActors> | undefined;
+
+  constructor(definition: VirtualActorDefinition<State, Handlers>, parts: TenantActorParts) {
+    this.#definition = definition;
+    this.#parts = parts;
+  }
+
+  /** Hosts the type if any node has used it, so that its reminders fire. Returns whether it is in use. */
+  async hostIfUsed(): Promise<boolean> {
+    if (!this.#hosting && !(await this.#isMarked())) return false;
+    await this.#host();
+    return true;
+  }
+
+  async ask<Type extends keyof Handlers & string>(
+    tenant: string,
+    type: Type,
+    payload: Parameters<Handlers[Type]>[1],
+  ): Promise<Awaited<ReturnType<Handlers[Type]>>> {
+    const virtual = await this.#host();
+    const key = moduleKey(tenant as TenantId, 'all');
+    const actor = virtual.get<State, VirtualHandlers<State>>(this.#definition, key);
+    const answer = await actor.ask(type as string, payload, { timeoutMs: ASK_MS });
+    if (answer.kind === 'answered') return answer.value as Awaited<ReturnType<Handlers[Type]>>;
+    // Every message is safe to repeat, so the caller need not know what became of the actor.
+    const { error } = answer;
+    const isOutage = /^(ASK_|LEASE_|VIRTUAL_UNREACHABLE|ACTOR_(?!FAILED|STORAGE))/.test(error.code);
+    return valueIn<never>(
+      isOutage ? failure('NODE_AWAY', { reason: error.message }) : { ok: false, error },
+    );
+  }
+
+  async #isMarked(): Promise<boolean> {
+    return valueIn(await this.#parts.values.get(SPACE, this.#definition.kind)) !== undefined;
+  }
+
+  #host(): Promise<VirtualActors> {
+    this.#hosting ??= this.#register().catch((thrown: unknown) => {
+      this.#hosting = undefined;
+      throw thrown;
+    });
+    return this.#hosting;
+  }
+
+  async #register(): Promise<VirtualActors> {
+    const virtual =
+      this.#parts.virtual() ??
+      valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' }));
+    if (!(await this.#isMarked()))
+      valueIn(await this.#parts.values.put(SPACE, this.#definition.kind, true));
+    valueIn(await virtual.registerAs(this.#definition, INTERNAL_ACCESS));
+    return virtual;
+  }
+}

@@ -1,0 +1,138 @@
+/** Answers a gateway's requests about the events, schedules and webhooks of tenants. */
+import Type, { type Static } from 'typebox';
+import {
+  closed,
+  type Failure,
+  failure,
+  type Result,
+  resultOf,
+  type TenantId,
+  TRIGGER_ID,
+  TRIGGER_ID_RULE,
+  valueIn,
+} from '../../contracts/index.ts';
+import {
+  EventSchema,
+  PageSchema,
+  ScheduleDefinitionSchema,
+  WebhookDefinitionSchema,
+} from '../../contracts/schemas.ts';
+import { TenantEvents, type TenantEventsParts } from './tenant-events.ts';
+import { TenantSchedules, type TenantSchedulesParts } from './tenant-schedules.ts';
+import { TenantWebhooks, type TenantWebhooksParts } from './tenant-webhooks.ts';
+
+const text = Type.String();
+const tenant = Type.Unsafe<TenantId>({
+  type: 'string',
+  pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$',
+});
+const request = <Kind extends string, Fields extends Type.TProperties>(
+  kind: Kind,
+  fields: Fields,
+) => Type.Object({ kind: Type.Literal(kind), ...fields }, closed);
+
+/** The schema of a `TriggerRequest`. */
+export const TriggerRequestSchema = Type.Union([
+  request('publish', { tenant, event: EventSchema }),
+  request('listWaitingEvents', { tenant, page: PageSchema }),
+  request('setSchedule', { tenant, id: text, definition: ScheduleDefinitionSchema }),
+  request('controlSchedule', { tenant, id: text, action: Type.Enum(['get', 'pause', 'resume']) }),
+  request('runSchedule', { tenant, id: text, runId: text }),
+  request('deleteSchedule', { tenant, id: text }),
+  request('listSchedules', { tenant, page: PageSchema }),
+  request('setWebhook', { tenant, id: text, definition: WebhookDefinitionSchema }),
+  request('deleteWebhook', { tenant, id: text }),
+  request('listWebhooks', { tenant }),
+  request('findWebhook', { token: text }),
+  request('verifyWebhook', { token: text, headers: Type.Record(text, text), base64: text }),
+]);
+/** A request about triggers. Each is safe to repeat, on any node. */
+export type TriggerRequest = Static<typeof TriggerRequestSchema>;
+
+export interface NodeTriggersParts
+  extends TenantEventsParts,
+    TenantSchedulesParts,
+    TenantWebhooksParts {
+  /** Fails while a tenant is suspended or being deleted. */
+  readonly refusal: (tenant: TenantId) => Failure | undefined;
+}
+
+export class NodeTriggers {
+  readonly #parts: NodeTriggersParts;
+  readonly #events: TenantEvents;
+  readonly #schedules: TenantSchedules;
+  readonly #webhooks: TenantWebhooks;
+
+  constructor(parts: NodeTriggersParts) {
+    this.#parts = parts;
+    this.#events = new TenantEvents(parts);
+    this.#schedules = new TenantSchedules(parts);
+    this.#webhooks = new TenantWebhooks(parts);
+  }
+
+  /** Takes part in the triggers that were stored before a restart, or by another node. */
+  resume(): Promise<Result<void>> {
+    return resultOf(async () => {
+      await this.#events.actor.hostIfUsed();
+      await this.#schedules.actor.hostIfUsed();
+      await this.#webhooks.shareSecrets();
+    });
+  }
+
+  answer(request: TriggerRequest): Promise<Result<unknown>> {
+    return resultOf(async () => (await this.#answer(request)) ?? {});
+  }
+
+  async #answer(request: TriggerRequest): Promise<unknown> {
+    switch (request.kind) {
+      case 'publish':
+        return this.#events.publish(this.#active(request.tenant), request.event);
+      case 'listWaitingEvents':
+        return this.#events.waiting(request.tenant, request.page);
+      case 'setSchedule':
+        return this.#schedules.set(
+          this.#active(request.tenant),
+          validId(request.id),
+          request.definition,
+        );
+      case 'controlSchedule':
+        return this.#schedules.control(request.tenant, request.id, request.action);
+      case 'runSchedule':
+        return this.#schedules.run(this.#active(request.tenant), request.id, request.runId);
+      case 'deleteSchedule':
+        return this.#schedules.delete(request.tenant, request.id);
+      case 'listSchedules':
+        return this.#schedules.list(request.tenant, request.page);
+      case 'setWebhook':
+        return this.#webhooks.set(
+          this.#active(request.tenant),
+          validId(request.id),
+          request.definition,
+        );
+      case 'deleteWebhook':
+        return this.#webhooks.delete(request.tenant, validId(request.id));
+      case 'listWebhooks':
+        return { webhooks: await this.#webhooks.list(request.tenant) };
+      case 'findWebhook':
+        return { tenant: (await this.#webhooks.find(request.token)).tenant };
+      case 'verifyWebhook':
+        return this.#webhooks.verify(request.token, {
+          headers: request.headers,
+          body: Buffer.from(request.base64, 'base64'),
+        });
+    }
+  }
+
+  #active(tenant: TenantId): TenantId {
+    const refused = this.#parts.refusal(tenant);
+    return refused ? valueIn<never>(refused) : tenant;
+  }
+}
+
+function validId(id: string): string {
+  if (new RegExp(TRIGGER_ID).test(id)) return id;
+  const found = JSON.stringify(id.slice(0, 100));
+  return valueIn<never>(
+    failure('ARGUMENT_INVALID', { argument: 'id', found, expected: TRIGGER_ID_RULE }),
+  );
+}

@@ -1,0 +1,42 @@
+/** Connects the triggers of tenants to the other parts of a node. */
+import { DEFAULT_TENANT, LIMITS, valueIn } from '../../contracts/index.ts';
+import { findByName } from '../../runs/index.ts';
+import type { NodeVirtual } from '../cluster/node-virtual.ts';
+import type { NodeConfig } from '../configuration/node-config.ts';
+import type { NodeDeployments } from '../deployments/node-deployments.ts';
+import type { NodeBase, NodeServices } from '../services/node-services.ts';
+import { NodeTriggers, type NodeTriggersParts } from './node-triggers.ts';
+
+interface OtherParts extends Pick<NodeTriggersParts, 'cipher'> {
+  readonly base: NodeBase;
+  readonly services: NodeServices;
+  readonly config: NodeConfig;
+  readonly deployments: NodeDeployments;
+  readonly workflows: Partial<Pick<NodeTriggersParts, 'publicUrl'>>;
+  readonly virtual: NodeVirtual | undefined;
+}
+
+export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node']): NodeTriggers {
+  const { ports, opened } = parts.base;
+  const { tenants } = parts.services.effects;
+  const { lookup } = parts.deployments;
+  return new NodeTriggers({
+    node,
+    ports,
+    timers: ports.timers,
+    values: opened.values,
+    cipher: parts.cipher,
+    virtual: () => parts.virtual?.actors,
+    publicUrl: () => parts.workflows.publicUrl?.(),
+    refusal: (tenant) => tenants.refusal(tenant),
+    limitsOf: (tenant) => tenants.ceilingOf(tenant),
+    schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
+    workflowsOf: (tenant) => lookup.workflows(tenant),
+    find: (tenant, name) =>
+      findByName(name, { registry: opened.skills.registry, deployments: lookup, tenant }),
+    isConfigured: (tenant, id) => {
+      const configured = parts.config.schedules.get(id);
+      return configured !== undefined && (configured.request.tenant ?? DEFAULT_TENANT) === tenant;
+    },
+  });
+}

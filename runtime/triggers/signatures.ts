@@ -1,0 +1,142 @@
+/** Checks the signature of a webhook request. Every scheme is HMAC-SHA256 over the raw body and a prefix. */
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
+import {
+  CALLER_ID_LENGTH_MAX,
+  EVENT_NAME,
+  failure,
+  parseJson,
+  type Result,
+  success,
+  timeSpan,
+} from '../../contracts/index.ts';
+import type { NewEvent, WebhookDefinition } from '../../contracts/schemas.ts';
+
+/** What a webhook shows of its definition. */
+export type WebhookSettings = Omit<WebhookDefinition, 'secret' | 'keepPreviousSecret'>;
+type Scheme = WebhookSettings['scheme'];
+
+export interface WebhookRequest {
+  /** The names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Buffer;
+}
+
+/** What a request claims. */
+interface Claim {
+  /** In hexadecimal or Base64. A sender that rotates its secret sends several. */
+  readonly signatures: readonly string[];
+  readonly prefix?: string;
+  /** The signed time, in seconds since the Unix epoch. */
+  readonly time?: string;
+  /** Undefined if the body has the ID. */
+  readonly id?: string;
+  /** Undefined if the body has the type. */
+  readonly type?: string;
+}
+
+const TOLERANCE_MS = 300_000;
+const DIGEST_BYTES = 32;
+
+const valuesAfter = (prefix: string, list: string, separator: string): string[] =>
+  list
+    .split(separator)
+    .flatMap((item) => (item.startsWith(prefix) ? item.slice(prefix.length) : []));
+
+function claimOf(
+  { scheme, signatureHeader = 'x-signature', idHeader }: WebhookSettings,
+  { headers, body }: WebhookRequest,
+): Claim {
+  const byName = new Map(Object.entries(headers));
+  const header = (name: string): string => byName.get(name.toLowerCase()) ?? '';
+  switch (scheme) {
+    case 'standard': {
+      const family = byName.has('svix-signature') ? 'svix' : 'webhook';
+      const [id, time] = [header(`${family}-id`), header(`${family}-timestamp`)];
+      return {
+        signatures: valuesAfter('v1,', header(`${family}-signature`), ' '),
+        prefix: `${id}.${time}.`,
+        time,
+        id,
+      };
+    }
+    case 'stripe': {
+      const [time = ''] = valuesAfter('t=', header('stripe-signature'), ',');
+      return {
+        signatures: valuesAfter('v1=', header('stripe-signature'), ','),
+        prefix: `${time}.`,
+        time,
+      };
+    }
+    case 'github':
+      return {
+        signatures: valuesAfter('sha256=', header('x-hub-signature-256'), ','),
+        id: header('x-github-delivery'),
+        type: header('x-github-event'),
+      };
+    case 'shopify':
+      return {
+        signatures: [header('x-shopify-hmac-sha256')],
+        id: header('x-shopify-webhook-id'),
+        type: header('x-shopify-topic'),
+      };
+    case 'hmac':
+      return {
+        signatures: [header(signatureHeader).replace(/^sha256=/, '')],
+        id: idHeader === undefined ? hash('sha256', body) : header(idHeader),
+      };
+  }
+}
+
+/** Returns the HMAC key. The secret of Standard Webhooks is Base64 after a prefix. */
+export const signingKey = (scheme: Scheme, secret: string): Buffer =>
+  scheme === 'standard'
+    ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64')
+    : Buffer.from(secret);
+
+function fieldIn(body: Buffer, name: string): string {
+  const parsed = parseJson(body.toString());
+  const isObject = parsed.ok && typeof parsed.value === 'object' && parsed.value !== null;
+  const value: unknown = isObject ? Reflect.get(parsed.value as object, name) : undefined;
+  return typeof value === 'string' ? value : '';
+}
+
+/** Returns the event of a request that one of `secrets` has signed. Fails with WEBHOOK_REFUSED or ARGUMENT_INVALID. */
+export function verifiedEvent(
+  settings: WebhookSettings,
+  secrets: readonly string[],
+  request: WebhookRequest,
+  nowMs: number,
+): Result<Pick<NewEvent, 'name' | 'id'>> {
+  const { scheme, event, tolerance = '' } = settings;
+  const { body } = request;
+  const claim = claimOf(settings, request);
+  const given = claim.signatures
+    .map((text) => Buffer.from(text, text.length === 2 * DIGEST_BYTES ? 'hex' : 'base64'))
+    .filter((bytes) => bytes.length === DIGEST_BYTES);
+  const refused = (reason: string) => failure('WEBHOOK_REFUSED', { reason });
+  if (secrets.length === 0) return refused('the webhook has no secret yet');
+  if (given.length === 0) return refused(`it has no signature of the scheme ${scheme}`);
+  const isSigned = secrets.some((secret) => {
+    const digest = createHmac('sha256', signingKey(scheme, secret))
+      .update(claim.prefix ?? '')
+      .update(body)
+      .digest();
+    return given.some((bytes) => timingSafeEqual(bytes, digest));
+  });
+  if (!isSigned) return refused('its signature does not match');
+  const toleranceMs = timeSpan.read(tolerance) ?? TOLERANCE_MS;
+  if (claim.time !== undefined && !(Math.abs(nowMs - 1_000 * Number(claim.time)) <= toleranceMs))
+    return refused(`its timestamp is more than ${toleranceMs / 1_000} s off`);
+
+  const invalid = (argument: string, found: string, expected: string) =>
+    failure('ARGUMENT_INVALID', { argument, found: JSON.stringify(found.slice(0, 100)), expected });
+  const id = claim.id ?? fieldIn(body, 'id');
+  if (id === '' || id.length > CALLER_ID_LENGTH_MAX)
+    return invalid('delivery ID', id, `1 to ${CALLER_ID_LENGTH_MAX} characters`);
+  if (!event.includes('{type}')) return success({ name: event, id });
+  const type = claim.type ?? fieldIn(body, 'type');
+  const name = event.replace('{type}', () => type);
+  return type !== '' && new RegExp(EVENT_NAME).test(name)
+    ? success({ name, id })
+    : invalid('event type', type, 'letters, digits and ". _ : / -"');
+}

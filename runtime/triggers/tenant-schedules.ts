@@ -1,0 +1,105 @@
+/** Sets, lists and controls the schedules that tenants create. Methods reject with a `SkeinException`. */
+import {
+  checkedJson,
+  failure,
+  type Result,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { PageRequest, ScheduleDefinition } from '../../contracts/schemas.ts';
+import {
+  type LoadedSchedule,
+  lastRunView,
+  refuseSchedule,
+  type ScheduleView,
+  schedulesActor,
+  type TriggerParts,
+} from '../../runs/index.ts';
+import { TenantActor, type TenantActorParts } from '../services/tenant-actor.ts';
+
+export interface TenantSchedulesParts extends TriggerParts, TenantActorParts {
+  readonly schedulesMax: (tenant: TenantId) => number;
+  /** Fails unless the tenant has a workflow of this name. */
+  readonly find: (tenant: TenantId, workflow: string) => Promise<Result<unknown>>;
+  /** Whether the operator's configuration has a schedule of this name for the tenant. */
+  readonly isConfigured: (tenant: TenantId, id: string) => boolean;
+}
+
+/** The status of a schedule. Only one that a tenant has set has a `definition`. */
+export type AnyScheduleView = ScheduleView & { readonly definition?: ScheduleDefinition };
+
+export class TenantSchedules {
+  readonly actor;
+  readonly #parts: TenantSchedulesParts;
+
+  constructor(parts: TenantSchedulesParts) {
+    this.#parts = parts;
+    this.actor = new TenantActor(schedulesActor(parts), parts);
+  }
+
+  async set(
+    tenant: TenantId,
+    id: string,
+    definition: ScheduleDefinition,
+  ): Promise<AnyScheduleView> {
+    this.#refuseConfigured(tenant, id);
+    valueIn(refuseSchedule(definition) ?? checkedJson(definition, 'schedule'));
+    valueIn(await this.#parts.find(tenant, definition.workflow));
+    const limit = this.#parts.schedulesMax(tenant);
+    return this.#viewOf(await this.actor.ask(tenant, 'set', { id, definition, limit }));
+  }
+
+  async control(
+    tenant: TenantId,
+    id: string,
+    action: 'get' | 'pause' | 'resume',
+  ): Promise<AnyScheduleView> {
+    if (!(await this.actor.hostIfUsed())) valueIn(failure('SCHEDULE_NOT_FOUND', { schedule: id }));
+    return this.#viewOf(await this.actor.ask(tenant, action, id));
+  }
+
+  async run(tenant: TenantId, id: string, runId: string): Promise<AnyScheduleView> {
+    return this.#viewOf(await this.actor.ask(tenant, 'run', { id, runId }));
+  }
+
+  async delete(tenant: TenantId, id: string): Promise<void> {
+    if (await this.actor.hostIfUsed()) await this.actor.ask(tenant, 'delete', id);
+    this.#refuseConfigured(tenant, id);
+  }
+
+  /** A list leaves out the inputs, which may be large. */
+  async list(tenant: TenantId, page: PageRequest) {
+    if (!(await this.actor.hostIfUsed())) return { schedules: [], next: null };
+    const { entries, next } = await this.actor.ask(tenant, 'list', page);
+    const views = entries.map(([id, schedule]) =>
+      this.#viewOf({ tenant, id, schedule, input: undefined }),
+    );
+    return { schedules: await Promise.all(views), next };
+  }
+
+  #refuseConfigured(tenant: TenantId, id: string): void {
+    if (!this.#parts.isConfigured(tenant, id)) return;
+    const found = `${id}, which the operator's configuration defines`;
+    valueIn(failure('ARGUMENT_INVALID', { argument: 'id', found, expected: 'another ID' }));
+  }
+
+  async #viewOf({ tenant, id, schedule, input }: LoadedSchedule): Promise<AnyScheduleView> {
+    const { definition, isPaused, skipped, error } = schedule;
+    const { workflow, cron, every, timeZone = 'UTC', overlap = 'skip' } = definition;
+    return {
+      name: id,
+      tenant,
+      cron: cron ?? `@every ${every}`,
+      timeZone,
+      target: workflow,
+      skills: [workflow],
+      overlap,
+      isPaused,
+      skipped,
+      error,
+      nextAtMs: schedule.dueAtMs === null ? null : schedule.nextAtMs,
+      last: await lastRunView(schedule.last, this.#parts.node),
+      definition: { ...definition, ...(input !== undefined && { input }) },
+    };
+  }
+}

@@ -1,0 +1,103 @@
+/** The real triggers and virtual actors on virtual time, over an engine that only records its starts. */
+import {
+  portsOf,
+  SimulatedLife,
+  seededRandom,
+  simulatedTime,
+} from '../../chaos/environment/index.ts';
+import { VirtualActors } from '../../cluster/index.ts';
+import { type Failure, failure, type NodeId, success, valueIn } from '../../contracts/index.ts';
+import { ActorSystem } from '../../kernel/index.ts';
+import { duplicateRunId } from '../../runs/engine/run-request.ts';
+import type { ExecuteRequest } from '../../runs/index.ts';
+import { SecretCipher } from '../../runtime/configuration/secret-cipher.ts';
+import { NodeTriggers, type TriggerRequest } from '../../runtime/triggers/node-triggers.ts';
+import { memoryKeyValue, memoryState } from '../../store/index.ts';
+import { recordingLog } from './systems.ts';
+
+interface StartedRun extends ExecuteRequest {
+  readonly at: string;
+  state: string;
+}
+
+export class SimulatedTriggers {
+  readonly time;
+  readonly values;
+  readonly runs = new Map<string, StartedRun>();
+  subscribers = ['mail', 'sync'];
+  attempts = 0;
+  startMs = 1;
+  schedulesMax = 1_000;
+  isHalted = false;
+  refuse: (request: ExecuteRequest) => Failure | undefined = () => undefined;
+  readonly #triggers: NodeTriggers;
+
+  constructor(start = '2026-01-01T00:00Z') {
+    this.time = simulatedTime(Date.parse(start));
+    const ports = portsOf(new SimulatedLife(), this.time, seededRandom('triggers'));
+    const { log } = recordingLog();
+    const node = 'n-1' as NodeId;
+    const actors = valueIn(
+      VirtualActors.open({
+        system: new ActorSystem({ node, ports, log }),
+        ports,
+        log,
+        openState: async () => success(memoryState()),
+        isStandalone: true,
+        halted: () =>
+          this.isHalted ? failure('NODE_AWAY', { reason: 'halted' }).error : undefined,
+        candidates: () => [{ node, labels: {}, weight: 1 }],
+      }),
+    );
+    this.values = memoryKeyValue(ports.clock);
+    this.#triggers = new NodeTriggers({
+      ports,
+      timers: ports.timers,
+      values: this.values,
+      cipher: new SecretCipher({ directory: [ports.random.bytes(32)] }, ports.random),
+      virtual: () => actors,
+      publicUrl: () => undefined,
+      refusal: () => undefined,
+      limitsOf: () => ({}),
+      schedulesMax: () => this.schedulesMax,
+      isConfigured: (_, id) => id === 'configured',
+      find: async () => success(undefined),
+      workflowsOf: async () =>
+        success(this.subscribers.map((name) => ({ name, workflow: { on: ['paid'] } }) as never)),
+      node: {
+        execute: (request, onEvent) =>
+          this.#execute(request, () => onEvent({ type: 'run.started' } as never)),
+        query: (async ({ run }: { run: string }) =>
+          this.runs.has(run)
+            ? success({ run: this.runs.get(run) })
+            : failure('RUN_NOT_FOUND', { runId: run })) as never,
+      },
+    });
+  }
+
+  /** Sends a request, by default for the tenant `acme`. Resolves to the answer or the error. */
+  // biome-ignore lint/suspicious/noExplicitAny: tests match the answers
+  async ask(kind: TriggerRequest['kind'], fields: object = {}): Promise<any> {
+    let isSettled = false;
+    const asked = this.#triggers
+      .answer({ kind, tenant: 'acme', ...fields } as TriggerRequest)
+      .finally(() => {
+        isSettled = true;
+      });
+    for (let stepMs = 1; !isSettled; stepMs *= 2) await this.time.advance(stepMs);
+    const answer = await asked;
+    return answer.ok ? answer.value : answer.error;
+  }
+
+  async #execute(request: ExecuteRequest, onStarted: () => void): Promise<never> {
+    this.attempts++;
+    const { runId } = request;
+    const refused =
+      this.refuse(request) ?? (this.runs.has(runId) && { ok: false, error: duplicateRunId(runId) });
+    if (refused) return refused as never;
+    const at = new Date(this.time.clock.wallMs()).toISOString().slice(5, 16);
+    this.runs.set(runId, { ...request, at, state: 'running' });
+    this.time.timers.after(this.startMs, onStarted);
+    return new Promise(() => undefined);
+  }
+}

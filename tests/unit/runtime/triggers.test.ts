@@ -1,0 +1,307 @@
+import { createHmac } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+import { failure } from '../../../contracts/index.ts';
+import { verifiedEvent } from '../../../runtime/triggers/signatures.ts';
+import { SimulatedTriggers } from '../../support/simulated-triggers.ts';
+
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+const OVER_QUOTA = failure('QUOTA_EXCEEDED', {
+  tenant: 'acme',
+  quota: 'concurrent runs',
+  limit: 1,
+});
+const MISSING = failure('SKILL_NOT_FOUND', { skill: 'sync' });
+const publish = (world: SimulatedTriggers, id: string, tenant = 'acme') =>
+  world.ask('publish', { tenant, event: { name: 'paid', id, payload: id } });
+const set = (world: SimulatedTriggers, definition: object, id = 'a', tenant = 'acme') =>
+  world.ask('setSchedule', {
+    tenant,
+    id,
+    definition: { workflow: 'sync', overlap: 'allow', ...definition },
+  });
+const control = (world: SimulatedTriggers, action: string) =>
+  world.ask('controlSchedule', { id: 'a', action });
+const timesOf = ({ runs }: SimulatedTriggers) => [...runs.values()].map(({ at }) => at);
+
+describe('an event', () => {
+  it('keeps its first subscribers, and does not restart a run that has been deleted', async () => {
+    const world = new SimulatedTriggers();
+    const [first] = await Promise.all([publish(world, '1'), publish(world, '1')]);
+    expect(first.runs).toMatchObject([
+      { workflow: 'mail', state: 'started' },
+      { workflow: 'sync', state: 'started' },
+    ]);
+    world.subscribers = ['other'];
+    world.runs.clear();
+    expect(await publish(world, '1')).toEqual(first);
+    expect(world.attempts).toBe(2);
+    await publish(world, '1', 'globex');
+    expect([...world.runs.values()]).toMatchObject([{ tenant: 'globex' }]);
+  });
+
+  it('waits in order while its tenant is over a quota, without a retry for each', async () => {
+    const world = new SimulatedTriggers();
+    world.subscribers = ['sync'];
+    world.refuse = () => OVER_QUOTA;
+    const ids = Array.from({ length: 30 }, (_, at) => `${at}`);
+    for (const id of ids)
+      expect((await publish(world, id)).runs).toMatchObject([{ state: 'waiting' }]);
+    await world.time.advance(10_000);
+    expect(world.attempts).toBeLessThan(15);
+    world.refuse = () => undefined;
+    await world.time.advance(3_000);
+    expect([...world.runs.values()].map(({ input }) => input)).toEqual(ids);
+    expect((await publish(world, 'later')).runs).toMatchObject([{ state: 'started' }]);
+  });
+
+  it('shows why one subscriber cannot start, and starts it once it can', async () => {
+    const world = new SimulatedTriggers();
+    world.refuse = ({ target }) => (JSON.stringify(target).includes('sync') ? MISSING : undefined);
+    await publish(world, '1');
+    expect((await world.ask('listWaitingEvents', { page: {} })).events).toMatchObject([
+      {
+        id: '1',
+        runs: [{ state: 'started' }, { state: 'waiting', error: { code: 'SKILL_NOT_FOUND' } }],
+      },
+    ]);
+    world.refuse = () => undefined;
+    await world.time.advance(2_000);
+    expect(world.runs.size).toBe(2);
+    expect((await world.ask('listWaitingEvents', { page: {} })).events).toEqual([]);
+  });
+
+  it('finds the runs whose starts were never confirmed', async () => {
+    const world = new SimulatedTriggers();
+    world.startMs = HOUR;
+    await publish(world, '1');
+    await world.time.advance(10_000);
+    expect((await publish(world, '1')).runs).toMatchObject([
+      { state: 'started' },
+      { state: 'started' },
+    ]);
+    expect([world.attempts, world.runs.size]).toEqual([4, 2]);
+  });
+});
+
+describe('a schedule of a tenant', () => {
+  it.each([
+    ['2026-03-29T00:00Z', /^03-29T01:[03]0$/, '2026-03-30T00:30Z'],
+    ['2026-10-25T00:00Z', /^10-25T00:30$/, '2026-10-26T01:30Z'],
+  ])('runs once in the daylight saving change after %s', async (start, at, next) => {
+    const world = new SimulatedTriggers(start);
+    await set(world, { cron: '30 2 * * *', timeZone: 'Europe/Vienna' });
+    await world.time.advance(2 * HOUR);
+    expect(timesOf(world)).toEqual([expect.stringMatching(at)]);
+    expect((await control(world, 'get')).nextAtMs).toBe(Date.parse(next));
+  });
+
+  it('keeps its rhythm when it is set again or paused, and ends when it is deleted', async () => {
+    const world = new SimulatedTriggers();
+    const steps = [
+      () => set(world, { every: '4m' }),
+      () => set(world, { every: '4m', input: 2 }),
+      () => control(world, 'pause'),
+      () => control(world, 'resume'),
+      () => world.ask('deleteSchedule', { id: 'a' }),
+    ];
+    for (const step of steps) await step().then(() => world.time.advance(3.3 * MINUTE));
+    expect([...world.runs.values()]).toMatchObject([
+      { at: '01-01T00:04', input: 2 },
+      { at: '01-01T00:12' },
+    ]);
+  });
+
+  it.each([
+    ['skip', 1],
+    ['wait', 2],
+    ['allow', 3],
+  ])('with overlap %s has started %i runs', async (overlap, count) => {
+    const world = new SimulatedTriggers();
+    await set(world, { cron: '*/10 * * * * *', overlap });
+    await world.time.advance(33_000);
+    for (const run of world.runs.values()) run.state = 'succeeded';
+    await world.time.advance(4_000);
+    expect(world.runs.size).toBe(count);
+  });
+
+  it.each([
+    [undefined, 0],
+    ['1h', 1],
+  ])('with catchUp %s starts %i runs after an outage', async (catchUp, count) => {
+    const world = new SimulatedTriggers();
+    await set(world, { every: '10m', catchUp });
+    world.isHalted = true;
+    await world.time.advance(25 * MINUTE);
+    world.isHalted = false;
+    await world.time.advance(2 * MINUTE);
+    expect([world.runs.size, (await control(world, 'get')).skipped]).toEqual([count, 2 - count]);
+  });
+
+  it('is not missed behind a long backlog, which does not delay another tenant', async () => {
+    const world = new SimulatedTriggers();
+    const cron = '1 0 * * *';
+    for (let at = 0; at < 20; at++) await set(world, { cron }, `s${at}`);
+    await set(world, { cron }, 'a', 'globex');
+    world.refuse = ({ tenant }) => (tenant === 'acme' ? OVER_QUOTA : undefined);
+    await world.time.advance(3 * MINUTE);
+    expect(timesOf(world)).toEqual(['01-01T00:01']);
+    world.refuse = () => undefined;
+    await world.time.advance(5_000);
+    expect(world.runs.size).toBe(21);
+  });
+
+  it('shows a failed start until the next one succeeds', async () => {
+    const world = new SimulatedTriggers();
+    await set(world, { every: '1m' });
+    world.refuse = () => MISSING;
+    await world.time.advance(MINUTE);
+    expect(await control(world, 'get')).toMatchObject({
+      error: MISSING.error.message,
+      skipped: 1,
+      last: null,
+    });
+    world.refuse = () => undefined;
+    await world.time.advance(MINUTE);
+    expect(await control(world, 'get')).toMatchObject({ error: null, last: { state: 'running' } });
+  });
+
+  it('is bounded, validated and paged', async () => {
+    const world = new SimulatedTriggers();
+    world.schedulesMax = 3;
+    const every = '1h';
+    for (const id of ['a', 'a+', 'b', 'b']) expect((await set(world, { every }, id)).name).toBe(id);
+    expect((await set(world, { every }, 'c')).code).toBe('TRIGGER_LIMIT_EXCEEDED');
+    const cron = '* * * * *';
+    for (const wrong of [
+      {},
+      { every, cron },
+      { every: '5ms' },
+      { cron: '0 0 31 2 *' },
+      { cron, timeZone: 'Mars' },
+      { every, labels: { 'skein/id': 'x' } },
+    ])
+      expect((await set(world, wrong)).code).toBe('ARGUMENT_INVALID');
+    for (const id of ['configured', 'a b'])
+      expect((await set(world, { every }, id)).code).toBe('ARGUMENT_INVALID');
+    expect(await world.ask('listSchedules', { page: { limit: 1 } })).toMatchObject({ next: 'a' });
+    expect(await world.ask('listSchedules', { page: { after: 'a', limit: 2 } })).toMatchObject({
+      schedules: [{ name: 'a+' }, { name: 'b' }],
+      next: null,
+    });
+  });
+});
+
+describe('a webhook', () => {
+  const TIME = 1_614_265_330;
+  const SECRET = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw';
+  const BODY = '{"id":"evt_1", "type":"paid"}';
+  const sign = (text: string, encoding: 'hex' | 'base64', secret = SECRET) =>
+    createHmac('sha256', secret).update(text).digest(encoding);
+  // The first two are the examples that Standard Webhooks and GitHub publish.
+  const SENDERS = [
+    {
+      scheme: 'standard',
+      secret: SECRET,
+      body: '{"test": 2432232314}',
+      event: 'paid',
+      id: 'msg_p5jXN8AQM9LWM0D4loKWxJek',
+      headers: {
+        'webhook-id': 'msg_p5jXN8AQM9LWM0D4loKWxJek',
+        'webhook-timestamp': `${TIME}`,
+        'webhook-signature': 'v1,AAAA v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=',
+      },
+    },
+    {
+      scheme: 'github',
+      secret: "It's a Secret to Everybody",
+      body: 'Hello, World!',
+      event: '{type}',
+      id: 'd1',
+      headers: {
+        'x-github-delivery': 'd1',
+        'x-github-event': 'paid',
+        'x-hub-signature-256':
+          'sha256=757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17',
+      },
+    },
+    {
+      scheme: 'stripe',
+      secret: SECRET,
+      body: BODY,
+      event: '{type}',
+      id: 'evt_1',
+      headers: { 'stripe-signature': `t=${TIME},v1=${sign(`${TIME}.${BODY}`, 'hex')},v0=00` },
+    },
+    {
+      scheme: 'shopify',
+      secret: SECRET,
+      body: BODY,
+      event: '{type}',
+      id: 'd2',
+      headers: {
+        'x-shopify-webhook-id': 'd2',
+        'x-shopify-topic': 'paid',
+        'x-shopify-hmac-sha256': sign(BODY, 'base64'),
+      },
+    },
+    {
+      scheme: 'hmac',
+      secret: SECRET,
+      body: BODY,
+      event: '{type}',
+      id: expect.stringMatching(/^\w{64}$/),
+      headers: { 'x-signature': sign(BODY, 'hex') },
+    },
+  ] as const;
+
+  it.each(SENDERS)('checks the scheme $scheme', ({ scheme, event, id, ...sent }) => {
+    const check = (changes: object, lateS = 0) => {
+      const { secret, body, headers } = { ...sent, ...changes };
+      return verifiedEvent(
+        { scheme, event },
+        [secret],
+        { headers, body: Buffer.from(body) },
+        (TIME + lateS) * 1_000,
+      );
+    };
+    expect(check({}, 300)).toEqual({ ok: true, value: { name: 'paid', id } });
+    for (const changes of [{ body: `${sent.body} ` }, { secret: 'anotherSecret' }, { headers: {} }])
+      expect(check(changes)).toMatchObject({ error: { code: 'WEBHOOK_REFUSED' } });
+    for (const lateS of [301, -301])
+      expect(check({}, lateS).ok).toBe(scheme !== 'standard' && scheme !== 'stripe');
+  });
+
+  it('rotates its secret under one URL, and stores it encrypted', async () => {
+    const world = new SimulatedTriggers();
+    const change = (fields: object) =>
+      world.ask('setWebhook', {
+        id: 'w',
+        definition: { event: 'paid', scheme: 'hmac', ...fields },
+      });
+    const token = (await change({})).url.split('/').at(-1);
+    const accepted = async () => {
+      const valid = [];
+      for (const secret of ['', 'secret one', 'secret two']) {
+        const headers = { 'x-signature': sign(BODY, 'hex', secret) };
+        if ((await world.ask('verifyWebhook', { token, headers, base64: btoa(BODY) })).id)
+          valid.push(secret);
+      }
+      return valid;
+    };
+    expect(await accepted()).toEqual([]);
+    for (const secret of ['secret one', 'secret two', 'secret two']) await change({ secret });
+    expect(await accepted()).toEqual(['secret one', 'secret two']);
+    expect(JSON.stringify(await world.values.list('skill/_webhooks/acme'))).toMatch(
+      /^(?!.*secret (one|two)).*encrypted/,
+    );
+    await world.time.advance(24 * HOUR);
+    expect(await accepted()).toEqual(['secret two']);
+    await change({ secret: 'secret one' });
+    await change({ keepPreviousSecret: '0s' });
+    expect(await accepted()).toEqual(['secret one']);
+    await world.ask('deleteWebhook', { id: 'w' });
+    await change({ secret: 'secret one' });
+    expect((await world.ask('findWebhook', { token })).code).toBe('WEBHOOK_NOT_FOUND');
+  });
+});
