@@ -7,6 +7,7 @@ export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from './api/app/o
 export type { TenantSecrets } from './api/app/secrets.ts';
 export type { TenantAdmin, TenantSettings } from './api/app/tenant-admin.ts';
 export type { TenantApi } from './api/app/tenant-api.ts';
+export type { TenantCode } from './api/app/tenant-code.ts';
 export type {
   PageOptions,
   ScheduleOptions,

@@ -62,16 +62,25 @@ export { ActorWaits } from './module/deadlock-detection.ts';
 export { inspectionOfModule } from './module/module-inspection.ts';
 export {
   causeOf,
+  type KindOptions,
   type ModuleKind,
-  moduleKey,
   moduleKind,
-  splitModuleKey,
+  type TurnRunner,
 } from './module/module-kind.ts';
 export type { TurnDependencies } from './module/module-turn.ts';
 export { turnMsOf } from './module/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './module/read-only-turn.ts';
 export { type RunMessage, runRequestsIn } from './module/run-messages.ts';
 export { sandboxedTurns } from './module/sandboxed-turn.ts';
+export {
+  type ActorName,
+  type IsSharedKind,
+  moduleKey,
+  namesOfStored,
+  SHARED_TYPE,
+  splitModuleKey,
+  storedName,
+} from './module/stored-address.ts';
 export { trustedTurns } from './module/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './module/turn-calls.ts';
 export {

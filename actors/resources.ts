@@ -6,6 +6,7 @@ import {
   type CapabilityGrants,
   failure,
   LIMITS,
+  type Offers,
   type ResourceContract,
   type ResourceLimits,
   type Result,
@@ -30,6 +31,9 @@ const HTTP_DEFAULTS = {
 /** A body exists as bytes, as text and as JSON, inside the isolate and outside. */
 const BODY_COPIES = 12;
 
+const UNGRANTED_SECRET =
+  "the code requests it, but neither the caller's `grants` nor the tenant's `offers` name a secret, and a policy alone grants none";
+
 /** The grants and resource limits of one call. */
 export interface CallContract {
   readonly resources: ResourceContract;
@@ -46,6 +50,8 @@ export interface ContractTerms {
    */
   readonly grants: CapabilityGrants | 'to-policy';
   readonly ceilings: readonly ResourceLimits[];
+  /** What the tenant is offered now. It is never stored, so that a change applies to open runs. */
+  readonly offers?: Offers | undefined;
   /** Set if the run is executed on behalf of a peer cluster. */
   readonly origin?: Origin;
 }
@@ -65,28 +71,30 @@ export interface Origin {
  */
 export function contractOf(
   manifest: SkillManifest,
-  { grants, ceilings }: ContractTerms,
+  { grants, ceilings, offers }: ContractTerms,
 ): Result<CallContract> {
   const refusing = ceilings.find(({ skills }) => skills && !skills.includes(manifest.name));
   if (refusing) {
     const reason = `the skill is not among the \`skills\` that ${refusing.name} allows`;
     return failure('CAPABILITY_DENIED', { capability: `skill ${manifest.name}`, reason });
   }
-  const given = [
-    ...(grants === 'to-policy' ? [] : [grants]),
-    ...ceilings.flatMap((ceiling) => (ceiling.grants ? [grantsFrom(ceiling.grants)] : [])),
-  ];
+  const caps = ceilings.flatMap((ceiling) => (ceiling.grants ? [grantsFrom(ceiling.grants)] : []));
+  const given = grants === 'to-policy' ? caps : [grants, ...caps];
   const asked = manifest.capabilities;
-  const granted =
-    given.length === 0 ? askedGrants(asked) : effectiveGrants(asked, given.reduce(commonGrants));
+  const within = (all: readonly CapabilityGrants[]) =>
+    effectiveGrants(asked, all.reduce(commonGrants));
+  const own = given.length === 0 ? askedGrants(asked) : within(given);
+  const granted = offers
+    ? { ...own, ...offeredGrants(own, offers, (each) => within([each, ...caps])) }
+    : own;
   const withheld = Object.keys(asked ?? {}).flatMap((name) => {
     const capability = name as keyof CapabilityGrants;
     if (granted[capability]) return [];
-    const ungranted = ungrantedTo(manifest);
     const isGiven = grants === 'to-policy' || grants[capability];
     const ceiling = ceilings.find((each) => each.grants && !grantsFrom(each.grants)[capability]);
     const byCeiling = ceiling ? `the limits of ${ceiling.name} do not grant it` : '';
-    return [[name, isGiven ? byCeiling : ungranted] as const];
+    if (capability === 'secret') return [[name, byCeiling || UNGRANTED_SECRET] as const];
+    return [[name, isGiven ? byCeiling : ungrantedTo(manifest)] as const];
   });
   return success({
     resources: resourcesOf(manifest, ceilings, granted.http),
@@ -95,9 +103,26 @@ export function contractOf(
   });
 }
 
+/** Returns the grants that a tenant's offers widen. `limit` reduces them to what is requested and allowed. */
+function offeredGrants(
+  { llm, secret, http }: CapabilityGrants,
+  { models, secrets, privateHosts }: Offers,
+  limit: (grants: CapabilityGrants) => CapabilityGrants,
+): CapabilityGrants {
+  const union = (a: readonly string[], b: readonly string[] = []) => [...new Set([...a, ...b])];
+  const wanted = {
+    ...(models && { llm: { ...llm, models: union(models, llm?.models) } }),
+    // The right to read a secret must not extend to those that are offered.
+    ...(secrets && !secret?.reveal && { secret: { names: union(secrets, secret?.names) } }),
+    ...(privateHosts &&
+      http && { http: { ...http, privateHosts: union(privateHosts, http.privateHosts) } }),
+  };
+  return Object.fromEntries(Object.entries(limit(wanted)).filter(([name]) => name in wanted));
+}
+
 function ungrantedTo({ name, workflow, input }: SkillManifest): string {
   if (workflow)
-    return 'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar)';
+    return 'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar; a tenant gets models through its `offers`)';
   if (input === false)
     return `the actor ${name} requests it, but the node does not grant it (permit it in policy.cedar, or use \`actorGrants\` in startNode)`;
   return 'skill.json requests it, but neither the plan nor a policy grants it (use `grants` in the plan, policy.cedar for a plan without `grants`, or --yes when running a skill by itself)';

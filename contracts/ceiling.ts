@@ -23,6 +23,9 @@ export const GrantSchema = Type.Object(
                 'Allows the hosts to resolve to loopback or private addresses, for services that run next to the node.',
             }),
           ),
+          privateHosts: Type.Optional(
+            Type.Array(HostSchema, { description: 'Allows the same for these hosts only.' }),
+          ),
         },
         { additionalProperties: false },
       ),
@@ -101,6 +104,8 @@ export interface CapabilityGrants {
      * the node.
      */
     readonly privateAddresses?: boolean;
+    /** Allows the same for these hosts only. */
+    readonly privateHosts?: readonly string[];
   };
   readonly fs?: 'read' | 'write';
   readonly kv?: boolean;
@@ -173,6 +178,8 @@ export function commonGrants(left: CapabilityGrants, right: CapabilityGrants): C
 
 const inBoth = <T>(left: readonly T[], right: readonly T[]): readonly T[] =>
   left.filter((each) => right.includes(each));
+const privateIn = (http: NonNullable<CapabilityGrants['http']>): readonly string[] =>
+  http.privateAddresses ? http.hosts : (http.privateHosts ?? []);
 /** Returns `{ [name]: minimum }` of the limits that are defined, or `{}` if none is. */
 export function smaller<Name extends string>(
   name: Name,
@@ -198,6 +205,9 @@ const INTERSECTIONS: {
     ...smaller('maxBytes', left.maxBytes, right.maxBytes),
     ...smaller('timeoutMs', left.timeoutMs, right.timeoutMs),
     ...(left.privateAddresses && right.privateAddresses ? { privateAddresses: true } : {}),
+    ...((left.privateHosts ?? right.privateHosts) && {
+      privateHosts: inBoth(privateIn(left), privateIn(right)),
+    }),
   }),
   fs: (left, right) => (left === 'write' && right === 'write' ? 'write' : 'read'),
   secret: (left, right) => ({

@@ -19,7 +19,17 @@ export const DeployRequestSchema = Type.Object(
       takes: 'up to 50 letters, digits and ". _ -"',
       examples: ['shop'],
     }),
-    version: Type.String({ pattern: `^${DEPLOYMENT_VERSION}$`, examples: ['3f9c2a71be04'] }),
+    files: Type.Optional(
+      Type.Record(Type.String(), Type.String(), {
+        minProperties: 1,
+        maxProperties: 200,
+        description:
+          'Source text by path, which the node builds. It replaces `version` and `code`.',
+      }),
+    ),
+    version: Type.Optional(
+      Type.String({ pattern: `^${DEPLOYMENT_VERSION}$`, examples: ['3f9c2a71be04'] }),
+    ),
     keepsCurrent: Type.Optional(
       Type.Boolean({
         description: 'Restores a deleted version as the oldest one, without making it current.',
@@ -28,7 +38,8 @@ export const DeployRequestSchema = Type.Object(
     code: Type.Optional(
       Type.String({
         maxLength: LIMITS.deploymentBytes,
-        description: 'As in the file of `skein skills pack`. A stored version needs none.',
+        description:
+          'As in the file of `skein skills pack`. A stored version needs none, which is how to roll back.',
       }),
     ),
   },

@@ -19,6 +19,9 @@ export interface BuiltDeployment extends DeploymentVersion {
   readonly code: string;
 }
 
+/** The text of each file of an upload, by its relative path. */
+export type SourceFiles = Readonly<Record<string, string>>;
+
 /** A version that a node has accepted, with the names that it defines. */
 export interface DeploymentSummary extends DeploymentVersion {
   readonly workflows: readonly string[];

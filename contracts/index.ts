@@ -57,6 +57,7 @@ export {
   formatDeployment,
   type PackageDeployment,
   parseDeployment,
+  type SourceFiles,
   TOOL_ACCESS,
   type ToolAccess,
 } from './deployment.ts';
@@ -170,6 +171,7 @@ export {
 export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './model-reply.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';
+export type { Offers } from './offers.ts';
 export {
   isInDoubt,
   isOutage,

@@ -170,11 +170,16 @@ export const LIMITS = {
   /** One version of a deployment as it is uploaded, and its bundles without compression. */
   deploymentBytes: 8 * MIB,
   deploymentSourceBytes: 64 * MIB,
+  /** The source files that a node builds, and the limits of that build. */
+  deploymentTextBytes: 2 * MIB,
+  sourceBuildMs: 60_000,
+  sourceBuildMiB: 1_536,
   deploymentWorkflows: 200,
   deploymentActors: 20,
   /** The tenants that are managed at run time, and the parts of the record of each. */
   tenants: 50_000,
-  tenantSettingsBytes: 12 * KIB,
+  tenantSettingsBytes: 8 * KIB,
+  tenantKindBytes: 4 * KIB,
   tenantKeyBytes: 11 * KIB,
   tenantSecretBytes: 40 * KIB,
   /** The stored versions of all deployments of one tenant. */

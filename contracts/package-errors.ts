@@ -85,6 +85,8 @@ export const PACKAGE_ERRORS = {
     line?: number;
     column?: number;
     reason: string;
+    /** Where the code threw while it was loaded, as `file:line:column`. */
+    at?: string;
     /** Further problems, each as `file:line:column: reason`. */
     more?: readonly string[];
   }>(

@@ -14,6 +14,7 @@ export { readDocument } from './document.ts';
 export { EffectsFileSchema } from './effects-file.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './faults.ts';
 export { type MemoryVerb, memoryRequestProblem } from './memory-requests.ts';
+export { OffersSchema } from './offers.ts';
 export { ErrorSchema, OutcomeSchema, UsageSchema } from './outcome-schema.ts';
 export { PEER_NAME, PlanSchema, RetrySchema, StepSchema } from './plan.ts';
 export { withoutPrivateKeywords } from './private-keywords.ts';

@@ -56,7 +56,7 @@ export {
   stopLeftover,
   whilePaused,
 } from './pid-file.ts';
-export { processOver, realProcesses } from './processes.ts';
+export { processOver, realProcesses, treeMemoryBytes } from './processes.ts';
 export { type ProfileKind, writeProfile } from './profile.ts';
 export { originOf, ProxyError } from './proxy-settings.ts';
 export { readGreeting } from './read-greeting.ts';

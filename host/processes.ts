@@ -227,3 +227,7 @@ function readProc(pid: number | undefined, file: string): string {
     return '';
   }
 }
+
+/** Returns the private memory of a process and its descendants, or 0 where the system does not report it. */
+export const treeMemoryBytes = (pid: number | undefined): number =>
+  childrenOf(pid).reduce((sum, child) => sum + treeMemoryBytes(child), privateBytesOf(pid) ?? 0);

@@ -233,6 +233,8 @@ export class NodeLifecycle {
       log: opened.log,
       virtual: virtual.actors,
       services: { ...effects.poolArgs, ...rules.poolArgs, kv },
+      sharedKindsOf: parts.tenants.sharedKindsOf,
+      refusalOf: (tenant) => effects.tenants.refusal(tenant),
       isAlone: parts.membership === undefined,
       halted: parts.services.halts.judge,
       terms: termsOfActors(effects.tenants, options, () => rules.hasFile),
@@ -242,6 +244,7 @@ export class NodeLifecycle {
       system: main.system,
       members: parts.members,
       virtual: virtual.actors,
+      sharedKindsOf: parts.tenants.sharedKindsOf,
       hiddenKinds: (tenant) => actors.hiddenKinds(tenant),
     });
     opened.skills.onTaken(() => actors.host());

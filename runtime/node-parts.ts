@@ -209,6 +209,8 @@ export class NodeParts {
     });
     const { deployments, upkeep } = openDeployments(base, this.services, {
       actors: () => this.actors,
+      stopping: this.stopping.signal,
+      tenants: this.tenants,
       replicas: () => this.connected.versions(),
       searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
     });
@@ -500,6 +502,7 @@ export class NodeParts {
       resumes: options.resumesRuns ?? true,
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
       ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
+      offersOf: (tenant) => effects.tenants.offersOf(tenant),
       waitingCalls: async () => (await poolCounts(system, this.services.pool))?.waiting ?? 0,
       quotas: {
         of: (tenant) => {

@@ -203,6 +203,7 @@ export {
 } from './run/thrown-error.ts';
 export { judgeInput, judgeOutput } from './run/validate-io.ts';
 export { type Sandbox, type SandboxOptions, startSandbox } from './sandbox.ts';
+export { type CallSecrets, withOwnSecrets } from './secrets/call-secrets.ts';
 export { redactor, secretCharacters } from './secrets/redact.ts';
 export { checkSecret, SECRET_NAME, type Secret } from './secrets/secret.ts';
 export { SecretStore, type Secrets, secretsFor } from './secrets/secret-store.ts';

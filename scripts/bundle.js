@@ -30,6 +30,7 @@ const ENTRIES = [
   'ops/node-operations.ts',
   'runs/code/compile-thread.ts',
   'skills/deployments/build-process.ts',
+  'skills/deployments/source-process.ts',
   'skills/packages/code-hash-thread.ts',
   'skills/packages/rewrite-thread.ts',
   // esbuild does not expand a wildcard that stands for a folder.

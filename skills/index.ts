@@ -2,7 +2,7 @@
 
 export { loadBuiltIns, loadCodeRunner, loadedCodeRunner } from './built-ins.ts';
 export { scanDeployment } from './deployments/build.ts';
-export { compress, decompress } from './deployments/bundles.ts';
+export { compress, decompress, versionOf } from './deployments/bundles.ts';
 export {
   type DefinedNames,
   type DeployedPackages,
@@ -10,6 +10,7 @@ export {
   packagesOf,
 } from './deployments/packages.ts';
 export { type DeployedCode, readUpload } from './deployments/read-upload.ts';
+export { SourceBuilder } from './deployments/source-builder.ts';
 export { isActorFile } from './packages/actor-file.ts';
 export { manifestOfActor } from './packages/actor-manifest.ts';
 export { originOf } from './packages/build-origins.ts';

@@ -29,6 +29,7 @@ import {
 import type { ModuleState } from './module-turn.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
+import { type IsSharedKind, moduleKey, namesOfStored, storedName } from './stored-address.ts';
 import { failureOfStopped } from './turn-output.ts';
 import type { EndedTurn, ModuleTurn, QueuedTurn } from './turn-request.ts';
 
@@ -52,20 +53,6 @@ type ModuleHandlers = {
 /** The virtual actor type for a package's actor. */
 export type ModuleKind = VirtualActorDefinition<ModuleState, ModuleHandlers>;
 
-/**
- * Prefixes a key with its tenant. Tenant names contain no `/`, so one tenant's keys cannot collide
- * with another's.
- */
-export const moduleKey = (tenant: TenantId, key: string): string => `${tenant}/${key}`;
-
-/** The inverse of `moduleKey`. */
-export const splitModuleKey = (
-  moduleKey: string,
-): { readonly tenant: TenantId; readonly key: string } => {
-  const at = moduleKey.indexOf('/');
-  return { tenant: moduleKey.slice(0, at) as TenantId, key: moduleKey.slice(at + 1) };
-};
-
 const RANDOM_BYTES = 16;
 /** The only reminder of an actor that an earlier release has erased. */
 const EXPIRY = 'receipts-expire';
@@ -88,10 +75,11 @@ export type IsPlainKind = (kind: string) => boolean;
 
 /** Defines the virtual actor type of a durable actor. */
 export function moduleKind(
-  skill: string,
+  kind: string,
   run: TurnRunner,
   options: KindOptions,
   isPlainKind: IsPlainKind,
+  isSharedKind?: IsSharedKind,
 ): ModuleKind {
   const turn = async (
     state: ModuleState,
@@ -102,12 +90,14 @@ export function moduleKind(
     keyed?: KeyedMessage,
   ): Promise<Result<Json>> => {
     const { address, trace, committed } = ctx;
+    const { skill, tenant, key } = namesOfStored(kind, ctx.key);
     const queued = (max: number) => queuedTurns(ctx, max);
     const callerTrace = message?.callerTrace;
     const ended = await run(
       {
         skill,
-        ...splitModuleKey(ctx.key),
+        tenant,
+        key,
         address,
         cause,
         task,
@@ -140,8 +130,7 @@ export function moduleKind(
     if (keyed) addReceipt(keyed, reply ?? null, ctx);
     if (state.isErased) ctx.cancelReminder(EXPIRY);
     delete state.isErased;
-    const { tenant } = splitModuleKey(ctx.key);
-    apply(ended.value, tenant, ctx, isPlainKind);
+    apply(ended.value, tenant, ctx, isPlainKind, isSharedKind);
     sendRunRequests(requests.value, ended.value.code, { tenant, callerTrace }, ctx);
     state.data = ended.value.state as Json;
     state.version = version;
@@ -151,7 +140,7 @@ export function moduleKind(
     return success(reply);
   };
   return defineVirtualActor<ModuleState, ModuleHandlers>({
-    kind: skill,
+    kind,
     ...options,
     initial: () => ({ data: null, version: null }),
     receive: {
@@ -193,13 +182,15 @@ function apply(
   tenant: TenantId,
   ctx: VirtualContext,
   isPlainKind: IsPlainKind,
+  isSharedKind?: IsSharedKind,
 ): void {
   const { reminders, writes = [], events = [], messages = [], passivate } = output;
   // Deletions come first, so that a turn can replace entries in a storage that is full.
   for (const { key, value } of writes) if (value === undefined) ctx.storage?.delete(key);
   for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);
   for (const { type, payload } of events) ctx.publish?.(type, payload);
-  for (const { kind, key, type, payload } of messages) {
+  for (const { type, payload, ...receiver } of messages) {
+    const { kind, key } = storedName({ ...receiver, tenant }, isSharedKind);
     if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload ?? null);
     else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload });
   }

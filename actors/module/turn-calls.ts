@@ -13,12 +13,11 @@ import {
   judgeDoubt,
   principalOf,
   runPolicyOf,
-  secretsFor,
 } from '../../sandbox/index.ts';
 import { type effectsActor, remoteFiles, remoteServices } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { contractOf } from '../resources.ts';
-import { httpClientOf, secretsOf } from '../skill/execute-call.ts';
+import { httpClientOf, secretsOfCall } from '../skill/execute-call.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import type { TurnDependencies } from './module-turn.ts';
 import type { ModuleTurn } from './turn-request.ts';
@@ -58,7 +57,9 @@ export class TurnCalls {
     const idempotencyKey = `${task}/${++this.#count}`;
     const contract = contractOf(skill.manifest, terms(tenant, skill));
     if (!contract.ok) return contract;
-    const { grants, withheld } = contract.value;
+    const { withheld } = contract.value;
+    const caller = { skill, tenant, secretsFile: services?.secretsFile };
+    const { grants, secrets } = secretsOfCall(system, caller, contract.value.grants);
     const policyGeneration = services?.policyGeneration?.() ?? 0;
     const policy = await runPolicyOf(system, services?.policy, { grants, policyGeneration });
     const correlationId = (trace?.correlationId ??
@@ -74,7 +75,7 @@ export class TurnCalls {
       signal: this.#abort.signal,
       onEgress: () => undefined,
     };
-    const served = await guardedCall(call, grants, effects ?? this.#effects(), {
+    const served = await guardedCall(call, grants, effects ?? this.#effects(secrets), {
       policy,
       principal: principalOf(skill, tenant),
       correlationId,
@@ -93,7 +94,7 @@ export class TurnCalls {
     if (effects) system.tell(effects, 'runEnded', { tenant, run: task });
   }
 
-  #effects(): HostEffects {
+  #effects(secret: HostEffects['secret']): HostEffects {
     const { system, services } = this.#deps;
     const { tenant, task, trace, address } = this.#turn;
     if (!services?.effects) return {};
@@ -102,13 +103,12 @@ export class TurnCalls {
       tell: (ref, type, ...payload) => system.tell(ref, type, ...payload),
       ask: (ref, type, payload, options) => system.ask(ref, type, payload, { trace, ...options }),
     };
-    const secrets = secretsOf(system, services.secretsFile);
     return {
       ...remoteServices(services.effects, send, { from: address }),
       http: httpClientOf(system),
       fs: remoteFiles(services.effects, { tenant, run: task }, send),
       kv: remoteKeyValue(services.kv, send, false),
-      secret: secretsFor(principalOf(this.#skill, tenant).name, secrets),
+      secret,
       random: system.random,
       clock: system.clock,
     };

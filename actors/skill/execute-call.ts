@@ -1,6 +1,7 @@
 /** Gives one call the backends of its capabilities, its policy, its budget and its spans. */
 import { type Attributes, type Span, SpanStatusCode, trace } from '@opentelemetry/api';
 import {
+  type CapabilityGrants,
   failure,
   type Log,
   type Result,
@@ -31,6 +32,7 @@ import {
   traceOf,
 } from '../../kernel/index.ts';
 import {
+  type CallSecrets,
   type HostCallBegun,
   type HostCallEvent,
   type HostEffects,
@@ -40,11 +42,12 @@ import {
   type RunRequest,
   runPolicyOf,
   SecretStore,
-  type Secrets,
+  SharedTenantSecrets,
   type SkillPolicy,
   secretsFor,
   sharedSecretsOf,
   type WorkspaceOwner,
+  withOwnSecrets,
 } from '../../sandbox/index.ts';
 import { HOST_CALL } from '../../telemetry/index.ts';
 import { announce, checkpointSink, toAnnounce } from '../effects/announce.ts';
@@ -93,12 +96,21 @@ export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): Ht
   return system.extension('http', () => ({ value: client, close: async () => undefined }));
 }
 
-/** Returns this thread's secret store, which is read when a skill first needs a secret. */
-export function secretsOf(system: ActorSystem, file: string | undefined): Secrets {
-  return system.extension('secrets', () => ({
-    value: new SecretStore({ env: process.env, file, shared: sharedSecretsOf(system.node) }),
+/** Returns the secrets that a call may use. A thread reads them when a skill first needs one. */
+export function secretsOfCall(
+  system: ActorSystem,
+  { skill, tenant, secretsFile: file }: Pick<CallServices, 'skill' | 'tenant' | 'secretsFile'>,
+  grants: CapabilityGrants,
+): CallSecrets {
+  const { ofOperator, ofTenants } = system.extension('secrets', () => ({
+    value: {
+      ofOperator: new SecretStore({ env: process.env, file, shared: sharedSecretsOf(system.node) }),
+      ofTenants: new SharedTenantSecrets(system.node, 'find'),
+    },
     close: async () => undefined,
   }));
+  const secrets = secretsFor(principalOf(skill, tenant).name, ofOperator);
+  return withOwnSecrets({ grants, secrets }, skill, ofTenants.of(tenant));
 }
 
 /**
@@ -143,6 +155,7 @@ export async function executeCall(
   const services = { http: httpClientOf(system), ...effectsOf(state, request, send, output) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
+  const { grants, secrets } = secretsOfCall(system, state, request.grants);
   const run: RunRequest = {
     skill,
     tenant: state.tenant,
@@ -151,10 +164,7 @@ export async function executeCall(
       kv: remoteKeyValue(kv, send, kv.node !== system.node),
       ...services,
       ...meteredServices,
-      secret: secretsFor(
-        principalOf(skill, state.tenant).name,
-        secretsOf(system, state.secretsFile),
-      ),
+      secret: secrets,
       random: system.random,
       clock,
       log: lineWriter(log, callOf(request), state.lines, send),
@@ -176,6 +186,7 @@ export async function executeCall(
     onItem: output?.addItem,
     onPart: output?.sendPart,
     ...request,
+    grants,
     timeLeftMs: endAtMs - clock.monotonicMs(),
     ...(policy ? { policy } : {}),
   };

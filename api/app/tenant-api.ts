@@ -1,15 +1,17 @@
 /** What an application can do for a tenant besides using its runs and actors. */
 import type { Requests } from './requests.ts';
 import { secretsApi, type TenantSecrets } from './secrets.ts';
+import { type TenantCode, tenantCode } from './tenant-code.ts';
 import { type TenantTriggers, triggersApi } from './triggers.ts';
 
 /** The operations of one tenant. `App` has them for the tenant of its key. */
-export interface TenantApi extends TenantTriggers {
+export interface TenantApi extends TenantCode, TenantTriggers {
   /** The tenant's own secrets. */
   readonly secrets: TenantSecrets;
 }
 
 export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
   ...triggersApi(requests),
+  ...tenantCode(requests),
   secrets: secretsApi(requests),
 });

@@ -24,6 +24,12 @@ export class SkeinHttpError extends Error {
   declare readonly thrownValue?: unknown;
   /** For status 429, how long the server has asked the client to wait. */
   declare readonly retryAfterMs?: number;
+  /** For SKILL_BUILD_FAILED, where the first mistake in the uploaded files is. */
+  declare readonly position?: {
+    readonly file: string;
+    readonly line: number;
+    readonly column: number;
+  };
 
   constructor(problem: {
     code: string;
@@ -35,6 +41,9 @@ export class SkeinHttpError extends Error {
     thrown?: SkeinHttpError['thrown'];
     thrownValue?: unknown;
     retryAfterMs?: number;
+    file?: string;
+    line?: number;
+    column?: number;
   }) {
     super(`${problem.code}: ${problem.detail}`);
     this.name = 'SkeinHttpError';
@@ -46,6 +55,8 @@ export class SkeinHttpError extends Error {
     if (problem.thrown) this.thrown = problem.thrown;
     if (problem.thrownValue !== undefined) this.thrownValue = problem.thrownValue;
     if (problem.retryAfterMs) this.retryAfterMs = problem.retryAfterMs;
+    const { file, line, column = 1 } = problem;
+    if (file && line) this.position = { file, line, column };
   }
 }
 

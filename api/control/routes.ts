@@ -227,7 +227,11 @@ const Package = closed({
   package: Type.String({ maxLength: LIMITS.packageBytes }),
   allowOlder: Type.Optional(Type.Boolean()),
 });
-const Deploy = closed({ ...DeployRequestSchema.properties, access: Type.Enum(TOOL_ACCESS) });
+const Deploy = closed({
+  ...DeployRequestSchema.properties,
+  access: Type.Enum(TOOL_ACCESS),
+  isHosted: Type.Optional(Type.Boolean()),
+});
 const Removal = closed({ name: text(64), by: text(HALT_TEXT_MAX) });
 const Pin = closed({ ...Removal.properties, version: Type.Union([text(200), Type.Null()]) });
 const Version = { name: text(64), version: text(200) };
@@ -531,15 +535,28 @@ export const ROUTES: readonly Route[] = [
     node: ({ deployments }, { name, body }) => deployments.deploy(name, body),
     group: anyNode,
   }),
+  post(
+    '/v1/tenants/:name/deployments/files',
+    closed({ name: text(), version: Type.Optional(text()) }),
+    {
+      node: ({ deployments }, { name, body }) => deployments.files(name, body.name, body.version),
+      group: anyNode,
+    },
+  ),
   post('/v1/tenants/:name/deployments/pin', Pin, {
     node: ({ deployments }, { name, body }) =>
       deployments.pin(name, body.name, body.version, body.by),
     group: anyNode,
   }),
-  post('/v1/tenants/:name/deployments/remove', Removal, {
-    node: ({ deployments }, { name, body }) => deployments.remove(name, body.name, body.by),
-    group: oneNode,
-  }),
+  post(
+    '/v1/tenants/:name/deployments/remove',
+    closed({ ...Removal.properties, access: Type.Optional(Deploy.properties.access) }),
+    {
+      node: ({ deployments }, { name, body }) =>
+        deployments.remove(name, body.name, body.by, body.access),
+      group: oneNode,
+    },
+  ),
   get('/v1/tenants/:name/workflows', {
     node: ({ deployments }, { name }) => deployments.lookup.workflows(name),
     group: anyNode,

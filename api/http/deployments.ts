@@ -12,6 +12,7 @@ import { DeployRequestSchema } from '../../contracts/schemas.ts';
 import { isUnknownRoute } from '../control/protocol.ts';
 import type { Caller } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
+import { nameOf } from './tenant-runs.ts';
 
 const text = Type.String();
 const names = { workflows: Type.Array(text), actors: Type.Array(text) };
@@ -38,7 +39,9 @@ const DeploymentSchema = Type.Object(
 /** A deployment with its stored versions. */
 export type DeploymentView = Static<typeof DeploymentSchema>;
 
-function accessOf({ role, serves }: Caller): ToolAccess {
+/** What an admin uploads for another tenant is that tenant's code. */
+function accessOf({ role, serves, isHosted }: Caller): ToolAccess {
+  if (isHosted) return 'public';
   if (role === 'admin') return 'all';
   return serves ? 'connected' : 'public';
 }
@@ -68,12 +71,46 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     bodyAdvice: 'split the folder into several deployments',
     answer: Type.Object({ name: text, version: text, ...names }, closed),
     handle: async ({ node, caller, body, permit }) => {
-      const permitted = await permit(`${body.name}@${body.version}`);
+      const permitted = await permit(body.version ? `${body.name}@${body.version}` : body.name);
       return permitted.ok
         ? node.post(`/v1/tenants/${caller.tenant}/deployments`, {
             ...body,
             access: accessOf(caller),
+            isHosted: caller.isHosted,
           })
+        : permitted;
+    },
+  }),
+  operation('getDeployedFiles', {
+    method: 'GET',
+    path: '/v1/deployments/{id}/files',
+    role: 'reader',
+    status: 200,
+    summary:
+      'Returns the source files of a version, by default the current one. A built upload has none.',
+    query: Type.Object({ version: DeployRequestSchema.properties.version }, closed),
+    answer: Type.Object({ files: Type.Union([Type.Record(text, text), Type.Null()]) }, closed),
+    isCostly: true,
+    handle: async ({ node, caller, name, query }) => {
+      const found = await node.post(`/v1/tenants/${caller.tenant}/deployments/files`, {
+        name,
+        ...query,
+      });
+      return found.ok ? success({ files: found.value }) : found;
+    },
+  }),
+  operation('deleteDeployment', {
+    method: 'POST',
+    path: '/v1/deployments/{id}/delete',
+    role: 'runner',
+    status: 200,
+    summary: 'Deletes a deployment that has no unfinished runs, and keeps its data.',
+    answer: Type.Object({ name: text }, closed),
+    handle: async ({ node, caller, name, permit }) => {
+      const permitted = await permit(name);
+      const removal = { name, by: nameOf(caller), access: accessOf(caller) };
+      return permitted.ok
+        ? node.post(`/v1/tenants/${caller.tenant}/deployments/remove`, removal)
         : permitted;
     },
   }),

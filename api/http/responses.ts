@@ -33,9 +33,10 @@ export interface Problem {
   readonly thrownValue?: unknown;
   /** For CODE_INVALID, the mistakes in the code. */
   readonly problems?: readonly CodeProblem[];
-  /** For CODE_INVALID, the position of the first mistake, if it is known. */
+  /** For CODE_INVALID and SKILL_BUILD_FAILED, the position of the first mistake, if it is known. */
   readonly line?: number;
   readonly column?: number;
+  readonly file?: string;
 }
 
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
@@ -90,6 +91,7 @@ export function problemOf(error: SkeinError): Problem {
     ...(code === 'WORKFLOW_THREW' ? thrownIn(error) : {}),
     ...(thrownValue !== undefined && { thrownValue }),
     ...(code === 'CODE_INVALID' ? mistakesOf(error) : {}),
+    ...(code === 'SKILL_BUILD_FAILED' ? positionOf(error) : {}),
   };
 }
 
@@ -99,6 +101,13 @@ function thrownIn({ details }: SkeinError): Pick<Problem, 'thrown'> {
   const { name, message, code } = thrown as Error & { readonly code?: unknown };
   const hasCode = typeof code === 'string' || typeof code === 'number';
   return { thrown: { name, message, ...(hasCode && { code: String(code) }) } };
+}
+
+function positionOf({ details }: SkeinError): Pick<Problem, 'file' | 'line' | 'column'> {
+  const { file, line, column, at = '' } = details as Problem & { readonly at?: string };
+  const thrown = /^(.+):(\d+):(\d+)$/.exec(at);
+  if (thrown) return { file: thrown[1], line: Number(thrown[2]), column: Number(thrown[3]) };
+  return line === undefined ? {} : { file, line, column };
 }
 
 function mistakesOf({ details }: SkeinError): Pick<Problem, 'problems' | 'line' | 'column'> {

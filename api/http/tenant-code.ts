@@ -23,7 +23,7 @@ import {
 import type { RunReport } from '../../runs/index.ts';
 import type { Session } from './operation.ts';
 import { detailOf, RunSchema, viewOf } from './run-views.ts';
-import { refuseGrants } from './tenant-runs.ts';
+import { mayCall, refuseGrants } from './tenant-runs.ts';
 
 const position = Type.Optional(Type.Integer({ description: 'Counts from 1, in the source.' }));
 const { id, state, correlationId, waitsFor } = RunSchema.properties;
@@ -58,13 +58,12 @@ export async function toolsOfCode({
   const terms = quotas.termsOf(tenant);
   if (!terms.ok)
     return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
-  const isAllowed = (name: string): boolean => terms.value.skills?.includes(name) ?? true;
-  if (!isAllowed(CODE_RUNNER)) {
+  if (terms.value.skills?.includes(CODE_RUNNER) === false) {
     const reason = `it is not among the \`skills\` that tenants.yaml allows for tenant ${tenant}`;
     return failure('CAPABILITY_DENIED', { capability: `skill ${CODE_RUNNER}`, reason });
   }
   const found = await node.post<readonly ToolDescription[]>('/v1/tools', { tenant });
-  return found.ok ? success(found.value.filter(({ name }) => isAllowed(name))) : found;
+  return found.ok ? success(found.value.filter(({ name }) => mayCall(terms.value, name))) : found;
 }
 
 interface SubmittedCode {

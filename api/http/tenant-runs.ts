@@ -30,6 +30,7 @@ import {
   type RunSummary,
   runIdForKey,
 } from '../../runs/index.ts';
+import type { Tenant } from '../../runtime/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
 import type { Caller } from './api-keys.ts';
@@ -298,6 +299,10 @@ const start = (
     },
   );
 
+/** Returns whether a tenant's settings let it call a skill or a public tool. */
+export const mayCall = ({ skills, offers }: Tenant, name: string): boolean =>
+  skills?.includes(name) !== false && offers?.tools?.includes(name) !== false;
+
 /** Lists the skills that the tenant may call. Fails if `tenants.yaml` is invalid. */
 export async function skillsOf({
   node,
@@ -306,10 +311,9 @@ export async function skillsOf({
 }: Pick<StartRequest, 'node' | 'caller' | 'quotas'>): Promise<Result<readonly SkillManifest[]>> {
   const terms = quotas.termsOf(caller.tenant);
   if (!terms.ok) return terms;
-  const { skills } = terms.value;
   const found = await node.get<readonly SkillManifest[]>('/v1/skills');
   if (!found.ok) return found;
-  return success(found.value.filter(({ name }) => skills?.includes(name) ?? true));
+  return success(found.value.filter(({ name }) => mayCall(terms.value, name)));
 }
 
 /** Fails with CAPABILITY_DENIED if one of `names` is not among the skills that a tenant may call. */
@@ -373,7 +377,15 @@ export function refuseGrants(
     return invalidPlan(
       `/grants/${reserved}`,
       'a grant that a submitted plan may not make',
-      'the operator to grant it by policy',
+      reserved === 'secret'
+        ? "no such grant: the tenant's own secrets need none, and the operator's come from its `offers`"
+        : 'the operator to grant it by policy',
+    );
+  if (http?.privateHosts)
+    return invalidPlan(
+      '/grants/http/privateHosts',
+      'a list',
+      "the operator to list them in the tenant's `offers`",
     );
   if (Object(http).privateAddresses && !allowsPrivateAddresses) {
     const expected =

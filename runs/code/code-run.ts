@@ -108,7 +108,7 @@ async function runnerFor(
   limits: CodeLimits = {},
 ): Promise<Result<SkillPackage>> {
   const { http, ...others } = grants;
-  const { privateAddresses: _, ...hosts } = http ?? {};
+  const { privateAddresses: _, privateHosts: __, ...hosts } = http ?? {};
   const capabilities = { ...others, ...(http && { http: hosts }) };
   const key = JSON.stringify([capabilities, limits]);
   const known = packages.get(key);

@@ -420,7 +420,8 @@ export class NodeRuns {
     lease.hold(estimateBytes(definition.input));
     const log = this.#logOf(runId, past?.length ?? 0);
     const stored = past ? undefined : storeDefinition(definition, log);
-    const { failureRules, ceilingOf, peers, workflows, registry, findElsewhere } = this.#parts;
+    const { failureRules, ceilingOf, offersOf, peers, workflows, registry, findElsewhere } =
+      this.#parts;
     const args = {
       ...definition,
       stored,
@@ -435,6 +436,7 @@ export class NodeRuns {
       context,
       failureRules,
       ceilingOf,
+      offersOf,
       peers,
       workflows,
       keys: this.keys,

@@ -122,15 +122,30 @@ export interface RunParts {
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
   /** Returns a tenant's current resource limits. */
   readonly ceilingOf?: ((tenant: TenantId) => ResourceLimits) | undefined;
+  readonly offersOf?: ((tenant: TenantId) => ContractTerms['offers']) | undefined;
 }
 
 /**
  * Returns the grants and limits for the next call: those that the run started with, capped by its
  * tenant's current limits.
  */
-export function termsNow({ terms, tenant, ceilingOf }: RunArgs): ContractTerms {
+export function termsNow(args: RunArgs): ContractTerms {
+  const { terms, tenant, ceilingOf, offersOf } = args;
   const own = ceilingOf ? [ceilingOf(tenant)] : [];
-  return { ...terms, ceilings: [...terms.ceilings, ...own] };
+  const offers = offersOf?.(tenant);
+  if (offers?.tools && !isOwnOrOffered(args, offers.tools))
+    own.push({ name: `\`offers.tools\` of tenant ${tenant}`, skills: offers.tools });
+  return { ...terms, ceilings: [...terms.ceilings, ...own], ...(offers && { offers }) };
+}
+
+/** `refuseUnoffered` checks the calls of a tenant's own code, and an offered workflow calls what it needs. */
+function isOwnOrOffered({ workflow, skills }: RunArgs, offered: readonly string[]): boolean {
+  const [code] = skills.values();
+  if (workflow === undefined || !code) return false;
+  return (
+    Boolean(code.deployment ?? code.manifest.workflow?.sealed) ||
+    offered.includes(code.manifest.name)
+  );
 }
 
 /** The arguments of a run actor. */

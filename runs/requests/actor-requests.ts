@@ -18,7 +18,12 @@ export interface ActorRequestParts {
 }
 
 /** An actor cannot catch these errors, and each of them passes, so its request waits. */
-const WAITS: ReadonlySet<string> = new Set(['QUOTA_EXCEEDED', 'HALTED', 'APPROVAL_REQUIRED']);
+const WAITS: ReadonlySet<string> = new Set([
+  'QUOTA_EXCEEDED',
+  'HALTED',
+  'TENANT_SUSPENDED',
+  'APPROVAL_REQUIRED',
+]);
 const STOPPING = failure('NODE_AWAY', { reason: 'the node is stopping' });
 
 /** Fails if the message must be sent again. One that can never be delivered is logged, and counts as done. */

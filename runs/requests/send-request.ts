@@ -41,6 +41,7 @@ export interface Sending {
 type StartRequest = Extract<RunsRequest, { readonly action: 'start' }>;
 
 const DELAYS: ReadonlySet<string> = new Set([
+  'TENANT_SUSPENDED',
   'ASK_TIMEOUT',
   'JOURNAL_CONFLICT',
   'MAILBOX_FULL',
@@ -122,7 +123,7 @@ function definitionOf(
     code,
     paths = [],
     budget,
-    terms: { origin: _, ...terms },
+    terms: { origin: _, offers: __, ...terms },
     folder,
     workDir,
     callerTrace,

@@ -43,7 +43,7 @@ import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
 import { fieldOf } from './request-order.ts';
-import { refuseEmbeddedTool } from './uploaded-tools.ts';
+import { refuseEmbeddedTool, refuseUnoffered } from './uploaded-tools.ts';
 
 type Effects = NonNullable<SkillManifest['effects']>;
 
@@ -156,6 +156,9 @@ export class CallTargets {
         expected: `that only for a ${expected}`,
       });
     }
+    const unoffered =
+      (via === 'tool' || via === 'skill') && refuseUnoffered(this.#run.args, target);
+    if (unoffered) return unoffered;
     if (via === 'tool') return this.#tool(target, options.withoutInput ? undefined : input, step);
     // The run has been admitted before its code started.
     if (via === 'gate') return this.#ofEngine(target, input, async () => success(true));

@@ -21,3 +21,13 @@ export function refuseEmbeddedTool(args: RunArgs, name: string): Failure | undef
 /** Returns the failure of code that may call only the public tools of replicas. */
 export const refuseConnectedTool = (name: string): Failure =>
   deny(name, 'a key that serves tools (`skein keys create NAME --tools …`)');
+
+/** Fails with CAPABILITY_DENIED if a tenant's own code calls a tool or skill that the tenant is not offered. */
+export function refuseUnoffered(args: RunArgs, name: string): Failure | undefined {
+  const { deployment, manifest } = codeOf(args);
+  const isOfTenant = deployment?.access === 'public' || manifest.workflow?.sealed;
+  const offered = isOfTenant ? args.offersOf?.(args.tenant)?.tools : undefined;
+  if (!offered || offered.includes(name)) return undefined;
+  const reason = `the tenant is offered ${offered.length === 0 ? 'no tools' : `only ${offered.join(', ')}`}`;
+  return failure('CAPABILITY_DENIED', { capability: `tool ${name}`, reason });
+}

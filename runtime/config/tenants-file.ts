@@ -12,7 +12,7 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import { CeilingSchema } from '../../contracts/schemas.ts';
+import { CeilingSchema, OffersSchema } from '../../contracts/schemas.ts';
 import { configIn, readConfigSync } from '../../host/config-file.ts';
 import { ConfigReloader, fileStamp } from '../../host/index.ts';
 import { refuseInactive, type TenantState } from './tenant-state.ts';
@@ -57,6 +57,7 @@ export const TenantSchema = Type.Object(
     skills,
     resources,
     grants,
+    offers: Type.Optional(OffersSchema),
   },
   closed,
 );
@@ -132,6 +133,11 @@ export class TenantLimits {
     return success(
       record.ok && record.value ? { ...configured, ...record.value.settings } : configured,
     );
+  }
+
+  offersOf(tenant: string): Tenant['offers'] {
+    const terms = this.of(tenant);
+    return terms.ok ? terms.value.offers : undefined;
   }
 
   /** Fails with TENANT_SUSPENDED, or with NODE_AWAY while the state of the tenant is unknown. */

@@ -1,4 +1,5 @@
 /** Bounds what the uploads of a tenant take from the cluster: storage, and actor kinds. */
+import { SHARED_TYPE } from '../../actors/index.ts';
 import { type DeploymentVersion, type Failure, LIMITS } from '../../contracts/index.ts';
 import type { DefinedNames, DeployedCode } from '../../skills/index.ts';
 import { type Catalog, refused, type Upload } from './catalog.ts';
@@ -22,22 +23,27 @@ export function refuseFull(
   return hasRoom ? undefined : refused(id, reason);
 }
 
-/** Adds the kinds of an upload. Returns the limit that they exceed, if any. */
+/** Adds the types that an upload needs, given its kinds in the shared type. Returns the limit that they exceed, if any. */
 export function addKinds(
   kinds: DeployedKinds,
   { definitions }: DeployedCode,
   tenant: string,
   deployedAtMs: number,
+  shared: readonly string[],
 ): string | undefined {
   for (const { name, actor } of definitions.map(({ manifest }) => manifest)) {
     if (!actor) continue;
+    if (shared.includes(name)) {
+      kinds[SHARED_TYPE] ??= { onlyTenant: null, deployedAtMs };
+      continue;
+    }
     const isShared = Object.hasOwn(kinds, name) && kinds[name]?.onlyTenant !== tenant;
     const { passivateAfterIdleMs } = actor;
     kinds[name] = isShared
       ? { ...kinds[name], onlyTenant: null, deployedAtMs }
       : { ...(passivateAfterIdleMs && { passivateAfterIdleMs }), onlyTenant: tenant, deployedAtMs };
   }
-  const all = Object.values(kinds);
+  const all = Object.values(kinds).filter((each) => each !== kinds[SHARED_TYPE]);
   const { deployedActorKinds, tenantActorKinds } = LIMITS;
   if (all.filter(({ onlyTenant }) => onlyTenant === tenant).length > tenantActorKinds)
     return `the stored versions of a tenant can have at most ${tenantActorKinds} actor kinds`;

@@ -1,6 +1,7 @@
 /** Accepts, lists, pins and removes the deployments of tenants. */
 import {
   type BuiltDeployment,
+  canonicalJson,
   type DeploymentSummary,
   type DeploymentVersion,
   type Failure,
@@ -11,13 +12,22 @@ import {
   type Ports,
   type Result,
   resultOf,
+  type SourceFiles,
   sleep,
   type ToolAccess,
   valueIn,
 } from '../../contracts/index.ts';
 import type { RunFilter } from '../../runs/index.ts';
-import { compress, type DefinedNames, type DeployedCode, namesIn } from '../../skills/index.ts';
+import {
+  compress,
+  type DefinedNames,
+  type DeployedCode,
+  decompress,
+  namesIn,
+  versionOf,
+} from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
+import type { NodeTenants } from '../tenants/node-tenants.ts';
 import { addKinds, refuseFull } from './capacity.ts';
 import {
   type Catalog,
@@ -52,10 +62,15 @@ export interface DeploymentReport {
   })[];
 }
 
-export interface DeployRequest extends DeploymentVersion {
+export interface DeployRequest {
+  readonly name: string;
+  readonly version?: string;
+  readonly files?: SourceFiles;
   readonly code?: string;
   readonly keepsCurrent?: boolean;
   readonly access: ToolAccess;
+  /** The code is a customer's, so its new actor kinds go to the shared type. */
+  readonly isHosted?: boolean;
 }
 
 export interface NodeDeploymentsParts {
@@ -63,12 +78,15 @@ export interface NodeDeploymentsParts {
   readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
   readonly log: Pick<Log, 'info'>;
   readonly isInCluster: boolean;
+  readonly tenants?: Pick<NodeTenants, 'sharedKindsOf' | 'addSharedKinds'>;
   /** Finds a run of a `NAME@VERSION`. It fails unless all nodes answer. */
   readonly search: (
     tenant: string,
     id: string,
     which: Pick<RunFilter, 'isOpen' | 'state'>,
   ) => Promise<Result<readonly { readonly runId: string }[]>>;
+  /** Bundles source files with the packages that the tenant is offered. */
+  readonly build: (tenant: string, files: SourceFiles) => Promise<Result<BuiltDeployment>>;
   /** Reads an upload in the sandbox, and applies the operator's rules to it. */
   readonly admit: (tenant: string, upload: BuiltDeployment) => Promise<Result<DeployedCode>>;
   /** Lists the replicas of the cluster. */
@@ -94,16 +112,12 @@ export class NodeDeployments {
 
   /**
    * Stores a version unless it exists. Fails with DEPLOYMENT_NOT_FOUND if that needs `code`, with
-   * DEPLOYMENT_REFUSED, or as `admit` and the store do.
+   * DEPLOYMENT_REFUSED, or as `build`, `admit` and the store do.
    */
   deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentSummary>> {
-    const { code, keepsCurrent, access, ...id } = request;
+    const { keepsCurrent, access } = request;
     return resultOf(async () => {
-      if (code !== undefined)
-        await this.#uploads.take(tenant, async () => {
-          const isStored = isStoredFor(await this.#parts.store.catalog(tenant), id, access);
-          if (!isStored) await this.#add(tenant, { ...request, code });
-        });
+      const id = await this.#uploads.take(tenant, () => this.#store(tenant, request));
       const running = [formatDeployment(id), ...this.#running(tenant)];
       const catalog = await this.#change(tenant, async (catalog) => {
         if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
@@ -132,6 +146,18 @@ export class NodeDeployments {
     });
   }
 
+  /** Returns the uploaded files of a version, by default the current one. Fails with DEPLOYMENT_NOT_FOUND. */
+  files(tenant: string, name: string, version?: string): Promise<Result<SourceFiles | null>> {
+    return resultOf(async () => {
+      const { store } = this.#parts;
+      const catalog = await store.catalog(tenant);
+      const id = { name, version: version ?? existing(catalog, name).current };
+      const text =
+        (await store.code(tenant, stored(catalog, id))) ?? valueIn<never>(notDeployed(id));
+      return ((await decompress(text)) as DeployedCode).files ?? null;
+    });
+  }
+
   /** Makes a version current until a new one is uploaded. With null, the replicas decide again. */
   pin(tenant: string, name: string, version: string | null, by: string): Promise<Result<unknown>> {
     return resultOf(async () => {
@@ -147,11 +173,17 @@ export class NodeDeployments {
   }
 
   /** Deletes a deployment and frees its names. The state of its actors stays. */
-  remove(tenant: string, name: string, by: string): Promise<Result<unknown>> {
+  remove(
+    tenant: string,
+    name: string,
+    by: string,
+    access: ToolAccess = 'all',
+  ): Promise<Result<unknown>> {
     return resultOf(async () => {
       const inUse = await this.#openRunOf(tenant, name);
       await this.#change(tenant, (catalog) => {
         const removed = existing(catalog, name);
+        refuse(refuseWeakerKey(catalog, { name, version: removed.current }, access));
         if (inUse)
           refuse(
             refused(
@@ -181,22 +213,44 @@ export class NodeDeployments {
     });
   }
 
+  /** Stores the code of a request, if it has any that is new, and returns its version. */
+  async #store(tenant: string, request: DeployRequest): Promise<DeploymentVersion> {
+    const { store, build, admit } = this.#parts;
+    const { name, files, access } = request;
+    if (files && (request.version ?? request.code) !== undefined) refuse(invalidUpload('both'));
+    const { version, code } = files ? valueIn(await build(tenant, files)) : request;
+    if (version === undefined) return valueIn<never>(invalidUpload('neither'));
+    // An editor reads the files back, so even a change that leaves the bundles alike is a new version.
+    const id = { name, version: files ? versionOf(canonicalJson([version, files])) : version };
+    if (code === undefined || isStoredFor(await store.catalog(tenant), id, access)) return id;
+    const admitted = valueIn(await admit(tenant, { name, version, code }));
+    await this.#add(tenant, { ...request, ...id }, { ...admitted, files });
+    return id;
+  }
+
   /** The code counts as garbage until it is whole, so that a crash leaves nothing behind. */
-  async #add(tenant: string, built: DeployRequest & BuiltDeployment): Promise<void> {
-    const { store, ports, admit } = this.#parts;
+  async #add(
+    tenant: string,
+    built: DeployRequest & DeploymentVersion,
+    code: DeployedCode,
+  ): Promise<void> {
+    const { store, ports, tenants } = this.#parts;
     const { name, version, access, keepsCurrent } = built;
-    const code = valueIn(await admit(tenant, built));
     const [defines, text] = [namesIn(code), await compress(code)];
     const id = Buffer.from(ports.random.bytes(12)).toString('base64url');
     const upload: Upload = { id, chunks: chunksIn(text) };
     const deployedAtMs = Math.floor(ports.clock.wallMs());
-    await this.#change(tenant, (catalog) => {
+    const before = await this.#change(tenant, (catalog) => {
       refuse(refuseWeakerKey(catalog, built, access) ?? refuseSharedNames(catalog, built, defines));
       refuse(refuseFull(catalog, built, defines, upload));
       catalog.garbage.push({ ...upload, dueAtMs: deployedAtMs + UPLOAD_MS_MAX });
     });
+    const known = before.deployments.flatMap((each) => each.defines.actors);
+    const added = defines.actors.filter((kind) => !known.includes(kind));
+    if (built.isHosted) await tenants?.addSharedKinds(tenant, added);
+    const shared = tenants?.sharedKindsOf(tenant) ?? [];
     await store.changeKinds((kinds) => {
-      const problem = addKinds(kinds, code, tenant, deployedAtMs);
+      const problem = addKinds(kinds, code, tenant, deployedAtMs, shared);
       if (problem) refuse(refused(built, problem));
     });
     await store.writeCode(tenant, upload, text, defines);
@@ -294,6 +348,13 @@ export class NodeDeployments {
       .flatMap((each) => (each.tenant === tenant ? each.deployment : []));
   }
 }
+
+const invalidUpload = (found: string): Failure =>
+  failure('ARGUMENT_INVALID', {
+    argument: 'body',
+    found,
+    expected: 'either `files`, or `version` with its `code`',
+  });
 
 const stored = (catalog: Catalog, id: DeploymentVersion) =>
   versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));

@@ -1,6 +1,7 @@
 /** Connects deployments to the other parts of a node. */
 import { DEPLOYMENT_LABEL, isBuiltInHash, type TenantId } from '../../contracts/index.ts';
 import type { RunFilter } from '../../runs/index.ts';
+import { SourceBuilder } from '../../skills/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import type { NodeBase, NodeServices } from '../services/node-services.ts';
 import type { NodeActors } from '../services/package-actors.ts';
@@ -10,7 +11,8 @@ import { NodeDeployments, type NodeDeploymentsParts } from './node-deployments.t
 import { DeploymentUpkeep } from './upkeep.ts';
 
 /** The parts of the node that do not exist yet when deployments are opened. */
-interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas'> {
+interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants'> {
+  readonly stopping: AbortSignal;
   readonly actors: () => NodeActors | undefined;
   readonly searchRuns: (filter: RunFilter) => ReturnType<NodeDeploymentsParts['search']>;
 }
@@ -18,18 +20,27 @@ interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas'> {
 export function openDeployments(
   { options, ports, opened, main }: NodeBase,
   { halts, effects }: NodeServices,
-  { actors, replicas, searchRuns }: LaterParts,
+  { actors, replicas, searchRuns, stopping, tenants }: LaterParts,
 ): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
+  const builder = new SourceBuilder();
+  stopping.addEventListener('abort', () => builder.close());
   const parts: NodeDeploymentsParts = {
     store: new DeploymentStore(opened.values),
     ports,
     log: main.system.log,
     isInCluster: opened.cluster !== undefined,
     replicas,
+    tenants,
     audit: auditTo(opened.stores.journal, main.system.log),
     search: (tenant, id, which) =>
       searchRuns({ ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true, limit: 1 }),
+    build: (tenant, files) =>
+      builder.build({
+        files,
+        packages: effects.tenants.offersOf(tenant)?.packages ?? [],
+        project: process.cwd(),
+      }),
     admit: async (tenant, upload) =>
       admitUpload(upload, {
         refresh: async () => actors()?.hostDeployed(),

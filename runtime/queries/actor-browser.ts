@@ -2,7 +2,7 @@
  * Shows the cluster's actors as one tenant may see them, for the CLI, the HTTP API and the console.
  * An operator sees every type. Other viewers see the types that are exposed to their tenant.
  */
-import { inspectionOfModule, moduleKey } from '../../actors/index.ts';
+import { inspectionOfModule, moduleKey, namesOfStored, SHARED_TYPE } from '../../actors/index.ts';
 import {
   type ActorListOptions,
   formOf,
@@ -41,7 +41,7 @@ export interface ActorTypeSummary {
   /** The key of one of the viewer's actors that refused a message within the last minute. */
   readonly overloaded: string | null;
   /** The totals of all tenants since each node started. Null unless the viewer is an operator. */
-  readonly load: Omit<TypeReport, 'kind' | 'activeOfTenant' | 'overloaded'> | null;
+  readonly load: Omit<TypeReport, 'kind' | 'activeOfTenant' | 'activeByKind' | 'overloaded'> | null;
 }
 
 /** The actor types that a viewer sees. */
@@ -62,7 +62,14 @@ export interface ActorBrowserParts {
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
   readonly virtual: VirtualActors;
+  readonly sharedKindsOf?: (tenant: string) => readonly string[];
   readonly hiddenKinds?: (tenant: string) => Promise<Result<readonly string[]>>;
+}
+
+/** The type that stores a kind, and the start of every key there that a viewer may see. */
+interface Place {
+  readonly type: string;
+  readonly prefix: string;
 }
 
 const PAGE_DEFAULT = 100;
@@ -85,20 +92,22 @@ export class ActorBrowser {
     ]);
     if (!kinds.ok) return kinds;
     const types = kinds.value
-      .filter(({ kind }) => this.#isVisible(viewer, kind))
       .map(({ kind, hosts }): ActorTypeSummary => {
-        const own = reports.filter((report) => report.kind === kind);
-        const hasTenants = this.#hasTenants(kind);
-        const prefix = hasTenants ? prefixOf(viewer) : '';
+        const { type, prefix } = this.#placeOf(viewer, kind);
+        const own = reports.filter((report) => report.kind === type);
+        const hasTenants = prefix !== '';
+        const isShared = type !== kind;
+        const activeIn = ({ activeOfTenant, activeByKind }: TypeReport): number =>
+          isShared ? (new Map(activeByKind).get(kind) ?? 0) : activeOfTenant;
         const load = loadOf(own);
         const overloaded = own.find((each) => each.overloaded?.startsWith(prefix))?.overloaded;
         return {
           kind,
           hasTenants,
           hosts,
-          active: hasTenants ? sumOf(own, 'activeOfTenant') : load.active,
+          active: hasTenants ? own.reduce((sum, each) => sum + activeIn(each), 0) : load.active,
           overloaded: overloaded?.slice(prefix.length) ?? null,
-          load: viewer.isOperator ? load : null,
+          load: viewer.isOperator && !isShared ? load : null,
         };
       })
       .sort((a, b) => (a.kind < b.kind ? -1 : 1));
@@ -111,28 +120,33 @@ export class ActorBrowser {
     kind: string,
     { prefix = '', after, limit = PAGE_DEFAULT }: ActorListOptions = {},
   ): Promise<Result<ActorPage>> {
-    const scope = await this.#keyPrefix(viewer, kind);
+    const scope = await this.#visiblePlaceOf(viewer, kind);
     if (!scope.ok) return scope;
-    const found = await this.#parts.virtual.queries.list(kind, {
-      prefix: scope.value + prefix,
-      after: after === undefined ? undefined : scope.value + after,
+    const found = await this.#parts.virtual.queries.list(scope.value.type, {
+      prefix: scope.value.prefix + prefix,
+      after: after === undefined ? undefined : scope.value.prefix + after,
       limit: limit + 1,
     });
     if (!found.ok) return found;
-    const actors = found.value
-      .slice(0, limit)
-      .map(({ key, node, isActive }) => ({ key: key.slice(scope.value.length), node, isActive }));
+    const actors = found.value.slice(0, limit).map(({ key, node, isActive }) => ({
+      key: key.slice(scope.value.prefix.length),
+      node,
+      isActive,
+    }));
     const last = found.value.length > limit ? actors.at(-1) : undefined;
     return success({ actors, next: last?.key ?? null });
   }
 
   /** Returns what one actor has stored. Fails with ACTOR_TYPE_NOT_FOUND. */
   async inspect(viewer: ActorViewer, kind: string, key: string): Promise<Result<ActorInspection>> {
-    const scope = await this.#keyPrefix(viewer, kind);
+    const scope = await this.#visiblePlaceOf(viewer, kind);
     if (!scope.ok) return scope;
-    const found = await this.#parts.virtual.queries.inspect(kind, scope.value + key);
-    if (!found.ok || scope.value === '') return found;
-    return success({ ...inspectionOfModule(found.value), key });
+    const found = await this.#parts.virtual.queries.inspect(
+      scope.value.type,
+      scope.value.prefix + key,
+    );
+    if (!found.ok || scope.value.prefix === '') return found;
+    return success({ ...inspectionOfModule(found.value), kind, key });
   }
 
   /** Reads from every partition of every hosted type, and returns the number of types. */
@@ -149,22 +163,33 @@ export class ActorBrowser {
     return success(kinds.value.length);
   }
 
-  /** Returns the start of every stored key that the viewer may see. */
-  async #keyPrefix(viewer: ActorViewer, kind: string): Promise<Result<string>> {
+  async #visiblePlaceOf(viewer: ActorViewer, kind: string): Promise<Result<Place>> {
     const kinds = await this.#kindsFor(viewer);
     if (!kinds.ok) return kinds;
-    if (!kinds.value.some((each) => each.kind === kind) || !this.#isVisible(viewer, kind))
-      return failure('ACTOR_TYPE_NOT_FOUND', { kind: kind.slice(0, 100) });
-    return success(this.#hasTenants(kind) ? prefixOf(viewer) : '');
+    return kinds.value.some((each) => each.kind === kind)
+      ? success(this.#placeOf(viewer, kind))
+      : failure('ACTOR_TYPE_NOT_FOUND', { kind: kind.slice(0, 100) });
   }
 
-  async #kindsFor({ tenant, isOperator }: ActorViewer) {
-    const kinds = await this.#parts.virtual.queries.kinds();
-    const hidden = kinds.ok && !isOperator && (await this.#parts.hiddenKinds?.(tenant));
-    if (!kinds.ok || !hidden) return kinds;
-    return hidden.ok
-      ? success(kinds.value.filter(({ kind }) => !hidden.value.includes(kind)))
-      : hidden;
+  #placeOf(viewer: ActorViewer, kind: string): Place {
+    if (this.#parts.sharedKindsOf?.(viewer.tenant).includes(kind))
+      return { type: SHARED_TYPE, prefix: `${prefixOf(viewer)}${kind}/` };
+    return { type: kind, prefix: this.#hasTenants(kind) ? prefixOf(viewer) : '' };
+  }
+
+  async #kindsFor(viewer: ActorViewer): ReturnType<VirtualActors['queries']['kinds']> {
+    const { virtual, hiddenKinds, sharedKindsOf } = this.#parts;
+    const types = await virtual.queries.kinds();
+    if (!types.ok) return types;
+    const hidden = (!viewer.isOperator && (await hiddenKinds?.(viewer.tenant))) || success([]);
+    if (!hidden.ok) return hidden;
+    const shared = sharedKindsOf?.(viewer.tenant) ?? [];
+    const leftOut = new Set([...hidden.value, ...shared]);
+    const host = types.value.find(({ kind }) => kind === SHARED_TYPE);
+    return success([
+      ...types.value.filter(({ kind }) => !leftOut.has(kind) && this.#isVisible(viewer, kind)),
+      ...(host ? shared.map((kind) => ({ ...host, kind })) : []),
+    ]);
   }
 
   #isVisible({ tenant, isOperator }: ActorViewer, kind: string): boolean {
@@ -184,10 +209,12 @@ export class ActorBrowser {
     return virtual.statistics().map((counts) => {
       const { kind, active, turns, failedTurns, queued, longestQueue, refused } = counts;
       const overloaded = parseVirtualAddress(counts.overloaded ?? '');
+      const keys = live?.get(kind)?.filter((key) => key.startsWith(prefix)) ?? [];
       return {
         kind,
         active,
-        activeOfTenant: live?.get(kind)?.filter((key) => key.startsWith(prefix)).length ?? 0,
+        activeOfTenant: keys.length,
+        ...(kind === SHARED_TYPE && { activeByKind: countByKind(keys) }),
         turns,
         failedTurns,
         queued,
@@ -199,9 +226,15 @@ export class ActorBrowser {
   }
 }
 
+const countByKind = (keys: readonly string[]): [string, number][] =>
+  Array.from(
+    Map.groupBy(keys, (key) => namesOfStored(SHARED_TYPE, key).skill),
+    ([kind, all]) => [kind, all.length],
+  );
+
 const prefixOf = ({ tenant }: ActorViewer): string => moduleKey(tenant as TenantId, '');
 
-type Counter = Exclude<keyof TypeReport, 'kind' | 'overloaded'>;
+type Counter = Exclude<keyof TypeReport, 'kind' | 'activeByKind' | 'overloaded'>;
 const sumOf = (reports: readonly TypeReport[], counter: Counter): number =>
   reports.reduce((sum, report) => sum + report[counter], 0);
 

@@ -15,6 +15,8 @@ const ReportSchema = Type.Object(
     active: count,
     /** The active actors of the tenant that was asked for. */
     activeOfTenant: count,
+    /** The same for each of its kinds, in the type that tenants share. */
+    activeByKind: Type.Optional(Type.Array(Type.Tuple([Type.String(), count]))),
     turns: count,
     failedTurns: count,
     queued: count,

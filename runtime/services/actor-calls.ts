@@ -4,7 +4,7 @@
  */
 
 import type { ActorWaits } from '../../actors/index.ts';
-import { moduleKey } from '../../actors/index.ts';
+import { moduleKey, storedName } from '../../actors/index.ts';
 import { formatVirtualAddress } from '../../cluster/index.ts';
 import { failure, type Json, LIMITS, type Result, success } from '../../contracts/index.ts';
 import type { ActorCall, Actors } from '../../sandbox/index.ts';
@@ -14,8 +14,9 @@ import type { NodeActors } from './package-actors.ts';
 export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWaits): Actors {
   let inFlight = 0;
   const ask = (call: ActorCall): Promise<Result<Json>> => {
-    const { kind, tenant, from } = call;
-    const to = formatVirtualAddress({ kind, key: moduleKey(tenant, call.key) });
+    const { from } = call;
+    const { kind, tenant, key } = storedName(call, actors()?.isSharedKind);
+    const to = formatVirtualAddress({ kind, key: moduleKey(tenant, key) });
     return from === undefined ? deliver(call) : waits.during(from, to, deliver(call, from));
   };
   const deliver = async (call: ActorCall, from?: string): Promise<Result<Json>> => {

@@ -54,13 +54,13 @@ export function actorClient<Actor extends AnyDurableActor>(
     const { queries } = actors.virtual;
     // The position is read now, because a generator does not start before its first `next`.
     const position = resultOf(async () => {
-      const stored = valueIn(await actors.locate({ kind, tenant, key }, { timeoutMs })).key;
-      return { stored, last: after ?? valueIn(await queries.events(kind, stored)).last };
+      const stored = valueIn(await actors.locate({ kind, tenant, key }, { timeoutMs }));
+      return { stored, last: after ?? valueIn(await queries.events(stored.kind, stored.key)).last };
     });
     return (async function* () {
       const { stored, last } = valueIn(await position);
       onStatus?.({ isConnected: true });
-      yield* queries.subscribe(kind, stored, { after: last, signal });
+      yield* queries.subscribe(stored.kind, stored.key, { after: last, signal });
     })();
   };
   return { kind, key, call, events } as ActorClient<Actor>;

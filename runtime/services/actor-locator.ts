@@ -1,5 +1,5 @@
 /** Finds out how an actor is addressed, from what the hosts of its type announce. */
-import { moduleKey } from '../../actors/index.ts';
+import { type ActorName, moduleKey } from '../../actors/index.ts';
 import {
   type ApiUse,
   formOf,
@@ -14,15 +14,7 @@ import {
   type Result,
   type SkeinError,
   success,
-  type TenantId,
 } from '../../contracts/index.ts';
-
-/** An actor as its callers name it. */
-export interface ActorName {
-  readonly kind: string;
-  readonly tenant: TenantId;
-  readonly key: string;
-}
 
 export interface LocateOptions {
   readonly timeoutMs: number;
@@ -33,7 +25,8 @@ export interface LocateOptions {
 }
 
 export interface LocatedActor {
-  /** The key under which the actor is stored. */
+  /** The type and the key under which the actor is stored. */
+  readonly kind: string;
   readonly key: string;
   /** False for a type of `node.virtual`, whose messages have no envelope. */
   readonly isDurable: boolean;
@@ -65,6 +58,7 @@ export function locateActor(
       : api && refuseUnexposed(current, { kind, tenant, ...api });
   const isDurable = form === 'durable';
   return (
-    refuse(hosts) ?? success({ key: isDurable ? moduleKey(tenant, key) : key, isDurable, refuse })
+    refuse(hosts) ??
+    success({ kind, key: isDurable ? moduleKey(tenant, key) : key, isDurable, refuse })
   );
 }

@@ -101,9 +101,9 @@ export class GatewaySupport {
       return isOpen && NO_HOST_CODES.has(located.error.code)
         ? success({ events: [], last: after })
         : located;
-    const page = await this.#read({ ...poll, key: located.value.key });
+    const page = await this.#read({ ...poll, kind: located.value.kind, key: located.value.key });
     // The events may come from a host that has replaced the one which exposed them.
-    return located.value.refuse(actors.virtual.accessOf(kind)) ?? page;
+    return located.value.refuse(actors.virtual.accessOf(located.value.kind)) ?? page;
   }
 
   async #read({ kind, key, after, waitMs }: EventPoll): Promise<Result<ActorEventPage>> {

@@ -5,13 +5,18 @@
 import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../../actor.ts';
 import {
   type ActorMessage,
+  type ActorName,
+  type IsSharedKind,
   type KindDependencies,
+  type KindOptions,
   type ModuleKind,
   moduleKind,
+  namesOfStored,
   readActorMessage,
   sandboxedTurns,
-  splitModuleKey,
+  storedName,
   type TurnDependencies,
+  type TurnRunner,
   type TurnServices,
   trustedTurns,
   turnMsOf,
@@ -49,13 +54,7 @@ import type { TenantLimits } from '../config/tenants-file.ts';
 import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
-import {
-  type ActorName,
-  hasNoHost,
-  type LocatedActor,
-  type LocateOptions,
-  locateActor,
-} from './actor-locator.ts';
+import { hasNoHost, type LocatedActor, type LocateOptions, locateActor } from './actor-locator.ts';
 
 /** The options of `node.actors.register`. */
 export interface TrustedActorOptions<Method extends string = string> {
@@ -111,6 +110,9 @@ export interface NodeActorsParts {
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
   readonly halted?: TurnDependencies['halted'];
+  /** Returns the kinds that a tenant has in the shared type. */
+  readonly sharedKindsOf?: (tenant: string) => readonly string[];
+  readonly refusalOf?: TenantLimits['refusal'];
   readonly services?: TurnServices;
   readonly log: Log;
   /**
@@ -135,6 +137,7 @@ export const termsOfActors =
       (deployment ? undefined : actorGrants) ??
       (hasPolicyFile() ? 'to-policy' : (deployment?.grants ?? { log: true })),
     ceilings: [...(policy ? [policy] : []), tenants.ceilingOf(tenant)],
+    offers: tenants.offersOf(tenant),
   });
 
 /** Tenants share a kind but not its limits. The sandbox enforces those of each turn. */
@@ -266,7 +269,7 @@ export class NodeActors {
     const access = readAccess('durable', expose, Object.keys(methods));
     if (!access.ok) return access;
     const run = trustedTurns(definition, packageOf(manifest.value, ''), this.#world);
-    const kind = moduleKind(name, run, { ...placement, passivateAfterIdleMs }, this.#isPlainKind);
+    const kind = this.#define(name, run, { ...placement, passivateAfterIdleMs });
     const { virtual } = this.#parts;
     return this.#serialised(async () => {
       if (this.#trusted.has(name)) return failure('NAME_TAKEN', { actor: name });
@@ -319,6 +322,9 @@ export class NodeActors {
     if (!read.ok) return read;
     const { skill: kind, key, type, payload, tenant, idempotencyKey } = read.value;
     const { system, virtual } = this.#parts;
+    // Work that began before a suspension may finish.
+    const suspended = isStep || from ? undefined : this.#parts.refusalOf?.(tenant);
+    if (suspended) return suspended;
     const startMs = system.clock.monotonicMs();
     const api = isApi ? { method: type } : undefined;
     const actor = await this.locate(
@@ -335,7 +341,7 @@ export class NodeActors {
       Math.ceil(read.value.timeoutMs - (system.clock.monotonicMs() - startMs)),
     );
     const answer = await virtual.send({
-      kind,
+      kind: actor.value.kind,
       key: actor.value.key,
       type: isDurable ? 'message' : type,
       payload: isDurable ? envelopeOf(read.value, from) : (payload ?? null),
@@ -348,7 +354,7 @@ export class NodeActors {
       return isDurable ? (answer.value as Result<Json>) : success((answer.value ?? null) as Json);
     const { error } = answer;
     const isLate = isStep && (error.code === 'ASK_TIMEOUT' || error.code === 'DEADLINE_EXPIRED');
-    if (isLate && (await virtual.isServed(kind, actor.value.key)))
+    if (isLate && (await virtual.isServed(actor.value.kind, actor.value.key)))
       return withDetails(error, { isUnanswered: true });
     // The lost lease is final for the former owner, but the caller can repeat the call on the next.
     if (isLate || (answer.kind === 'unknown' && error.code === 'LEASE_LOST')) {
@@ -363,7 +369,8 @@ export class NodeActors {
    * `VirtualActors.awaitHosts` do.
    * @internal
    */
-  async locate(actor: ActorName, options: LocateOptions): Promise<Result<LocatedActor>> {
+  async locate(named: ActorName, options: LocateOptions): Promise<Result<LocatedActor>> {
+    const actor = storedName(named, this.isSharedKind);
     // A registration that has been started comes first.
     await this.#turn;
     const known = this.#parts.virtual.accessOf(actor.kind);
@@ -394,7 +401,7 @@ export class NodeActors {
   /** Lists the actors that are active on this node. */
   active(): readonly ActiveActor[] {
     return [...this.#parts.virtual.live()].flatMap(([skill, keys]) =>
-      this.#kinds.has(skill) ? keys.map((key) => ({ skill, ...splitModuleKey(key) })) : [],
+      this.#kinds.has(skill) ? keys.map((key) => namesOfStored(skill, key)) : [],
     );
   }
 
@@ -435,7 +442,7 @@ export class NodeActors {
     const { deployments } = this.#parts;
     const execute = sandboxedTurns(this.#world);
     const executeDeployed: typeof execute = async (turn, state, ctx) => {
-      const found = await deployments?.current(turn.tenant, skill);
+      const found = await deployments?.current(turn.tenant, turn.skill);
       return found?.ok === false ? found : execute({ ...turn, deployed: found?.value }, state, ctx);
     };
     const run: typeof execute = (...turn) =>
@@ -445,9 +452,23 @@ export class NodeActors {
       return current.ok ? turnMsOf(current.value) : DEPLOYED_TURN_MS;
     };
     const options = { pipelined: true, turnMs, passivateAfterIdleMs };
-    const kind = moduleKind(skill, run, options, this.#isPlainKind);
+    const kind = this.#define(skill, run, options);
     return this.#register(kind, PACKAGE_ACCESS);
   }
+
+  /** The reminders and durable messages of a suspended tenant fail, and so are retried until it is resumed. */
+  #define(name: string, run: TurnRunner, options: KindOptions): ModuleKind {
+    const guarded: TurnRunner = (turn, state, ctx) => {
+      const hasCaller = turn.message !== undefined && ctx.messageId === undefined;
+      const refused = hasCaller ? undefined : this.#parts.refusalOf?.(turn.tenant);
+      return refused ? Promise.resolve(refused) : run(turn, state, ctx);
+    };
+    return moduleKind(name, guarded, options, this.#isPlainKind, this.isSharedKind);
+  }
+
+  /** @internal */
+  readonly isSharedKind: IsSharedKind = (tenant, kind) =>
+    this.#parts.sharedKindsOf?.(tenant).includes(kind) === true;
 
   async #register(kind: ModuleKind, access: TypeAccess): Promise<Result<void>> {
     const registered = await this.#parts.virtual.registerAs(kind, access);

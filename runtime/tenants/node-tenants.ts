@@ -100,7 +100,7 @@ export class NodeTenants {
   accessOf(tenant: string): Result<TenantAccess | null> {
     const found = this.find(tenant);
     if (!found.ok || !found.value) return found;
-    const { secrets: _, ...access } = found.value;
+    const { secrets: _, actorKinds: __, ...access } = found.value;
     return success(access);
   }
 
@@ -142,12 +142,19 @@ export class NodeTenants {
         change.kind === 'secret.changed'
           ? { ...change, item: valueIn(secrets.encrypt(tenant, change.name, change.secret)) }
           : change;
-      await this.#write(tenant, (stored) =>
-        valueIn(applyChange(tenant, stored, storable, this.#nowMs())),
-      );
+      await this.#apply(tenant, storable);
       await audit({ type: change.kind, body: { ...auditedFields(change), tenant, by } as Json });
       return valueIn(this.accessOf(tenant));
     });
+  }
+
+  readonly sharedKindsOf = (tenant: string): readonly string[] =>
+    this.#directory.records.get(tenant)?.actorKinds ?? [];
+
+  /** Rejects as `change` fails. */
+  async addSharedKinds(tenant: string, kinds: readonly string[]): Promise<void> {
+    if (kinds.some((kind) => !this.sharedKindsOf(tenant).includes(kind)))
+      await this.#apply(tenant, { kind: 'actors.added', kinds });
   }
 
   /** Stops a tenant's work, and deletes its keys and secrets. Fails as the store does. */
@@ -164,6 +171,12 @@ export class NodeTenants {
     const deleted = (stored?: TenantRecord): TenantRecord =>
       stored && stored.state !== 'deleting' ? stored : { ...newRecord(0), state: 'deleted' };
     return resultOf(() => this.#write(tenant, deleted));
+  }
+
+  #apply(tenant: string, change: StorableChange): Promise<void> {
+    return this.#write(tenant, (stored) =>
+      valueIn(applyChange(tenant, stored, change, this.#nowMs())),
+    );
   }
 
   async #write(tenant: string, change: (stored?: TenantRecord) => TenantRecord): Promise<void> {

@@ -30,9 +30,10 @@ export const TenantChangeSchema = Type.Union([
 /** See `TenantChangeSchema`. */
 export type TenantChange = Static<typeof TenantChangeSchema>;
 
-/** A change whose secret has been encrypted. */
+/** A change as a node applies it. Its secret has been encrypted. */
 export type StorableChange =
   | Exclude<TenantChange, { kind: 'secret.changed' }>
+  | { readonly kind: 'actors.added'; readonly kinds: readonly string[] }
   | ({ readonly kind: 'secret.changed' } & Omit<StoredSecret, 'changedAtMs'>);
 
 /** Each part has its own share of a value, so a tenant's secrets never keep an admin from limiting it. */
@@ -40,6 +41,7 @@ const BYTES_MAX = {
   settings: LIMITS.tenantSettingsBytes,
   keys: LIMITS.tenantKeyBytes,
   secrets: LIMITS.tenantSecretBytes,
+  actorKinds: LIMITS.tenantKindBytes,
 } as const;
 
 export const newRecord = (createdAtMs: number): TenantRecord => ({
@@ -48,6 +50,7 @@ export const newRecord = (createdAtMs: number): TenantRecord => ({
   settings: {},
   keys: [],
   secrets: [],
+  actorKinds: [],
 });
 
 /** Fails with TENANT_SUSPENDED while the tenant is being deleted, or with ARGUMENT_INVALID if the record is full. */
@@ -71,7 +74,7 @@ export function applyChange(
 }
 
 function changedFields(
-  { keys, secrets }: TenantRecord,
+  { keys, secrets, actorKinds }: TenantRecord,
   change: StorableChange,
   nowMs: number,
 ): Partial<TenantRecord> {
@@ -88,6 +91,8 @@ function changedFields(
       );
       return { keys: [...valid, { ...key, createdAtMs: nowMs }] };
     }
+    case 'actors.added':
+      return { actorKinds: [...new Set([...actorKinds, ...change.kinds])] };
     case 'key.revoked':
       return { keys: keys.filter(({ id }) => id !== change.id) };
     case 'secret.changed': {

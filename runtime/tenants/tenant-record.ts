@@ -34,4 +34,6 @@ export interface StoredSecret {
 
 export interface TenantRecord extends TenantAccess {
   readonly secrets: readonly StoredSecret[];
+  /** The kinds whose actors are in the shared type. One stays listed, because its state outlives its code. */
+  readonly actorKinds: readonly string[];
 }

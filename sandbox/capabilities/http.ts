@@ -52,6 +52,7 @@ export const http: Capability<'http'> = {
       ...smaller('maxBytes', asked.maxBytes, granted.maxBytes),
       ...smaller('timeoutMs', asked.timeoutMs, granted.timeoutMs),
       ...(granted.privateAddresses ? { privateAddresses: true } : {}),
+      ...(granted.privateHosts && { privateHosts: granted.privateHosts }),
     };
   },
   lacks: 'network access for skills',

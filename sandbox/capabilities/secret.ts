@@ -27,6 +27,8 @@ export const secret: Capability<'secret'> = {
   },
   serve: async ({ args: [name] }, _grant, secrets) => {
     const found = secrets.find(String(name));
+    if (found.ok && found.value.isWriteOnly)
+      return denied('secret', "a tenant's own secret is for use in headers only");
     return found.ok ? success(found.value.value) : found;
   },
   actionOf: ({ args: [name] }) => ({

@@ -56,12 +56,19 @@ const refused = (url: string, reason: string): Failure =>
 export function refuseUrl(text: string, grant: HttpGrant): Failure | undefined {
   const target = parseTarget(text, grant.hosts);
   if (typeof target === 'string') return refused(text, target);
-  const reason = isIP(target.hostname) ? refusalOf(target.hostname, grant) : undefined;
+  const reason = isIP(target.hostname) ? refusalOf(target.hostname, target, grant) : undefined;
   return reason === undefined ? undefined : refused(text, reason);
 }
 
-const refusalOf = (address: string, { privateAddresses = false }: HttpGrant): string | undefined =>
-  addressRefusal(address, { privateAddresses });
+type Target = Pick<Destination, 'url' | 'port'>;
+
+const isAmong = (hosts: readonly string[], { url, port }: Target): boolean =>
+  hosts.some((host) => grantedTarget(host, url.protocol) === `${url.hostname}:${port}`);
+
+function refusalOf(address: string, target: Target, grant: HttpGrant): string | undefined {
+  const privateAddresses = grant.privateAddresses || isAmong(grant.privateHosts ?? [], target);
+  return addressRefusal(address, { privateAddresses });
+}
 
 export async function checkEgress(
   text: string,
@@ -82,7 +89,7 @@ export async function checkEgress(
   for (const address of addresses.filter((each) => each !== RESOLVED_BY_PROXY)) {
     // A skill must not learn which addresses internal names resolve to.
     const label = address === hostname ? address : `the address of ${hostname}`;
-    const reason = refusalOf(address, grant)?.replace(address, label);
+    const reason = refusalOf(address, target, grant)?.replace(address, label);
     if (reason !== undefined) return refused(text, reason);
   }
   const [address, ...otherAddresses] = addresses;
@@ -111,10 +118,7 @@ function parseTarget(
   if (defaultPort === undefined) return 'only http and https may be used';
   if (url.username || url.password) return 'the URL must not contain credentials';
   const port = url.port === '' ? defaultPort : Number(url.port);
-  const granted = hosts.some(
-    (host) => grantedTarget(host, url.protocol) === `${url.hostname}:${port}`,
-  );
-  if (!granted) return `${url.hostname}:${port}${NOT_GRANTED_HOST}`;
+  if (!isAmong(hosts, { url, port })) return `${url.hostname}:${port}${NOT_GRANTED_HOST}`;
   return { url, hostname: url.hostname.replace(/^\[|\]$/g, ''), port };
 }
 

@@ -83,7 +83,7 @@ export function refuseSecrets(
   if (named.length >= SHOWN_MAX) return invalid(`a request can name ${SHOWN_MAX - 1} secrets`);
   const missing = named.find((name) => !granted?.names.includes(name));
   if (missing === undefined) return undefined;
-  const reason = `${missing} was not granted`;
+  const reason = `${missing} was not granted, and the tenant has no secret of that name for this code`;
   return failure('CAPABILITY_DENIED', { capability: 'secret', reason });
 }
 
@@ -105,7 +105,7 @@ export function secretFor(
   if (url.protocol !== 'https:' && found.value.plain !== true)
     return unusable(
       name,
-      'it may only be sent over https; set `plain: true` in the secrets file to allow http',
+      'it may only be sent over https; set `plain: true` on the secret to allow http',
     );
   return success(found.value.value);
 }

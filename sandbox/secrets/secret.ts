@@ -53,6 +53,8 @@ export const SecretsSchema = Type.Record(Type.String({ pattern: SECRET_NAME }), 
 /** A secret's value, and where it may be used. */
 export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts'> {
   readonly hosts: readonly string[];
+  /** No grant lets code read the value of a tenant's secret. */
+  readonly isWriteOnly?: true;
 }
 
 const check = checker(SecretSchema);

@@ -189,6 +189,11 @@ const administration: Scenario = async (api) => {
   // The code of a real upload is too long for an example, and changes with each release.
   await api.record('createDeployment', { body: await exampleDeployment() });
   await api.record('listDeployments');
+  const source =
+    "import { workflow } from 'skein/workflow';\nexport default workflow('sync', async () => 'done');";
+  await api.prepare('createDeployment', { body: { name: 'main', files: { 'sync.ts': source } } });
+  await api.record('getDeployedFiles', at('main'));
+  await api.record('deleteDeployment', at('main', {}));
   for (const operation of ['getHealth', 'getCaller', 'getAccount']) await api.record(operation);
   await api.record('listSkills', { excerpt: only('skills', 'basket', 'hello') });
   await api.record('getClientModule', { excerpt: (script) => `${script.slice(0, 100)}…` });

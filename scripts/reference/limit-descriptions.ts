@@ -57,10 +57,14 @@ export const DESCRIBED_LIMITS: Readonly<
     tenantSchedules: ['Schedules of a tenant, by default', 'TRIGGER_LIMIT_EXCEEDED'],
     tenantWebhooks: ['Webhooks of a tenant', 'TRIGGER_LIMIT_EXCEEDED'],
     tenantTriggerBytes: ["A tenant's schedules, or its waiting events", 'new ones are refused'],
+    deploymentTextBytes: ['Source files that a node builds', 'SKILL_BUILD_FAILED'],
+    sourceBuildMs: ['The time of that build', 'SKILL_BUILD_FAILED'],
+    sourceBuildMiB: ['Its memory', 'SKILL_BUILD_FAILED'],
     deploymentWorkflows: ['Workflows of a deployment', 'PACKAGE_INVALID'],
     deploymentActors: ['Actors of a deployment', 'PACKAGE_INVALID'],
     tenants: ['Tenants that are created at run time', 'ARGUMENT_INVALID'],
     tenantSettingsBytes: ['The settings of such a tenant', 'ARGUMENT_INVALID'],
+    tenantKindBytes: ['The names of all actor kinds that it has ever deployed', 'ARGUMENT_INVALID'],
     tenantKeyBytes: ['Its keys, of about 200 bytes each', 'ARGUMENT_INVALID'],
     tenantSecretBytes: [
       'The encrypted secrets of a tenant, about 130 ordinary ones',
@@ -68,7 +72,10 @@ export const DESCRIBED_LIMITS: Readonly<
     ],
     tenantDeploymentBytes: ['The stored deployments of a tenant', 'DEPLOYMENT_REFUSED'],
     tenantActorKinds: ['Actor kinds that only one tenant has deployed', 'DEPLOYMENT_REFUSED'],
-    deployedActorKinds: ['Deployed actor kinds of a cluster', 'DEPLOYMENT_REFUSED'],
+    deployedActorKinds: [
+      'Actor kinds that applications deploy, without those of customers',
+      'DEPLOYMENT_REFUSED',
+    ],
   },
   Capabilities: {
     hostCallArgumentBytes: [

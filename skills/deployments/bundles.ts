@@ -22,6 +22,7 @@ export interface Bundles {
 /** The node replaces this text in the bundle of an actor's file with the kind that a package serves. */
 export const KIND_PLACEHOLDER = '__skein_actor_kind__';
 
+/** Returns the version of the code that a text covers. */
 export const versionOf = (reporter: string): string => hash('sha256', reporter).slice(0, 12);
 
 /** The large window stores a library once, however many of the bundles contain it. */

@@ -13,6 +13,7 @@ import {
   type Result,
   reasonOf,
   type SkillManifest,
+  type SourceFiles,
   success,
 } from '../../contracts/index.ts';
 import { report } from '../packages/actor-file.ts';
@@ -32,6 +33,8 @@ import {
 export interface DeployedCode {
   readonly definitions: readonly { readonly manifest: SkillManifest; readonly source: number }[];
   readonly sources: readonly string[];
+  /** What was uploaded, if a node has built the version. */
+  readonly files?: SourceFiles | undefined;
 }
 
 const source = Type.String({ minLength: 1, maxLength: LIMITS.skillSourceBytes });

@@ -142,7 +142,11 @@ export async function report(
   const { message = result.error.message, at, stack } = Object(result.error.details);
   const isPlace = typeof at === 'string' && !/^(skein[\w-]*|skill\.js):/.test(at);
   const reason = isPlace ? `${message} (${at})` : String(message);
-  return failure('SKILL_BUILD_FAILED', { file, reason: reason + packageAdviceFor(stack) });
+  return failure('SKILL_BUILD_FAILED', {
+    file,
+    reason: reason + packageAdviceFor(stack),
+    ...(isPlace && { at }),
+  });
 }
 
 /** A database driver or an SDK fails with an error that says nothing of the sandbox. */

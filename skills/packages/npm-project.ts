@@ -87,7 +87,10 @@ export async function declaredPackages(owners: readonly string[]): Promise<reado
 }
 
 /** Where Node finds the package `name` from `directory`. */
-async function installedPackage(name: string, directory: string): Promise<string | undefined> {
+export async function installedPackage(
+  name: string,
+  directory: string,
+): Promise<string | undefined> {
   if (!PACKAGE_NAME.test(name)) return undefined;
   const place = ancestorsOf(directory)
     .map((each) => join(each, 'node_modules', name))

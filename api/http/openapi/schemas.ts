@@ -37,6 +37,9 @@ const Problem = Type.Object({
       { description: 'On the OpenAI-compatible routes, the error in the format of OpenAI.' },
     ),
   ),
+  file: Type.Optional(
+    Type.String({ description: 'For SKILL_BUILD_FAILED, the file that `line` is in.' }),
+  ),
   line: position,
   column: position,
   problems: Type.Optional(

@@ -1,0 +1,145 @@
+/**
+ * Checks the names and the imports of uploaded source files, in memory. A build that follows can then
+ * reach nothing on the disk but those files and the listed packages.
+ */
+import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
+import { posix } from 'node:path';
+import type { AnyNode } from 'acorn';
+import type { TransformFailure } from 'esbuild';
+import {
+  type Failure,
+  failure,
+  LIMITS,
+  type Result,
+  type SourceFiles,
+  success,
+} from '../../contracts/index.ts';
+import { childrenOf } from '../../contracts/syntax-tree.ts';
+import { withEsbuild } from '../../host/index.ts';
+import { failedBuild } from '../packages/bundle.ts';
+
+const FILE_NAME = /^(?:\w[\w-]*\/){0,10}\w[\w.-]*\.(?:m?[jt]s|json)$/;
+/** These would change how imports are resolved. */
+const RESERVED = /(?:^|\/)(?:node_modules\/|(?:package|[tj]sconfig)\.json$)/i;
+const ERRORS_SHOWN = 10;
+
+/** Fails with SKILL_BUILD_FAILED. */
+export function refuseFiles(files: SourceFiles): Failure | undefined {
+  let bytes = 0;
+  for (const [file, text] of Object.entries(files)) {
+    const refuse = (reason: string) =>
+      failure('SKILL_BUILD_FAILED', { file: file.slice(0, 200), reason });
+    if (RESERVED.test(file))
+      return refuse(
+        'an upload has no configuration and no packages of its own. Leave the file out',
+      );
+    if (!FILE_NAME.test(file) || file.length > 200)
+      return refuse(
+        'a name is a relative path of letters, digits, _ and -, and ends with .ts, .js or .json',
+      );
+    if (!text.isWellFormed()) return refuse('the text has an unpaired surrogate');
+    bytes += Buffer.byteLength(text);
+    if (bytes > LIMITS.deploymentTextBytes)
+      return refuse(
+        `the files exceed ${LIMITS.deploymentTextBytes} bytes. Upload a built deployment instead`,
+      );
+  }
+  return undefined;
+}
+
+/** Returns the listed packages that the files import. Fails with SKILL_BUILD_FAILED. */
+export async function importedPackages(
+  files: SourceFiles,
+  listed: readonly string[],
+): Promise<Result<readonly string[]>> {
+  const { parse } = await import('acorn');
+  const imported = new Set<string>();
+  for (const [file, text] of Object.entries(files)) {
+    if (file.endsWith('.json')) continue;
+    const compiled = await withoutTypes(file, text);
+    if (!compiled.ok) return compiled;
+    const { code, map } = compiled.value;
+    for (const node of importsIn(
+      parse(code, { ecmaVersion: 'latest', sourceType: 'module', locations: true }),
+    )) {
+      // esbuild would search the disk for the files that a computed path may name.
+      if (node.type !== 'Literal')
+        return refuseAt(
+          file,
+          node,
+          map,
+          'an upload loads modules only with `import` and a constant path',
+        );
+      const path = String(node.value);
+      const problem = whyRefused(path, file, listed);
+      if (problem)
+        return refuseAt(
+          file,
+          node,
+          map,
+          `cannot import ${JSON.stringify(path.slice(0, 200))}: ${problem}`,
+        );
+      imported.add(packageOf(path));
+    }
+  }
+  return success(listed.filter((name) => imported.has(name)));
+}
+
+async function withoutTypes(
+  file: string,
+  text: string,
+): Promise<Result<{ code: string; map: string }>> {
+  const loader = file.endsWith('ts') ? 'ts' : 'js';
+  const options = {
+    loader,
+    sourcefile: file,
+    sourcemap: true,
+    format: 'esm',
+    target: 'es2024',
+  } as const;
+  try {
+    return success(await withEsbuild(({ transform }) => transform(text, options)));
+  } catch (thrown) {
+    const { errors } = thrown as Partial<TransformFailure>;
+    if (!errors) throw thrown;
+    return failedBuild(errors.slice(0, ERRORS_SHOWN));
+  }
+}
+
+/** Yields the path of each import, and each mention of `require`, which esbuild recognises in many forms. */
+function* importsIn(root: AnyNode): Generator<AnyNode> {
+  const nodes = [root];
+  for (const node of nodes) {
+    if ('source' in node && node.source) yield node.source;
+    if (node.type === 'Identifier' && /^(__)?require\d*$/.test(node.name)) yield node;
+    const children = node.type === 'Property' && !node.computed ? [node.value] : childrenOf(node);
+    for (const child of children) nodes.push(child);
+  }
+}
+
+function refuseAt(file: string, { loc }: AnyNode, map: string, reason: string): Failure {
+  const { line = 1, column = 0 } = loc?.start ?? {};
+  const entry: Partial<SourceMapping> = new SourceMap(JSON.parse(map)).findEntry(line - 1, column);
+  const { originalLine = 0, originalColumn = 0 } = entry;
+  return failure('SKILL_BUILD_FAILED', {
+    file,
+    line: originalLine + 1,
+    column: originalColumn + 1,
+    reason,
+  });
+}
+
+const packageOf = (path: string): string => path.split('/', path.startsWith('@') ? 2 : 1).join('/');
+
+function whyRefused(path: string, importer: string, listed: readonly string[]): string | undefined {
+  if (!/^(node:)?[\w@.][\w@./-]*$/.test(path))
+    return 'it is neither an uploaded file nor a package';
+  if (/^\.\.?(\/|$)/.test(path))
+    return posix.join(posix.dirname(importer), path).startsWith('..')
+      ? 'it is outside the upload'
+      : undefined;
+  if (/\/(\.|node_modules\b)/.test(path)) return 'it leaves its package';
+  // The build explains which modules of Node and of Skein the sandbox lacks.
+  if (isBuiltin(path) || ['skein', ...listed].includes(packageOf(path))) return undefined;
+  return `the platform offers ${listed.length === 0 ? 'no packages' : `only the packages ${listed.join(', ')}`}`;
+}

@@ -1,0 +1,55 @@
+/**
+ * The process in which a node builds uploaded source files, one upload at a time. It answers each line on
+ * its pipe with another, and has a temporary working directory.
+ */
+import { rmSync } from 'node:fs';
+import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import { dirname, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { type BuiltDeployment, failure, resultOf, valueIn } from '../../contracts/index.ts';
+import { withEsbuild } from '../../host/index.ts';
+import { installedPackage } from '../packages/npm-project.ts';
+import { scanDeployment } from './build.ts';
+import type { SourceJob } from './source-builder.ts';
+import { importedPackages } from './source-imports.ts';
+
+const FOLDER = resolve('upload');
+
+async function withParent(path: string): Promise<string> {
+  await mkdir(dirname(path), { recursive: true });
+  return path;
+}
+
+/** The packages become linked dependencies of a project, which the import boundary then allows. */
+async function build({ files, packages, project }: SourceJob): Promise<BuiltDeployment> {
+  const imported = valueIn(await importedPackages(files, packages));
+  for (const name of imported) {
+    const reason = 'the platform offers this package, but has not installed it on this node';
+    const installed =
+      (await installedPackage(name, project)) ??
+      valueIn<never>(failure('SKILL_BUILD_FAILED', { file: name, reason }));
+    await symlink(installed, await withParent(resolve('node_modules', name)));
+  }
+  const dependencies = Object.fromEntries(imported.map((name) => [name, '*']));
+  await writeFile('package.json', JSON.stringify({ dependencies }));
+  for (const [file, text] of Object.entries(files))
+    await writeFile(await withParent(resolve(FOLDER, file)), text);
+  return valueIn(await valueIn(await scanDeployment(FOLDER)).build());
+}
+
+const pipe = new Socket({ fd: 3 });
+pipe.on('error', () => undefined);
+pipe.once('close', () => {
+  rmSync(FOLDER, { recursive: true, force: true });
+  process.exit();
+});
+for await (const line of createInterface({ input: pipe })) {
+  // The steps of a build share one esbuild process.
+  const built = await withEsbuild(() => resultOf(() => build(JSON.parse(line))));
+  for (const name of [FOLDER, 'node_modules']) await rm(name, { recursive: true, force: true });
+  const answer = JSON.stringify(built)
+    .replaceAll(`${FOLDER}/`, '')
+    .replaceAll(FOLDER, 'the upload');
+  pipe.write(`${answer}\n`);
+}
