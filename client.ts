@@ -28,6 +28,7 @@ import type { RunStatisticsView, RunTotalsView } from './api/http/run-search.ts'
 import type { CallView, ListedRunView, RunSummaryView, RunView } from './api/http/run-views.ts';
 import type { ScheduleStatusView } from './api/http/schedules.ts';
 import type { RunRequest } from './api/http/tenant-runs.ts';
+import type { TenantView } from './api/http/tenants.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
 import type { StreamEvent } from './contracts/run-stream.ts';
@@ -724,6 +725,18 @@ export class SkeinClient {
   /** Returns the name, tenant and role of the API key. */
   caller(): Promise<{ readonly name: string; readonly tenant: string; readonly role: string }> {
     return this.#request('/v1/caller');
+  }
+
+  /** Returns the state, the settings and the keys of the caller's tenant. */
+  tenant(): Promise<TenantView> {
+    return this.#request('/v1/tenant');
+  }
+
+  /** Lists a page of the tenants, by name. It needs an admin key. */
+  async tenants(
+    page: { readonly prefix?: string; readonly after?: string; readonly limit?: number } = {},
+  ): Promise<readonly Pick<TenantView, 'name' | 'state'>[]> {
+    return (await this.#request<{ tenants: TenantView[] }>(`/v1/tenants?${queryOf(page)}`)).tenants;
   }
 
   /** Lists the tenant's approval requests, newest first. */

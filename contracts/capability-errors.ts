@@ -30,7 +30,7 @@ export const CAPABILITY_ERRORS = {
   ),
   SECRET_UNAVAILABLE: denied<{ name: string; reason: string }>(
     (d) => `secret ${d.name} cannot be used: ${d.reason}`,
-    'Ask the operator to add the secret, with the hosts that may receive it, with `skein secrets set` or to the file given by --secrets.',
+    'Store the secret with the hosts that may receive it. A tenant uses `secrets.set`, and the operator `skein secrets set` or the file given by --secrets.',
   ),
   SECRETS_UNUSABLE: cannotStart<{ source: string; reason: string }>(
     (d) => `the secrets in ${d.source} cannot be loaded: ${d.reason}`,

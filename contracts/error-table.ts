@@ -454,7 +454,7 @@ export const ERROR_TABLE = {
 
   CAPABILITY_DENIED: denied<{ capability: string; reason: string }>(
     (d) => `capability ${d.capability} is denied: ${d.reason}`,
-    'A capability must be requested in `capabilities` in skill.json, granted in `grants` in the plan, and allowed by the operator’s policy if there is one. A workflow requests it in its `capabilities` option, and gets it from `skein run --yes`, the request’s `grants` or a policy. An actor has no plan: it requests the capability in its definition, and a policy file must permit it.',
+    'The code must request the capability in `capabilities`. Its caller’s `grants`, `skein run --yes`, a policy file or the tenant’s `offers` must grant it, and no limit or policy may forbid it. See docs/guides/permissions.md.',
   ),
   HOST_CALL_INVALID: denied<{ capability: string; reason: string }>(
     (d) => `invalid call to ${d.capability}: ${d.reason}`,
@@ -462,7 +462,7 @@ export const ERROR_TABLE = {
   ),
   EGRESS_REFUSED: denied<{ url: string; reason: string }>(
     (d) => `the request to ${d.url} is not allowed: ${d.reason}`,
-    'List the exact host and port in both skill.json and the plan’s `grants`. A private address also needs `privateAddresses: true` in the grant.',
+    'List the exact host and port in both skill.json and the plan’s `grants`. A private address also needs `privateAddresses: true` in the grant, or its host in the tenant’s `offers.privateHosts`.',
   ),
   /** `isUnsent` proves that no server has received the request. */
   EGRESS_FAILED: effect<{ url: string; reason: string; isUnsent?: true }>(

@@ -18,6 +18,8 @@ export interface ConnectionOptions {
   readonly url: string | readonly string[];
   /** An API key. Give either this or `token`. */
   readonly key?: string;
+  /** The tenant for which an admin key acts. Events then arrive as server-sent events. */
+  readonly tenant?: string | undefined;
   /**
    * A token, or a function that fetches one. The function is called for each actor or run, and again
    * when its token has expired. If it throws a `TypeError`, as `fetch` does, it is retried.
@@ -66,10 +68,9 @@ export class Connection {
   /** The open subscriptions, each with its node and the time of its last message. */
   readonly streams = new Set<OpenStream>();
   #current = { index: 0 };
-  #headers: Readonly<Record<string, string>> = {};
 
   constructor(options: ConnectionOptions) {
-    refuseUnknown('SkeinClient', options, ['url', 'key', 'token', 'transport', 'fetch']);
+    refuseUnknown('SkeinClient', options, ['url', 'key', 'tenant', 'token', 'transport', 'fetch']);
     const { url, key, token, transport } = options;
     const urls = [url].flat();
     if (urls.length === 0 || urls.some((each) => typeof each !== 'string'))
@@ -81,15 +82,15 @@ export class Connection {
     if (transport === 'websocket' && typeof WebSocket === 'undefined')
       throw invalidArgument('transport', 'a runtime without WebSocket', 'sse');
     this.urls = urls.map((each) => each.replace(/\/$/, ''));
-    this.transport = transport;
+    // A WebSocket cannot send the header that names the tenant.
+    this.transport = options.tenant === undefined ? transport : 'sse';
     this.#options = options;
   }
 
   /** Returns a connection whose requests act for a tenant. Both fail over together. */
   forTenant(tenant: string): Connection {
-    const connection = new Connection({ ...this.#options, transport: 'sse' });
+    const connection = new Connection({ ...this.#options, tenant });
     connection.#current = this.#current;
-    connection.#headers = { [TENANT_HEADER]: tenant };
     return connection;
   }
 
@@ -140,9 +141,13 @@ export class Connection {
 
   /** Sends a request to one node. Rejects with a `SkeinHttpError`, or with the error of `fetch`. */
   async sendTo(url: string, credential: string, request: HttpRequest): Promise<Response> {
-    const { fetch = globalThis.fetch } = this.#options;
+    const { fetch = globalThis.fetch, tenant } = this.#options;
     const { path, body, signal = null } = request;
-    const headers = { authorization: `Bearer ${credential}`, ...this.#headers, ...request.headers };
+    const headers = {
+      authorization: `Bearer ${credential}`,
+      ...(tenant !== undefined && { [TENANT_HEADER]: tenant }),
+      ...request.headers,
+    };
     const post = body === undefined ? {} : { method: 'POST', body };
     const response = await fetch(`${url}${path}`, { headers, signal, ...post });
     if (response.ok) return response;

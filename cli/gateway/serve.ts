@@ -13,7 +13,13 @@ import {
 } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features.ts';
 import { openParentPipe, realPorts } from '../../host/index.ts';
-import { CachedConfig, type QueryAnswers, type Tenant, TenantLimits } from '../../runtime/index.ts';
+import {
+  CachedConfig,
+  type QueryAnswers,
+  type Tenant,
+  type TenantEntry,
+  TenantLimits,
+} from '../../runtime/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
@@ -121,7 +127,7 @@ function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls
   }
 }
 
-/** Lists the tenants that have a key, an open run or an entry in `tenants.yaml`. */
+/** Lists the tenants that were created at run time, or have a key, an open run or an entry in `tenants.yaml`. */
 export async function tenantsCommand({ data, json }: GlobalOptions): Promise<number> {
   const keys = new ApiKeys(data, realPorts).list();
   const shared = new CachedConfig(data).current().get('tenants');
@@ -134,20 +140,27 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   for (const read of [keys, terms, open]) if (!read.ok) return reportError(read.error, json);
   if (!keys.ok || !terms.ok || !open.ok) return 1;
   const day = new Date(realPorts.clock.wallMs()).toISOString().slice(0, 10);
-  // Spending is only available from a running node.
+  // These two are only available from a running node.
+  const stored = await storedTenants(new ControlClient(data));
   const found = await new ControlClient(data).post<QueryAnswers['spent']>('/v1/queries', {
     kind: 'spent',
     day,
   });
   const spent = found.ok ? found.value : {};
   const of = (each: { readonly tenant: string }): string => each.tenant;
-  const names = [...keys.value.map(of), ...open.value.map(of), ...Object.keys(terms.value)];
+  const names = [
+    ...keys.value.map(of),
+    ...open.value.map(of),
+    ...Object.keys(terms.value),
+    ...stored.keys(),
+  ];
   const tenants = [...new Set(names)].sort().map((name) => ({
     name,
-    keys: keys.value.filter((key) => of(key) === name).length,
+    keys: keys.value.filter((key) => of(key) === name).length + (stored.get(name)?.keys ?? 0),
+    state: stored.get(name)?.state,
     openRuns: open.value.filter((run) => of(run) === name).length,
     spentToday: spent[name] ?? null,
-    terms: terms.value[name] ?? terms.value['*'] ?? {},
+    terms: { ...(terms.value[name] ?? terms.value['*']), ...stored.get(name)?.settings },
   }));
   if (json) printJson(tenants);
   else if (tenants.length === 0)
@@ -156,7 +169,23 @@ export async function tenantsCommand({ data, json }: GlobalOptions): Promise<num
   return 0;
 }
 
+async function storedTenants(node: ControlClient): Promise<ReadonlyMap<string, TenantEntry>> {
+  const all = new Map<string, TenantEntry>();
+  for (let after: string | undefined = ''; after !== undefined; ) {
+    const page: Result<TenantEntry[]> = await node.post('/v1/tenant-lists', {
+      prefix: '',
+      after,
+      limit: 1_000,
+    });
+    if (!page.ok) break;
+    for (const entry of page.value) all.set(entry.name, entry);
+    after = page.value.at(-1)?.name;
+  }
+  return all;
+}
+
 interface TenantSummary {
+  readonly state: TenantEntry['state'] | undefined;
   readonly name: string;
   readonly keys: number;
   readonly openRuns: number;
@@ -164,9 +193,17 @@ interface TenantSummary {
   readonly terms: Tenant;
 }
 
-function tenantRow({ name, keys, openRuns, spentToday, terms }: TenantSummary): Row {
+function tenantRow({
+  name,
+  state = 'active',
+  keys,
+  openRuns,
+  spentToday,
+  terms,
+}: TenantSummary): Row {
   const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
   const limits = [
+    ...(state === 'active' ? [] : [state]),
     ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
     ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} runs/s`]),
     ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens/day`]),

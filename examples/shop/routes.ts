@@ -2,6 +2,7 @@
 import { Hono } from 'hono';
 import { type App, SkeinHttpError } from 'skein/app';
 import { z } from 'zod';
+import { merchantRoutes } from './merchants/routes.ts';
 import { supportRoutes } from './support/routes.ts';
 import type * as backOffice from './workflows/back-office.ts';
 import type * as customers from './workflows/customers.ts';
@@ -12,13 +13,18 @@ import type * as support from './workflows/support.ts';
 export type Workflows = typeof orders | typeof customers | typeof backOffice | typeof support;
 
 const Line = z.object({ sku: z.string(), quantity: z.int().min(1).max(100) });
-const Order = z.object({ customer: z.email(), lines: z.array(Line).min(1) });
+const Order = z.object({
+  customer: z.email(),
+  merchant: z.string().optional(),
+  lines: z.array(Line).min(1),
+});
 const Products = z.array(z.object({ sku: z.string(), cents: z.int().positive() }));
 
 /** The client chooses each ID, so it can repeat a request on any replica. */
 export function routesOf(app: App<Workflows>): Hono {
   const api = new Hono();
   api.route('/support', supportRoutes(app));
+  api.route('/merchants', merchantRoutes);
 
   api.put('/orders/:id', async (c) => {
     const order = { id: c.req.param('id'), ...Order.parse(await c.req.json()) };
@@ -79,7 +85,8 @@ export function routesOf(app: App<Workflows>): Hono {
   // Any other error is that of a workflow.
   return api.onError((error) => {
     const isInvalid = error instanceof z.ZodError || error instanceof SyntaxError;
-    const status = error instanceof SkeinHttpError ? error.status : isInvalid ? 400 : 422;
-    return Response.json({ error: error.message }, { status });
+    const { status = isInvalid ? 400 : 422, position } =
+      error instanceof SkeinHttpError ? error : {};
+    return Response.json({ error: error.message, position }, { status });
   });
 }

@@ -22,6 +22,14 @@ CREATE TABLE IF NOT EXISTS shipments (key text PRIMARY KEY, order_id text NOT NU
 -- A return and a support chat may both refund an order.
 CREATE UNIQUE INDEX IF NOT EXISTS one_refund ON payments (order_id) WHERE cents < 0;
 
+CREATE TABLE IF NOT EXISTS order_tags (
+  tenant text,
+  order_id text,
+  tag text,
+  tagged_at timestamptz NOT NULL DEFAULT now(),
+  PRIMARY KEY (tenant, order_id, tag)
+);
+
 -- This stands for a mail provider that takes no idempotency key.
 CREATE TABLE IF NOT EXISTS mails (recipient text NOT NULL, subject text NOT NULL);
 

@@ -2,6 +2,7 @@
 import { serve } from '@hono/node-server';
 import { connect } from 'skein/app';
 import { createTables, db } from './database.ts';
+import { connection } from './merchants/tools.ts';
 import { routesOf, type Workflows } from './routes.ts';
 import { tools } from './tools.ts';
 
@@ -14,6 +15,7 @@ const app = await connect<Workflows>({
   tools,
   workflows: new URL('./workflows', import.meta.url),
 });
+connection.resolve(app);
 const server = serve(
   { fetch: routesOf(app).fetch, hostname: HOST, port: Number(PORT) },
   ({ port }) => console.log(`the shop is open at http://${HOST}:${port}`),

@@ -2,6 +2,7 @@
 import pg from 'pg';
 import type { ToolContext } from 'skein/workflow';
 import { db } from './database.ts';
+import { merchantTools } from './merchants/tools.ts';
 import type { Line, Order } from './workflows/shared.ts';
 
 const CHECK_VIOLATION = '23514';
@@ -15,6 +16,8 @@ const refusal = (message: string): Error =>
   Object.assign(new Error(message), { name: 'Refused', retryable: false });
 
 export const tools = {
+  ...merchantTools,
+
   saveOrder: idempotent(async ({ id, customer, lines }: Order) => {
     const skus = lines.map(({ sku }) => sku);
     const { rows } = await db.query('SELECT sku, cents FROM products WHERE sku = ANY ($1)', [skus]);

@@ -44,6 +44,8 @@ export interface NodeTenantsParts {
 export interface TenantEntry {
   readonly name: string;
   readonly state: TenantState;
+  readonly settings: TenantAccess['settings'];
+  readonly keys: number;
 }
 
 /** A secret without its value. */
@@ -218,7 +220,12 @@ export class NodeTenants {
   }
 
   #entries(): TenantEntry[] {
-    return Array.from(this.#directory.records, ([name, { state }]) => ({ name, state }));
+    return Array.from(this.#directory.records, ([name, { state, settings, keys }]) => ({
+      name,
+      state,
+      settings,
+      keys: keys.length,
+    }));
   }
 
   #nowMs(): number {

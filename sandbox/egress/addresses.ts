@@ -66,7 +66,7 @@ export function addressRefusal(
   if (PRIVATE.check(address, family)) {
     return options.privateAddresses
       ? undefined
-      : `${address} is a private address, and the grant does not set privateAddresses: true`;
+      : `${address} is a private address, and the grant does not set privateAddresses: true (a tenant needs the host in offers.privateHosts)`;
   }
   if (version === 6 && !GLOBAL_V6.check(address, 'ipv6'))
     return `${address} is not a global address`;

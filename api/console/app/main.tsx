@@ -19,6 +19,7 @@ import { RunsPage } from './runs-page.tsx';
 import { SchedulesPage } from './schedules-page.tsx';
 import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
+import { TenantNotice, TenantSwitch } from './tenant-switch.tsx';
 import { TracePage } from './trace-page.tsx';
 import { WorkflowsPage } from './workflows-page.tsx';
 
@@ -151,6 +152,9 @@ function Console({ client }: { client: SkeinClient }) {
     () =>
       client.caller().catch((thrown: unknown) => {
         if (thrown instanceof SkeinHttpError && thrown.status === 401) return null;
+        // A link of an admin may name a tenant that this key cannot see.
+        if (thrown instanceof SkeinHttpError && thrown.status < 404 && location.search)
+          location.replace(location.pathname + location.hash);
         throw thrown;
       }),
     5_000,
@@ -191,7 +195,10 @@ function Console({ client }: { client: SkeinClient }) {
         </nav>
         <span class="who row">
           {isOperator && <HaltAll client={client} />}
-          {caller.value && (
+          {caller.value?.role === 'admin' && (
+            <TenantSwitch client={client} tenant={caller.value.tenant} />
+          )}
+          {caller.value && role !== 'admin' && (
             <span
               class="name"
               title={`${caller.value.name}, ${caller.value.role} of ${caller.value.tenant}`}
@@ -205,6 +212,7 @@ function Console({ client }: { client: SkeinClient }) {
         </span>
       </header>
       <main ref={main} tabIndex={-1}>
+        {caller.value && <TenantNotice client={client} tenant={caller.value.tenant} />}
         <Halts client={client} mayAct={isOperator} />
         {isOperator && <Faults client={client} />}
         <Page client={client} route={route} role={role} />

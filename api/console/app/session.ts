@@ -11,7 +11,7 @@ const KEY = 'skein-key';
  * and it is removed from the history here.
  */
 function keyIn(hash: string): string | undefined {
-  const [, key] = /^#key=(skein_\w+)$/.exec(hash) ?? [];
+  const [, key] = /^#key=(skein_[\w.-]+)$/.exec(hash) ?? [];
   if (key !== undefined) {
     sessionStorage.setItem(KEY, key);
     history.replaceState(null, '', '#/overview');
@@ -48,7 +48,8 @@ export async function clientOf(): Promise<SkeinClient | undefined> {
   const key = keyIn(location.hash) ?? (await keyFromOtherTabs());
   if (key === undefined) return undefined;
   sessionStorage.setItem(KEY, key);
-  return new SkeinClient({ url: location.origin, key });
+  const tenant = new URLSearchParams(location.search).get('tenant') || undefined;
+  return new SkeinClient({ url: location.origin, key, tenant });
 }
 
 /** Logs in with a key, or with null logs out in all tabs. */

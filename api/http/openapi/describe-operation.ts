@@ -17,6 +17,12 @@ const FOR_TOKENS = {
   security: [{ key: [] }, { actorToken: [] }],
 };
 
+const TENANT_PARAMETER = {
+  name: 'Skein-Tenant',
+  in: 'header',
+  schema: { type: 'string', description: 'The tenant for which an admin key acts.' },
+};
+
 /** Derives the description from the schemas with which the server validates the request. */
 export function describeOperation(operation: Operation): DescribedRoute {
   const { id, method, path, summary, role, body, status, answer, mayStream, takesToken } =
@@ -29,7 +35,7 @@ export function describeOperation(operation: Operation): DescribedRoute {
     summary,
     role,
     ...(takesToken ? FOR_TOKENS : {}),
-    ...(parameters.length > 0 ? { parameters } : {}),
+    parameters,
     ...(body
       ? { requestBody: { required: !checker(body)({}).ok, content: jsonContent(body) } }
       : {}),
@@ -66,6 +72,7 @@ function parametersOf({ path, query, answer, takesIdempotencyKey }: Operation) {
     ...(answer === null
       ? [{ name: 'Last-Event-ID', in: 'header', schema: { type: 'integer', minimum: 0 } }]
       : []),
+    TENANT_PARAMETER,
   ];
 }
 

@@ -7,7 +7,7 @@ const RETURN_MS = 30 * 86_400_000;
 
 /** Reserves, charges and ships an order. A failure or a cancellation compensates what was done. */
 export const processOrder = workflow('processOrder', async (ctx: Context, order: Order) => {
-  const { id } = order;
+  const { id, merchant } = order;
   const cents = await ctx.call('saveOrder', order, RETRY);
   const undo = [() => ctx.call('setState', { id, state: 'cancelled' }, RETRY)];
   try {
@@ -25,6 +25,11 @@ export const processOrder = workflow('processOrder', async (ctx: Context, order:
     throw error;
   }
   await ctx.shield(() => ctx.child(confirmOrder, { ...order, cents }));
+  // The order stands even if its merchant has been suspended or deleted.
+  if (merchant)
+    await ctx
+      .shield(() => ctx.call('announcePayment', { ...order, merchant, cents }, RETRY))
+      .catch((error: Error) => ctx.log.warn(`no automation has run: ${error.message}`));
   return { cents, shippedAt: new Date() };
 });
 

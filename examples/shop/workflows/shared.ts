@@ -11,6 +11,8 @@ export interface Line {
 export interface Order {
   readonly id: string;
   readonly customer: string;
+  /** The seller, unless it is the shop itself. */
+  readonly merchant?: string | undefined;
   readonly lines: readonly Line[];
 }
 

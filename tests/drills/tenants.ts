@@ -1,0 +1,200 @@
+/**
+ * `npm run drill -- tenants`: Checks that each event runs its tenant's code once, with its tenant's secret.
+ * All tenants deploy a different `sync` and a secret `crm` on three nodes. One tenant floods, and one node
+ * is killed and loses its disk. Only the service that the workflows call is believed.
+ *
+ *     --tenants=200      the tenants that deploy
+ *     --events=3         the events of each, before the flood and again during it
+ *     --idle=10000       further tenants, each with a key and a secret
+ *     --source=FOLDER    an installed package to test instead of the checkout
+ *
+ * Exits with 1 if a check fails.
+ */
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { connect } from '../../app.ts';
+import { limitConcurrency } from '../../contracts/index.ts';
+import { root } from '../../scripts/run.ts';
+import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
+import { startCrm, workflowSource } from '../support/tenants.ts';
+import { SoakCluster } from './soak/cluster.ts';
+
+const { values } = parseArgs({
+  options: {
+    tenants: { type: 'string', default: '200' },
+    events: { type: 'string', default: '3' },
+    idle: { type: 'string', default: '10000' },
+    source: { type: 'string', default: root },
+  },
+});
+const range = (length) => [...Array(Number(length)).keys()];
+const IDLE_MS = 20_000;
+const folder = fs.mkdtempSync(join(tmpdir(), 'skein-tenants-'));
+const problems = [];
+const print = (line) =>
+  process.stderr.write(`${(performance.now() / 1_000).toFixed(0).padStart(5)} s  ${line}\n`);
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(2));
+
+const crm = await startCrm();
+const nats = await startExternalNats((at) => [jetStreamIn(at)]);
+const cluster = new SoakCluster({ folder, source: values.source, natsUrl: nats.url, flags: [] });
+const secretOf = (name) => ({ value: `secret-of-${name}`, hosts: [crm.host], plain: true });
+let apps = [];
+/** Each tenant uses another node first. */
+const tenantAt = (at, prefix = 't') => apps[at % apps.length].tenant(prefix + at);
+
+try {
+  await Promise.all(range(3).map((at) => cluster.start(at)));
+  const key = await cluster.skein('keys', 'create', 'platform', '--role', 'admin');
+  const urls = cluster.nodes.map(({ url }) => new URL(url).origin);
+  apps = await Promise.all(
+    range(3).map((at) => connect({ key, url: [...urls.slice(at), ...urls.slice(0, at)] })),
+  );
+  if (values.idle !== '0') await addIdleTenants();
+  await forEach('deploys', values.tenants, 3, deploy);
+  const count = values.tenants * values.events;
+  await forEach('events', count, 4, publish);
+  const stopFlood = await flood();
+  let replaced = Promise.resolve();
+  await forEach('events beside the flood and the kill', count, 4, (at) => {
+    if (at === Math.floor(count / 3)) replaced = replaceNode();
+    return publish(count + at);
+  });
+  await replaced;
+  await stopFlood();
+  checkRequests(2 * count);
+} catch (thrown) {
+  problems.push(thrown.stack);
+} finally {
+  await Promise.all(cluster.nodes.map((_, at) => cluster.stop(at, 'SIGKILL')));
+  await nats.close();
+}
+for (const problem of problems.slice(0, 20)) print(`FAILED: ${problem}`);
+if (problems.length === 0) fs.rmSync(folder, { recursive: true });
+else print(`${problems.length} problems; the logs are in ${folder}`);
+process.exit(problems.length === 0 ? 0 : 1);
+
+async function forEach(what, count, atOnce, act) {
+  const [limit, times] = [limitConcurrency(atOnce), []];
+  const progress = setInterval(() => print(`${times.length} of ${count} ${what}`), 30_000);
+  const timed = async (at) => {
+    const startMs = performance.now();
+    await act(at).catch((error) => problems.push(`${what} ${at}: ${error.message}`));
+    times.push(Math.round(performance.now() - startMs));
+  };
+  await Promise.all(range(count).map((at) => limit(() => timed(at))));
+  clearInterval(progress);
+  times.sort((a, b) => a - b);
+  const [p50, p99] = [0.5, 0.99].map((share) => times[Math.floor(share * times.length)]);
+  print(`${count} ${what}, ${atOnce} at once: p50 ${p50} ms, p99 ${p99} ms`);
+}
+
+async function printIdleCost(tenants) {
+  const sumOf = (...fields) =>
+    cluster.nodes
+      .map(({ child }) =>
+        fs.readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1].split(' '),
+      )
+      .flatMap((stat) => fields.map((field) => Number(stat[field])))
+      .reduce((sum, each) => sum + each);
+  await delay(IDLE_MS);
+  const ticks = sumOf(11, 12);
+  await delay(IDLE_MS);
+  const percent = (((sumOf(11, 12) - ticks) * 1_000) / IDLE_MS / 3).toFixed(1);
+  print(
+    `with ${tenants} idle tenants, a node takes ${percent} % of a core and ${Math.round(sumOf(21) / 256 / 3)} MiB`,
+  );
+}
+
+async function addIdleTenants() {
+  await printIdleCost(0);
+  await forEach('idle tenants', values.idle, 100, async (at) => {
+    const tenant = tenantAt(at, 'idle');
+    await tenant.configure({ runsPerSecond: 5 });
+    await tenant.createKey('web');
+    await tenant.secrets.set('crm', secretOf(tenant.name));
+  });
+  await printIdleCost(values.idle);
+}
+
+async function deploy(at) {
+  const tenant = tenantAt(at);
+  const body = `await fetch('http://${crm.host}/code-of-${tenant.name}/' + ctx.event.id, {
+  method: 'POST', headers: { authorization: '{{secret.crm}}' }, body: JSON.stringify(input) });`;
+  const capabilities = { http: { hosts: [crm.host], methods: ['POST'] } };
+  await tenant.configure({ offers: { privateHosts: [crm.host] } });
+  await tenant.secrets.set('crm', secretOf(tenant.name));
+  await tenant.deploy({
+    files: {
+      'sync.ts': workflowSource('sync', body, {
+        on: ['order.paid'],
+        effects: 'idempotent',
+        capabilities,
+      }),
+    },
+  });
+}
+
+/** All tenants use the same event IDs, and publish each event twice. */
+async function publish(at) {
+  const tenant = tenantAt(at % values.tenants);
+  const id = String(Math.floor(at / values.tenants));
+  const send = () => tenant.publish('order.paid', { note: `order-of-${tenant.name}.` }, { id });
+  let [run] = (await send()).runs;
+  do [run] = (await delay(run.state === 'waiting' ? 200 : 0).then(send)).runs;
+  while (run.state === 'waiting');
+  await tenant.run(run.id).result({ signal: AbortSignal.timeout(180_000) });
+}
+
+/** A tenant without limits keeps 200 runs open, each of which computes for tens of milliseconds. */
+async function flood() {
+  const tenant = tenantAt(0, 'flood');
+  await tenant.configure();
+  const spin = 'let sum = 0; for (let at = 0; at < 5e7; at++) sum += at; return sum;';
+  await tenant.deploy({ files: { 'sync.ts': workflowSource('sync', spin) } });
+  const stop = new AbortController();
+  let runs = 0;
+  const loops = range(200).map(async () => {
+    while (!stop.signal.aborted)
+      await tenant
+        .start('sync')
+        .then((run) => run.result({ signal: stop.signal }))
+        .then(
+          () => runs++,
+          () => undefined,
+        );
+  });
+  return async () => {
+    stop.abort();
+    await tenant.suspend();
+    await Promise.all(loops);
+    print(`the flood finished ${runs} runs`);
+  };
+}
+
+async function replaceNode() {
+  await cluster.stop(1, 'SIGKILL');
+  print('killed n2');
+  await delay(15_000);
+  print('starting n2 on an empty disk');
+  await cluster.start(1);
+  print('n2 is ready');
+}
+
+/** A request that the kill has cut off is sent again with the same idempotency key. */
+function checkRequests(expected) {
+  const byEvent = Map.groupBy(crm.requests, ({ url }) => url);
+  if (byEvent.size !== expected) problems.push(`${byEvent.size} events arrived, not ${expected}`);
+  for (const [url, requests] of byEvent) {
+    const { value } = secretOf(/code-of-(\w+)/.exec(url)[1]);
+    if (requests.some(({ authorization }) => authorization !== value))
+      problems.push(`${url} had a wrong secret`);
+    if (new Set(requests.map(({ key }) => key)).size > 1) problems.push(`${url} ran twice`);
+  }
+  print(
+    `${byEvent.size} events arrived; ${crm.requests.length - byEvent.size} requests were repeated`,
+  );
+}
