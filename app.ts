@@ -3,6 +3,7 @@
  * one. See docs/guides/applications.md.
  */
 export { connect } from './api/app/connect.ts';
+export type { EraseOptions, RunsToErase } from './api/app/erasures.ts';
 export type { ConnectOptions, EmbeddedOptions, RemoteOptions } from './api/app/options.ts';
 export type { TenantSecrets } from './api/app/secrets.ts';
 export type { TenantAdmin, TenantSettings } from './api/app/tenant-admin.ts';
@@ -28,6 +29,7 @@ export { SkeinHttpError } from './api/client/http-error.ts';
 export type { RunStreamOptions, StreamToken } from './api/client/run-stream.ts';
 export type { ScheduleStatusView } from './api/http/schedules.ts';
 export type { WebhookView } from './api/http/triggers.ts';
+export type { ErasureRemainder, ErasureReport } from './contracts/erasure.ts';
 export type { StreamEvent } from './contracts/run-stream.ts';
 export { withoutAbandoned } from './contracts/stream-reading.ts';
 export type { EventRun, PublishedEvent } from './contracts/triggers.ts';

@@ -49,7 +49,7 @@ export const FEATURES: readonly Feature[] = [
   {
     name: 'ai',
     node: {
-      provides: ['models', 'modelSpend', 'memories', 'openFakeMemory'],
+      provides: ['models', 'modelSpend', 'memories', 'tenantMemories', 'openFakeMemory'],
       neededBy: {
         options: ({ effects }) => Object.keys(effects?.llm ?? {}).length > 0,
         files: ['memories.db'],

@@ -50,6 +50,10 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return 'This limit cannot be raised. `skein runs retry ID` resumes the run with a fresh budget. A workflow suits longer work than a plan.';
   if (code === 'QUOTA_EXCEEDED' && quota === 'concurrent requests')
     return 'This limit cannot be raised. Close event streams and long polls that are no longer needed.';
+  if (code === 'QUOTA_EXCEEDED' && quota === 'unfinished erasures')
+    return 'Wait for an erasure to finish. One erasure by label can cover many runs.';
+  if (code === 'QUOTA_EXCEEDED' && String(quota).startsWith('bytes of'))
+    return 'Erase runs or delete stored data, or ask the operator to raise the quota.';
   if (code === 'FILE_UNWRITABLE' && message.includes('already exists'))
     return 'Choose another path, or move the existing file or folder away.';
   return ERROR_TABLE[code].advice;

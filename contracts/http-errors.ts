@@ -10,6 +10,9 @@ export type Quota =
   | 'concurrent requests'
   | 'subscriptions on this gateway'
   | 'runs started per second'
+  | 'unfinished erasures'
+  | 'bytes of storage'
+  | 'bytes of agent memory'
   | 'tokens per day'
   | 'per day in model cost';
 
@@ -61,6 +64,15 @@ export const HTTP_ERRORS = {
   WORKER_REFUSED: denied<{ reason: string }>(
     (d) => `the cluster refused this worker: ${d.reason}`,
     'Trying again will not help until the cluster changes. Pass the message on to its operator.',
+  ),
+  ERASURE_NOT_FOUND: row(
+    'input',
+    404,
+    2,
+    'final',
+  )<{ id: string }>(
+    (d) => `the tenant has no erasure ${d.id}`,
+    'A report is kept for seven days. The audit log records every erasure.',
   ),
   QUOTA_EXCEEDED: row(
     'input',

@@ -62,6 +62,12 @@ export {
   type ToolAccess,
 } from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
+export {
+  ERASURE_STATES,
+  type ErasureRemainder,
+  type ErasureReport,
+  REMAINDER_KINDS,
+} from './erasure.ts';
 export { ERROR_TABLE, type ErrorCode, type ErrorDetails } from './error-table.ts';
 export {
   errorOf,
@@ -106,6 +112,7 @@ export {
   type ThreadName,
 } from './ids.ts';
 export { assertNever, invariant } from './invariant.ts';
+export type { KeyValueSpaces } from './journal.ts';
 export {
   type AppendReceipt,
   AUDIT_STREAM,

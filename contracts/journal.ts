@@ -153,7 +153,19 @@ export interface KeyValue {
   ) => Promise<Result<readonly { readonly key: string; readonly value: Json }[]>>;
   /** Frees the space of expired keys. Otherwise they stay stored until their namespace is full. */
   readonly deleteExpired?: (() => Promise<Result<void>>) | undefined;
+  /** @internal The stores of a node have this, and their proxies do not. */
+  readonly spaces?: KeyValueSpaces | undefined;
   readonly close: () => Promise<void>;
+}
+
+/** The operations on whole namespaces of a key-value store. */
+export interface KeyValueSpaces {
+  /** Lists the namespaces `skill/TENANT/*`. A cluster does not know those that only an earlier release has written. */
+  readonly ofTenant: (tenant: string) => Promise<Result<readonly string[]>>;
+  /** Returns the size of the keys and values. */
+  readonly bytesOf: (space: string) => Promise<Result<number>>;
+  /** Deletes a namespace with its tombstones, and returns the number of its keys. */
+  readonly erase: (space: string) => Promise<Result<number>>;
 }
 
 /** The journal stream that holds a node's audit log. */

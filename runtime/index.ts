@@ -42,6 +42,7 @@ export {
 export type { NodeReach } from './configuration/config-peers.ts';
 export { misnamedFilesIn } from './configuration/misnamed-files.ts';
 export type { DeploymentReport } from './deployments/node-deployments.ts';
+export type { ErasureTarget } from './erasure/node-erasures.ts';
 export type {
   AttachedFeature,
   FeatureContext,
@@ -61,7 +62,13 @@ export type {
   ReceiptQuery,
   StandingAlert,
 } from './features/feature-types.ts';
-export type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
+export type {
+  AccountsApi,
+  AlertsApi,
+  MemoriesApi,
+  NodeHooks,
+  WorkersApi,
+} from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
 export type { ClusterNode } from './members/cluster-nodes.ts';

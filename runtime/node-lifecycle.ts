@@ -1,5 +1,6 @@
 /** The order in which the parts of a node start and stop. */
 
+import { splitModuleKey } from '../actors/index.ts';
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
 import { closeStores } from '../data-directory/index.ts';
 import { ScheduledRuns } from '../runs/index.ts';
@@ -82,6 +83,7 @@ export class NodeLifecycle {
     return this.#resumeRuns().finally(() => {
       parts.hasResumedRuns = true;
       parts.cleanup.start();
+      parts.erasures.start();
       void parts.health.watch();
       return parts.features.ready();
     });
@@ -174,6 +176,8 @@ export class NodeLifecycle {
       onTurn: opened.metrics && timeTurns(opened.metrics),
       members: parts.members,
       sendToRuns: parts.sendToRuns,
+      admitGrowth: (key, bytes) =>
+        parts.storage.admitNow(splitModuleKey(key).tenant, 'actors', bytes),
       snapshotBytes: ports.snapshotBytes,
     });
     if (!virtual.ok) return virtual;

@@ -137,6 +137,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   call: true,
   code: true,
   cursors: true,
+  createdBy: true,
   day: true,
   decision: true,
   denied: true,

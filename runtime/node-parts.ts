@@ -52,6 +52,8 @@ import { openSecretCipher, type SecretCipher } from './configuration/secret-ciph
 import type { NodeDeployments } from './deployments/node-deployments.ts';
 import { openDeployments } from './deployments/open-deployments.ts';
 import type { DeploymentUpkeep } from './deployments/upkeep.ts';
+import type { NodeErasures } from './erasure/node-erasures.ts';
+import { openErasures } from './erasure/open-erasures.ts';
 import type { FeatureContext } from './features/feature.ts';
 import { FeatureHost } from './features/feature-host.ts';
 import { joinGuardReader } from './features/standalone-hooks.ts';
@@ -74,6 +76,8 @@ import { type NodeActors, termsOfActors } from './services/package-actors.ts';
 import { abandonCalls, probeSandboxes } from './services/sandbox-managers.ts';
 import { openConnectedTools, openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
+import { openStorage } from './storage/open-storage.ts';
+import type { TenantStorage } from './storage/tenant-storage.ts';
 import { NodeTenants } from './tenants/node-tenants.ts';
 import { TenantSecrets } from './tenants/tenant-secrets.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
@@ -116,6 +120,8 @@ export class NodeParts {
   readonly control: RunControl;
   readonly approvals: NodeApprovals;
   readonly retention: Retention;
+  readonly erasures: NodeErasures;
+  readonly storage: TenantStorage;
   readonly cleanup: NodeCleanup;
   readonly names: NameRegistry;
   readonly connected: ConnectedTools;
@@ -161,7 +167,9 @@ export class NodeParts {
       announce: opened.cluster && (() => this.config.announceTenants()),
       onState: (tenant) => this.runs.reconsider(tenant as TenantId),
     });
+    this.storage = openStorage(this);
     this.services = startServices(base, {
+      storage: this.storage,
       config: this.config,
       tenants: this.tenants,
       features: this.features,
@@ -244,7 +252,13 @@ export class NodeParts {
     this.triggers = openTriggers(this, node);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
+    const { eraser, erasures } = openErasures(this, (filter) =>
+      node.query({ kind: 'runs', ...filter }),
+    );
+    this.erasures = erasures;
     const whole = this.partitioned?.attach({
+      eraser,
+      dropErased: () => erasures.dropErased(),
       runs: this.runs,
       control: this.#localControl,
       prepare: this.#prepare,
@@ -510,6 +524,7 @@ export class NodeParts {
           return limits.ok ? limits.value : {};
         },
         acquire: (tenant) => this.config.acquire(tenant),
+        admitStorage: (tenant) => this.storage.admit(tenant, 'runs', 0),
         search: (filter) => this.#node.query({ kind: 'runs', ...filter }),
       },
     });

@@ -66,6 +66,8 @@ export class RunningNode implements SkeinNode {
   readonly runs: SkeinNode['runs'];
   readonly faults: SkeinNode['faults'];
   readonly deployments: SkeinNode['deployments'];
+  readonly erasures: SkeinNode['erasures'];
+  readonly storage: SkeinNode['storage'];
   readonly tenants: SkeinNode['tenants'];
   readonly gateway: GatewaySupport;
   readonly config: SkeinNode['config'];
@@ -128,6 +130,8 @@ export class RunningNode implements SkeinNode {
       isInCluster: opened.cluster !== undefined,
     });
     this.deployments = parts.deployments;
+    this.erasures = parts.erasures;
+    this.storage = parts.storage;
     this.tenants = parts.tenants;
     const tokenKey = opened.cluster?.tokenKey ?? tokenKeyFrom(opened.secret.seed);
     this.gateway = new GatewaySupport(tokenKey, () => this.actors, this.system, {

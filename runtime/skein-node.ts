@@ -39,6 +39,7 @@ import type {
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './configuration/config-control.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
+import type { NodeErasures } from './erasure/node-erasures.ts';
 import type { BackedUp } from './features/feature-types.ts';
 import type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features/hooks.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
@@ -56,6 +57,7 @@ import type { GatewaySupport } from './services/gateway-support.ts';
 import type { RegistryReport } from './services/node-skills.ts';
 import type { NodeActors } from './services/package-actors.ts';
 import type { RunStreams } from './services/run-streams.ts';
+import type { TenantStorage } from './storage/tenant-storage.ts';
 import type { NodeTenants } from './tenants/node-tenants.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
 
@@ -127,6 +129,10 @@ export interface SkeinNode {
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The workflows and actors that tenants have uploaded. */
   readonly deployments: NodeDeployments;
+  /** @internal Erases runs and tenants. */
+  readonly erasures: NodeErasures;
+  /** @internal Measures the data of tenants. */
+  readonly storage: TenantStorage;
   /** @internal The tenants that are managed at run time. */
   readonly tenants: NodeTenants;
   /** @internal Serves the tokens and subscriptions of HTTP gateways. */

@@ -69,6 +69,7 @@ export { openSqliteJournal, type SqliteJournal } from './journal/sqlite-journal.
 export { openStoppedJournal } from './journal/stopped-journal.ts';
 export { changeValue } from './kv/change-value.ts';
 export { readKeyValueFile, type StoredKeyValue } from './kv/key-value-file.ts';
+export { tenantOfSpace } from './kv/key-value-rules.ts';
 export { memoryKeyValue } from './kv/memory-key-value.ts';
 export { SharedKeyValue } from './kv/shared-key-value.ts';
 export { openSqliteKeyValue, type SqliteKeyValue } from './kv/sqlite-key-value.ts';

@@ -1,6 +1,7 @@
 /** Logs, metrics and traces, with their storage and export. */
 
 export { CALLER_TRACE, inCallerTrace, isSampledByCaller } from './caller-trace.ts';
+export { eraseLogLines } from './erase-lines.ts';
 export { type ExportConfig, exportConfigFrom, ignoredSettings } from './export-config.ts';
 export { counterOf, gaugeOf, histogramOf } from './instruments.ts';
 export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';

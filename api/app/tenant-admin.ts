@@ -1,6 +1,8 @@
 /** Creates, limits and suspends tenants. */
+import type { ErasureReport } from '../../contracts/erasure.ts';
 import { queryOf } from '../client/request-parts.ts';
 import type { TenantView } from '../http/tenants.ts';
+import { type EraseOptions, erase } from './erasures.ts';
 import { checkFields, checkText } from './options.ts';
 import type { Requests } from './requests.ts';
 
@@ -17,6 +19,8 @@ export interface TenantAdmin {
   suspend(): Promise<void>;
   /** Ends a suspension. The open runs continue. */
   resume(): Promise<void>;
+  /** Erases all data of the tenant, and then frees its name. */
+  delete(options?: EraseOptions): Promise<ErasureReport>;
   /** Creates a key for the customer, which is returned only this once. By default it has the role `runner` and does not expire. */
   createKey(
     name: string,
@@ -29,7 +33,8 @@ export interface TenantAdmin {
 const path = '/v1/tenant';
 const PAGE = 1_000;
 
-export const tenantAdmin = (requests: Pick<Requests, 'send'>): TenantAdmin => ({
+export const tenantAdmin = (requests: Pick<Requests, 'send'>, tenant: string): TenantAdmin => ({
+  delete: (options) => erase(requests, `${path}/delete`, { name: tenant }, options),
   configure: (settings = {}) => requests.send({ path, body: { settings } }),
   status: () => requests.send({ path }),
   suspend: async () => void (await requests.send({ path, body: { isSuspended: true } })),

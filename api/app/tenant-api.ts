@@ -1,4 +1,6 @@
 /** What an application can do for a tenant besides using its runs and actors. */
+import type { ErasureReport } from '../../contracts/erasure.ts';
+import { type EraseOptions, erase, type RunsToErase } from './erasures.ts';
 import type { Requests } from './requests.ts';
 import { secretsApi, type TenantSecrets } from './secrets.ts';
 import { type TenantCode, tenantCode } from './tenant-code.ts';
@@ -8,10 +10,13 @@ import { type TenantTriggers, triggersApi } from './triggers.ts';
 export interface TenantApi extends TenantCode, TenantTriggers {
   /** The tenant's own secrets. */
   readonly secrets: TenantSecrets;
+  /** Ends and erases runs, with their children, continuations and forks. Resolves when no running node has a trace of them. */
+  erase(runs: RunsToErase, options?: EraseOptions): Promise<ErasureReport>;
 }
 
 export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
   ...triggersApi(requests),
   ...tenantCode(requests),
   secrets: secretsApi(requests),
+  erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),
 });

@@ -54,7 +54,7 @@ export class TenantClients {
         'a letter or digit, and up to 63 more or any of . _ -',
       );
     const { client, requests } = this.open(undefined, this.#connection.forTenant(name));
-    const handle = { name, ...client, ...tenantAdmin(requests) };
+    const handle = { name, ...client, ...tenantAdmin(requests, name) };
     this.#handles.set(name, handle);
     return handle;
   }

@@ -232,6 +232,15 @@ const Deploy = closed({
   access: Type.Enum(TOOL_ACCESS),
   isHosted: Type.Optional(Type.Boolean()),
 });
+const Erase = closed({
+  target: Type.Union([
+    Type.Literal('tenant'),
+    closed({ run: text(64) }),
+    closed({ label: text(1_000) }),
+  ]),
+  by: text(HALT_TEXT_MAX),
+  idempotencyKey: Type.Optional(text(1_000)),
+});
 const Removal = closed({ name: text(64), by: text(HALT_TEXT_MAX) });
 const Pin = closed({ ...Removal.properties, version: Type.Union([text(200), Type.Null()]) });
 const Version = { name: text(64), version: text(200) };
@@ -527,6 +536,15 @@ export const ROUTES: readonly Route[] = [
     node: ({ tenants }, { name }) => tenants.secretsOf(name),
     group: anyNode,
   }),
+  post('/v1/tenants/:name/erasures', Erase, {
+    node: ({ erasures }, { name, body }) => erasures.request(name, body),
+    group: anyNode,
+  }),
+  post('/v1/tenants/:name/erasures/report', closed({ id: Type.String() }), {
+    node: ({ erasures }, { name, body }) => erasures.report(name, body.id),
+    group: anyNode,
+  }),
+
   get('/v1/tenants/:name/deployments', {
     node: ({ deployments }, { name }) => deployments.list(name),
     group: anyNode,

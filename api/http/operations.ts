@@ -31,6 +31,7 @@ import { CLUSTER_OPERATIONS } from './cluster.ts';
 import { CLUSTER_LOGS } from './cluster-logs.ts';
 import { CODE_OPERATIONS } from './code.ts';
 import { DEPLOYMENT_OPERATIONS } from './deployments.ts';
+import { ERASURE_OPERATIONS } from './erasures.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
@@ -495,6 +496,7 @@ const OPERATIONS: readonly Operation[] = [
   }),
   ...SKILL_OPERATIONS,
   ...TENANT_OPERATIONS,
+  ...ERASURE_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,
   LIST_REPLICAS,
 ];

@@ -36,6 +36,11 @@ const daily =
     resetS: DAY_S - (Math.floor(nowMs / 1_000) % DAY_S),
   });
 
+/** Space does not come back by itself, so a client should not ask again soon. */
+const stored =
+  (name: string): PolicyOf =>
+  (limit) => ({ name, limit, unit: 'skein-unit="stored-bytes"', resetS: 60 });
+
 const POLICIES: Readonly<Record<Quota, PolicyOf>> = {
   'concurrent runs': concurrent('runsAtOnce'),
   'concurrent requests': concurrent('requestsAtOnce'),
@@ -45,6 +50,9 @@ const POLICIES: Readonly<Record<Quota, PolicyOf>> = {
     const windowS = Math.ceil(spanMs / 1_000);
     return { name: 'runsPerSecond', limit: most, windowS, resetS: windowS };
   },
+  'unfinished erasures': concurrent('erasuresAtOnce'),
+  'bytes of storage': stored('storageBytes'),
+  'bytes of agent memory': stored('memoryBytes'),
   'tokens per day': daily('tokensPerDay', 'tokens'),
   'per day in model cost': daily('costPerDay', 'cost-millionths', 1e6),
 };

@@ -103,6 +103,9 @@ export class Partition {
   /** How often the store may have lost writes, and that count when the segments were last checked. */
   #doubts = 0;
   #checkedDoubts = 0;
+  /** The log may hold deleted keys until it is trimmed up to the first of these sequences. */
+  #deletedUpTo = 0;
+  #trimmedUpTo = 0;
 
   constructor(number: number, parts: PartitionParts) {
     this.number = number;
@@ -164,6 +167,7 @@ export class Partition {
       this.#apply((body.writes ?? []).map(decodeWrite), bytes);
     }
     this.#applied = this.#log.sequence;
+    if (records.value.length > 0) this.#deletedUpTo = this.#applied;
     if (hasLost) {
       const suspects = new Set([...(this.#manifest.suspects ?? []), ...this.#tail.keys()]);
       this.#manifest = { ...this.#manifest, suspects: [...suspects].slice(-SUSPECTS_MAX) };
@@ -264,6 +268,16 @@ export class Partition {
     return this.#snapshotting;
   }
 
+  /** Removes the deleted keys from the store now. Returns false if that must be tried again. */
+  async purge(): Promise<boolean> {
+    const upTo = this.#deletedUpTo;
+    const isPurged = (): boolean =>
+      this.#trimmedUpTo >= upTo && this.#manifest.garbage.length === 0;
+    await this.#snapshotting;
+    if (!isPurged() && this.#isOpen && this.#checkedDoubts === this.#doubts) await this.snapshot();
+    return isPurged();
+  }
+
   /** Settles when all queued writes have been answered and no snapshot is in progress. */
   async settled(): Promise<void> {
     while (this.#flushing || this.#snapshotting) await (this.#flushing ?? this.#snapshotting);
@@ -337,6 +351,7 @@ export class Partition {
           bytes,
         );
         this.#applied = appended.value;
+        if (batch.some(({ write }) => write.summary === null)) this.#deletedUpTo = appended.value;
       }
       for (const { done } of batch) done(appended.ok ? success(undefined) : appended);
       if (this.#isOpen) this.snapshotIfDue();
@@ -449,7 +464,8 @@ export class Partition {
     this.#tailCost -= cost;
     this.#snapshotAtMs = ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS;
     // If this fails, the next snapshot trims these records too.
-    await this.#log.trim(manifest.upTo);
+    const trimmed = await this.#log.trim(manifest.upTo);
+    if (trimmed.ok) this.#trimmedUpTo = manifest.upTo;
     await this.#collectGarbage();
     await this.#orphans.collect();
   }

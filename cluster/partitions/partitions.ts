@@ -195,6 +195,14 @@ export class Partitions {
     return this.#standingBy().every((partition) => this.#preloader.has(partition));
   }
 
+  /** Removes purged keys from the catalog's copies of other nodes' partitions. Rejects if the store fails. */
+  async pruneCatalog(): Promise<void> {
+    for (let partition = 0; partition < this.count; partition++) {
+      while (this.#slots.get(partition)?.phase === 'loading') await this.changed();
+      await this.#preloader.prune(partition, () => this.#slots.has(partition));
+    }
+  }
+
   /** Returns the other nodes that hold partitions. */
   otherOwners(): readonly NodeId[] {
     return [...new Set(this.#holders.values())];

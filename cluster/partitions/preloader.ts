@@ -3,7 +3,7 @@
  * a takeover does not depend on the number of keys. It only reads, and a failure costs only time:
  * `Partition.load` fetches whatever the catalog lacks.
  */
-import { type ClusterLogs, type Ports, sleep } from '../../contracts/index.ts';
+import { type ClusterLogs, type Ports, sleep, valueIn } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
 import type { Catalog } from './catalog.ts';
 import { readRecord } from './partition-log.ts';
@@ -79,6 +79,21 @@ export class Preloader {
   forget(partition: number): void {
     this.#preloaded.delete(partition);
     if (this.#pass?.partition === partition) this.#pass.isCancelled = true;
+  }
+
+  /**
+   * Removes from the catalog what a partition's snapshot no longer has, unless the node `isOwner` by then.
+   * @throws SkeinException with STATE_UNAVAILABLE
+   */
+  async prune(partition: number, isOwner: () => boolean): Promise<void> {
+    const { logs, catalog } = this.#parts;
+    if (this.#pass?.partition === partition) this.#pass.isCancelled = true;
+    if (isOwner() || !catalog.hasKeys(partition)) return;
+    const next = async (after: number) =>
+      valueIn(await readRecord<{ snapshot: Manifest }>(logs.partitions, partition, after));
+    let record = await next(0);
+    while (record && !record.body?.snapshot) record = await next(record.sequence);
+    if (!isOwner()) catalog.retain(partition, record?.body?.snapshot?.segments ?? []);
   }
 
   /** Returns the first sequence of the log if the catalog now has its snapshot. */

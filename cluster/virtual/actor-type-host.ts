@@ -42,6 +42,7 @@ export interface HostDependencies {
   readonly halted?: (() => SkeinError | undefined) | undefined;
   readonly onTurn?: TurnObserver | undefined;
   readonly receiptsMs?: number | undefined;
+  readonly admitGrowth?: SharedByPartitions['admitGrowth'];
 }
 
 const PASSIVATE_AFTER_IDLE_MS = 60_000;
@@ -76,6 +77,7 @@ export class ActorTypeHost {
       sendDurable,
       kernelDefinition: liveDefinition(definition),
       receiptsMs: dependencies.receiptsMs,
+      admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
       activations: new ActivationList(budget),
       live: new Map(),

@@ -1,5 +1,5 @@
 /** An actor type on a node that hosts it. */
-import type { Log, Ports } from '../../contracts/index.ts';
+import type { Log, Ports, Result } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { ActivationList } from './activations.ts';
 import type { ActorCounters } from './actor-statistics.ts';
@@ -12,6 +12,8 @@ export interface HostedType {
   readonly ports: Ports;
   readonly log: Log;
   readonly definition: AnyVirtualDefinition;
+  /** Decides whether a turn may add this much data. */
+  readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly counters: ActorCounters;
   readonly activations: ActivationList;
 }

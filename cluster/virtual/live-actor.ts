@@ -221,7 +221,7 @@ export class LiveActor implements LocalMailbox {
     return { answer };
   }
 
-  /** @throws SkeinException with VIRTUAL_STATE_INVALID or LEASE_LOST, before anything has changed */
+  /** @throws SkeinException with VIRTUAL_STATE_INVALID, QUOTA_EXCEEDED or LEASE_LOST, before anything has changed */
   #commit(turn: Turn, data: TurnData): Promise<Result<void>> {
     const { activation } = this;
     const { key } = activation;
@@ -231,7 +231,9 @@ export class LiveActor implements LocalMailbox {
     const { text, state: copy } = valueIn(snapshotActorState(address, state));
     if (!this.isHeld())
       valueIn(failure('LEASE_LOST', { key: address, reason: 'the lease ended during a turn' }));
+    const growth = data.growth + text.length - activation.text.length;
     if (turn.wantsErasure) data.erase();
+    else if (growth > 0 && this.#type.admitGrowth) valueIn(this.#type.admitGrowth(key, growth));
     const rows: Row[] = [...data.rows()];
     if (turn.events.length > 0)
       for (const row of feedRows(key, view, turn.events, nowMs())) rows.push(row);

@@ -63,6 +63,21 @@ export function outgoingRow(
 
 const queueOf = (field: string): string => field.slice(0, -NUMBER_LENGTH);
 
+/** Returns the deletions of the messages that a tenant's actors have sent to its actors and runs. */
+export function messageDeletions({ rows }: ActorPartition, tenant: string): readonly Row[] {
+  const deletions: Row[] = [];
+  for (const [field, text] of rows.range(OUTBOX_KEY, withPrefix(FIELD.outgoing))) {
+    const [kind, key]: string[] = JSON.parse(queueOf(field).slice(FIELD.outgoing.length));
+    const { type, payload } = JSON.parse(text);
+    const isOwn =
+      kind === RUNS_KIND
+        ? payload?.sender?.tenant === tenant
+        : type === 'message' && key?.startsWith(`${tenant}/`);
+    if (isOwn) deletions.push([OUTBOX_KEY, field, null]);
+  }
+  return deletions;
+}
+
 export class Outbox {
   readonly #parts: OutboxParts;
   /** The queues that are being sent. */

@@ -1,4 +1,5 @@
-/** Serves the requests that read a partition's actors without activating them, and imports actors. */
+/** Serves the requests that read a partition's actors without activating them, and those that import and erase actors. */
+
 import {
   type ActorEventPage,
   type ActorInspection,
@@ -12,6 +13,7 @@ import type { Activation, ActivationHome } from './activations.ts';
 import type { StoredState } from './actor-record.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import type { HostedType } from './hosted-type.ts';
+import { messageDeletions } from './outbox.ts';
 import type { Reminder } from './reminders.ts';
 import {
   compareTexts,
@@ -22,6 +24,7 @@ import {
   withPrefix,
 } from './storage/fields.ts';
 import { type RowView, readField } from './storage/row-view.ts';
+import { bytesOfTenant, countActors, mayHaveTenant, nextDeletions } from './storage/tenant-rows.ts';
 import type { FailedMessage } from './turn-causes.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
@@ -37,10 +40,25 @@ export interface Requests {
   ];
   /** Stores an actor's rows, and replies with false if the partition has that actor already. */
   readonly $import: readonly [readonly Row[], boolean];
+  /** Returns the size of a tenant's actors. */
+  readonly $measure: readonly [tenant: string, number];
+  /** Deletes some of a tenant's rows, and replies with the number of actors, or with null if no row was left. */
+  readonly $erase: readonly [tenant: string, number | null];
+  /** Removes a tenant's deleted rows from the cluster's storage. */
+  readonly $purge: readonly [tenant: string, null];
 }
 
-export const isRequest = (type: string): type is keyof Requests =>
-  type === '$events' || type === '$inspect' || type === '$list' || type === '$import';
+const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
+  '$events',
+  '$inspect',
+  '$list',
+  '$import',
+  '$measure',
+  '$erase',
+  '$purge',
+]);
+
+export const isRequest = (type: string): type is keyof Requests => REQUESTS.has(type);
 
 interface Home extends ActivationHome {
   readonly activationOf: (key: string) => Activation | undefined;
@@ -89,6 +107,9 @@ export class PartitionRequests {
   #serve(type: keyof Requests, key: string, payload: never): unknown {
     if (type === '$events') return this.#events(key, payload);
     if (type === '$inspect') return this.#inspect(key);
+    if (type === '$measure') return bytesOfTenant(this.#home.partition.rows, payload);
+    if (type === '$erase') return this.#erase(payload);
+    if (type === '$purge') return this.#purge(payload);
     return type === '$list' ? this.#list(payload) : this.#store(key, payload);
   }
 
@@ -173,6 +194,30 @@ export class PartitionRequests {
       node: this.#type.system.node,
       isActive: this.#home.activationOf(key) !== undefined,
     };
+  }
+
+  async #erase(tenant: string): Promise<number | null> {
+    const { partition } = this.#home;
+    const deactivate = (): void => {
+      for (const activation of this.#type.activations.values())
+        if (activation.home === this.#home && activation.key.startsWith(`${tenant}/`))
+          this.#home.deactivate(activation, 'its tenant was deleted');
+    };
+    deactivate();
+    valueIn(await partition.settled());
+    const own = nextDeletions(partition.rows, tenant);
+    const deletions = own.length > 0 ? own : messageDeletions(partition, tenant);
+    if (deletions.length === 0) return null;
+    // A reminder may have activated an actor meanwhile.
+    deactivate();
+    valueIn(await partition.commit(deletions));
+    return countActors(deletions);
+  }
+
+  async #purge(tenant: string): Promise<null> {
+    const { partition } = this.#home;
+    valueIn(await partition.purge(mayHaveTenant(partition.rows, 'tombstones', tenant)));
+    return null;
   }
 
   async #store(key: string, rows: readonly Row[]): Promise<boolean | undefined> {

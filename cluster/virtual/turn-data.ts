@@ -25,6 +25,8 @@ export class TurnData {
   readonly #view: RowView;
   #size: number | undefined;
   #written = 0;
+  /** The bytes that the turn adds to the storage and the reminders. */
+  growth = 0;
 
   constructor(key: string, address: string, stored: RowView) {
     this.#key = key;
@@ -126,6 +128,7 @@ export class TurnData {
     const size = (this.#size ?? readField<number>(this.#view, FIELD.size) ?? 0) + growth;
     if (growth > 0 && !isForced) this.#checkSize('the storage', size, LIMITS.actorStorageBytes);
     if (growth !== 0) this.#size = size;
+    this.growth += growth;
     this.set(field, value, dueAtMs);
     return before !== null;
   }

@@ -40,6 +40,7 @@ import { RUNS_KIND, type SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
+import { TenantActors } from './tenant-actors.ts';
 import { type Exposure, readAccess, type TypeAccess } from './type-access.ts';
 import type {
   AnyVirtualDefinition,
@@ -80,6 +81,8 @@ export interface VirtualActorsOptions extends ActorStorageOptions {
   readonly onTurn?: TurnObserver | undefined;
   /** How long idempotency keys are remembered. Defaults to 24 hours. */
   readonly receiptsMs?: number | undefined;
+  /** @internal Decides whether a turn of a durable actor may add this much data. */
+  readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   /**
    * Delivers a durable message for a run. After a failure it is called again.
    * @internal
@@ -133,6 +136,7 @@ const OPEN_OPTIONS = knownOptions<VirtualActorsOptions>({
   halted: true,
   onTurn: true,
   receiptsMs: true,
+  admitGrowth: true,
   sendToRuns: true,
   patienceMs: true,
   handOverAfterMs: true,
@@ -164,6 +168,11 @@ const REGISTER_OPTIONS = knownOptions<RegisterOptions>({ host: true, expose: tru
 export class VirtualActors {
   /** Lists and inspects actors, and subscribes to their events. */
   readonly queries: ActorQueries;
+  /** @internal Measures and erases the actors of tenants. */
+  readonly tenants: TenantActors = new TenantActors(
+    () => this.#opened(),
+    () => this.queries.kinds(),
+  );
   readonly #options: VirtualActorsOptions;
   /** The registered types. Those that this node only sends to have no host. */
   readonly #kinds = new Map<string, ActorTypeHost | undefined>();

@@ -19,7 +19,7 @@ export const feature: FeatureModule = {
     const measured = withCallMetrics(service, { metrics, clock, names: Object.keys(llm) });
     const limited = withTenantQuotas(measured, { tenants, values, clock, timers });
     const models = withOffline(limited, texts, llm);
-    const { memories, begin, close } = openNodeMemories({
+    const { memories, ofTenants, begin, close } = openNodeMemories({
       cluster,
       options,
       ports,
@@ -28,7 +28,12 @@ export const feature: FeatureModule = {
       texts,
     });
     return {
-      hooks: { models, memories, modelSpend: (day) => spentOn(day, values) },
+      hooks: {
+        models,
+        memories,
+        tenantMemories: ofTenants,
+        modelSpend: (day) => spentOn(day, values),
+      },
       start: begin,
       stop: close,
     };

@@ -24,6 +24,8 @@ export interface CatalogRow extends RunRow {
   readonly approvals: number;
   /** The keys of the run's skill packages, separated by spaces. Null once a release of data format 4 has written the row. */
   readonly packages: string | null;
+  /** The size of the events and their values. Null once a release of data format 4 has written the row. */
+  readonly bytes: number | null;
 }
 
 /** Abbreviates the hash of a package. A collision only keeps an unused package for longer. */
@@ -58,6 +60,7 @@ export const FIELDS = [
   'continued',
   'midway',
   'packages',
+  'bytes',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
 export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field] ?? null);
@@ -103,6 +106,7 @@ export function rowAfter(
         last,
         pinned: event.isNodeBound ? 1 : 0,
         approvals: 0,
+        bytes: 0,
         packages: withPackagesOf(recorded, ''),
       };
     } else if (row) {

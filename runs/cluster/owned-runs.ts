@@ -21,6 +21,7 @@ import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RetryRun, RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
+import type { ErasureStep, RunEraser } from '../erasure/run-eraser.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { Delivered, Delivery } from '../requests/delivery.ts';
 import type { StreamPage, StreamPoll } from '../streams/stream-page.ts';
@@ -68,6 +69,7 @@ export interface OwnedRunsParts {
   readonly catalog: RunCatalog;
   readonly history: PartitionedJournal;
   readonly runs: NodeRuns;
+  readonly eraser: RunEraser;
   readonly control: RunControl & Pick<RunController, 'revoke' | 'invite' | 'deliver'>;
   readonly approvals: NodeApprovals;
   /** Answers a query from this node's own data. */
@@ -87,6 +89,7 @@ const notServed = (partition: number): Result<never> =>
 
 /** How many histories of a partition are read to find out which packages they use. */
 const HISTORIES_MAX = 200;
+export const EARLIER_RUNS = 'too many runs of an earlier release are still retained';
 
 export class OwnedRuns {
   readonly #parts: OwnedRunsParts;
@@ -211,8 +214,7 @@ export class OwnedRuns {
       const found = await catalog.packagesOf(partitions.of(key), HISTORIES_MAX + 1);
       if (!found.ok) return found;
       const { keys, unknown } = found.value;
-      if (unknown.length > HISTORIES_MAX)
-        return clusterUnavailable('too many runs of an earlier release are still retained');
+      if (unknown.length > HISTORIES_MAX) return clusterUnavailable(EARLIER_RUNS);
       for (const run of unknown) {
         const used = await history.packagesOf(run);
         if (!used.ok) return used;
@@ -220,6 +222,25 @@ export class OwnedRuns {
       }
       return success([...new Set([...keys, ...hashes.map(packageKeyOf)])]);
     });
+  }
+
+  erase(step: ErasureStep): Promise<Result<boolean>> {
+    return this.#guard(step.run.runId, 'change', () => this.#parts.eraser.erase(step));
+  }
+
+  /** Removes the deleted runs of the partition of `key` from the cluster's storage. */
+  purge(key: RunId): Promise<Result<void>> {
+    return this.#guard(key, 'change', async (partitions) => {
+      const isPurged = await partitions.held(partitions.of(key))?.purge();
+      return isPurged ? success(undefined) : clusterUnavailable('a snapshot has failed');
+    });
+  }
+
+  /** Returns the size of a tenant's runs in the partition of `key`. */
+  storedBytes(key: RunId, tenant: string): Promise<Result<number>> {
+    return this.#guard(key, 'read', (partitions) =>
+      this.#parts.catalog.bytesOf(partitions.of(key), tenant),
+    );
   }
 
   /** Returns the runs of which another node's copy has more than the partition. They must all be in one partition. */

@@ -2,10 +2,12 @@
  * Deletes the cluster's copy of a skill package once no retained run refers to it. One pass marks the
  * package, and the next deletes it if the owners of all partitions still have no use for it.
  */
+
 import { runIdInPartition } from '../../cluster/index.ts';
-import { type Log, type Ports, reasonOf, valueIn } from '../../contracts/index.ts';
+import { type Log, type Ports, reasonOf, resultOf, sleep, valueIn } from '../../contracts/index.ts';
 import type { ObjectCollector } from '../../store/index.ts';
 import { packageKeyOf } from './catalog-row.ts';
+import { EARLIER_RUNS } from './owned-runs.ts';
 import type { PeerCalls } from './peer-calls.ts';
 import { checkedReply, isPackageKeys, OWNER_MS } from './peer-schemas.ts';
 import type { RunRouter } from './run-router.ts';
@@ -17,10 +19,13 @@ export interface PackageRetentionParts {
   readonly partitions: number;
   readonly router: RunRouter;
   readonly calls: PeerCalls;
-  readonly ports: Pick<Ports, 'clock' | 'random'>;
+  readonly ports: Pick<Ports, 'clock' | 'random' | 'timers'>;
   readonly log: Log;
   readonly everyMs: number;
 }
+
+/** A node that holds no partition is not asked, and relies on a package for five seconds. */
+const MARKED_MS = 10_000;
 
 export class PackageRetention {
   readonly #parts: PackageRetentionParts;
@@ -40,6 +45,20 @@ export class PackageRetention {
       log.info('unused skill packages are kept for now', { reason: reasonOf(thrown) }),
     );
     this.#dueAtMs = ports.clock.monotonicMs() + everyMs;
+  }
+
+  /** Deletes the unused packages without waiting for the next passes. Returns false if it cannot tell which they are. */
+  async collectNow(): Promise<boolean> {
+    // The first answer of each node includes the packages that it has used since it was last asked.
+    const asked = await resultOf(() => this.#inUse());
+    const isKnown = asked.ok || !asked.error.message.includes(EARLIER_RUNS);
+    if (isKnown) {
+      valueIn(asked);
+      await this.#pass();
+    }
+    await sleep(this.#parts.ports.timers, MARKED_MS);
+    if (isKnown) await this.#pass();
+    return isKnown;
   }
 
   async #pass(): Promise<void> {

@@ -353,7 +353,12 @@ export class PartitionedJournal {
     });
     if (!item.ok) return item;
     for (const hash of values.keys()) shared.add(hash);
-    return success({ item: item.value, row });
+    const texts = [...accepted.value.events.map(({ bodyText }) => bodyText), ...values.values()];
+    const added = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+    return success({
+      item: item.value,
+      row: { ...row, bytes: row.bytes === null ? null : row.bytes + added },
+    });
   }
 
   /** Makes a run readable in the node's journal, and returns whether it exists. */

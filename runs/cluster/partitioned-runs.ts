@@ -24,6 +24,7 @@ import {
   sleep,
   success,
   type TimerHandle,
+  valueIn,
   within,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
@@ -33,6 +34,7 @@ import type { NodeRuns } from '../engine/node-runs.ts';
 import type { PrepareParts } from '../engine/prepare-run.ts';
 import type { RunController } from '../engine/run-controller.ts';
 import type { RunPlacement } from '../engine/run-placement.ts';
+import type { RunEraser } from '../erasure/run-eraser.ts';
 import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import { describeUsage, type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
@@ -57,6 +59,7 @@ import { RunOwnership } from './run-ownership.ts';
 import { RunRestorer } from './run-restorer.ts';
 import { clusterUnavailable, RunRouter } from './run-router.ts';
 import { type StartRun, startNearFiles } from './start-near-files.ts';
+import { StoredRuns } from './stored-runs.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 export interface PartitionedRunsParts {
@@ -85,6 +88,9 @@ export interface PartitionedRunsParts {
 export interface LocalEngine {
   readonly runs: NodeRuns;
   readonly control: RunController;
+  readonly eraser: RunEraser;
+  /** Deletes the node's copies of the runs that have been erased. */
+  readonly dropErased: () => Promise<Result<unknown>>;
   readonly prepare: PrepareParts;
   readonly traces: StoredTraces;
   readonly approvals: NodeApprovals;
@@ -143,6 +149,7 @@ export class PartitionedRuns {
   #storage: ClusterStorage | undefined;
   #partitions: Partitions | undefined;
   #restorer: RunRestorer | undefined;
+  #stored: StoredRuns | undefined;
   #connectProblem: string | undefined;
   #timer: TimerHandle | undefined;
   #newRuns = 0;
@@ -212,6 +219,7 @@ export class PartitionedRuns {
     const { runs, control, approvals, query } = engine;
     const router = this.#router;
     const owned = new OwnedRuns({
+      eraser: engine.eraser,
       partitions: () => this.#partitions,
       catalog,
       history,
@@ -343,6 +351,11 @@ export class PartitionedRuns {
   /** Returns the other running nodes, or undefined while they are not known. */
   runningNodes(): readonly NodeId[] | undefined {
     return this.#partitions?.runningNodes();
+  }
+
+  /** @throws SkeinException with CLUSTER_UNAVAILABLE until the node has connected to the partitions */
+  get stored(): StoredRuns {
+    return this.#stored ?? valueIn<never>(clusterUnavailable('the node is starting'));
   }
 
   /** Whether the cluster's storage is too full for new runs. */
@@ -490,6 +503,7 @@ export class PartitionedRuns {
       damage,
       retentionMs,
       storageIdentity: inspect,
+      dropErased: engine.dropErased,
     });
     const packages = new PackageRetention({
       collector: storage.collector,
@@ -500,6 +514,7 @@ export class PartitionedRuns {
       log,
       everyMs: cleanupIntervalOf(retentionMs),
     });
+    this.#stored = new StoredRuns({ partitions, packages, router: this.#router, calls, ports });
     const check = async (): Promise<void> => {
       // Only the owners of partitions are asked before a package is deleted.
       if (partitions.heldNumbers().length === 0) history.values.distrustCluster();

@@ -13,6 +13,7 @@ import type { Vote } from '../../sandbox/index.ts';
 import type { NodeApprovals } from '../engine/approvals.ts';
 import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
+import type { ErasureStep } from '../erasure/run-eraser.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { Delivery } from '../requests/delivery.ts';
 import type { StreamPoll } from '../streams/stream-page.ts';
@@ -96,6 +97,10 @@ export function peerMethods(parts: PeerMethodParts): Readonly<Record<string, Pee
     vote: ({ run, vote }: { readonly run?: RunId; readonly vote: Vote }) =>
       run ? owned.vote(run, vote) : approvals.vote(vote),
     packages: (key: RunId) => owned.packages(key),
+    erase: (step: ErasureStep) => owned.erase(step),
+    purge: (key: RunId) => owned.purge(key),
+    storedBytes: ({ key, tenant }: { readonly key: RunId; readonly tenant: string }) =>
+      owned.storedBytes(key, tenant),
     lacking: (copies: readonly CopyExtent[]) => owned.lacking(copies),
     restore: (copy: RunCopy) => owned.restore(copy),
   };

@@ -51,6 +51,7 @@ const selection = {
   of: Type.Optional(Type.Array(text)),
   prefix: some,
   isArriving: flag,
+  createdBy: Type.Optional(Type.Array(text)),
 };
 
 const QuerySchema = Type.Union([
@@ -242,6 +243,14 @@ export const REQUESTS = {
     }),
   ),
   packages: checker(run),
+  erase: checker(
+    Type.Object({
+      step: Type.Enum(['end', 'delete']),
+      run: Type.Object({ runId: run, correlationId: text }),
+    }),
+  ),
+  purge: checker(run),
+  storedBytes: checker(Type.Object({ key: run, tenant })),
   lacking: checker(
     Type.Array(
       Type.Object({

@@ -38,6 +38,8 @@ export interface RestoreParts {
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly log: Log;
+  /** Deletes the journal's copies of the runs that have been erased. */
+  readonly dropErased: () => Promise<Result<unknown>>;
   /** Set if the journal has lost its tail. An unfinished run that only this journal has then fails with it. */
   readonly damage?: SkeinError | undefined;
   /**
@@ -123,6 +125,9 @@ async function offer(
     : success([]);
   if (!lacking.ok) return lacking;
   const wanted = new Set(Array.isArray(lacking.value) ? lacking.value : []);
+  // An erasure is recorded before its runs are deleted, so by now it explains why the owner lacks them.
+  const dropped = wanted.size > 0 ? await parts.dropErased() : undefined;
+  if (dropped?.ok === false) return dropped;
   const results = await Promise.all(
     runs.map(async (run): Promise<Result<boolean>> => {
       const sent = wanted.has(run.runId) ? await limited(() => send(parts, run)) : success(false);

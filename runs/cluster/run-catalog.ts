@@ -28,7 +28,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
-    arriving REAL, midway INTEGER, continued INTEGER, packages TEXT, ${RELATION_COLUMNS},
+    arriving REAL, midway INTEGER, continued INTEGER, packages TEXT, bytes INTEGER, ${RELATION_COLUMNS},
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -42,7 +42,7 @@ const SCHEMA = `
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 5 };
+const VIEW = { schema: SCHEMA, version: 6 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';
@@ -51,6 +51,9 @@ const INSERT = `INSERT OR REPLACE INTO runs (run, part, segment, ${FIELDS.join('
 const SELECT_ROW = `SELECT ${FIELDS.join(', ')} FROM runs WHERE part = ? AND run = ?`;
 /** Changes are written in batches, because most runs change several times within moments. */
 const UNWRITTEN_MAX = 1_000;
+
+/** Estimates the size of a run whose row does not tell. */
+const EVENT_BYTES = 400;
 
 interface Change {
   readonly partition: number;
@@ -163,6 +166,13 @@ export class RunCatalog extends RunTable implements Catalog {
         unknown: unknown.map(({ run }) => run as RunId),
       };
     });
+  }
+
+  /** Returns the size of a tenant's runs in a partition. */
+  bytesOf(partition: number, tenant: string): Promise<Result<number>> {
+    const select = `SELECT total(coalesce(bytes, length * ${EVENT_BYTES})) AS bytes
+      FROM runs INDEXED BY newest_of_tenant WHERE part = ? AND tenant = ?`;
+    return this.query(() => Number(this.sql(select).get(partition, tenant)?.bytes));
   }
 
   retain(partition: number, segments: readonly string[]): ReadonlySet<string> {

@@ -18,9 +18,12 @@ export interface QuotaSource {
   readonly of: (tenant: TenantId) => {
     readonly runsAtOnce?: number;
     readonly runsPerSecond?: number;
+    readonly storageBytes?: number;
   };
   /** Counts one start against the tenant's rate limit, and returns whether it is allowed. */
   readonly acquire: (tenant: TenantId) => Promise<boolean>;
+  /** Fails if the tenant has no storage left for a new run. */
+  readonly admitStorage?: (tenant: TenantId) => Promise<Result<void>>;
   readonly search: (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
 }
 
@@ -57,13 +60,17 @@ export class TenantQuotas {
    * Calls `start` if the quotas allow another run. It must settle once the run is recorded. Fails with
    * QUOTA_EXCEEDED, or as a search for runs does.
    */
-  admit<T>(
+  async admit<T>(
     { tenant, parent }: { readonly tenant: TenantId; readonly parent?: Parent },
     start: () => Promise<Result<T>>,
   ): Promise<Result<T>> {
     const source = this.#source;
     if (!source) return start();
-    const { runsAtOnce, runsPerSecond } = source.of(tenant);
+    const { runsAtOnce, runsPerSecond, storageBytes } = source.of(tenant);
+    // A run that has been accepted can finish, so its children are not refused.
+    const stored =
+      storageBytes === undefined || parent ? undefined : await source.admitStorage?.(tenant);
+    if (stored?.ok === false) return stored;
     const startAtRate = async (): Promise<Result<T>> =>
       runsPerSecond === undefined || (await source.acquire(tenant))
         ? start()

@@ -3,6 +3,7 @@ import { defineVirtualActor } from '../../cluster/index.ts';
 import type { Claim } from './claims.ts';
 import { Gate, type GateRuns, type GateState } from './gate.ts';
 
+/** The actor type of all gates. */
 export const GATE_KIND = 'workflow-gate';
 
 export const gateActor = (runs: GateRuns) =>

@@ -66,7 +66,9 @@ export class Gate {
 
   claim(claim: Claim): ClaimAnswer {
     const { gate, codeAtMs, run } = claim;
-    if (codeAtMs >= (this.#state.codeAtMs ?? 0)) Object.assign(this.#state, { gate, codeAtMs });
+    // The key is the tenant's data, and the gate may outlast the erasure of its runs.
+    if (codeAtMs >= (this.#state.codeAtMs ?? 0))
+      Object.assign(this.#state, { gate: { ...gate, key: '' }, codeAtMs });
     const answer = this.#decide(claim);
     if (answer.kind === 'admitted') this.#admit(claim);
     else if (answer.kind === 'early') this.#notices.postpone(run, EARLY_MS);

@@ -26,6 +26,7 @@ import { beginTrace } from '../engine/run-request.ts';
 import { skillsOf } from '../engine/tool-calls.ts';
 import { inputProblem, mergeInput } from '../plan/plan-file.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
+import { FORK_LABEL } from '../workflow/definition.ts';
 import type { Idempotency, RunEvent, RunStarted } from './events.ts';
 import type { LoadedRun, StoredDefinition } from './load-run.ts';
 import { CallInputs } from './recording.ts';
@@ -191,7 +192,7 @@ export async function forkStarted(
   if (!moved.ok) return moved;
   return success({
     ...started,
-    labels: moved.value ?? labels,
+    labels: { ...(moved.value ?? labels), [FORK_LABEL]: forkOf.run },
     runId,
     correlationId,
     node: system.node,

@@ -23,6 +23,7 @@ import {
   ENGINE_LABELS,
   FIRST_LABEL,
   FLOW_LABEL,
+  FORK_LABEL,
   PARENT_LABEL,
   skillKeyOf,
 } from '../workflow/definition.ts';
@@ -116,7 +117,11 @@ export async function forkWorkflow(
   const started = await forkStarted(record, definition, forkOf, { ...parts, skills });
   if (!started.ok) return started;
   const version = started.value.labels[DEPLOYMENT_LABEL];
-  const allLabels = { ...labels, ...(version && { [DEPLOYMENT_LABEL]: version }) };
+  const allLabels = {
+    ...labels,
+    [FORK_LABEL]: run,
+    ...(version && { [DEPLOYMENT_LABEL]: version }),
+  };
   const { runId } = parts;
   const appended = await appendEvents(
     runId,

@@ -6,16 +6,21 @@
 
 import {
   type Clock,
+  failure,
   type Journal,
   type Log,
   type RunId,
   reasonOf,
+  sleep,
   type TimerHandle,
   type Timers,
+  valueIn,
   within,
 } from '../../contracts/index.ts';
-import type { Contents } from '../../store/index.ts';
+import { type Contents, FRESH_MS } from '../../store/index.ts';
+import type { ExpiredRun } from './expired-runs.ts';
 import type { RunIndex } from './run-index.ts';
+import { packagesIn } from './run-index-tables.ts';
 import { runStream } from './run-log.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RetentionPeriods } from './run-table.ts';
@@ -50,6 +55,8 @@ const EVERY_MS = 10_000;
 const AT_ONCE = 25;
 /** The pause between batches of the journal verification. */
 const PAUSE_MS = 20;
+const PROTECTED_POLL_MS = 1_000;
+const NOT_WRITABLE = failure('JOURNAL_UNAVAILABLE', { reason: 'the journal is not writable' });
 /** Returns the retention periods, with their defaults. */
 export const periodsOf = ({
   succeededMs = 30 * DAY_MS,
@@ -80,6 +87,8 @@ export class Retention {
   #isChecked = false;
   #isClosed = false;
   #isFull = false;
+  /** The values of erased runs that may still be in the journal. */
+  readonly #erasedValues = new Map<string, 'code' | 'data'>();
   /** The journal's size and limit, as of the last pass. */
   usage: StorageUsage | undefined;
 
@@ -146,6 +155,42 @@ export class Retention {
     if (forgotten > 0) log.info('finished runs deleted', { forgotten });
   }
 
+  /** Deletes the journal's copy of a run now, but not a later run with its ID. Rejects if the journal fails. */
+  async erase(run: ExpiredRun, local: Pick<Journal, 'read'>): Promise<void> {
+    const { index } = this.#parts;
+    const start = await local.read(runStream(run.runId), { limit: 1 });
+    if (valueIn(await index.find(run.runId))?.correlationId !== run.correlationId) return;
+    const code = start.ok ? start.value.flatMap(({ body }) => packagesIn(body)) : [];
+    for (const hash of index.referencesOf(run.runId))
+      this.#erasedValues.set(hash, code.includes(hash) ? 'code' : 'data');
+    if (!(await this.#delete([run]))) valueIn(NOT_WRITABLE);
+  }
+
+  /**
+   * Deletes the values that only erased runs have referenced, and rejects if the journal fails. One that was
+   * stored within the last minute is still protected, so this waits for it, unless it is code and `keepsCode`.
+   */
+  async eraseValues(keepsCode: boolean): Promise<void> {
+    const { index, timers } = this.#parts;
+    const erased = [...this.#erasedValues].filter(([, kind]) => kind === 'data' || !keepsCode);
+    for (const untilMs = this.#parts.clock.monotonicMs() + 2 * FRESH_MS; ; ) {
+      const kept = new Set<string>();
+      for (let isMore = true; isMore; ) {
+        // The query brings the references up to date.
+        valueIn(await index.lastChange());
+        const hashes = index.unreferenced(kept.size + AT_ONCE).filter((hash) => !kept.has(hash));
+        const deleted = (await this.#deleteValues(hashes)) ?? valueIn<never>(NOT_WRITABLE);
+        for (const hash of hashes) if (!deleted.includes(hash)) kept.add(hash);
+        isMore = hashes.length > 0;
+      }
+      // A value that keeps being stored belongs to other runs too.
+      if (!erased.some(([hash]) => kept.has(hash)) || this.#parts.clock.monotonicMs() > untilMs)
+        break;
+      await sleep(timers, PROTECTED_POLL_MS);
+    }
+    for (const [hash] of erased) this.#erasedValues.delete(hash);
+  }
+
   /**
    * Returns the journal's remaining size and the number of items deleted, or undefined if the
    * journal is not writable.
@@ -161,11 +206,18 @@ export class Retention {
     // If the node stops before it updates the index, the next incarnation finds these runs again.
     if (!forgotten.ok || this.#isClosed) return undefined;
     index.drop(runs);
-    const values = await contents.forget(index.unreferenced(AT_ONCE));
+    const values = await this.#deleteValues(index.unreferenced(AT_ONCE));
+    return values && { bytes: forgotten.value.bytes, count: runs.length + values.length };
+  }
+
+  /** Returns the hashes of the deleted values, or undefined if the journal is not writable. */
+  async #deleteValues(hashes: readonly string[]): Promise<readonly string[] | undefined> {
+    const { index, contents } = this.#parts;
+    const values = await contents.forget(hashes);
     if (!values.ok || (await this.#mover?.forget(values.value))?.ok === false || this.#isClosed)
       return undefined;
     index.dropValues(values.value);
-    return { bytes: forgotten.value.bytes, count: runs.length + values.value.length };
+    return values.value;
   }
 
   async #verify(): Promise<void> {

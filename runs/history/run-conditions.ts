@@ -3,6 +3,7 @@
 import type { SQLInputValue } from 'node:sqlite';
 import {
   FIRST_LABEL,
+  FORK_LABEL,
   GENERATION_DIGITS,
   GENERATION_LABEL,
   PARENT_LABEL,
@@ -72,7 +73,8 @@ const isSelective = (prefix: string | undefined): boolean =>
   (prefix?.length ?? 0) >= SELECTIVE_PREFIX_LENGTH;
 
 /** Whether a selection has a text that no index can find. */
-export const hasUnindexedText = ({ labels = [], plan, prefix }: RunSelection): boolean =>
+export const hasUnindexedText = ({ labels = [], plan, prefix, createdBy }: RunSelection): boolean =>
+  createdBy !== undefined ||
   labels.length > 0 ||
   planPartIn(plan) !== undefined ||
   (prefix !== undefined && !isSelective(prefix));
@@ -83,6 +85,12 @@ const idStartsWith = (prefix: string): Condition => [
   `${prefix}`,
   `${prefix}~`,
 ];
+
+function isCreatedBy(runs: readonly string[]): Condition {
+  const columns = ['first_run', 'parent_run', runInLabel(FORK_LABEL)];
+  const sql = columns.map((column) => `${column} IN (SELECT value FROM json_each(?))`);
+  return [sql.join(' OR '), ...columns.map(() => JSON.stringify(runs))];
+}
 
 /** Chooses the index for a selection, and returns its conditions. */
 export function sourceOf(selection: RunSelection): RunSource {
@@ -110,6 +118,7 @@ export function sourceOf(selection: RunSelection): RunSource {
     ...(label === undefined ? labels : [label, ...labels]).map(hasLabel),
     selection.withoutExperiments === true && not(hasLabelStart('"experiment=')),
     selection.withoutCancelled === true && [`code IS NOT '${CANCELLED}'`],
+    selection.createdBy && isCreatedBy(selection.createdBy),
     selection.isOver === true && ['elapsed IS NOT NULL'],
     isOpen === true && ['elapsed IS NULL'],
     longer !== undefined &&

@@ -11,7 +11,8 @@ const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL, midway INTEGER, continued INTEGER, ${RELATION_COLUMNS}
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL, midway INTEGER, continued INTEGER,
+    bytes INTEGER NOT NULL DEFAULT 0, measured INTEGER NOT NULL DEFAULT 0, measured_end REAL, ${RELATION_COLUMNS}
   ) STRICT;
   CREATE INDEX newest ON runs (started, run);
   CREATE INDEX newest_of_tenant ON runs (tenant, started, run);
@@ -28,7 +29,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 14 };
+export const VIEW = { schema: SCHEMA, version: 15 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**

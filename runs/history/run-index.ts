@@ -10,6 +10,7 @@ import {
   type Result,
   type RunId,
   reasonOf,
+  resultOf,
   success,
   type Timers,
 } from '../../contracts/index.ts';
@@ -18,6 +19,7 @@ import { ENDED, OPEN } from './run-conditions.ts';
 import { INDEXED_TEXTS, indexEvent, VIEW } from './run-index-tables.ts';
 import { MOVED } from './run-row.ts';
 import { SUMMARY } from './run-search.ts';
+import { measureRuns } from './run-sizes.ts';
 import type { RunSummary } from './run-summary.ts';
 import { RunTable } from './run-table.ts';
 
@@ -72,6 +74,24 @@ export class RunIndex extends RunTable {
       `coalesce((SELECT max(changed) FROM runs WHERE ${ENDED} AND state = '${state}'), 0)`;
     const select = `SELECT max(${latest('succeeded')}, ${latest('failed')}) AS atMs`;
     return this.query(() => Number(this.sql(select).get()?.atMs));
+  }
+
+  /** Returns the size of a tenant's events and their values. */
+  bytesOf(tenant: string): Promise<Result<number>> {
+    return resultOf(() =>
+      measureRuns(tenant, {
+        journal: this.#journal,
+        sql: (text) => this.sql(text),
+        query: (query) => this.query(query),
+        pause: () => this.pause(),
+      }),
+    );
+  }
+
+  /** Returns the hashes of the values that a run references. */
+  referencesOf(run: RunId): readonly string[] {
+    const rows = this.sql('SELECT hash FROM spoken WHERE run = ?').all(run);
+    return rows.map(({ hash }) => hash as string);
   }
 
   /** Removes runs that have been deleted from the journal. */

@@ -71,6 +71,8 @@ export interface RunSelection {
   readonly tenant?: string;
   /** Selects only these run IDs. */
   readonly of?: readonly string[];
+  /** @internal Selects the children, continuations and forks of these runs. */
+  readonly createdBy?: readonly string[];
   /** Selects the runs whose ID starts with this text, such as `run-8471ce`. */
   readonly prefix?: string;
 }

@@ -31,6 +31,9 @@ export const GENERATION_LABEL = 'skein/generation';
 export const GENERATION_DIGITS = 10;
 /** The run or actor that started a run with `ctx.runs.start`. */
 export const STARTED_BY_LABEL = 'skein/started-by';
+/** The run of which a run is a fork. */
+export const FORK_LABEL = 'skein/fork-of';
+
 /** Only the engine sets these labels, because signals and results follow them. */
 export const ENGINE_LABELS: readonly string[] = [
   PARENT_LABEL,
@@ -41,6 +44,7 @@ export const ENGINE_LABELS: readonly string[] = [
   BUSINESS_KEY_LABEL,
   GENERATION_LABEL,
   STARTED_BY_LABEL,
+  FORK_LABEL,
   CODE_LABEL,
   DEPLOYMENT_LABEL,
 ];

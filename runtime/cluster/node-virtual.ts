@@ -51,6 +51,7 @@ export interface NodeVirtualParts {
   /** Whether to quarantine a damaged state file and keep its readable part. */
   readonly recovers: boolean;
   readonly receiptsMs: number | undefined;
+  readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly halted: () => SkeinError | undefined;
   readonly snapshotBytes?: number | undefined;
   readonly onTurn?: TurnObserver | undefined;
@@ -104,6 +105,7 @@ export function openNodeVirtual(parts: NodeVirtualParts): Result<NodeVirtual> {
     sendToRuns: parts.sendToRuns,
     recovers,
     receiptsMs: parts.receiptsMs,
+    admitGrowth: parts.admitGrowth,
     patienceMs: settings.patienceMs,
     handOverAfterMs: settings.handOverAfterMs,
     terms: settings.terms,

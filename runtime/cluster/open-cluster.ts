@@ -92,6 +92,8 @@ export interface Cluster {
   readonly operatorOf: (node: NodeId) => string | undefined;
   /** Returns a member's name in this directory's list. Names need not be unique. */
   readonly nameOf?: (node: NodeId) => string | undefined;
+  /** Lists the members, whether or not they are running. */
+  readonly nodes?: () => readonly NodeId[];
   /**
    * Connects the main thread. Fails with NATS_FAILED, NATS_CREDENTIALS_UNUSABLE or
    * PORT_UNAVAILABLE.
@@ -340,6 +342,7 @@ function openSharedParts(
     tokenKey: tokenKeyFrom(secret),
     operatorOf: (node) => members.operatorOf(node),
     nameOf: (node) => members.nameOf(node),
+    nodes: () => members.nodes(),
     join: (system) => joinCluster(system, options, { streams: realStreams }),
     openState,
     openLogs: async (by) => guard.logs(await openClusterLogs(shared, sizes, by)),

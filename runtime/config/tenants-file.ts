@@ -44,6 +44,19 @@ export const TenantSchema = Type.Object(
         description: 'Maximum number of schedules that the tenant sets. Default 10,000.',
       }),
     ),
+    storageBytes: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description:
+          'Maximum size of the runs, ctx.kv values, actors, agent memory and deployments together.',
+      }),
+    ),
+    memoryBytes: Type.Optional(
+      Type.Integer({
+        minimum: 0,
+        description: 'Maximum size of agent memory and document indexes.',
+      }),
+    ),
     tokensPerDay: Type.Optional(
       Type.Integer({ minimum: 0, description: 'Maximum language model tokens per UTC day.' }),
     ),

@@ -32,6 +32,12 @@ export interface NodeHooks {
   readonly modelSpend: (day: string) => Promise<Result<Readonly<Record<string, ModelCost>>>>;
   /** Serves the host calls of the `memory` capability. */
   readonly memories: MemoriesApi;
+  /** Both functions reject if the memory backend fails. */
+  readonly tenantMemories: {
+    readonly bytesOf: (tenant: TenantId) => Promise<number>;
+    /** Yields the number of entries in each memory or index that it has erased. */
+    readonly erase: (tenant: TenantId) => AsyncIterable<number>;
+  };
   readonly receipts: ReceiptsHook;
   readonly alerts: AlertsApi;
   /** Copies the data directory into a new folder. */

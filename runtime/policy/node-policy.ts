@@ -56,6 +56,8 @@ export interface NodePolicyOptions {
   readonly journal: Journal;
   /** Undefined outside a cluster. */
   readonly replication?: Replication | undefined;
+  /** Returns whether a tenant's audit records have hashes in place of its keys. */
+  readonly hashesKeysOf?: ((tenant: string) => boolean) | undefined;
   /** The cluster's policy and approvers, which replace the node's own files. */
   readonly config?: Pick<NodeConfig, 'document'> | undefined;
   readonly onDenied: (count: number, code: string) => void;
@@ -144,6 +146,7 @@ export class NodePolicy {
       replication,
       onDenied,
       onWritten,
+      hashesKeysOf: options.hashesKeysOf,
     });
     const ownTerms = approvalTerms(this.#file === undefined ? undefined : dirname(this.#file));
     this.approvalTerms = async () => {
@@ -384,7 +387,12 @@ function auditedOf({ type, body }: ApprovalEvent): Json {
 export const openNodePolicy = (
   system: ActorSystem,
   { policyFile: file, policy, dataDir }: Pick<NodeOptions, 'policyFile' | 'policy' | 'dataDir'>,
-  { journal, replication, config }: Pick<NodePolicyOptions, 'journal' | 'replication' | 'config'>,
+  {
+    journal,
+    replication,
+    config,
+    hashesKeysOf,
+  }: Pick<NodePolicyOptions, 'hashesKeysOf' | 'journal' | 'replication' | 'config'>,
   meter: Meter | undefined,
   onApproval: NodePolicyOptions['onApproval'],
 ): NodePolicy => {
@@ -396,6 +404,7 @@ export const openNodePolicy = (
     dataDir,
     journal,
     replication,
+    hashesKeysOf,
     config,
     onDenied,
     onApproval,

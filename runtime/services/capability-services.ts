@@ -36,6 +36,7 @@ import type { NodeConfig } from '../configuration/node-config.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
+import type { TenantStorage } from '../storage/tenant-storage.ts';
 import type { NodeTenants } from '../tenants/node-tenants.ts';
 import { actorCalls } from './actor-calls.ts';
 import type { NodeActors } from './package-actors.ts';
@@ -46,6 +47,7 @@ export interface NodeEffectsParts {
   readonly options: Pick<NodeOptions, 'dataDir' | 'effects'>;
   readonly features: Pick<FeatureHost, 'load'>;
   readonly halted: HaltCheck;
+  readonly storage: Pick<TenantStorage, 'admit' | 'isLimited'>;
   readonly config: Pick<NodeConfig, 'document'>;
   readonly tenants: Pick<NodeTenants, 'find'>;
   readonly runs: () => Pick<RunIndex, 'open' | 'find'>;
@@ -65,6 +67,7 @@ export interface OpenedEffects {
   };
   readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
+  readonly workspaces: Pick<Workspaces, 'endAll'>;
   /** Sends to the operator's notification channels. */
   readonly notify: Notify;
   /** Must be called before the first run. Fails with FILE_FAILED or SECRETS_UNUSABLE. */
@@ -146,8 +149,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     notify: notifier,
     models,
     memories: {
-      serve: ({ call, owner, asked }: MemoryCall): Promise<Result<Json>> =>
-        features.load('memories')[call](owner, asked as never),
+      serve: (call: MemoryCall) => serveMemory(call, parts),
     },
     actors: actorCalls(parts.actors, waits),
     calls: new HaltableCalls(parts.halted),
@@ -157,6 +159,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   return {
     tenants,
     secrets,
+    workspaces,
     notify: notifier,
     poolArgs: { effects: ref, lines, ...file },
     prepare: async () => {
@@ -173,6 +176,21 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
       await workspaces.close();
     },
   };
+}
+
+async function serveMemory(
+  { call, owner, asked }: MemoryCall,
+  { features, storage }: NodeEffectsParts,
+): Promise<Result<Json>> {
+  if ((call === 'remember' || call === 'index') && storage.isLimited(owner.tenant, 'memory')) {
+    const admitted = await storage.admit(
+      owner.tenant,
+      'memory',
+      Buffer.byteLength(JSON.stringify(asked)),
+    );
+    if (!admitted.ok) return admitted;
+  }
+  return features.load('memories')[call](owner, asked as never);
 }
 
 const workspaceFolder = (dataDir: string | 'memory', { random }: Ports): string =>

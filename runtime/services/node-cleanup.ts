@@ -101,6 +101,11 @@ export class NodeCleanup {
     );
   }
 
+  /** Removes the traces of deleted rows from the databases now. Rejects if that fails. */
+  async scrub(): Promise<void> {
+    if (this.#parts.options.dataDir !== 'memory') await this.#compactor.scrub();
+  }
+
   /** Call this right after the stores have been closed. */
   close(): void {
     this.#isClosed = true;

@@ -1,10 +1,12 @@
 /** Starts the actors that serve every call of a skill on this node. Each is started after the ones that it sends to. */
+
 import {
   type Capacity,
   kvActor,
   PARALLEL_HOSTS_PER_THREAD,
   skillPoolActor,
 } from '../../actors/index.ts';
+import { DEFAULT_TENANT } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { ApprovalEvent } from '../../sandbox/index.ts';
 import { NodeHalts } from '../halt/node-halts.ts';
@@ -13,6 +15,7 @@ import type { NodeOptions } from '../node-options.ts';
 import type { NodePorts } from '../node-ports.ts';
 import type { OpenedNode } from '../opened-node.ts';
 import { type NodePolicy, openNodePolicy } from '../policy/node-policy.ts';
+import { limitedValues } from '../storage/limited-values.ts';
 import {
   type NodeEffectsParts,
   type OpenedEffects,
@@ -33,7 +36,7 @@ export interface NodeBase {
 export interface LaterParts
   extends Pick<
     NodeEffectsParts,
-    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear'
+    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear' | 'storage'
   > {
   readonly onApproval: (event: ApprovalEvent) => void;
   readonly onSandboxUnavailable: () => void;
@@ -61,7 +64,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
   const hostCapacity = hostCapacityOf(options, ports);
   const key = secret.key;
   const halts = new NodeHalts({ system, ports, key, options, journal, cluster, threads });
-  const kv = tree.start('services', 'kv', kvActor, values);
+  const kv = tree.start('services', 'kv', kvActor, limitedValues(values, later.storage));
   const effects = openNodeEffects({
     system,
     ports,
@@ -74,8 +77,13 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     actors: later.actors,
     runs: later.runs,
     hear: later.hear,
+    storage: later.storage,
   });
-  const records = { journal, replication: opened.nodeLog, config: later.config };
+  const hashesKeysOf = (tenant: string): boolean => {
+    const record = later.tenants.find(tenant);
+    return tenant !== DEFAULT_TENANT && record.ok && record.value !== null;
+  };
+  const records = { journal, hashesKeysOf, replication: opened.nodeLog, config: later.config };
   const rules = openNodePolicy(system, options, records, metrics?.meter, later.onApproval);
   const pool = tree.start('services', 'skills', skillPoolActor, {
     ...effects.poolArgs,

@@ -131,6 +131,11 @@ export class Workspaces {
     if (workspace) await remove(workspace);
   }
 
+  /** Removes the workspaces of the matching runs. */
+  async endAll(matches: (owner: WorkspaceOwner) => boolean): Promise<void> {
+    for (const { owner } of [...this.#byOwner.values()]) if (matches(owner)) await this.end(owner);
+  }
+
   async endIdle(): Promise<void> {
     const oldestMs = this.#options.ports.clock.monotonicMs() - LIMITS.workspaceIdleMs;
     for (const [key, workspace] of [...this.#byOwner]) {

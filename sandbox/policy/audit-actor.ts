@@ -12,11 +12,14 @@ import {
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
 import { storableAuditEvent } from './audit-event.ts';
 import type { AuditBatch } from './audit-window.ts';
+import { withHashedKeys } from './hashed-keys.ts';
 
 export interface AuditArgs {
   readonly journal: Journal;
   /** Undefined outside a cluster. */
   readonly replication?: Replication | undefined;
+  /** Returns whether a tenant's records have hashes in place of its keys. */
+  readonly hashesKeysOf?: ((tenant: string) => boolean) | undefined;
   /** Counts denials. One record can represent several. */
   readonly onDenied: (count: number, code: string) => void;
   /** Reports whether each write succeeded. */
@@ -32,7 +35,9 @@ export const auditActor = defineActor({
     decisions: (args, { records, more }: AuditBatch, ctx: ActorContext) => {
       const events = records.map((record) => ({
         type: record.allowed ? 'policy.permitted' : 'policy.denied',
-        body: record as unknown as Json,
+        body: (args.hashesKeysOf?.(record.request.principal.tenant)
+          ? withHashedKeys(record)
+          : record) as unknown as Json,
       }));
       const written = write(
         args,

@@ -214,6 +214,13 @@ const administration: Scenario = async (api) => {
   );
   await api.record('listSecrets');
   await api.record('deleteSecret', at('crm', {}));
+  const erasure = at((await api.record('createErasure', { body: { label: 'customer=ada' } })).id);
+  await api.until('getErasure', erasure, ({ state }) => state === 'done');
+  await api.record('getErasure', erasure);
+  await api.record('deleteTenant', {
+    body: { name: 'initech' },
+    headers: { 'skein-tenant': 'initech' },
+  });
   await api.record('sendCommand', { body: { method: 'GET', path: '/v1/schedules' } });
 };
 

@@ -196,6 +196,25 @@ export class PartitionRows {
     return { bytes, count };
   }
 
+  /** Returns the first keys and fields of the rows, or the tombstones, in a range of keys. */
+  fieldsIn(
+    what: 'rows' | 'tombstones',
+    { from, to }: FieldRange,
+    limit: number,
+  ): readonly (readonly [key: string, field: string])[] {
+    const sql = `SELECT key, field FROM rows WHERE part = ? AND key >= ? AND key < ? ORDER BY key, field ${limitClause()}`;
+    const part = what === 'rows' ? this.#id : -this.#id;
+    const found = this.#all<[string, string]>(sql, part, escaped(from), escaped(to), limit);
+    return found.map(([key, field]) => [unescaped(key), unescaped(field)]);
+  }
+
+  /** Measures the fields from `firstField` on, in a range of keys. */
+  bytesIn({ from, to }: FieldRange, firstField: string): number {
+    const sql =
+      'SELECT total(octet_length(key) + octet_length(field) + octet_length(value)) FROM rows WHERE part = ? AND key >= ? AND key < ? AND field >= ?';
+    return this.#first<[number]>(sql, this.#id, escaped(from), escaped(to), firstField)?.[0] ?? 0;
+  }
+
   /** Applies rows and moves the cursor, atomically. `position` is for the rows that name none. Fails with JOURNAL_UNAVAILABLE. */
   write(rows: Iterable<Row>, cursor: RowCursor, position?: number): Result<void> {
     const table = this.#table;

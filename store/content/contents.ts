@@ -107,8 +107,15 @@ export const hashesIn = (body: Json): readonly string[] => valuesIn(body).map(({
 interface Written {
   readonly done: Promise<Result<unknown>>;
   readonly atMs: number;
-  /** The run that stored the value, unless anything else has stored it too. */
-  readonly run: string | undefined;
+  /** The runs that stored the value, unless they are many or anything else has stored it too. */
+  runs: readonly string[] | undefined;
+}
+
+const WRITERS_MAX = 16;
+
+function withRun(runs: Written['runs'], run: string | undefined): Written['runs'] {
+  if (!runs || run === undefined || runs.length === WRITERS_MAX) return undefined;
+  return runs.includes(run) ? runs : [...runs, run];
 }
 
 /** Writes and deletes content-addressed values. A journal must have only one instance. */
@@ -193,8 +200,11 @@ export class Contents {
 
   /** Ends the protection of recently written values that only these deleted runs have stored. */
   release(runs: readonly string[]): void {
-    const deleted = new Set<string | undefined>(runs);
-    for (const [each, { run }] of this.#written) if (deleted.has(run)) this.#written.delete(each);
+    const deleted = new Set(runs);
+    for (const [each, written] of this.#written) {
+      written.runs = written.runs?.filter((run) => !deleted.has(run));
+      if (written.runs?.length === 0) this.#written.delete(each);
+    }
   }
 
   #remember(contentHash: string, done: Written['done'], run?: string): void {
@@ -204,7 +214,7 @@ export class Contents {
     this.#written.set(contentHash, {
       done,
       atMs,
-      run: before && before.run !== run ? undefined : run,
+      runs: withRun(before ? before.runs : [], run),
     });
     for (const [oldest, { atMs: sinceMs }] of this.#written) {
       if (this.#written.size <= RECENT_WRITES_MAX || sinceMs > atMs - FRESH_MS) return;

@@ -185,3 +185,7 @@ export const afterPurge = (counters: SpaceCounters, revisionMax: number): SpaceC
   deleted: 0,
   floor: Math.max(counters.floor, revisionMax),
 });
+
+/** Returns the tenant of a namespace of `ctx.kv`. */
+export const tenantOfSpace = (space: string): string | undefined =>
+  /^skill\/([^_/][^/]*)\//.exec(space)?.[1];

@@ -1,5 +1,12 @@
 /** The in-memory key-value store, for tests, the simulator and nodes without a data directory. */
-import { type Clock, failure, type KeyValue, type Result, success } from '../../contracts/index.ts';
+import {
+  type Clock,
+  failure,
+  type KeyValue,
+  type KeyValueSpaces,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import {
   acceptKey,
   acceptList,
@@ -14,6 +21,7 @@ import {
   NEW_SPACE,
   type SpaceCounters,
   type StoredEntry,
+  tenantOfSpace,
   textAt,
 } from './key-value-rules.ts';
 
@@ -94,6 +102,7 @@ export function memoryKeyValue({ wallMs }: Pick<Clock, 'wallMs'>): KeyValue {
         .slice(0, limit);
       return success(entries.map(([key, { text = 'null' }]) => ({ key, value: JSON.parse(text) })));
     },
+    spaces: spacesIn(spaces, wallMs),
     close: async () => {
       closed = true;
     },
@@ -110,3 +119,19 @@ function purgeTombstones(entries: Map<string, StoredEntry>): number {
   }
   return revisionMax;
 }
+
+const spacesIn = (spaces: Map<string, Space>, wallMs: () => number): KeyValueSpaces => ({
+  ofTenant: async (tenant) =>
+    success([...spaces.keys()].filter((space) => tenantOfSpace(space) === tenant)),
+  bytesOf: async (space) => {
+    let bytes = 0;
+    for (const [key, entry] of spaces.get(space)?.entries ?? [])
+      if (textAt(wallMs(), entry) !== undefined) bytes += Buffer.byteLength(key + entry.text);
+    return success(bytes);
+  },
+  erase: async (space) => {
+    const keys = spaces.get(space)?.counters.live ?? 0;
+    spaces.delete(space);
+    return success(keys);
+  },
+});

@@ -11,13 +11,17 @@ import {
   type Json,
   type KeyValue,
   type KeyValueEntry,
+  type KeyValueSpaces,
+  keepNewest,
   LIMITS,
   type PutOptions,
   type Result,
+  resultOf,
   type SharedState,
   type StateEntry,
   type StateWrite,
   success,
+  valueIn,
 } from '../../contracts/index.ts';
 import {
   acceptKey,
@@ -25,6 +29,7 @@ import {
   acceptPut,
   isExpired,
   type ListOptions,
+  tenantOfSpace,
 } from './key-value-rules.ts';
 import { hasWritten, withWriter } from './recent-writers.ts';
 
@@ -54,6 +59,8 @@ const RECOUNT_MS = 60_000;
 const RECOUNT_FULL_MS = 5_000;
 const SPACES_COUNTED_MAX = 1_000;
 const CONCURRENCY = 64;
+/** The deletion of a tenant takes longer, so a tenant that is created again has its namespaces listed again. */
+const LISTED_MS = 5_000;
 
 /**
  * A key-value store shared by all nodes of a cluster. In addition to the errors of `KeyValue`, it
@@ -66,6 +73,8 @@ export class SharedKeyValue implements KeyValue {
   readonly #pending = new Map<string, Promise<unknown>>();
   #opening: Promise<Result<SharedState>> | undefined;
   #isClosed = false;
+  /** When this node last saw each namespace in its tenant's directory. */
+  readonly #listedAtMs = new Map<string, number>();
 
   constructor(options: SharedKeyValueOptions) {
     this.#options = options;
@@ -105,6 +114,8 @@ export class SharedKeyValue implements KeyValue {
           return failure('JOURNAL_CONFLICT', { stream, expected, current });
         const slot = revision === 0 ? await this.#quota.reserve(state, space) : success(undefined);
         if (!slot.ok) return slot;
+        const listed = await this.#addToDirectory(state, space);
+        if (!listed.ok) return listed;
         const next: KeyRecord = {
           key,
           value: JSON.parse(text),
@@ -174,6 +185,31 @@ export class SharedKeyValue implements KeyValue {
     return success(undefined);
   };
 
+  readonly spaces: KeyValueSpaces = {
+    ofTenant: (tenant) =>
+      resultOf(async () => {
+        const names = await this.#mapRecords(directoryOf(tenant), (record) => record?.key ?? []);
+        return names.flat();
+      }),
+    bytesOf: (space) =>
+      resultOf(async () => {
+        const sizes = await this.#mapRecords(space, (record) =>
+          record ? Buffer.byteLength(record.key + JSON.stringify(record.value)) : 0,
+        );
+        return sizes.reduce((sum, bytes) => sum + bytes, 0);
+      }),
+    erase: (space) =>
+      resultOf(async () => {
+        const state = valueIn(await this.#open());
+        const keys = valueIn(await state.keys(prefixOf(space)));
+        const existed = await inBatches(keys, (key) => deleteIfStored(state, key));
+        const tenant = tenantOfSpace(space);
+        if (tenant) await deleteIfStored(state, stateKeyOf(directoryOf(tenant), space));
+        this.#listedAtMs.delete(space);
+        return existed.filter(Boolean).length;
+      }),
+  };
+
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#pending.values());
@@ -205,6 +241,26 @@ export class SharedKeyValue implements KeyValue {
     } finally {
       if (this.#pending.get(stateKey) === working) this.#pending.delete(stateKey);
     }
+  }
+
+  async #mapRecords<T>(space: string, map: (record: KeyRecord | undefined) => T): Promise<T[]> {
+    const state = valueIn(await this.#open());
+    const keys = valueIn(await state.keys(prefixOf(space)));
+    return inBatches(keys, async (key) => map(valueIn(await this.#read(state, key)).record));
+  }
+
+  /** The names of namespaces are hashed, so each tenant has a directory of its own. */
+  async #addToDirectory(state: SharedState, space: string): Promise<Result<unknown>> {
+    const tenant = tenantOfSpace(space);
+    const nowMs = this.#options.clock.monotonicMs();
+    if (!tenant || nowMs - (this.#listedAtMs.get(space) ?? -Infinity) < LISTED_MS)
+      return success(undefined);
+    const stateKey = stateKeyOf(directoryOf(tenant), space);
+    const found = await state.get(stateKey);
+    const listed =
+      found.ok && !found.value ? await state.put(stateKey, { key: space, value: null }) : found;
+    if (listed.ok) keepNewest(this.#listedAtMs, space, nowMs, SPACES_COUNTED_MAX);
+    return listed;
   }
 
   async #open(): Promise<Result<SharedState>> {
@@ -277,6 +333,12 @@ async function deleteIfExpired(state: SharedState, key: string, clock: Clock): P
   return (await state.delete(key, found.value.revision)).ok;
 }
 
+async function deleteIfStored(state: SharedState, key: string): Promise<boolean> {
+  const isStored = valueIn(await state.get(key)) !== undefined;
+  if (isStored) valueIn(await state.delete(key));
+  return isStored;
+}
+
 interface Count {
   keys: number;
   readonly atMs: number;
@@ -296,6 +358,7 @@ const FULL = failure('ARGUMENT_INVALID', {
  */
 const nameOf = (text: string): string => hash('sha256', String(text), 'base64url');
 const prefixOf = (space: string): string => `${nameOf(space)}.`;
+const directoryOf = (tenant: string): string => `spaces/${tenant}`;
 const stateKeyOf = (space: string, key: string): string => prefixOf(space) + nameOf(key);
 
 function foundIn(entry: StateEntry | undefined, nowMs: number): Found {

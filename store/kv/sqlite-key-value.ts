@@ -3,6 +3,7 @@
  * after the fsync of its group commit. Each row is verified on open and on read. Rows are not
  * chained, so a row replaced by an older copy of itself is not detected.
  */
+
 import { hash } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
@@ -50,6 +51,7 @@ import {
   textAt,
 } from './key-value-rules.ts';
 import { hasWritten, withWriter } from './recent-writers.ts';
+import { sqliteSpaces } from './sqlite-spaces.ts';
 
 export interface SqliteKeyValueOptions {
   /**
@@ -194,6 +196,7 @@ function storeOver(
       }
       return success(undefined);
     },
+    spaces: sqliteSpaces({ database, submit, evictExpired, counters: rows.counters }),
     hasAny: (prefix) => rows.some(prefix).length > 0,
     moveTo: (...given) => moveAll({ store, rows, clock }, ...given),
   };

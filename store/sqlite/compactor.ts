@@ -45,6 +45,23 @@ export class Compactor {
     if (errors.length > 0) throw errors[0];
   }
 
+  /**
+   * Resolves once no file has a trace of the rows that were deleted before the call.
+   * @throws SQLite or file system errors
+   */
+  async scrub(): Promise<void> {
+    for (const [file, database] of writersIn(this.#folder)) {
+      if (!(await this.#awaitTurn(database))) continue;
+      if (database.prepare('PRAGMA wal_checkpoint(TRUNCATE)').get()?.busy)
+        throw new Error(`${file} is being read`);
+      database.exec('PRAGMA shrink_memory');
+      const { scrubber } = this.#stateOf(file, database);
+      const lap = scrubber.restart();
+      while (scrubber.laps === lap && (await this.#awaitTurn(database))) scrubber.step();
+    }
+    if (this.#isClosed) throw new Error('the databases are closed');
+  }
+
   /** Call this right after the databases have been closed. */
   close(): void {
     this.#isClosed = true;
@@ -60,6 +77,13 @@ export class Compactor {
   async #turnOf(database: DatabaseSync): Promise<boolean> {
     await this.#pause();
     return !this.#isClosed && database.isOpen && !database.isTransaction && !isFrozen(database);
+  }
+
+  /** Waits until the database can be worked on. Returns false if it has been closed. */
+  async #awaitTurn(database: DatabaseSync): Promise<boolean> {
+    while (!this.#isClosed && database.isOpen)
+      if ((await this.#turnOf(database)) && !database.isTransaction) return true;
+    return false;
   }
 
   async #compact(file: string, database: DatabaseSync): Promise<void> {

@@ -21,6 +21,8 @@ export class PageScrubber {
   readonly #pageBytes: number;
   readonly #zeros: Buffer;
   #position = 0;
+  /** How often the last page has been reached. */
+  laps = 0;
 
   /** @throws file system errors, as `step` does */
   constructor(file: string, pageBytes: number) {
@@ -33,15 +35,22 @@ export class PageScrubber {
     return this.#position === 0;
   }
 
+  /** Goes back to the first page, and returns `laps`. */
+  restart(): number {
+    this.#position = 0;
+    return this.laps;
+  }
+
   /** Scrubs the next pages, and starts over after the last. Only this thread may write the database. */
   step(): void {
     const { size } = fs.fstatSync(this.#descriptor);
-    if (size / this.#pageBytes >= PAGES_MAX) return;
+    if (size / this.#pageBytes >= PAGES_MAX) return void this.laps++;
     const pages = Buffer.allocUnsafe(PAGES_AT_ONCE * this.#pageBytes);
     const length = fs.readSync(this.#descriptor, pages, { position: this.#position });
     for (let at = 0; at + this.#pageBytes <= length; at += this.#pageBytes)
       this.#scrub(pages.subarray(at, at + this.#pageBytes), this.#position + at);
     this.#position = length < pages.length ? 0 : this.#position + length;
+    if (this.isAtStart) this.laps++;
   }
 
   close(): void {

@@ -165,6 +165,12 @@ withNats.describe('a request of another member', () => {
       { run: suspended, waitMs: 1e9 },
     ],
     packages: () => [{}, 'not-a-run'],
+    erase: () => [
+      { step: 'delete', run: suspended },
+      { step: 'constructor', run: { runId: suspended, correlationId: 'a' } },
+    ],
+    purge: () => [{}, 'not-a-run'],
+    storedBytes: () => [{ key: suspended, tenant: {} }],
     replicas: () => [[{ id: 'a', connection: 1, state: 'ready', load: 0, offer: { tools: null } }]],
     toolCall: () => [
       { replica: 'a', id: 'b', timeoutMs: -1, isCancelled: false, withdraws: false },

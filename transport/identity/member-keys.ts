@@ -170,23 +170,28 @@ export class MemberKeys {
    * counts as that group, so a group cannot pose as several operators.
    */
   operatorOf(node: NodeId): string | undefined {
-    const line = this.#lineOf(node);
+    const line = this.#byNode().get(node);
     return line && (line.through ?? OWN_OPERATOR);
+  }
+
+  /** Lists the members, whether or not they are running. */
+  nodes(): readonly NodeId[] {
+    return [...this.#byNode().keys()];
   }
 
   /** Returns the node's name, prefixed with that of its group if it is a guest's: `machine-2.n1`. */
   nameOf(node: NodeId): string | undefined {
-    const { name, through = OWN_OPERATOR } = this.#lineOf(node) ?? {};
+    const { name, through = OWN_OPERATOR } = this.#byNode().get(node) ?? {};
     if (name === undefined || [OWN_OPERATOR, CONTESTED, name].includes(through)) return name;
     return `${through}.${name}`;
   }
 
-  #lineOf(node: NodeId): MemberLine | undefined {
+  #byNode(): ReadonlyMap<NodeId, MemberLine> {
     const keys = this.#current();
     this.#nodes ??= new Map(
       [...keys].map(([key, line]) => [nodeIdOf(Buffer.from(key, 'base64url')), line]),
     );
-    return this.#nodes.get(node);
+    return this.#nodes;
   }
 
   #current(): ReadonlyMap<string, MemberLine> {

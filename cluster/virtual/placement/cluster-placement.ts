@@ -3,11 +3,19 @@
  * some nodes may have its code or its labels. One lease per node covers the partitions of all types,
  * so idle traffic and failover time do not depend on the number of actors.
  */
-import { limitConcurrency, type NodeId, type TimerHandle } from '../../../contracts/index.ts';
+
+import {
+  limitConcurrency,
+  type NodeId,
+  type TimerHandle,
+  valueIn,
+} from '../../../contracts/index.ts';
 import { takeOverMs } from '../../ownership/lease-terms.ts';
 import { place } from '../../ownership/placement.ts';
 import { NodeLeases } from '../../partitions/node-leases.ts';
+import { parseLogName } from '../storage/log-records.ts';
 import { sharedImmediate } from '../storage/shared-immediate.ts';
+import { mayHaveTenant } from '../storage/tenant-rows.ts';
 import type { TypeAccess } from '../type-access.ts';
 import {
   ACTOR_LEASE_PREFIX,
@@ -120,6 +128,25 @@ export class ClusterPlacement implements Placement, ClusterNode {
   isComplete(kind: string): boolean {
     const moving = [this.parts.moving(), ...this.leases.others().map(([, lease]) => lease.moving)];
     return !moving.some((kinds) => kinds.includes(kind));
+  }
+
+  async storedKinds(): Promise<readonly string[]> {
+    const { partitions } = this.parts.logs;
+    const logs = partitions.list ? valueIn(await partitions.list('actors.')) : [];
+    return [...new Set(logs.map((log) => parseLogName(log).kind))];
+  }
+
+  async dropCopies(tenant: string): Promise<void> {
+    for (const rows of this.parts.table.partitions()) {
+      const { kind, partition } = parseLogName(rows.name);
+      await new Promise<void>((resolve) => this.parts.ports.timers.immediate(resolve));
+      while (this.#types.get(kind)?.isLoading(partition) && !this.#isClosed) await this.changed();
+      const type = this.#types.get(kind);
+      if (type?.has(partition)) continue;
+      type?.restartPreload(partition);
+      if (mayHaveTenant(rows, 'rows', tenant) || mayHaveTenant(rows, 'tombstones', tenant))
+        valueIn(rows.clear());
+    }
   }
 
   hasLease(node: string): boolean {

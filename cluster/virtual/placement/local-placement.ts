@@ -66,6 +66,9 @@ export function localPlacement(parts: LocalPlacementParts): Placement {
     onChange: () => () => undefined,
     reconsider: () => undefined,
     isComplete: () => true,
+    storedKinds: async () =>
+      table.partitions().flatMap((rows) => (rows.firstKey('') === undefined ? [] : rows.name)),
+    dropCopies: async () => undefined,
     close: async () => table.close(),
   };
 }

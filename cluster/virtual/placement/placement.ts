@@ -49,5 +49,9 @@ export interface Placement {
   readonly reconsider: () => void;
   /** Returns whether an actor type's stored actors are all in its partitions. */
   readonly isComplete: (kind: string) => boolean;
+  /** Returns the types that may have stored actors, whether or not a node hosts them. */
+  readonly storedKinds: () => Promise<readonly string[]>;
+  /** Drops this node's copies of other nodes' partitions that have rows of a tenant. */
+  readonly dropCopies: (tenant: string) => Promise<void>;
   readonly close: () => Promise<void>;
 }

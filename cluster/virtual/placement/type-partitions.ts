@@ -79,6 +79,15 @@ export class TypePartitions implements TypePlacement {
     return this.#slots.has(partition);
   }
 
+  isLoading(partition: number): boolean {
+    return this.#slots.get(partition)?.phase === 'loading';
+  }
+
+  /** Ends a preload in progress, so that the cached rows may be changed. */
+  restartPreload(partition: number): void {
+    this.#standby.update(partition, 'none');
+  }
+
   announced(): TypeLease {
     const partitions = [...this.#slots.keys()];
     return {

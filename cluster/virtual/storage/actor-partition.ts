@@ -24,6 +24,8 @@ export interface PartitionStorage {
   readonly channel: string;
   /** Stores rows atomically, and applies them to `rows`. After a failure they may be stored. */
   readonly commit: (rows: readonly Row[]) => Promise<Result<void>>;
+  /** Deletes the earlier snapshots and their log. With `rewrites`, the next snapshot has no trace of deleted rows. */
+  readonly purge?: (rewrites: boolean) => Promise<Result<void>>;
   /** Returns whether no other node can own the partition at this moment. */
   readonly isHeld: () => boolean;
 }
@@ -131,6 +133,11 @@ export class ActorPartition {
       this.#open.length += key.length + field.length + (value?.length ?? 0);
     }
     return done.promise;
+  }
+
+  /** See `PartitionStorage.purge`. */
+  purge(rewrites: boolean): Promise<Result<void>> {
+    return this.#storage.purge?.(rewrites) ?? DURABLE;
   }
 
   /** Stops using the partition. Pending and later commits fail with `error`. */

@@ -67,6 +67,12 @@ export const NO_MANIFEST: Manifest = {
 
 export const logNameOf = (kind: string, partition: number): string => `actors.${kind}.${partition}`;
 
+/** The inverse of `logNameOf`. */
+export function parseLogName(name: string): { readonly kind: string; readonly partition: number } {
+  const [, kind = '', partition] = name.split('.');
+  return { kind, partition: Number(partition) };
+}
+
 export const partsOf = ({ name, parts }: Segment): readonly string[] =>
   Array.from({ length: parts }, (_, at) => `${name}.${at}`);
 

@@ -95,6 +95,7 @@ export class ReplicatedStorage implements PartitionStorage {
   #writtenAtMs: number;
   #notBeforeMs = 0;
   #isSnapshotting = false;
+  #discarding: Promise<unknown> = Promise.resolve();
   #turn: Promise<unknown> = Promise.resolve();
   #error: SkeinError | undefined;
 
@@ -163,6 +164,18 @@ export class ReplicatedStorage implements PartitionStorage {
       if (taken.ok) return;
       this.#notBeforeMs = ports.clock.monotonicMs() + SNAPSHOT_RETRY_MS;
       log.debug('snapshot failed', { partition: this.rows.name, error: taken.error });
+    });
+  }
+
+  /** A snapshot keeps what the one before it needs, so a rewrite takes two. */
+  purge(rewrites: boolean): Promise<Result<void>> {
+    return resultOf(async () => {
+      for (const isRewrite of rewrites ? [true, false] : [false]) {
+        while (this.#isSnapshotting) await sleep(this.#parts.ports.timers, RETRY_MS);
+        this.#needsRestore ||= isRewrite;
+        valueIn(await this.#snapshot({}));
+        await this.#discarding;
+      }
     });
   }
 
@@ -263,7 +276,7 @@ export class ReplicatedStorage implements PartitionStorage {
     this.#snapshotAtMs = ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS;
     const [base] = this.#manifest.segments;
     if (base && base !== before.segments[0] && !this.#error) this.rows.dropTombstones(base.upTo);
-    void this.#discard(before);
+    this.#discarding = this.#discarding.then(() => this.#discard(before));
     return committed;
   }
 

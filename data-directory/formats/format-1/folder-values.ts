@@ -32,6 +32,7 @@ export function withAdoptedSpaces(store: KeyValue): KeyValue {
   };
   return {
     deleteExpired: store.deleteExpired,
+    spaces: store.spaces,
     get: (space, key) => inSpace(space, (own) => store.get(own, key)),
     put: (space, key, value, options) =>
       inSpace(space, (own) => store.put(own, key, value, options)),

@@ -2,6 +2,7 @@
  * Sets up agent memory on a node. By default it is stored in the cluster's shared state or in the
  * data directory. It is searched with the operator's embedding model or the built-in one.
  */
+
 import fs from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -13,7 +14,7 @@ import {
   type SharedState,
   success,
 } from '../../../contracts/index.ts';
-import type { Cluster, MemoriesApi, NodeOptions } from '../../../runtime/index.ts';
+import type { Cluster, MemoriesApi, NodeHooks, NodeOptions } from '../../../runtime/index.ts';
 import type { Models } from '../../../sandbox/index.ts';
 import { memoryState, openSqliteState } from '../../../store/index.ts';
 import { embeddingResult } from '../models/embedding-result.ts';
@@ -21,6 +22,7 @@ import { agentMemories } from './agent-memories.ts';
 import type { Embedder } from './entry-vectors.ts';
 import { programBackend } from './program-backend.ts';
 import { StateBackend } from './state-backend.ts';
+import { tenantMemories } from './tenant-memories.ts';
 import type { TextWork } from './text-work.ts';
 
 export interface NodeMemoriesParts {
@@ -35,6 +37,7 @@ export interface NodeMemoriesParts {
 /** Opens no storage until an agent uses its memory. */
 export function openNodeMemories(parts: NodeMemoriesParts): {
   readonly memories: MemoriesApi;
+  readonly ofTenants: NodeHooks['tenantMemories'];
   /** Imports this node's standalone memories at once, because other nodes may need them. */
   readonly begin: () => void;
   readonly close: () => Promise<void>;
@@ -66,7 +69,7 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
     await builtIn.close();
     await texts.close();
   };
-  return { memories, begin, close };
+  return { memories, ofTenants: tenantMemories(backend, ports.timers), begin, close };
 }
 
 const EMBED_MS = 20_000;

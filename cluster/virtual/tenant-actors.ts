@@ -1,0 +1,84 @@
+/** Measures and erases a tenant's actors, over all types whose keys start with a tenant. */
+
+import { failure, type Result, SkeinException, valueIn } from '../../contracts/index.ts';
+import type { ActorQueries } from './actor-queries.ts';
+import type { Requests } from './partition-requests.ts';
+import type { Route, Router } from './router.ts';
+import { formOf } from './type-access.ts';
+
+/** The rewrite of a large partition takes a while. */
+const REQUEST_MS = 50_000;
+
+/** Its methods work on one partition at a time, and reject with a `SkeinException` if one is unavailable. */
+export class TenantActors {
+  readonly #opened: () => Promise<Result<Router>>;
+  readonly #kinds: ActorQueries['kinds'];
+
+  constructor(opened: () => Promise<Result<Router>>, kinds: ActorQueries['kinds']) {
+    this.#kinds = kinds;
+    this.#opened = opened;
+  }
+
+  async bytesOf(tenant: string): Promise<number> {
+    let bytes = 0;
+    for (const route of await this.#routes(['durable']))
+      bytes += await this.#request(route, '$measure', tenant);
+    return bytes;
+  }
+
+  /** Yields the number of durable actors in each batch that it has deleted. */
+  async *erase(tenant: string): AsyncGenerator<number> {
+    for (const form of ['internal', 'durable'])
+      for (const route of await this.#routes([form])) {
+        const next = () => this.#request(route, '$erase', tenant);
+        for (let actors = await next(); actors !== null; actors = await next())
+          yield form === 'durable' ? actors : 0;
+      }
+  }
+
+  /** Removes the erased actors from the cluster's streams. */
+  async purge(tenant: string): Promise<void> {
+    for (const route of await this.#routes(['durable', 'internal']))
+      await this.#request(route, '$purge', tenant);
+  }
+
+  /** Removes the purged actors from this node's cache. */
+  async dropCopies(tenant: string): Promise<void> {
+    await valueIn(await this.#opened()).placement.dropCopies(tenant);
+  }
+
+  /** Returns the types that `erase` leaves out: no node hosts them, or their keys have no tenant. */
+  async skippedKinds(): Promise<readonly string[]> {
+    const { placement } = valueIn(await this.#opened());
+    const kinds = await placement.storedKinds();
+    return kinds.filter((kind) => (formOf(placement.accessOf(kind)) ?? 'virtual') === 'virtual');
+  }
+
+  async #routes(forms: readonly unknown[]): Promise<readonly Route[]> {
+    const { placement } = valueIn(await this.#opened());
+    const hosted = valueIn(await this.#kinds());
+    if (!placement.isKnown())
+      valueIn(failure('CLUSTER_UNAVAILABLE', { reason: 'the hosts of actors are not known' }));
+    const kinds = hosted
+      .map(({ kind }) => kind)
+      .filter((kind) => forms.includes(formOf(placement.accessOf(kind))));
+    return kinds.flatMap((kind) =>
+      Array.from({ length: placement.count }, (_, partition) => ({
+        kind,
+        key: '',
+        partition,
+        timeoutMs: REQUEST_MS,
+      })),
+    );
+  }
+
+  async #request<T extends '$measure' | '$erase' | '$purge'>(
+    route: Route,
+    type: T,
+    tenant: string,
+  ): Promise<Requests[T][1]> {
+    const answer = await valueIn(await this.#opened()).request(route, type, tenant);
+    if (answer.kind === 'answered') return answer.value;
+    throw new SkeinException(answer.error);
+  }
+}

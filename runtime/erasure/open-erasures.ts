@@ -1,0 +1,173 @@
+/** Connects erasures to the other parts of a node, which they use only once the node has started. */
+
+import { join } from 'node:path';
+import {
+  failure,
+  type NodeId,
+  RequestCoalescer,
+  type Result,
+  sleep,
+  valueIn,
+} from '../../contracts/index.ts';
+import {
+  type ErasedRun,
+  GATE_KIND,
+  type NodeRuns,
+  periodsOf,
+  type Retention,
+  RunEraser,
+  type RunFilter,
+  type RunSummary,
+  type RunTable,
+  type StoredTraces,
+} from '../../runs/index.ts';
+import { LOG_FOLDER } from '../../telemetry/index.ts';
+import { auditTo } from '../policy/audit-operator.ts';
+import type { NodeCleanup } from '../services/node-cleanup.ts';
+import { type StorageSources, tenantActorsOf, tenantDataOf } from '../storage/open-storage.ts';
+import { eraseMovedValues } from '../storage/tenant-data.ts';
+import type { TenantStorage } from '../storage/tenant-storage.ts';
+import type { NodeTenants } from '../tenants/node-tenants.ts';
+import type { ErasableData } from './erasure-job.ts';
+import { ErasureLog } from './erasure-log.ts';
+import { ErasureStore } from './erasure-store.ts';
+import { LocalCopies } from './local-copies.ts';
+import { NodeErasures } from './node-erasures.ts';
+import { remainder } from './remainders.ts';
+
+interface Sources extends StorageSources {
+  readonly runs: NodeRuns;
+  readonly index: RunTable;
+  readonly traces: StoredTraces;
+  readonly retention: Retention;
+  readonly cleanup: NodeCleanup;
+  readonly tenants: NodeTenants;
+  readonly stopping: AbortController;
+  readonly storage: TenantStorage;
+}
+
+type Search = (filter: RunFilter) => Promise<Result<readonly RunSummary[]>>;
+
+/** The erasures that arrive within this time share the snapshots of the partitions. */
+const PURGE_DELAY_MS = 1_000;
+const NOTICES_MS_MAX = 3_650 * 86_400_000;
+
+export function openErasures(
+  node: Sources,
+  search: Search,
+): { readonly eraser: RunEraser; readonly erasures: NodeErasures } {
+  const { options, ports, opened, main } = node.base;
+  const { system } = main;
+  const { partitioned } = node;
+  const eraser = new RunEraser({
+    system,
+    runs: node.runs,
+    index: node.index,
+    traces: node.traces,
+    remove: async (run) => {
+      if (partitioned) valueIn(await partitioned.history.deleteFinished(run.runId));
+      await dropRun(node, run);
+    },
+  });
+  // A node that is down for longer than any retention deletes its runs and logs anyway.
+  const keepMs = Math.max(periodsOf().failedMs, ...Object.values(periodsOf(options.keep)));
+  const notices = new ErasureLog(
+    opened.values,
+    ports.clock,
+    Math.ceil(Math.min(keepMs, NOTICES_MS_MAX)),
+  );
+  const copies = new LocalCopies({
+    node: system.node,
+    log: notices,
+    timers: ports.timers,
+    own: opened.stores.keyValue,
+    logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
+    // The journal of a standalone node holds no copies.
+    dropRun: async (run) => partitioned && dropRun(node, run),
+    scrub: (tenants) => scrub(node, tenants),
+  });
+  const erasures = new NodeErasures({
+    store: new ErasureStore(opened.values),
+    notices,
+    copies,
+    data: erasableData(node, eraser, search),
+    tenants: node.tenants,
+    ports,
+    log: system.log,
+    audit: auditTo(opened.stores.journal, system.log),
+    stopping: node.stopping.signal,
+    isInCluster: opened.cluster !== undefined,
+    isLeader: () => options.resumesRuns !== false && (partitioned?.stored.isLeader ?? true),
+  });
+  return { eraser, erasures };
+}
+
+async function dropRun(node: Sources, run: ErasedRun): Promise<void> {
+  await node.retention.erase(run, node.base.opened.stores.journal);
+  const isReused = valueIn(await node.localIndex.find(run.runId)) !== undefined;
+  if (!isReused) await node.services.effects.workspaces.endAll((owner) => owner.run === run.runId);
+}
+
+async function scrub(node: Sources, tenants: readonly string[]): Promise<void> {
+  const { cluster, stores } = node.base.opened;
+  await node.partitioned?.stored.pruneCatalog();
+  // A query makes the catalog write its pending changes.
+  valueIn(await node.index.countMissingTool());
+  for (const tenant of tenants) {
+    await tenantActorsOf(node).dropCopies(tenant);
+    await node.deployments.lookup.refresh(tenant);
+    if (cluster) await eraseMovedValues(stores.keyValue, tenant);
+    node.storage.forget(tenant);
+  }
+  await node.retention.eraseValues(tenants.length === 0);
+  await node.cleanup.scrub();
+}
+
+function erasableData(node: Sources, eraser: RunEraser, search: Search): ErasableData {
+  const { partitioned } = node;
+  const {
+    ports,
+    opened: { cluster },
+    main,
+  } = node.base;
+  const data = tenantDataOf(node);
+  const purges = new RequestCoalescer(ports.timers);
+  const atOwners = async (step: 'end' | 'delete', runs: readonly ErasedRun[]): Promise<number> => {
+    const owners = partitioned?.stored ?? eraser;
+    const existed = await Promise.all(runs.map((run) => owners.erase({ step, run })));
+    return existed.filter(valueIn).length;
+  };
+  const others = (): readonly NodeId[] =>
+    (partitioned ? partitioned.runningNodes() : []) ??
+    valueIn<never>(failure('CLUSTER_UNAVAILABLE', { reason: 'the running nodes are not known' }));
+  return {
+    search: async (filter) => valueIn(await search(filter)),
+    endRuns: (runs) => atOwners('end', runs),
+    deleteRuns: async (tenant, runs) => {
+      await data.deleteNotes(
+        tenant,
+        runs.map(({ runId }) => runId),
+      );
+      return atOwners('delete', runs);
+    },
+    deleteTenant: (tenant) => data.delete(tenant),
+    purge: async (tenant) => {
+      if (partitioned)
+        await purges.ask('runs', () =>
+          sleep(ports.timers, PURGE_DELAY_MS).then(() => partitioned.stored.purge()),
+        );
+      if (tenant === undefined) return [];
+      const actors = tenantActorsOf(node);
+      await actors.purge(tenant);
+      const kinds = (await actors.skippedKinds()).filter((kind) => kind !== GATE_KIND);
+      const left = kinds.map((kind) => remainder('actor-type', kind));
+      const keepsCode =
+        partitioned && !(await purges.ask('code', () => partitioned.stored.purgeCode()));
+      return keepsCode ? [...left, remainder('code')] : left;
+    },
+    nodes: () => ({
+      running: [main.system.node, ...others()],
+      names: new Map(cluster?.nodes?.().map((id) => [id, cluster.nameOf?.(id) ?? id])),
+    }),
+  };
+}
