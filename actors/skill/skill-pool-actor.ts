@@ -245,12 +245,19 @@ function hostsStatusOf({ slots, totals, capacity, queued }: PoolState, nowMs: nu
   };
 }
 
-/** Returns the error of a halt order or a quarantine that covers the call. */
+/** Returns the error of a call that has no tenant, or that a halt order or a quarantine covers. */
 function whyBarred(
   state: PoolState,
   invocation: Invocation,
   { clock }: ActorContext,
 ): SkeinError | undefined {
+  // Hosts, secrets and stored data are found by the tenant, so no call may go without one.
+  if (typeof invocation.tenant !== 'string' || invocation.tenant === '')
+    return skeinError('ARGUMENT_INVALID', {
+      argument: 'tenant',
+      found: 'none',
+      expected: 'the tenant of the call',
+    });
   const halted = state.halted?.(subjectOf(invocation.skill, invocation.tenant));
   if (halted) return halted;
   const key = keyOf(invocation);

@@ -133,7 +133,7 @@ export class HostProcess {
       onFrame: (body) => this.#receive(body),
     });
     this.#handle = options.processes.start(options.spec);
-    this.#priority = new HostPriority(this.#handle, options.timers);
+    this.#priority = new HostPriority(this.#handle, options);
     this.#handle.onData((bytes) => this.#read(bytes));
     this.#handle.onStderr((bytes) => this.#readStderr(bytes));
     this.#handle.onExit((exit) => this.#died(exit));

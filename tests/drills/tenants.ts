@@ -1,7 +1,8 @@
 /**
  * `npm run drill -- tenants`: Checks that each event runs its tenant's code once, with its tenant's secret.
  * All tenants deploy a different `sync` and a secret `crm` on three nodes. One tenant floods, and one node
- * is killed and loses its disk. Only the service that the workflows call is believed.
+ * is killed and loses its disk. Only the service that the workflows call is believed. A tenant is then
+ * deleted, and the disks, NATS and a new backup are searched for its text.
  *
  *     --tenants=200      the tenants that deploy
  *     --events=3         the events of each, before the flood and again during it
@@ -19,6 +20,7 @@ import { connect } from '../../app.ts';
 import { limitConcurrency } from '../../contracts/index.ts';
 import { root } from '../../scripts/run.ts';
 import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
+import { searchFolder, searchNats, searchNewBackup } from '../support/marker-search.ts';
 import { startCrm, workflowSource } from '../support/tenants.ts';
 import { SoakCluster } from './soak/cluster.ts';
 
@@ -66,6 +68,7 @@ try {
   await replaced;
   await stopFlood();
   checkRequests(2 * count);
+  await deleteFirstTenant();
 } catch (thrown) {
   problems.push(thrown.stack);
 } finally {
@@ -197,4 +200,21 @@ function checkRequests(expected) {
   print(
     `${byEvent.size} events arrived; ${crm.requests.length - byEvent.size} requests were repeated`,
   );
+}
+
+async function deleteFirstTenant() {
+  const { erased } = await tenantAt(0).delete();
+  print(`deleted t0: ${JSON.stringify(erased)}`);
+  const [gone, kept] = ['order-of-t0.', 'order-of-t1.'];
+  const [{ data }] = cluster.nodes;
+  const places = {
+    'the disks': cluster.nodes.flatMap((node) => searchFolder(node.data, [gone, kept])),
+    NATS: await searchNats(nats.url, data, [gone, kept]),
+    'a new backup': await searchNewBackup(data, [gone, kept]),
+  };
+  for (const [place, hits] of Object.entries(places)) {
+    const [left, others] = [gone, kept].map((marker) => hits.filter((hit) => hit.includes(marker)));
+    print(`${place}: ${left.length} hits for t0, ${others.length} for t1`);
+    if (left.length > 0 || others.length === 0) problems.push(`${place}: ${hits.join('; ')}`);
+  }
 }

@@ -204,6 +204,15 @@ it('a slot that is no longer used is evicted before its minimum residency', asyn
   expect(system.clock.monotonicMs() - sinceMs).toBeLessThan(2_000);
 });
 
+it('refuses a call that names no tenant', async () => {
+  const { send, finish } = startPool(shortCalls);
+  for (const { value } of await finish([send(undefined), send('')]))
+    expect(value.result.error).toMatchObject({
+      code: 'ARGUMENT_INVALID',
+      details: { argument: 'tenant' },
+    });
+});
+
 it('a tenant without a slot evicts only one', async () => {
   const { hosts, call, finish } = startPool(shortCalls);
   const [first, ...others] = tenantsOf(SLOTS);
