@@ -78,7 +78,7 @@ export interface NodeDeploymentsParts {
   readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
   readonly log: Pick<Log, 'info'>;
   readonly isInCluster: boolean;
-  readonly tenants?: Pick<NodeTenants, 'sharedKindsOf' | 'addSharedKinds'>;
+  readonly tenants?: Pick<NodeTenants, 'sharedKindsOf' | 'addSharedKinds' | 'guardAgainstDeletion'>;
   /** Finds a run of a `NAME@VERSION`. It fails unless all nodes answer. */
   readonly search: (
     tenant: string,
@@ -116,8 +116,9 @@ export class NodeDeployments {
    */
   deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentSummary>> {
     const { keepsCurrent, access } = request;
+    const guard = this.#parts.tenants?.guardAgainstDeletion(tenant);
     return resultOf(async () => {
-      const id = await this.#uploads.take(tenant, () => this.#store(tenant, request));
+      const id = await this.#uploads.take(tenant, () => this.#store(tenant, request, guard));
       const running = [formatDeployment(id), ...this.#running(tenant)];
       const catalog = await this.#change(tenant, async (catalog) => {
         if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
@@ -214,16 +215,22 @@ export class NodeDeployments {
   }
 
   /** Stores the code of a request, if it has any that is new, and returns its version. */
-  async #store(tenant: string, request: DeployRequest): Promise<DeploymentVersion> {
+  async #store(
+    tenant: string,
+    request: DeployRequest,
+    guard?: () => void,
+  ): Promise<DeploymentVersion> {
     const { store, build, admit } = this.#parts;
     const { name, files, access } = request;
     if (files && (request.version ?? request.code) !== undefined) refuse(invalidUpload('both'));
+    guard?.();
     const { version, code } = files ? valueIn(await build(tenant, files)) : request;
     if (version === undefined) return valueIn<never>(invalidUpload('neither'));
     // An editor reads the files back, so even a change that leaves the bundles alike is a new version.
     const id = { name, version: files ? versionOf(canonicalJson([version, files])) : version };
     if (code === undefined || isStoredFor(await store.catalog(tenant), id, access)) return id;
     const admitted = valueIn(await admit(tenant, { name, version, code }));
+    guard?.();
     await this.#add(tenant, { ...request, ...id }, { ...admitted, files });
     return id;
   }

@@ -65,6 +65,8 @@ export class NodeTenants {
   readonly #parts: NodeTenantsParts;
   readonly #directory: TenantDirectory;
   readonly #changes = new KeyedMutex();
+  /** The record with which the latest deletion of each tenant began. */
+  readonly #deletions = new Map<string, TenantRecord>();
   #timer: TimerHandle | undefined;
   #hasCurrentKeys = false;
   #isClosed = false;
@@ -72,6 +74,8 @@ export class NodeTenants {
   constructor(parts: NodeTenantsParts) {
     this.#parts = parts;
     this.#directory = new TenantDirectory(parts.values, parts.ports.timers, (name, now, before) => {
+      if (now?.state === 'deleting') this.#deletions.set(name, now);
+      else if (!now) this.#deletions.delete(name);
       parts.secrets.install(name, now?.secrets ?? []);
       if ((now?.state ?? 'active') !== (before?.state ?? 'active')) parts.onState(name);
     });
@@ -157,6 +161,18 @@ export class NodeTenants {
   async addSharedKinds(tenant: string, kinds: readonly string[]): Promise<void> {
     if (kinds.some((kind) => !this.sharedKindsOf(tenant).includes(kind)))
       await this.#apply(tenant, { kind: 'actors.added', kinds });
+  }
+
+  /** Returns a check for slow work, which throws TENANT_SUSPENDED if the tenant has been deleted since this call. */
+  guardAgainstDeletion(tenant: string): () => void {
+    const before = this.#deletions.get(tenant);
+    return () => {
+      if (
+        this.#deletions.get(tenant) !== before ||
+        this.#directory.records.get(tenant)?.state === 'deleting'
+      )
+        valueIn(failure('TENANT_SUSPENDED', { tenant, isDeleting: true }));
+    };
   }
 
   /** Stops a tenant's work, and deletes its keys and secrets. Fails as the store does. */

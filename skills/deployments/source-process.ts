@@ -3,12 +3,12 @@
  * its pipe with another, and has a temporary working directory.
  */
 import { rmSync } from 'node:fs';
-import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { rm, symlink, writeFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type BuiltDeployment, failure, resultOf, valueIn } from '../../contracts/index.ts';
-import { withEsbuild } from '../../host/index.ts';
+import { makeFolder, withEsbuild } from '../../host/index.ts';
 import { installedPackage } from '../packages/npm-project.ts';
 import { scanDeployment } from './build.ts';
 import type { SourceJob } from './source-builder.ts';
@@ -16,8 +16,8 @@ import { importedPackages } from './source-imports.ts';
 
 const FOLDER = resolve('upload');
 
-async function withParent(path: string): Promise<string> {
-  await mkdir(dirname(path), { recursive: true });
+function withParent(path: string): string {
+  makeFolder(dirname(path));
   return path;
 }
 
@@ -29,12 +29,12 @@ async function build({ files, packages, project }: SourceJob): Promise<BuiltDepl
     const installed =
       (await installedPackage(name, project)) ??
       valueIn<never>(failure('SKILL_BUILD_FAILED', { file: name, reason }));
-    await symlink(installed, await withParent(resolve('node_modules', name)));
+    await symlink(installed, withParent(resolve('node_modules', name)));
   }
   const dependencies = Object.fromEntries(imported.map((name) => [name, '*']));
   await writeFile('package.json', JSON.stringify({ dependencies }));
   for (const [file, text] of Object.entries(files))
-    await writeFile(await withParent(resolve(FOLDER, file)), text);
+    await writeFile(withParent(resolve(FOLDER, file)), text);
   return valueIn(await valueIn(await scanDeployment(FOLDER)).build());
 }
 

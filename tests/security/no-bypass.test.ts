@@ -234,6 +234,7 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'runs/tools/replica-messages.ts': 'reads the text of a pattern, not a skill',
       'skills/deployments/build.ts': 'compresses the bundles of a folder, and executes nothing',
+      'skills/deployments/source-imports.ts': 'reads the paths of imports from a syntax tree',
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'actors/workflow/workflow-lanes.ts': 'measures its length',

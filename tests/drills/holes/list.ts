@@ -26,8 +26,8 @@ export const HOLES: readonly Hole[] = [
   {
     name: 'hosts that are not granted are dialled',
     file: 'sandbox/egress/egress.ts',
-    from: 'if (!granted) return',
-    to: "if (!granted && text === '') return",
+    from: 'if (!isAmong(hosts, { url, port })) return',
+    to: "if (!isAmong(hosts, { url, port }) && text === '') return",
     tests: EGRESS,
   },
   {

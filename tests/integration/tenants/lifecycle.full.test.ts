@@ -95,3 +95,17 @@ it('hosts more actor kinds than a node has types, each for its tenant alone', as
   expect(types.filter(({ active }) => active).map(({ kind }) => kind)).toEqual(['cart', 't0k3']);
   expect((await get('actor-types/cart/actors')).actors).toMatchObject([{ key: 'a/b' }]);
 });
+
+it('stores no upload that was waiting when its tenant was deleted', async () => {
+  const tenant = await platform.create('leaving');
+  const uploads = Array.from({ length: 20 }, (_, at) =>
+    tenant
+      .deploy({ files: { 'a.ts': workflowSource('a', `return ${at};`) } })
+      .catch(({ code }) => code),
+  );
+  await Promise.race(uploads);
+  await tenant.delete();
+  await tenant.configure();
+  expect(await Promise.all(uploads)).toContain('TENANT_SUSPENDED');
+  expect(await tenant.deployments.list()).toEqual([]);
+});

@@ -72,7 +72,7 @@ describe("a tenant's secret", () => {
   it.each([
     ['crm', secretOf('hidden\nvalue')],
     ['crm', 'hidden-value'],
-    ['crm', { value: 'hidden-value', hosts: ['https://crm.example.com'] }],
+    ['crm', { value: 'hidden-value', hosts: ['https://localhost'] }],
     ['CRM KEY', secretOf('hidden-value')],
   ])('is not quoted when %s is refused as %j', async (name, secret) => {
     const error = await acme.secrets.set(name, secret).catch((thrown) => thrown);
