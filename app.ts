@@ -25,10 +25,12 @@ export type {
   TenantClient,
   TenantHandle,
 } from './api/app/types.ts';
+export type { UsagePeriod } from './api/app/usage.ts';
 export { SkeinHttpError } from './api/client/http-error.ts';
 export type { RunStreamOptions, StreamToken } from './api/client/run-stream.ts';
 export type { ScheduleStatusView } from './api/http/schedules.ts';
 export type { WebhookView } from './api/http/triggers.ts';
+export type { TenantUsage } from './api/http/usage.ts';
 export type { ErasureRemainder, ErasureReport } from './contracts/erasure.ts';
 export type { StreamEvent } from './contracts/run-stream.ts';
 export { withoutAbandoned } from './contracts/stream-reading.ts';

@@ -11,7 +11,10 @@ import type { ExecuteRequest } from './runs/index.ts';
 import type { SkeinNode } from './runtime/index.ts';
 
 /** A node, or a stand-in for one. A goal sends no updates. */
-type GoalNode = Omit<SkeinNode, 'runs' | 'deployments' | 'replicas'> & {
+type GoalNode = Omit<
+  SkeinNode,
+  'runs' | 'deployments' | 'replicas' | 'tenants' | 'triggers' | 'usage' | 'erasures' | 'storage'
+> & {
   readonly runs: Omit<SkeinNode['runs'], 'update' | 'stream'>;
 };
 

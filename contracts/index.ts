@@ -175,6 +175,15 @@ export {
   type MemoryVector,
   type StoredMemoryEntry,
 } from './memory-backend.ts';
+export {
+  addMetered,
+  METERS,
+  type MeterBatch,
+  type MeterEntry,
+  type Metered,
+  type MeterReading,
+  positionAfter,
+} from './metering.ts';
 export { afterReasoning, codeBlocksIn, withoutCodeBlocks } from './model-reply.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './nats-versions.ts';
 export { nearest } from './nearest.ts';

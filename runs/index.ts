@@ -58,6 +58,7 @@ export type { RunEvent, RunStarted } from './history/events.ts';
 export { isTransient } from './history/events.ts';
 export type { Forked, ForkRun } from './history/fork-run.ts';
 export { outcomeOf, readRun } from './history/load-run.ts';
+export { METERED_TEXTS, meteredIn } from './history/metered-events.ts';
 export type { RecordedCall, RunRecording } from './history/recording.ts';
 export { calleeOf, isPackageCall, readRecording, recordingOf } from './history/recording.ts';
 export type { Replayed } from './history/replay.ts';

@@ -82,6 +82,8 @@ import { NodeTenants } from './tenants/node-tenants.ts';
 import { TenantSecrets } from './tenants/tenant-secrets.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
 import { openTriggers } from './triggers/open-triggers.ts';
+import type { NodeUsage } from './usage/node-usage.ts';
+import { openUsage } from './usage/open-usage.ts';
 
 /** The run index. It is rebuilt from the journal when it is missing. */
 const RUNS_FILE = 'runs.db';
@@ -112,6 +114,7 @@ export class NodeParts {
   readonly traces: StoredTraces;
   readonly flow: FlowControl;
   readonly triggers: NodeTriggers;
+  readonly usage: NodeUsage;
   readonly deployments: NodeDeployments;
   readonly workflows: WorkflowParts;
   readonly runs: NodeRuns;
@@ -250,6 +253,7 @@ export class NodeParts {
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };
     this.triggers = openTriggers(this, node);
+    this.usage = openUsage(this);
     this.runs = this.#openRuns();
     this.#localControl = this.#openControl();
     const { eraser, erasures } = openErasures(this, (filter) =>
@@ -565,6 +569,7 @@ export class NodeParts {
       log: main.system.log,
       isGuest,
       triggers: this.triggers,
+      usage: this.usage,
       others,
       deployments,
       actors: () => this.actors,
@@ -591,6 +596,7 @@ export class NodeParts {
       contents: this.#contents,
       index: this.localIndex,
       isRetried: (runId) => this.#localControl.retries.isUnderWay(runId),
+      beforeDeleting: this.partitioned ? undefined : (runs) => this.usage.beforeDeleting(runs),
       mover,
       keep: options.keep,
       clock: ports.clock,

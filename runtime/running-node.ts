@@ -182,6 +182,10 @@ export class RunningNode implements SkeinNode {
     return this.#parts.triggers;
   }
 
+  get usage(): SkeinNode['usage'] {
+    return this.#parts.usage;
+  }
+
   get workers(): SkeinNode['workers'] {
     return this.#parts.features.load('workers');
   }

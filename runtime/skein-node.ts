@@ -60,6 +60,7 @@ import type { RunStreams } from './services/run-streams.ts';
 import type { TenantStorage } from './storage/tenant-storage.ts';
 import type { NodeTenants } from './tenants/node-tenants.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
+import type { NodeUsage } from './usage/node-usage.ts';
 
 /** The status of a node, as `skein status` shows it. */
 export interface NodeStatus {
@@ -125,6 +126,8 @@ export interface SkeinNode {
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal The events, schedules and webhooks of tenants. */
   readonly triggers: Pick<NodeTriggers, 'answer'>;
+  /** @internal What tenants have used. */
+  readonly usage: Pick<NodeUsage, 'of' | 'list'>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The workflows and actors that tenants have uploaded. */

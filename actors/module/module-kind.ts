@@ -54,6 +54,13 @@ type ModuleHandlers = {
 export type ModuleKind = VirtualActorDefinition<ModuleState, ModuleHandlers>;
 
 const RANDOM_BYTES = 16;
+/** The pool cancels a turn whose caller has left while it waited for a sandbox. */
+const REFUSALS: ReadonlySet<string> = new Set([
+  'TENANT_SUSPENDED',
+  'HALTED',
+  'SKILL_NOT_FOUND',
+  'RUN_CANCELLED',
+]);
 /** The only reminder of an actor that an earlier release has erased. */
 const EXPIRY = 'receipts-expire';
 
@@ -98,6 +105,7 @@ export function moduleKind(
         skill,
         tenant,
         key,
+        onUsage: (usage) => ctx.meter?.(tenant, usage),
         address,
         cause,
         task,
@@ -112,6 +120,9 @@ export function moduleKind(
       state,
       ctx,
     );
+    // A turn that was refused or cut off is sent again, and counts then.
+    if (ended.ok || !(ended.error.retryable || REFUSALS.has(ended.error.code)))
+      ctx.meter?.(tenant, { actorCalls: 1 });
     const fail = (failed: Failure): Failure => {
       ctx.countAsFailed?.();
       return failed;

@@ -136,7 +136,7 @@ async function runAlone(
     entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },
     ...(storage && { storage }),
   };
-  return callPool(call, contract.value, deps, { trace, timeoutMs });
+  return callPool(call, contract.value, deps, { trace, timeoutMs, onUsage: turn.onUsage });
 }
 
 const outputOf = (executed: Result<Executed>): Result<Json> =>

@@ -6,7 +6,6 @@ import {
   type SkillPackage,
   success,
   type TenantId,
-  type TraceContext,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
@@ -59,7 +58,11 @@ export async function callPool(
   call: PoolCall,
   contract: CallContract,
   { system, pool }: TurnDependencies,
-  { trace, timeoutMs }: { readonly trace: TraceContext | undefined; readonly timeoutMs: number },
+  {
+    trace,
+    timeoutMs,
+    onUsage,
+  }: Pick<ModuleTurn, 'trace' | 'onUsage'> & { readonly timeoutMs: number },
 ): Promise<Result<Executed>> {
   const wallMs = Math.min(contract.resources.wallMs, turnMsOf(call.skill) - MARGIN_MS);
   const resources = { ...contract.resources, wallMs };
@@ -69,6 +72,7 @@ export async function callPool(
     timeoutMs,
     ...(trace ? { trace } : {}),
   });
+  if (answer.kind === 'answered') onUsage?.(answer.value.usage);
   return answer.kind === 'answered'
     ? success({ execution: answer.value, resources })
     : { ok: false, error: answer.error };

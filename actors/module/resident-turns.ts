@@ -72,7 +72,11 @@ async function runBatch(
   const input = chains.flatMap(({ turns }) => turns.map((turn) => turn.input as unknown as Json));
   const entry = { kind: 'actor', batch } as const;
   const call = { skill, tenant, task: batch[0]?.seed ?? '', input, entry };
-  const options = { trace: chains[0]?.trace, timeoutMs: askMsOf(skill) };
+  const options = {
+    trace: chains[0]?.trace,
+    onUsage: chains[0]?.onUsage,
+    timeoutMs: askMsOf(skill),
+  };
   return callPool(call, contract.value, deps, options);
 }
 
@@ -131,7 +135,7 @@ export async function runBatched(
       seed: `${nonce?.toString('hex')}/${at}`,
     })),
   ];
-  const answered = await lane.submit({ turns, trace: turn.trace });
+  const answered = await lane.submit({ turns, trace: turn.trace, onUsage: turn.onUsage });
   if (!answered.ok) return answered;
   const { outputs, inputBytes } = answered.value;
   const ahead: ComputedAhead[] = [];

@@ -14,6 +14,7 @@ import {
   type TraceContext,
   type TurnCause,
   type TurnInput,
+  type Usage,
   within,
 } from '../../contracts/index.ts';
 import { BatchHistory } from '../scheduler/batch-history.ts';
@@ -31,6 +32,8 @@ const HOLD_MS = 250;
 export interface TurnChain {
   readonly turns: readonly { readonly input: TurnInput; readonly seed: string }[];
   readonly trace: TraceContext | undefined;
+  /** A batch has one tenant, so its first chain receives all its usage. */
+  readonly onUsage?: ((usage: Usage) => void) | undefined;
 }
 
 /**

@@ -7,6 +7,7 @@ import type {
   TurnCause,
   TurnInput,
   TurnOutput,
+  Usage,
 } from '../../contracts/index.ts';
 
 /** A message that waits for an actor. */
@@ -38,6 +39,8 @@ export interface ModuleTurn {
   readonly message?: object | undefined;
   /** Returns the first messages that wait for the actor. */
   readonly queued?: ((max: number) => readonly QueuedTurn[]) | undefined;
+  /** Receives the usage of each execution in the sandbox. */
+  readonly onUsage?: ((usage: Usage) => void) | undefined;
   /** See `Invocation.startByMs`. */
   readonly startByMs?: number | undefined;
   readonly reads?: TurnInput['reads'];

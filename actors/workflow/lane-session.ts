@@ -52,10 +52,12 @@ export class LaneSession {
 
   readonly activate = async (
     activation: Omit<Activation, 'instance'>,
+    onCpu?: (cpuMs: number) => void,
   ): Promise<Result<ActivationReport>> => {
     const own = { ...activation, instance: this.#instance };
     const outcome = await this.#lane.submit(own, this.#unfinished, this.#onQueued);
     this.#onQueued?.(false);
+    if (!activation.isReplay) onCpu?.(outcome.cpuMs ?? 0);
     const { report } = outcome;
     if (this.#isClosed) return report;
     this.#unfinished = report.ok ? unfinishedAfter(own, report.value) : undefined;

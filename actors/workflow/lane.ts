@@ -30,6 +30,8 @@ export interface LaneOutcome {
   readonly isOwn: boolean;
   /** The number of other instances that the host had. */
   readonly neighbours: number;
+  /** A batch has one tenant, so its first outcome has all its CPU time. */
+  readonly cpuMs?: number;
 }
 
 /** What an instance has just done that an eviction would discard: a replay, or a part of its backlog. */
@@ -45,6 +47,7 @@ interface Queued {
 interface BatchOutcome {
   readonly reports: ReturnType<typeof reportsIn>;
   readonly hadLargeHeap: boolean;
+  readonly cpuMs: number;
 }
 
 /** A compact host spends much CPU time on collecting a heap of this size, which no run must fail for. */
@@ -182,10 +185,10 @@ export class Lane {
     const { result, usage } = executionOf(answer, invocation);
     this.#startedMs = Infinity;
     const hadLargeHeap = invocation.isCompact && usage.heapPeakBytes > LARGE_HEAP_BYTES;
-    return { reports: reportsIn(result, invocation), hadLargeHeap };
+    return { reports: reportsIn(result, invocation), hadLargeHeap, cpuMs: usage.cpuMs };
   }
 
-  #settle(batch: readonly Queued[], { reports, hadLargeHeap }: BatchOutcome): void {
+  #settle(batch: readonly Queued[], { reports, hadLargeHeap, cpuMs }: BatchOutcome): void {
     const isAttributed = reports.ok || batch.length === 1;
     const untouched: Queued[] = [];
     let hasFailed = false;
@@ -202,7 +205,13 @@ export class Lane {
       if (report.ok && report.value && this.#sessions.has(instance)) this.#live.add(instance);
       hasFailed ||= !report.ok;
       const isInDoubt = hadLargeHeap && !report.ok && report.error.code === 'SKILL_CPU_EXCEEDED';
-      queued.settle({ report, isOwn: isAttributed && !isInDoubt, neighbours });
+      const isFirst = at === untouched.length;
+      queued.settle({
+        report,
+        isOwn: isAttributed && !isInDoubt,
+        neighbours,
+        cpuMs: isFirst ? cpuMs : 0,
+      });
     }
     if (untouched.length > 0) this.#queue = [...untouched, ...this.#queue];
     if (!hasFailed) return;

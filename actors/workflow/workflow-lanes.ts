@@ -16,9 +16,10 @@ import { LaneSession, type LaneSource } from './lane-session.ts';
 
 /** The connection to one instance of a workflow. It takes one activation at a time. */
 export interface WorkflowSession {
-  /** Fails as a skill call does. */
+  /** Fails as a skill call does. `onCpu` receives the CPU time, unless this is a replay. */
   readonly activate: (
     activation: Omit<Activation, 'instance'>,
+    onCpu?: (cpuMs: number) => void,
   ) => Promise<Result<ActivationReport>>;
   readonly close: () => void;
 }

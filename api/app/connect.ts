@@ -9,6 +9,7 @@ import { publish } from './publication.ts';
 import { listTenants } from './tenant-admin.ts';
 import { TenantClients } from './tenant-clients.ts';
 import type { App } from './types.ts';
+import { listUsage } from './usage.ts';
 
 /**
  * Connects to Skein with `url` and `key`, or starts a node in this process with `dataDir`. Resolves once
@@ -53,6 +54,7 @@ export async function connect<Workflows = Workflow>(
     ...own.client,
     tenant: (name) => clients.of(name),
     tenants: () => listTenants(own.requests),
+    usageByTenant: (period) => listUsage(own.requests, period),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -1,15 +1,19 @@
 /** What an application can do for a tenant besides using its runs and actors. */
 import type { ErasureReport } from '../../contracts/erasure.ts';
+import type { TenantUsage } from '../http/usage.ts';
 import { type EraseOptions, erase, type RunsToErase } from './erasures.ts';
 import type { Requests } from './requests.ts';
 import { secretsApi, type TenantSecrets } from './secrets.ts';
 import { type TenantCode, tenantCode } from './tenant-code.ts';
 import { type TenantTriggers, triggersApi } from './triggers.ts';
+import { readUsage, type UsagePeriod } from './usage.ts';
 
 /** The operations of one tenant. `App` has them for the tenant of its key. */
 export interface TenantApi extends TenantCode, TenantTriggers {
   /** The tenant's own secrets. */
   readonly secrets: TenantSecrets;
+  /** Returns what the tenant has used, in total and by day. */
+  usage(period?: UsagePeriod): Promise<TenantUsage>;
   /** Ends and erases runs, with their children, continuations and forks. Resolves when no running node has a trace of them. */
   erase(runs: RunsToErase, options?: EraseOptions): Promise<ErasureReport>;
 }
@@ -17,6 +21,7 @@ export interface TenantApi extends TenantCode, TenantTriggers {
 export const tenantApi = (requests: Pick<Requests, 'send'>): TenantApi => ({
   ...triggersApi(requests),
   ...tenantCode(requests),
+  usage: (period) => readUsage(requests, period),
   secrets: secretsApi(requests),
   erase: (runs, options) => erase(requests, '/v1/erasures', runs || {}, options),
 });

@@ -5,8 +5,10 @@ import type { StreamEvent } from '../../contracts/run-stream.ts';
 import type { Workflow } from '../../workflow.ts';
 import type { RunStreamOptions, StreamToken } from '../client/run-stream.ts';
 import type { RunView } from '../http/run-views.ts';
+import type { TenantUsage } from '../http/usage.ts';
 import type { ListedTenant, TenantAdmin } from './tenant-admin.ts';
 import type { TenantApi } from './tenant-api.ts';
+import type { UsagePeriod } from './usage.ts';
 
 /** Lists the workflows among definitions and modules, each with its name. */
 type EntriesOf<Source> = Source extends Workflow
@@ -132,6 +134,8 @@ export interface App<Workflows = Workflow> extends TenantClient<Workflows>, Asyn
   tenant(name: string): TenantHandle;
   /** Yields all tenants, by name. It needs an admin key. */
   tenants(): AsyncGenerator<ListedTenant, void>;
+  /** Yields the usage of every tenant that has ever had any, by name. It needs an admin key. */
+  usageByTenant(period?: UsagePeriod): AsyncGenerator<TenantUsage, void>;
   /** Finishes the tool calls and requests in flight, and disconnects. A `result` that still waits rejects with APP_CLOSED. */
   close(): Promise<void>;
 }

@@ -198,6 +198,15 @@ const Fork = closed({
 const ScheduleAction = Type.Union([
   ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
 ]);
+const UsageQuery = Type.Partial(
+  closed({
+    tenant: viewer.tenant,
+    from: Type.String(),
+    to: Type.String(),
+    after: Type.String(),
+    limit: Type.Integer({ minimum: 1 }),
+  }),
+);
 const Apply = closed({
   items: Type.Record(Type.String(), Type.Union([Type.String(), Type.Null()])),
   by: text(HALT_TEXT_MAX),
@@ -451,6 +460,11 @@ export const ROUTES: readonly Route[] = [
   post('/v1/rates', closed({ tenant: text(64) }), {
     node: async ({ config }, { body }) => success(await config.acquire(body.tenant)),
     group: oneNode,
+  }),
+  post('/v1/usage', UsageQuery, {
+    node: ({ usage }, { body }) =>
+      body.tenant === undefined ? usage.list(body) : usage.of(body.tenant, body),
+    group: anyNode,
   }),
   post('/v1/triggers', TriggerRequestSchema, {
     node: ({ triggers }, { body }) => triggers.answer(body),

@@ -60,6 +60,7 @@ import {
 } from './tenant-runs.ts';
 import { TENANT_OPERATIONS } from './tenants.ts';
 import { TRIGGER_OPERATIONS } from './triggers.ts';
+import { USAGE_OPERATIONS } from './usage.ts';
 
 /** This lies above the 2 MiB that a workflow takes by default. */
 const SIGNAL_BYTES = 4 * 1024 * 1024;
@@ -474,6 +475,7 @@ const OPERATIONS: readonly Operation[] = [
   ...RUN_DETAIL_OPERATIONS,
   ...SCHEDULE_OPERATIONS,
   ...TRIGGER_OPERATIONS,
+  ...USAGE_OPERATIONS,
   ...CODE_OPERATIONS,
   ...GOVERNANCE_OPERATIONS,
   ...ACTOR_ACCESS_OPERATIONS,

@@ -7,6 +7,8 @@ import {
   type ClusterLogs,
   failure,
   type Log,
+  type MeterBatch,
+  type MeterEntry,
   type Ports,
   type Result,
   recordBytesOf,
@@ -15,6 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
 import type { Catalog } from './catalog.ts';
+import { LogMeter } from './log-meter.ts';
 import { Orphans } from './orphans.ts';
 import { PartitionLog } from './partition-log.ts';
 import { type IndexRow, objectsOf, SEGMENT_BYTES, Segments } from './segments.ts';
@@ -44,6 +47,7 @@ export interface PartitionParts {
 interface RecordBody {
   readonly writes: readonly StoredWrite[];
   readonly snapshot: Manifest;
+  readonly usage: readonly MeterEntry[];
 }
 
 interface Queued {
@@ -57,6 +61,8 @@ const RECORD_COST = 1_024;
 const DELETE_COST = 4_096;
 /** Room in a record for everything but its writes. */
 const ENVELOPE_BYTES = 1_024;
+/** Room in a record for the usage of one write. */
+const USAGE_BYTES = 384;
 /**
  * A snapshot is taken at least this often. That frees the space of deleted keys, and moves the start
  * of the stream forward, without which JetStream has to track every trimmed record.
@@ -85,6 +91,9 @@ export class Partition {
   /** Tells the partition's objects from those of others. */
   readonly #prefix: string;
   readonly #orphans: Orphans;
+  readonly #meter: LogMeter;
+  /** The log has records that the snapshot includes, but whose usage the ledger may lack. */
+  #isTrimDue = false;
   /** The key of each object that no write in the log refers to yet. */
   readonly #uploads = new Map<string, string>();
   readonly #tail = new Map<string, TailEntry>();
@@ -113,6 +122,7 @@ export class Partition {
     this.objects = new LogObjects(parts.logs.data);
     this.#log = new PartitionLog(parts.logs.partitions, number, parts.ports);
     this.#segments = new Segments(this.objects, parts.ports.random);
+    this.#meter = new LogMeter(parts.log);
     this.#prefix = `p${number}.`;
     this.#orphans = new Orphans({
       data: parts.logs.data,
@@ -157,7 +167,9 @@ export class Partition {
     if (!loaded.ok) return loaded;
     let hasLost = this.#manifest.segments.length < listed;
     let previous = this.#manifest.upTo;
+    this.#meter.position = this.#manifest.metered ?? 0;
     for (const { sequence, bytes, body } of records.value) {
+      this.#meter.add(sequence, body.usage);
       if (sequence <= this.#manifest.upTo) continue;
       if (body.after !== previous) {
         hasLost = true;
@@ -278,6 +290,16 @@ export class Partition {
     return isPurged();
   }
 
+  /** Returns the usage that the ledger may lack. The log keeps its records until they are confirmed. */
+  meterBatch(): MeterBatch {
+    const pending = this.#meter.pending();
+    const confirm = async (): Promise<void> => {
+      pending.confirm();
+      if (this.#isTrimDue && (await this.verify()) && this.#isOpen) await this.#trim();
+    };
+    return { source: `runs ${this.number}`, entries: pending.entries, confirm };
+  }
+
   /** Settles when all queued writes have been answered and no snapshot is in progress. */
   async settled(): Promise<void> {
     while (this.#flushing || this.#snapshotting) await (this.#flushing ?? this.#snapshotting);
@@ -341,8 +363,12 @@ export class Partition {
     await new Promise<void>((go) => this.#parts.ports.timers.immediate(go));
     while (this.#queue.length > 0) {
       const { batch, bytes } = this.#nextBatch();
+      const usage = batch.flatMap(({ write }) =>
+        write.usage ? [this.#meter.entryOf(write.usage)] : [],
+      );
+      const metered = usage.length > 0 ? `,"usage":${JSON.stringify(usage)}` : '';
       const appended = await this.#log.append(
-        `"writes":[${batch.map(({ text }) => text).join(',')}]`,
+        `"writes":[${batch.map(({ text }) => text).join(',')}]${metered}`,
       );
       if (!appended.ok) this.#fence();
       else if (this.#isOpen) {
@@ -351,6 +377,7 @@ export class Partition {
           bytes,
         );
         this.#applied = appended.value;
+        this.#meter.add(appended.value, usage);
         if (batch.some(({ write }) => write.summary === null)) this.#deletedUpTo = appended.value;
       }
       for (const { done } of batch) done(appended.ok ? success(undefined) : appended);
@@ -362,8 +389,8 @@ export class Partition {
   #nextBatch(): { readonly batch: readonly Queued[]; readonly bytes: number } {
     const limit = this.#recordBytes - ENVELOPE_BYTES;
     let [count, bytes] = [0, 0];
-    for (const { text } of this.#queue) {
-      const size = Buffer.byteLength(text) + 1;
+    for (const { text, write } of this.#queue) {
+      const size = Buffer.byteLength(text) + 1 + (write.usage ? USAGE_BYTES : 0);
       if (count > 0 && bytes + size > limit) break;
       bytes += size;
       count++;
@@ -463,11 +490,16 @@ export class Partition {
     this.#applied = Math.max(this.#applied, committed.value);
     this.#tailCost -= cost;
     this.#snapshotAtMs = ports.clock.monotonicMs() + SNAPSHOT_EVERY_MS;
-    // If this fails, the next snapshot trims these records too.
-    const trimmed = await this.#log.trim(manifest.upTo);
-    if (trimmed.ok) this.#trimmedUpTo = manifest.upTo;
+    await this.#trim();
     await this.#collectGarbage();
     await this.#orphans.collect();
+  }
+
+  /** If this fails, the next snapshot trims these records too. */
+  async #trim(): Promise<void> {
+    const upTo = Math.min(this.#manifest.upTo, this.#meter.confirmedUpTo);
+    this.#isTrimDue = upTo < this.#manifest.upTo;
+    if ((await this.#log.trim(upTo)).ok) this.#trimmedUpTo = Math.max(this.#trimmedUpTo, upTo);
   }
 
   /** An object is named after its segment or its key. No segment may be in the making. */
@@ -482,7 +514,7 @@ export class Partition {
 
   #commit(manifest: Manifest): Promise<Result<number>> {
     const garbage = manifest.garbage.slice(0, this.#recordBytes / BYTES_PER_LISTED_OBJECT);
-    const listed = { ...manifest, garbage };
+    const listed = { ...manifest, garbage, metered: this.#meter.position };
     return this.#log.append(`"snapshot":${JSON.stringify(listed)}`);
   }
 

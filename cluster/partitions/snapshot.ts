@@ -25,6 +25,8 @@ export interface Manifest {
   readonly garbage: readonly string[];
   /** Keys that had recent writes when data was found missing, and so may lack their earlier items. */
   readonly suspects?: readonly string[] | undefined;
+  /** The highest position of usage so far. */
+  readonly metered?: number;
 }
 
 export const EMPTY_MANIFEST: Manifest = { upTo: 0, segments: [], garbage: [] };

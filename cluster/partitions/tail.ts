@@ -1,5 +1,5 @@
 /** The writes of a partition that are in its log but not yet in a snapshot, by key. */
-import type { Json } from '../../contracts/index.ts';
+import type { Json, MeterReading } from '../../contracts/index.ts';
 import type { KeyEntry } from './segments.ts';
 
 /** One change of a key. */
@@ -11,6 +11,8 @@ export interface KeyWrite {
   readonly item?: string | undefined;
   /** Objects that the item refers to, which are deleted together with the key. */
   readonly objects?: readonly string[] | undefined;
+  /** The usage that the write records. It outlives the key. */
+  readonly usage?: MeterReading | undefined;
 }
 
 /** A key's writes since the last snapshot, and the segment that has its earlier data. */

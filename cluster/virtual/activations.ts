@@ -3,10 +3,12 @@
  * record with its serialised state, and the least recently used are passivated when memory runs short.
  */
 import type { ActorPartition } from './storage/actor-partition.ts';
+import type { TurnMeter } from './turn-meter.ts';
 
 /** The partition that has an activation. */
 export interface ActivationHome {
   readonly partition: ActorPartition;
+  readonly meter: TurnMeter;
   readonly deactivate: (activation: Activation, reason: string) => void;
   readonly closeMailbox: (activation: Activation) => void;
   readonly becameBusy: () => void;

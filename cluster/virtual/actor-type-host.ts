@@ -3,6 +3,7 @@
 import {
   LIMITS,
   type Log,
+  type MeterBatch,
   type Ports,
   type SkeinError,
   skeinError,
@@ -144,6 +145,10 @@ export class ActorTypeHost {
 
   mailboxOf(partition: number, key: string): LocalMailbox | undefined {
     return this.#partitions.get(partition)?.mailboxOf(key);
+  }
+
+  meterBatches(): Promise<MeterBatch | undefined>[] {
+    return Array.from(this.#partitions.values(), ({ meter }) => meter.batch());
   }
 
   statistics(): VirtualActorStatistics {

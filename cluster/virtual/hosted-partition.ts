@@ -24,6 +24,7 @@ import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD } from './storage/fields.ts';
 import { readField } from './storage/row-view.ts';
 import type { Received } from './turn-causes.ts';
+import { TurnMeter } from './turn-meter.ts';
 import { notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
 
@@ -49,6 +50,7 @@ export class HostedPartition {
   readonly requests: PartitionRequests;
   readonly outbox: Outbox;
   readonly due: DueRows;
+  readonly meter: TurnMeter;
   readonly #type: SharedByPartitions;
   readonly #activations = new Map<string, Activation>();
   #busy = 0;
@@ -58,6 +60,7 @@ export class HostedPartition {
     const { ports, log, sendDurable: send, dueAtOnce: atOnce } = type;
     this.partition = partition;
     this.#type = type;
+    this.meter = new TurnMeter(partition, ports.clock);
     this.requests = new PartitionRequests(this, type);
     this.outbox = new Outbox({ partition, send, log, timers: ports.timers });
     const handle = (key: string, field: string): Promise<boolean> =>
@@ -121,6 +124,7 @@ export class HostedPartition {
     this.due.close();
     if (this.isBusy)
       await within(this.#type.ports.timers, LIMITS.virtualDrainMs, this.#drained.promise);
+    this.meter.write();
   }
 
   /** Ends an activation. Messages in its mailbox are routed again, and a turn in progress fails. */

@@ -183,6 +183,7 @@ export class LiveActor implements LocalMailbox {
       data,
       token: this.#token,
       isHeld: this.isHeld,
+      meter: this.activation.home.meter.add,
       durable: this.#partition.durable(key),
       lastEvent: () => lastEventIn(view),
       queued: (max) => this.backlog.first(max),
@@ -254,6 +255,7 @@ export class LiveActor implements LocalMailbox {
     activation.isStored = !turn.wantsErasure && (activation.isStored || isChanged);
     activations.setState(activation, text);
     this.#wantsPassivation ||= turn.wantsPassivation || turn.wantsErasure;
+    if (rows.length > 0) for (const row of activation.home.meter.takeRows()) rows.push(row);
     return rows.length > 0 ? this.#partition.commit(rows) : this.#partition.durable(key);
   }
 

@@ -108,7 +108,8 @@ export class Outbox {
 
   committed(rows: readonly Row[]): void {
     for (const [key, field, value] of rows)
-      if (key === OUTBOX_KEY && value !== null) this.#start(queueOf(field));
+      if (key === OUTBOX_KEY && value !== null && field.startsWith(FIELD.outgoing))
+        this.#start(queueOf(field));
   }
 
   #start(queue: string): void {

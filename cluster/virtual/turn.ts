@@ -37,6 +37,7 @@ export interface TurnOptions {
   readonly lastEvent: () => number;
   readonly queued: NonNullable<VirtualContext['queued']>;
   readonly deadlineMs: number;
+  readonly meter: VirtualContext['meter'];
   /** The reminder or the durable message that has caused the turn, if one has. */
   readonly fired: Reminder | undefined;
   readonly messageId: string | undefined;
@@ -82,6 +83,7 @@ export class Turn {
       messageId,
       deadlineMs: options.deadlineMs,
       queued: options.queued,
+      meter: options.meter,
       lastEvent: options.lastEvent,
       countAsFailed: () => {
         this.countsAsFailed = true;

@@ -9,6 +9,7 @@ import {
   type Json,
   knownOptions,
   type Log,
+  type Metered,
   type Random,
   type SkeinError,
   type TraceContext,
@@ -139,6 +140,11 @@ export interface VirtualContext {
    */
   readonly countAsFailed?: () => void;
   /**
+   * Adds to the usage of a tenant, also if the turn fails.
+   * @internal
+   */
+  readonly meter?: (tenant: string, amounts: Metered) => void;
+  /**
    * When the sender of the message stops waiting, on the monotonic clock.
    * @internal
    */
@@ -162,6 +168,7 @@ export type VirtualProtocol = Record<string, { payload: any; reply: any }>;
  */
 // biome-ignore lint/suspicious/noExplicitAny: each handler declares its own payload
 export type VirtualHandler<S> = (state: S, payload: any, ctx: VirtualContext) => unknown;
+/** The handlers of an actor type, by message type. */
 export type VirtualHandlers<S> = { readonly [type: string]: VirtualHandler<S> };
 
 /**

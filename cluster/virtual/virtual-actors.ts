@@ -8,6 +8,7 @@ import {
   knownOptions,
   LIMITS,
   type Log,
+  type MeterBatch,
   type Ports,
   type Result,
   type SharedState,
@@ -379,6 +380,14 @@ export class VirtualActors {
   /** Returns what the actors of each hosted type have done on this node. */
   statistics(): readonly VirtualActorStatistics[] {
     return this.#hosts().map((host) => host.statistics());
+  }
+
+  /**
+   * Returns the usage in this node's partitions that the ledger may lack.
+   * @internal
+   */
+  meterBatches(): Promise<MeterBatch | undefined>[] {
+    return this.#hosts().flatMap((host) => host.meterBatches());
   }
 
   /** Re-evaluates placement after the candidate nodes have changed. */

@@ -12,12 +12,14 @@ import {
   type JournalEvent,
   KeyedMutex,
   keepNewest,
+  type MeterReading,
   type Ports,
   type Result,
   sleep,
   success,
 } from '../../contracts/index.ts';
 import { acceptAppend, Contents } from '../../store/index.ts';
+import { meteredIn } from '../history/metered-events.ts';
 import { runStream } from '../history/run-log.ts';
 import { traceStream } from '../history/stored-traces.ts';
 import { type CatalogRow, encodeRow, rowAfter } from './catalog-row.ts';
@@ -254,7 +256,7 @@ export class PartitionedJournal {
   #enqueue(
     state: RunState,
     row: CatalogRow | undefined,
-    item?: EncodedItem,
+    item?: EncodedItem & { readonly usage?: MeterReading },
     onConfirmed?: () => void,
   ): Queued<void> {
     const { run, partition } = state;
@@ -293,7 +295,10 @@ export class PartitionedJournal {
       const encoded = await this.#encode(state, events, atMs, this.values.localText);
       if (!encoded.ok) return encoded;
       let firstSequence = 0;
-      const { done } = this.#enqueue(state, encoded.value.row, encoded.value.item, () => {
+      const { row, item } = encoded.value;
+      const amounts = meteredIn(events);
+      const usage = amounts && ([row.tenant, Math.floor(atMs), amounts] as const);
+      const { done } = this.#enqueue(state, row, { ...item, usage }, () => {
         if (!state.isCached) return;
         state.caching = local
           .append(stream, events, { expectedStreamSequence: current, atMs })

@@ -13,6 +13,7 @@ import {
   cleanupIntervalOf,
   failure,
   type Journal,
+  type MeterBatch,
   type NodeId,
   newRunId,
   type Ports,
@@ -292,6 +293,15 @@ export class PartitionedRuns {
   /** Returns why the node cannot reach the cluster's storage, if it cannot. */
   outage(): string | undefined {
     return this.#partitions ? this.#partitions.outage() : this.#connectProblem;
+  }
+
+  /** Returns the usage in this node's partitions that the ledger may lack. */
+  meterBatches(): readonly MeterBatch[] {
+    const partitions = this.#partitions;
+    return (
+      partitions?.heldNumbers().flatMap((number) => partitions.held(number)?.meterBatch() ?? []) ??
+      []
+    );
   }
 
   status(): PartitionStatus {

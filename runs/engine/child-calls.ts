@@ -118,7 +118,7 @@ export class ChildCalls {
     if (!ended.ok) {
       const { error } = ended;
       const place = { step: step.id, call: index, attempt: 1, skill, thread: '' };
-      run.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs: null });
+      run.emit({ type: 'attempt.failed', ...place, usage, error, retryInMs: null, isChild: true });
       return run.completeCall(live, index, { ok: false, error });
     }
     const value = ended.value as Json;

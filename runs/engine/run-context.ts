@@ -68,6 +68,8 @@ export interface RunContext {
   /** Finishes the run with a failure, or with its output if `failed` is undefined. */
   end(failed: RunFailure | undefined): void;
   pause(by: string, why?: { readonly spent: SkeinError }): void;
+  /** Notes CPU time of the workflow's code, which the next suitable event records. */
+  addCodeCpu(cpuMs: number): void;
   /** Starts nothing more in this incarnation. */
   rest(): void;
   /** Ends this incarnation. The next one resumes from the event history. */

@@ -26,6 +26,7 @@ import type { ActorContext, RefOf } from '../../kernel/index.ts';
 import { type Demand, hasSentNothing } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RecordedOutcome, RunEvent, RunFailure } from '../history/events.ts';
+import { withCodeCpu } from '../history/metered-events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import {
   applyEvent,
@@ -120,6 +121,7 @@ export class Run implements RunContext {
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
   readonly #events: RunEvent[] = [];
+  #codeCpuMs = 0;
   #scheduled: LiveCall[] = [];
   /**
    * The number of asynchronous operations that will report back with `settled`. At zero, the run
@@ -649,7 +651,13 @@ export class Run implements RunContext {
   }
 
   addToHistory(event: RunEvent): void {
-    this.#events.push(event);
+    const metered = this.#codeCpuMs > 0 && withCodeCpu(event, this.#codeCpuMs);
+    if (metered) this.#codeCpuMs = 0;
+    this.#events.push(metered || event);
+  }
+
+  addCodeCpu(cpuMs: number): void {
+    this.#codeCpuMs += cpuMs;
   }
 
   /** Handles the result of `work` in a turn of its own. */

@@ -214,6 +214,8 @@ export type RunEvent =
       readonly retryInMs: number | null;
       /** A tool was handed over, or was lost after it had made progress. Its losses so far count against no limit. */
       readonly isExcused?: true;
+      /** The call was a child workflow, whose own history has the same usage. */
+      readonly isChild?: true;
       /** The ID of the failure rule that decided what follows. */
       readonly rule?: string;
       readonly tape?: StoredValue;

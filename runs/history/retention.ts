@@ -75,6 +75,8 @@ export interface RetentionParts {
   readonly index: RunIndex;
   /** Returns whether a finished run is being reopened. */
   readonly isRetried?: (runId: RunId) => boolean;
+  /** Settles when the usage of these runs has been counted. */
+  readonly beforeDeleting?: ((runs: readonly RunId[]) => Promise<void>) | undefined;
   readonly timers: Timers;
   readonly keep: KeepSettings | undefined;
 }
@@ -130,11 +132,7 @@ export class Retention {
     const keeping = periodsOf(keep);
     let forgotten = 0;
     for (let isTooLarge = false; !this.#isClosed; ) {
-      const found = await this.#parts.index.expired(
-        isTooLarge ? NO_RETENTION : keeping,
-        clock.wallMs(),
-        AT_ONCE,
-      );
+      const found = await this.#expired(isTooLarge ? NO_RETENTION : keeping, clock.wallMs());
       if (!found.ok) break;
       const over = found.value.filter(({ runId }) => !this.#parts.isRetried?.(runId));
       const gone = await this.#delete(over);
@@ -158,6 +156,7 @@ export class Retention {
   /** Deletes the journal's copy of a run now, but not a later run with its ID. Rejects if the journal fails. */
   async erase(run: ExpiredRun, local: Pick<Journal, 'read'>): Promise<void> {
     const { index } = this.#parts;
+    await this.#parts.beforeDeleting?.([run.runId]);
     const start = await local.read(runStream(run.runId), { limit: 1 });
     if (valueIn(await index.find(run.runId))?.correlationId !== run.correlationId) return;
     const code = start.ok ? start.value.flatMap(({ body }) => packagesIn(body)) : [];
@@ -218,6 +217,15 @@ export class Retention {
       return undefined;
     index.dropValues(values.value);
     return values.value;
+  }
+
+  /** A run can be retried while its usage is counted, so the search is repeated afterwards. */
+  async #expired(periods: RetentionPeriods, nowMs: number) {
+    const { index, beforeDeleting } = this.#parts;
+    const found = await index.expired(periods, nowMs, AT_ONCE);
+    if (!beforeDeleting || !found.ok || found.value.length === 0) return found;
+    await beforeDeleting(found.value.map(({ runId }) => runId));
+    return index.expired(periods, nowMs, AT_ONCE);
   }
 
   async #verify(): Promise<void> {

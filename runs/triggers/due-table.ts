@@ -23,7 +23,8 @@ interface DueRecord {
 }
 
 /** A turn is short, so that the tenants with due records take turns. */
-const BATCH_MAX = 16;
+const TURN_MS = 500;
+const BATCH_MAX = 64;
 const BACKOFF_MS_MIN = 100;
 const BACKOFF_MS_MAX = 2_000;
 const REMINDER_MS_MAX = 365 * 86_400_000;
@@ -45,12 +46,18 @@ export class DueTable<Entry extends DueRecord> {
   readonly #state: TableState;
   readonly #ctx: VirtualContext;
   readonly #storage: VirtualStorage;
+  readonly #startMs: number;
 
   constructor(state: TableState, ctx: VirtualContext) {
     invariant(ctx.storage, 'a turn has storage');
     this.#state = state;
     this.#ctx = ctx;
     this.#storage = ctx.storage;
+    this.#startMs = ctx.clock.monotonicMs();
+  }
+
+  get hasDue(): boolean {
+    return this.#firstDueMs() <= this.#ctx.clock.wallMs();
   }
 
   get(id: string): Entry | undefined {
@@ -102,21 +109,31 @@ export class DueTable<Entry extends DueRecord> {
     });
   }
 
-  /** While a tenant's starts are refused, only its oldest record is tried, however many wait. */
+  /**
+   * Sizes the next batch, which grows only while the node keeps up with a backlog. While a tenant's
+   * starts are refused, only its oldest record is tried, however many wait.
+   */
   pace(isRefused: boolean): void {
     const state = this.#state;
     const longerMs = Math.min(BACKOFF_MS_MAX, Math.max(BACKOFF_MS_MIN, 2 * state.backoffMs));
-    state.batch = isRefused ? 1 : Math.min(BATCH_MAX, 2 * state.batch);
+    const factor = this.#ctx.clock.monotonicMs() - this.#startMs < TURN_MS ? 2 : 0.5;
+    state.batch =
+      isRefused || !this.hasDue ? 1 : Math.min(BATCH_MAX, Math.ceil(factor * state.batch));
     state.backoffMs = isRefused ? longerMs : 0;
     state.notBeforeMs = isRefused ? this.#ctx.clock.wallMs() + longerMs : 0;
   }
 
   /** Sets the reminder `due`. A turn that has changed the table ends with this. */
   remind(): void {
-    const [first] = this.#storage.range({ prefix: 'due/', limit: 1 });
-    if (!first) return void this.#ctx.cancelReminder('due');
-    const leftMs = Math.max(Number(first[1]), this.#state.notBeforeMs) - this.#ctx.clock.wallMs();
+    const firstMs = this.#firstDueMs();
+    if (firstMs === Infinity) return void this.#ctx.cancelReminder('due');
+    const leftMs = Math.max(firstMs, this.#state.notBeforeMs) - this.#ctx.clock.wallMs();
     this.#ctx.remind('due', { afterMs: Math.min(REMINDER_MS_MAX, Math.max(0, leftMs)) });
+  }
+
+  #firstDueMs(): number {
+    const [first] = this.#storage.range({ prefix: 'due/', limit: 1 });
+    return first ? Number(first[1]) : Infinity;
   }
 
   #release(id: string): void {

@@ -149,8 +149,7 @@ class Events {
     });
     const wasRefused = isRefused((await Promise.all(attempts)).flat());
     this.#table.pace(wasRefused);
-    this.#state.isBehind =
-      wasRefused || (this.#state.isBehind === true && this.#table.due().length > 0);
+    this.#state.isBehind = wasRefused || (this.#state.isBehind === true && this.#table.hasDue);
     this.#table.remind();
   }
 

@@ -104,6 +104,7 @@ export class WorkflowDriver implements RunDriver {
       emits: workflow === this.#history && !this.#sealed,
       // A call in flight uses the run's time, whatever the code waits for.
       onQueued: (isQueued) => run.budget.setQueued(isQueued && !this.#steps.hasCallsInFlight),
+      onCpu: (cpuMs) => run.addCodeCpu(cpuMs),
       load: (stored, step) => this.#load(stored, step),
     });
   }

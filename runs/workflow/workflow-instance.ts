@@ -59,6 +59,8 @@ export interface InstanceParts {
   readonly emits?: boolean;
   /** See `WorkflowSandbox.open`. */
   readonly onQueued?: (isQueued: boolean) => void;
+  /** See `WorkflowSession.activate`. */
+  readonly onCpu?: (cpuMs: number) => void;
   /** Loads a value of the history. `step` is set if it is the output of one. */
   readonly load: (stored: StoredValue, step?: string) => Promise<Result<Json>>;
 }
@@ -161,7 +163,10 @@ export class WorkflowInstance {
       const next = this.#nextActivation();
       const isLast = next.from + next.inputs.length === this.#inputs.length;
       const asked = isLast && query !== undefined ? { query } : {};
-      const report = await session.value.activate({ ...next, ...asked, ...emits, recorded });
+      const report = await session.value.activate(
+        { ...next, ...asked, ...emits, recorded },
+        this.#parts.onCpu,
+      );
       if (!report.ok && report.error.code === 'SKILL_OUTPUT_TOO_LARGE' && next.inputs.length > 1) {
         this.#inputsMax = Math.ceil(next.inputs.length * SPLIT_SHARE);
         return undefined;

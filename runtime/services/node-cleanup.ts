@@ -21,6 +21,7 @@ import type { NodeOptions } from '../node-options.ts';
 import { auditExportedTo } from '../observability/export-cursors.ts';
 import type { OpenedNode } from '../opened-node.ts';
 import type { NodeTriggers } from '../triggers/node-triggers.ts';
+import type { NodeUsage } from '../usage/node-usage.ts';
 import type { NodeActors } from './package-actors.ts';
 
 export interface NodeCleanupParts {
@@ -29,6 +30,7 @@ export interface NodeCleanupParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly log: Log;
   readonly isGuest: boolean;
+  readonly usage: Pick<NodeUsage, 'flush'>;
   readonly triggers: Pick<NodeTriggers, 'resume'>;
   readonly deployments: DeploymentUpkeep;
   readonly actors: () => NodeActors | undefined;
@@ -41,6 +43,7 @@ const COMPACTION_PAUSE_MS = 20;
 /** The interval of compaction, the delay of every first pass, and that after a failed one. */
 const SOON_MS = 5_000;
 const DEPLOYMENTS_MS = 300_000;
+const USAGE_MS = 10_000;
 /** Fewer failures in a row, as in a leader election, are not worth a warning. */
 const WARN_FAILURES = 3;
 
@@ -92,6 +95,10 @@ export class NodeCleanup {
         if (!resumed.ok && !isOutage(resumed.error)) valueIn(resumed);
       },
     );
+    this.#repeat('the usage of tenants is not counted', USAGE_MS, async () => {
+      const flushed = await this.#parts.usage.flush();
+      if (!flushed.ok && !isOutage(flushed.error)) valueIn(flushed);
+    });
     this.#maintainDeployments();
     const periodMs = keep?.auditMs;
     if (periodMs === undefined) return;

@@ -19,6 +19,12 @@ const SPACE = 'skill/_system-actors';
 /** This covers the failover of the actor. */
 const ASK_MS = 20_000;
 
+/** The `TenantActor` of a definition. */
+export type TenantActorOf<Definition> =
+  Definition extends VirtualActorDefinition<infer State, infer Handlers>
+    ? TenantActor<State, Handlers>
+    : never;
+
 /** Its methods reject with a `SkeinException`. */
 export class TenantActor<State, Handlers extends VirtualHandlers<State>> {
   readonly #definition: VirtualActorDefinition<State, Handlers>;

@@ -11,7 +11,11 @@ import {
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
 import { eventsActor, startSubscribers, type TriggerParts } from '../../runs/index.ts';
-import { TenantActor, type TenantActorParts } from '../services/tenant-actor.ts';
+import {
+  TenantActor,
+  type TenantActorOf,
+  type TenantActorParts,
+} from '../services/tenant-actor.ts';
 
 export interface TenantEventsParts extends TriggerParts, TenantActorParts {
   /** Returns the current workflows of a tenant. */
@@ -19,7 +23,7 @@ export interface TenantEventsParts extends TriggerParts, TenantActorParts {
 }
 
 export class TenantEvents {
-  readonly actor;
+  readonly actor: TenantActorOf<ReturnType<typeof eventsActor>>;
   readonly #parts: TenantEventsParts;
 
   constructor(parts: TenantEventsParts) {

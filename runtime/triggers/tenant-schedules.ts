@@ -15,7 +15,11 @@ import {
   schedulesActor,
   type TriggerParts,
 } from '../../runs/index.ts';
-import { TenantActor, type TenantActorParts } from '../services/tenant-actor.ts';
+import {
+  TenantActor,
+  type TenantActorOf,
+  type TenantActorParts,
+} from '../services/tenant-actor.ts';
 
 export interface TenantSchedulesParts extends TriggerParts, TenantActorParts {
   readonly schedulesMax: (tenant: TenantId) => number;
@@ -29,7 +33,7 @@ export interface TenantSchedulesParts extends TriggerParts, TenantActorParts {
 export type AnyScheduleView = ScheduleView & { readonly definition?: ScheduleDefinition };
 
 export class TenantSchedules {
-  readonly actor;
+  readonly actor: TenantActorOf<ReturnType<typeof schedulesActor>>;
   readonly #parts: TenantSchedulesParts;
 
   constructor(parts: TenantSchedulesParts) {

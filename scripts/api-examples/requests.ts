@@ -199,6 +199,7 @@ const administration: Scenario = async (api) => {
   await api.record('getClientModule', { excerpt: (script) => `${script.slice(0, 100)}…` });
   await api.record('getOpenApi', { excerpt: ({ openapi, info }) => ({ openapi, info }) });
   await api.record('getConfig');
+  for (const operation of ['getUsage', 'listUsage']) await api.record(operation);
   const items = { tenants: 'tenants:\n  acme: { runsAtOnce: 5 }\n' };
   await api.record('applyConfig', { body: { items, dryRun: true } });
   await api.record('createKey', { body: { name: 'shop', tenant: 'acme', role: 'runner' } });

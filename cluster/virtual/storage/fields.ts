@@ -24,6 +24,8 @@ export const FIELD = {
   reminder: 'r:',
   /** A prefix, followed by a key of the actor's storage. */
   storage: 's:',
+  /** A prefix, followed by the position of a `MeterEntry`. Only `OUTBOX_KEY` has such fields. */
+  usage: 'u:',
   state: 'v',
 } as const;
 

@@ -25,8 +25,8 @@ const BUGS: readonly Mutant[] = [
   {
     name: 'the log is trimmed beyond the snapshot',
     file: 'cluster/partitions/partition.ts',
-    from: 'await this.#log.trim(manifest.upTo);',
-    to: 'await this.#log.trim(committed.value - 1);',
+    from: 'Math.min(this.#manifest.upTo, this.#meter.confirmedUpTo)',
+    to: 'this.#log.sequence - 1',
   },
   {
     name: 'a snapshot drops the writes that arrived while it was taken',

@@ -177,7 +177,7 @@ describe('a standalone node', () => {
   it("pauses, resumes and runs only the tenant's own schedules", async () => {
     const [runner, reader] = [api.clientOf('cron'), api.clientOf('cron', 'reader')];
     const listed = await reader.schedules();
-    expectAnswerOf('listSchedules', { schedules: listed });
+    expectAnswerOf('listSchedules', { schedules: listed, next: null });
     expect(listed).toMatchObject([{ name: 'leap', target: 'hello', isPaused: false, last: null }]);
     expect(await runner.pauseSchedule('leap')).toMatchObject({
       isPaused: true,

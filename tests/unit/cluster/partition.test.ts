@@ -9,7 +9,13 @@ import { Preloader } from '../../../cluster/partitions/preloader.ts';
 import type { KeyWrite } from '../../../cluster/partitions/tail.ts';
 import { failure, type NodeId, type Result, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
-import { LogStream, type LogTransport, memoryLogStore } from '../../../store/index.ts';
+import { UsageLedger } from '../../../runtime/usage/usage-ledger.ts';
+import {
+  LogStream,
+  type LogTransport,
+  memoryKeyValue,
+  memoryLogStore,
+} from '../../../store/index.ts';
 import { memoryCatalog } from '../../support/memory-catalog.ts';
 import { recordingLog } from '../../support/systems.ts';
 
@@ -104,6 +110,38 @@ describe('a partition', () => {
     await partition.snapshot();
     expect(cache.catalog.segmentOf('a')).toBe(before[0]);
     expect(before).not.toContain(cache.catalog.segmentOf('busy'));
+  });
+
+  it('has its usage counted once, through a deletion, snapshots and owners that fail', async () => {
+    const { own } = storage();
+    const ledger = new UsageLedger(memoryKeyValue(ports.clock));
+    // The clock of each owner is behind that of the one before.
+    const start = (atMs: number): KeyWrite => ({
+      key: 'a',
+      summary: 1,
+      usage: ['acme', atMs, { runs: 1 }],
+    });
+    const first = await own();
+    await first.write(start(30));
+    await ledger.record([first.partition.meterBatch()]);
+    await first.write(start(30));
+    await first.write({ key: 'a', summary: null });
+    await first.partition.snapshot();
+
+    const second = await own();
+    await first.write(start(30));
+    await second.write(start(20));
+    await second.partition.snapshot();
+    const batch = second.partition.meterBatch();
+    await Promise.all([ledger.record([batch]), ledger.record([batch])]);
+    await batch.confirm();
+
+    const third = await own();
+    expect(third.partition.meterBatch().entries).toEqual([]);
+    await third.write(start(10));
+    await ledger.record([third.partition.meterBatch(), first.partition.meterBatch()]);
+    expect(await ledger.days('acme', 0, 86_400_000)).toEqual([['1970-01-01', { runs: 4 }]]);
+    expect([...second.events, ...third.events]).toEqual([]);
   });
 
   it('puts concurrent writes in one record', async () => {
