@@ -11,12 +11,23 @@ import { tenantAdmin } from './tenant-admin.ts';
 import { tenantApi } from './tenant-api.ts';
 import type { TenantClient, TenantHandle } from './types.ts';
 
+interface Opened {
+  readonly client: TenantClient;
+  readonly requests: Requests;
+  readonly runs: AppRuns;
+  handle?: TenantHandle;
+}
+
 export class TenantClients {
   readonly #connection: Connection;
   readonly #key: string;
   readonly #timeoutMs: number | undefined;
-  readonly #handles = new Map<string, TenantHandle>();
-  readonly #opened: AppRuns[] = [];
+  /** A tenant's handles and open requests refer to its connection. Without those, it takes no memory. */
+  readonly #connections = new Map<string, WeakRef<Connection>>();
+  readonly #opened = new WeakMap<Connection, Opened>();
+  readonly #collected = new FinalizationRegistry((name: string) => {
+    if (!this.#connections.get(name)?.deref()) this.#connections.delete(name);
+  });
   #isClosed = false;
 
   constructor(connection: Connection, key: string, timeoutMs: number | undefined) {
@@ -26,41 +37,47 @@ export class TenantClients {
   }
 
   /** Without a publication, runs start from the current version. */
-  open(
-    publication: Publication | undefined,
-    connection = this.#connection,
-  ): { readonly client: TenantClient; readonly requests: Requests } {
+  open(publication: Publication | undefined, connection = this.#connection): Opened {
     const requests = new Requests(connection, this.#key, this.#timeoutMs);
     const runs = new AppRuns(requests, publication, new Streams(connection));
-    this.#opened.push(runs);
     const client: TenantClient = {
       ...tenantApi(requests),
       start: (name, ...[input, how]) => runs.start(name, input, how) as never,
       run: (id) => runs.handle(id) as never,
       actor: (kind, key) => actorClient(connection, kind, key),
     };
-    return { client, requests };
+    const opened = { client, requests, runs };
+    this.#opened.set(connection, opened);
+    return opened;
   }
 
   /** Implements `App.tenant`. */
   of(name: string): TenantHandle {
     if (this.#isClosed) throw appClosed();
-    const known = this.#handles.get(name);
-    if (known) return known;
+    const connection = this.#connections.get(name)?.deref() ?? this.#connect(name);
+    const opened = this.#opened.get(connection) ?? this.open(undefined, connection);
+    opened.handle ??= { name, ...opened.client, ...tenantAdmin(opened.requests, name) };
+    return opened.handle;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const others = Array.from(this.#connections.values(), (each) => each.deref() ?? []).flat();
+    await Promise.all(
+      [this.#connection, ...others].map((each) => this.#opened.get(each)?.runs.close()),
+    );
+  }
+
+  #connect(name: string): Connection {
     if (typeof name !== 'string' || !/^[A-Za-z0-9][\w.-]{0,63}$/.test(name))
       throw invalidArgument(
         'tenant',
         shown(name),
         'a letter or digit, and up to 63 more or any of . _ -',
       );
-    const { client, requests } = this.open(undefined, this.#connection.forTenant(name));
-    const handle = { name, ...client, ...tenantAdmin(requests, name) };
-    this.#handles.set(name, handle);
-    return handle;
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.all(this.#opened.map((runs) => runs.close()));
+    const connection = this.#connection.forTenant(name);
+    this.#connections.set(name, new WeakRef(connection));
+    this.#collected.register(connection, name);
+    return connection;
   }
 }

@@ -37,12 +37,15 @@ export interface ScheduleOptions {
 export interface TenantSchedules {
   /** Creates or replaces a schedule. It stays paused if it was, and keeps its next time unless its times change. */
   set(id: string, options: ScheduleOptions): Promise<ScheduleStatusView>;
+  /** Returns the definition, the next time and the last run. */
   get(id: string): Promise<ScheduleStatusView>;
   /** Returns one page, ordered by ID and without the inputs. */
   list(
     page?: PageOptions,
   ): Promise<{ readonly schedules: readonly ScheduleStatusView[]; readonly next: string | null }>;
+  /** Starts no more runs until `resume`. */
   pause(id: string): Promise<ScheduleStatusView>;
+  /** Continues with the next occurrence. */
   resume(id: string): Promise<ScheduleStatusView>;
   /** Deletes a schedule if it exists. Its runs continue. */
   delete(id: string): Promise<void>;
@@ -69,6 +72,7 @@ export interface WebhookOptions {
 export interface TenantWebhooks {
   /** Creates or changes a webhook. Its URL stays the same. */
   set(id: string, options: WebhookOptions): Promise<WebhookView>;
+  /** Returns the URLs and the settings, without the secrets. */
   list(): Promise<readonly WebhookView[]>;
   /** Deletes a webhook if it exists. */
   delete(id: string): Promise<void>;
