@@ -1,5 +1,5 @@
 /**
- * `npm run drill -- tenants`: Checks that each event runs its tenant's code once, with its tenant's secret.
+ * `npm run drill -- tenants`: Checks that each event and schedule runs its tenant's code once, with its secret.
  * All tenants deploy a different `sync` and a secret `crm` on three nodes. One tenant floods, and one node
  * is killed and loses its disk. Only the service that the workflows call is believed. A tenant is then
  * deleted, and the disks, NATS and a new backup are searched for its text.
@@ -7,6 +7,7 @@
  *     --tenants=200      the tenants that deploy
  *     --events=3         the events of each, before the flood and again during it
  *     --idle=10000       further tenants, each with a key and a secret
+ *     --schedules=100000 daily schedules of the tenants that deploy, of which five each are due at the kill
  *     --source=FOLDER    an installed package to test instead of the checkout
  *
  * Exits with 1 if a check fails.
@@ -22,6 +23,7 @@ import { root } from '../../scripts/run.ts';
 import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { searchFolder, searchNats, searchNewBackup } from '../support/marker-search.ts';
 import { startCrm, workflowSource } from '../support/tenants.ts';
+import { until } from '../support/until.ts';
 import { SoakCluster } from './soak/cluster.ts';
 
 const { values } = parseArgs({
@@ -29,11 +31,15 @@ const { values } = parseArgs({
     tenants: { type: 'string', default: '200' },
     events: { type: 'string', default: '3' },
     idle: { type: 'string', default: '10000' },
+    schedules: { type: 'string', default: '100000' },
     source: { type: 'string', default: root },
   },
 });
 const range = (length) => [...Array(Number(length)).keys()];
 const IDLE_MS = 20_000;
+const ZONES = ['Europe/Vienna', 'America/New_York', 'Asia/Kathmandu', 'Pacific/Auckland'];
+const DUE_EACH = 5;
+const due = Math.min(values.schedules, DUE_EACH * values.tenants);
 const folder = fs.mkdtempSync(join(tmpdir(), 'skein-tenants-'));
 const problems = [];
 const print = (line) =>
@@ -59,15 +65,22 @@ try {
   await forEach('deploys', values.tenants, 3, deploy);
   const count = values.tenants * values.events;
   await forEach('events', count, 4, publish);
+  const tomorrowMs = Date.now() + 20 * 3_600_000;
+  await forEach('schedules', values.schedules, 100, (at) => schedule(at, tomorrowMs));
+  await printIdleCost(`${values.schedules} schedules`);
+  const dueMs = Date.now() + 30_000 + 20 * due;
+  await forEach('schedules that are moved to the kill', due, 100, (at) => schedule(at, dueMs));
+  if (Date.now() > dueMs) throw new Error('the schedules were not moved before they were due');
   const stopFlood = await flood();
-  let replaced = Promise.resolve();
-  await forEach('events beside the flood and the kill', count, 4, (at) => {
-    if (at === Math.floor(count / 3)) replaced = replaceNode();
-    return publish(count + at);
-  });
+  const replaced = delay(Math.max(0, dueMs + 1_000 - Date.now())).then(replaceNode);
+  await delay(Math.max(0, dueMs - 5_000 - Date.now()));
+  await forEach('events beside the flood and the kill', count, 4, (at) => publish(count + at));
   await replaced;
+  const scheduled = () =>
+    new Set(crm.requests.flatMap(({ url }) => (url.includes('/daily') ? url : [])));
+  await until('the scheduled runs', () => scheduled().size >= due, 600_000);
   await stopFlood();
-  checkRequests(2 * count);
+  checkRequests(2 * count + due);
   await deleteFirstTenant();
 } catch (thrown) {
   problems.push(thrown.stack);
@@ -95,7 +108,7 @@ async function forEach(what, count, atOnce, act) {
   print(`${count} ${what}, ${atOnce} at once: p50 ${p50} ms, p99 ${p99} ms`);
 }
 
-async function printIdleCost(tenants) {
+async function printIdleCost(what) {
   const sumOf = (...fields) =>
     cluster.nodes
       .map(({ child }) =>
@@ -108,24 +121,24 @@ async function printIdleCost(tenants) {
   await delay(IDLE_MS);
   const percent = (((sumOf(11, 12) - ticks) * 1_000) / IDLE_MS / 3).toFixed(1);
   print(
-    `with ${tenants} idle tenants, a node takes ${percent} % of a core and ${Math.round(sumOf(21) / 256 / 3)} MiB`,
+    `with ${what}, a node takes ${percent} % of a core and ${Math.round(sumOf(21) / 256 / 3)} MiB`,
   );
 }
 
 async function addIdleTenants() {
-  await printIdleCost(0);
+  await printIdleCost('no tenants');
   await forEach('idle tenants', values.idle, 100, async (at) => {
     const tenant = tenantAt(at, 'idle');
     await tenant.configure({ runsPerSecond: 5 });
     await tenant.createKey('web');
     await tenant.secrets.set('crm', secretOf(tenant.name));
   });
-  await printIdleCost(values.idle);
+  await printIdleCost(`${values.idle} idle tenants`);
 }
 
 async function deploy(at) {
   const tenant = tenantAt(at);
-  const body = `await fetch('http://${crm.host}/code-of-${tenant.name}/' + ctx.event.id, {
+  const body = `await fetch('http://${crm.host}/code-of-${tenant.name}/' + (ctx.event ?? input).id, {
   method: 'POST', headers: { authorization: '{{secret.crm}}' }, body: JSON.stringify(input) });`;
   const capabilities = { http: { hosts: [crm.host], methods: ['POST'] } };
   await tenant.configure({ offers: { privateHosts: [crm.host] } });
@@ -150,6 +163,15 @@ async function publish(at) {
   do [run] = (await delay(run.state === 'waiting' ? 200 : 0).then(send)).runs;
   while (run.state === 'waiting');
   await tenant.run(run.id).result({ signal: AbortSignal.timeout(180_000) });
+}
+
+/** Sets a daily schedule whose next time is `atMs`, as a clock in its time zone shows that. */
+async function schedule(at, atMs) {
+  const [id, timeZone] = [`daily${at}`, ZONES[at % ZONES.length]];
+  const time = new Date(atMs).toLocaleTimeString('en-GB', { timeZone });
+  const cron = `${time.split(':').map(Number).reverse().join(' ')} * * *`;
+  const options = { workflow: 'sync', cron, timeZone, input: { id }, catchUp: '1h' };
+  await tenantAt(at % values.tenants).schedules.set(id, options);
 }
 
 /** A tenant without limits keeps 200 runs open, each of which computes for tens of milliseconds. */
@@ -190,7 +212,8 @@ async function replaceNode() {
 /** A request that the kill has cut off is sent again with the same idempotency key. */
 function checkRequests(expected) {
   const byEvent = Map.groupBy(crm.requests, ({ url }) => url);
-  if (byEvent.size !== expected) problems.push(`${byEvent.size} events arrived, not ${expected}`);
+  if (byEvent.size !== expected)
+    problems.push(`${byEvent.size} events and occurrences arrived, not ${expected}`);
   for (const [url, requests] of byEvent) {
     const { value } = secretOf(/code-of-(\w+)/.exec(url)[1]);
     if (requests.some(({ authorization }) => authorization !== value))
@@ -198,7 +221,7 @@ function checkRequests(expected) {
     if (new Set(requests.map(({ key }) => key)).size > 1) problems.push(`${url} ran twice`);
   }
   print(
-    `${byEvent.size} events arrived; ${crm.requests.length - byEvent.size} requests were repeated`,
+    `${byEvent.size} events and occurrences arrived; ${crm.requests.length - byEvent.size} requests were repeated`,
   );
 }
 

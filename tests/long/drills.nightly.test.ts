@@ -17,6 +17,7 @@ const DRILLS = [
   'workers',
   'clients',
   'shop',
+  'tenants',
 ];
 
 const LONG = { timeout: 1_800_000 };
