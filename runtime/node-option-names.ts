@@ -183,5 +183,6 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   withoutCancelled: true,
   withoutExperiments: true,
   withOutput: true,
+  withPrincipal: true,
   withTrims: true,
 });

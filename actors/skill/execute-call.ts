@@ -134,6 +134,7 @@ export async function executeCall(
   if (!runner.ok) return failedExecution(runner, request, thread);
   const attributes = {
     'skein.skill': `${name}@${version}`,
+    'skein.tenant': state.tenant,
     'skein.attempt': request.attempt,
     'skein.replay': request.tape !== undefined,
   };

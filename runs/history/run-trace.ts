@@ -71,9 +71,15 @@ class RunSpans {
     this.#run = run;
     this.#node = run.node;
     this.#last = { type: 'run.started', atMs };
-    const { runId, plan, node, traceparent } = run;
+    const { runId, plan, node, tenant, traceparent } = run;
     const caller = traceparent === undefined ? undefined : { [CALLER_TRACE]: traceparent };
-    const attributes = { 'skein.run': runId, 'skein.plan': plan, 'skein.node': node, ...caller };
+    const attributes = {
+      'skein.run': runId,
+      'skein.plan': plan,
+      'skein.node': node,
+      'skein.tenant': tenant,
+      ...caller,
+    };
     this.#begin('run', 'run', atMs, { name: 'run', attributes });
   }
 

@@ -37,6 +37,7 @@ import {
   DAMAGED,
   type HaltOrder,
   type HaltRecord,
+  type HaltScope,
   signOrder,
   signRelease,
 } from './halt-order.ts';
@@ -271,7 +272,7 @@ export class KillSwitch {
       reason,
       by,
     });
-    this.#audit(act === 'halt' ? 'halt.ordered' : 'halt.released', record as unknown as Json);
+    this.#audit(act === 'halt' ? 'halt.ordered' : 'halt.released', record, order?.scope);
     this.#notify(record);
   }
 
@@ -297,7 +298,7 @@ export class KillSwitch {
       },
       key,
     );
-    this.#audit('halt.confirmed', receipt as unknown as Json);
+    this.#audit('halt.confirmed', receipt, record.order?.scope);
     return receipt;
   }
 
@@ -335,8 +336,9 @@ export class KillSwitch {
     if (!this.#isClosed) this.#options.log.error(message, { code, reason });
   }
 
-  #audit(type: string, body: Json): void {
-    this.#options.audit({ type, body });
+  #audit(type: string, facts: object, scope?: HaltScope): void {
+    const tenant = scope?.kind === 'tenant' && { tenant: scope.name };
+    this.#options.audit({ type, body: { ...facts, ...tenant } as Json });
   }
 
   #notify(record: HaltRecord | undefined): void {

@@ -28,6 +28,8 @@ export interface AuditFilter {
   readonly skill?: string;
   /** Selects records about this tenant. */
   readonly tenant?: string;
+  /** Selects only what a skill or an API key has done. */
+  readonly withPrincipal?: boolean;
   /** Selects denials only. */
   readonly denied?: boolean;
   /** Selects the records of one decision ID. */
@@ -202,13 +204,16 @@ const DENIALS: readonly string[] = [
 
 export function isWanted(
   entry: Pick<AuditEntry, 'type' | 'body' | 'atMs'>,
-  { sinceMs = 0, untilMs = Infinity, skill, tenant, denied = false, decision }: AuditFilter,
+  filter: AuditFilter,
 ): boolean {
+  const { sinceMs = 0, untilMs = Infinity, skill, tenant, denied = false, decision } = filter;
   if (entry.atMs < sinceMs || entry.atMs >= untilMs) return false;
   if (denied && !DENIALS.includes(entry.type)) return false;
   const record = decisionIn(entry);
   if (decision !== undefined && record?.decision !== decision) return false;
-  const { principal } = (record?.request ?? Object(entry.body)) as Partial<PolicyRequest>;
-  if (tenant !== undefined && principal?.tenant !== tenant) return false;
+  const facts: Partial<PolicyRequest> & { tenant?: string } = record?.request ?? Object(entry.body);
+  const { principal } = facts;
+  if (filter.withPrincipal && !principal) return false;
+  if (tenant !== undefined && (principal ?? facts).tenant !== tenant) return false;
   return skill === undefined || principal?.name === skill;
 }
