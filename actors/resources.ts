@@ -105,13 +105,14 @@ export function contractOf(
 
 /** Returns the grants that a tenant's offers widen. `limit` reduces them to what is requested and allowed. */
 function offeredGrants(
-  { llm, secret, http }: CapabilityGrants,
-  { models, secrets, privateHosts }: Offers,
+  { llm, memory, secret, http }: CapabilityGrants,
+  { models, agents, secrets, privateHosts }: Offers,
   limit: (grants: CapabilityGrants) => CapabilityGrants,
 ): CapabilityGrants {
   const union = (a: readonly string[], b: readonly string[] = []) => [...new Set([...a, ...b])];
   const wanted = {
     ...(models && { llm: { ...llm, models: union(models, llm?.models) } }),
+    ...(agents && { memory: { agents: union(agents, memory?.agents) } }),
     // The right to read a secret must not extend to those that are offered.
     ...(secrets && !secret?.reveal && { secret: { names: union(secrets, secret?.names) } }),
     ...(privateHosts &&
@@ -122,7 +123,7 @@ function offeredGrants(
 
 function ungrantedTo({ name, workflow, input }: SkillManifest): string {
   if (workflow)
-    return 'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar; a tenant gets models through its `offers`)';
+    return 'the workflow requests it, but neither its caller nor a policy grants it (use `skein run --yes`, `grants` in the request, or policy.cedar; a tenant gets models and agent memory through its `offers`)';
   if (input === false)
     return `the actor ${name} requests it, but the node does not grant it (permit it in policy.cedar, or use \`actorGrants\` in startNode)`;
   return 'skill.json requests it, but neither the plan nor a policy grants it (use `grants` in the plan, policy.cedar for a plan without `grants`, or --yes when running a skill by itself)';

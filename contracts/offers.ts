@@ -16,6 +16,7 @@ export const OffersSchema = Type.Object(
     tools: names('The only public tools and skills that the tenant can call. Default: all.'),
     packages: names('The installed packages that its source files can import. Default: none.'),
     models: names('The models of the nodes that its code can request.'),
+    agents: names('The agents whose memory its code can request. Each tenant has its own.'),
     secrets: names("The operator's secrets that its code can request, for use in headers."),
     privateHosts: Type.Optional(
       Type.Array(HostSchema, {

@@ -92,6 +92,20 @@ describe('offers', () => {
     expect((await acme.declarations()).match(/\w+(?=\(input)/g)).toEqual(['tag']);
   });
 
+  it('grant the memory of the listed agents', async () => {
+    const body = "await ctx.memory.remember({ agent: input, text: 'Ada likes tea.' });";
+    const options = { capabilities: { memory: { agents: ['clerk', 'other'] } } };
+    const tenant = await platform.create(
+      'initech',
+      { offers: { agents: ['clerk'] } },
+      { 'note.ts': workflowSource('note', body, options) },
+    );
+    await resultOf(tenant, 'note', 'clerk');
+    await expect(resultOf(tenant, 'note', 'other')).rejects.toMatchObject({
+      code: 'CAPABILITY_DENIED',
+    });
+  });
+
   it("open only the listed private hosts and the operator's listed secrets", async () => {
     await expect(resultOf(globex, 'send', other.host)).rejects.toThrow('private address');
     await globex.configure({ offers: { privateHosts: [crm.host], secrets: ['crm'] } });
