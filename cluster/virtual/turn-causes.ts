@@ -111,14 +111,18 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
       if (next) data.setReminder(next, true);
       else data.cancelReminder(name);
     },
-    postpone: (data, { message: why }) => {
+    postpone: (data, error) => {
       const failures = (fired.retry?.failures ?? 0) + 1;
       const delayMs = retryDelayMs(failures, REMINDER_RETRY_MS_MAX);
       data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs } }, true);
-      log.warn('reminder failed; will retry', { actor, name, delayMs, why });
+      const level = isSuspension(error) ? 'debug' : 'warn';
+      log[level]('reminder failed; will retry', { actor, name, delayMs, why: error.message });
     },
   };
 }
+
+/** A suspension is no fault of the actor, whose work must continue soon after it. */
+const isSuspension = ({ code }: SkeinError): boolean => code === 'TENANT_SUSPENDED';
 
 const idOf = ({ channel, number }: MessageNumber): string => `${channel}/${number}`;
 
@@ -147,13 +151,21 @@ function postponeMessage(
   data: TurnData,
   messageId: string,
   { type, payload, failures: before }: Pick<FailedMessage, 'type' | 'payload' | 'failures'>,
-  { message: why }: SkeinError,
+  error: SkeinError,
   { address: actor, nowMs, log }: CauseParts,
 ): void {
-  const failures = before + 1;
-  const delayMs = retryDelayMs(failures, MESSAGE_RETRY_MS_MAX);
+  const [failures, why] = [before + 1, error.message];
+  const delayMs = retryDelayMs(
+    failures,
+    isSuspension(error) ? REMINDER_RETRY_MS_MAX : MESSAGE_RETRY_MS_MAX,
+  );
   const retryAtMs = nowMs() + delayMs;
   const failed = { type, payload, failures, retryAtMs, reason: why.slice(0, REASON_LENGTH) };
   data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);
-  log.warn('durable message failed; will retry', { actor, type, delayMs, why });
+  log[isSuspension(error) ? 'debug' : 'warn']('durable message failed; will retry', {
+    actor,
+    type,
+    delayMs,
+    why,
+  });
 }
