@@ -217,7 +217,7 @@ export {
   whyFailed,
 } from './outcome.ts';
 export { parseForm, refuseUndecodable } from './parse-form.ts';
-export { INVALID_JSON, jsonArgumentError, parseJson } from './parse-json.ts';
+export { INVALID_JSON, jsonArgumentError, parseForeignJson, parseJson } from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {

@@ -2,7 +2,7 @@
  * Parses the JSON that users send or write. `JSON.parse` alone silently rounds long numbers and
  * drops the first of two equal keys, and its errors often have no position.
  */
-import { inexactNumber, isExactNumber } from './exact-number.ts';
+import { inexactNumber, isExactNumber, parseKeepingDigits } from './exact-number.ts';
 import { foreignMarkup } from './foreign-markup.ts';
 import type { Json } from './outcome.ts';
 import { characterAt, pointerTo, positionAt, type TextPosition } from './text-position.ts';
@@ -26,6 +26,24 @@ export function parseJson(text: string): ParsedJson {
   if (value !== undefined) return { ok: true, value };
   const error = new Scanner(text).firstError();
   return error ? { ok: false, error } : { ok: true, value: JSON.parse(text) as Json };
+}
+
+/** Matches every escape, and captures that of half a surrogate pair. */
+const ESCAPES = /\\ud[89ab]\w\w\\ud[c-f]\w\w|(\\ud[89a-f][\da-f]{2})|\\./gi;
+
+/**
+ * Like `parseJson`, for a sender that cannot correct its text. Numbers are read as by `parseKeepingDigits`,
+ * and half of a character, as a truncated emoji leaves it, becomes U+FFFD.
+ */
+export function parseForeignJson(given: string): ParsedJson {
+  const text = given.replace(ESCAPES, (whole, half) => (half ? '\\ufffd' : whole));
+  const parsed = parseJson(text);
+  if (parsed.ok || parsed.error.isSyntax) return parsed;
+  try {
+    return { ok: true, value: parseKeepingDigits(text) as Json };
+  } catch {
+    return parsed;
+  }
 }
 
 /** A text of this length is too shallow to overflow the stack of `JSON.stringify`. */

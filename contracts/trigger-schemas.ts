@@ -6,6 +6,8 @@ import { ScheduleSchema } from './schedules-file.ts';
 import { timeSpan, timeSpanOrNone } from './settings.ts';
 import { EVENT_NAME } from './triggers.ts';
 
+const { cron, timeZone, input, labels, overlap, catchUp } = ScheduleSchema.properties;
+
 /** The schema of a new event. */
 export const EventSchema = Type.Object(
   {
@@ -20,13 +22,12 @@ export const EventSchema = Type.Object(
       description: 'A repeat with the same name and ID returns the runs of the first event.',
     }),
     payload: Type.Optional(Type.Unknown({ description: 'The input of the workflows.' })),
+    labels,
   },
   closed,
 );
 /** An event to publish. */
 export type NewEvent = Static<typeof EventSchema>;
-
-const { cron, timeZone, input, labels, overlap, catchUp } = ScheduleSchema.properties;
 
 /** The schema of a schedule that a tenant sets. */
 export const ScheduleDefinitionSchema = Type.Object(

@@ -137,11 +137,11 @@ export {
 export { type ConnectedReplica, ConnectedTools } from './tools/connected-tools.ts';
 export { type ReplicaGrant, readLines } from './tools/replica-hub.ts';
 export { refusalOfReplica } from './tools/replica-messages.ts';
-export { eventsActor, startSubscribers } from './triggers/events-actor.ts';
+export { EVENTS_KIND, eventsActor, startSubscribers } from './triggers/events-actor.ts';
 export { lastRunView } from './triggers/occurrences.ts';
 export { schedulesActor } from './triggers/schedules-actor.ts';
 export { type LoadedSchedule, refuseSchedule } from './triggers/tenant-schedule.ts';
-export type { TriggerParts } from './triggers/triggered-start.ts';
+export { refuseLabels, type TriggerParts } from './triggers/triggered-start.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
 export { FIRST_LABEL } from './workflow/definition.ts';

@@ -89,7 +89,7 @@ export interface TenantTriggers {
   publish(
     name: string,
     payload?: unknown,
-    options?: { readonly id?: string },
+    options?: { readonly id?: string; readonly labels?: Readonly<Record<string, string>> },
   ): Promise<PublishedEvent>;
   /** Returns one page of the accepted events that still have a run to start. */
   waitingEvents(
@@ -120,11 +120,11 @@ export function triggersApi(requests: Pick<Requests, 'send'>): TenantTriggers {
   };
   return {
     publish: async (name, payload, options = {}) => {
-      checkFields('publish', options, ['id']);
-      const { id = crypto.randomUUID() } = options;
+      checkFields('publish', options, ['id', 'labels']);
+      const { id = crypto.randomUUID(), labels } = options;
       return requests.send({
         path: '/v1/events',
-        body: { name, id, payload: encodeArgument('payload', payload) },
+        body: { name, id, labels, payload: encodeArgument('payload', payload) },
       });
     },
     waitingEvents: async (page = {}) =>

@@ -7,6 +7,7 @@ import {
   failure,
   type Json,
   jsonArgumentError,
+  parseForeignJson,
   parseForm,
   parseJson,
   type Result,
@@ -41,7 +42,7 @@ export async function readCallbackBody(
 ): Promise<Result<Json>> {
   const refused = isRaw ? undefined : refuseCompressed(request);
   const bytes = refused ?? (await readBytes(request, { ...limit, advice: 'a smaller body' }));
-  return bytes.ok ? encodedBody(request, bytes.value, isRaw) : bytes;
+  return bytes.ok ? encodedBody(request, bytes.value, isRaw ? 'raw' : 'exact') : bytes;
 }
 
 export function refuseCompressed({ headers }: IncomingMessage): Failure | undefined {
@@ -51,14 +52,18 @@ export function refuseCompressed({ headers }: IncomingMessage): Failure | undefi
   return failure('ARGUMENT_INVALID', { argument: 'Content-Encoding', ...problem });
 }
 
+/** A JSON number that would be rounded is refused by `exact`, and becomes a string with `digits`. */
+type BodyForm = 'raw' | 'exact' | 'digits';
+
 /** Converts a body that has been read to the form of `encodeValue`. Fails with ARGUMENT_INVALID. */
 export function encodedBody(
   { headers }: IncomingMessage,
   bytes: Buffer,
-  isRaw: boolean,
+  form: BodyForm,
 ): Result<Json> {
   const { 'content-type': type = '' } = headers;
-  const body = isRaw ? success(new Uint8Array(bytes)) : bodyOf(bytes, type.toLowerCase());
+  const body =
+    form === 'raw' ? success(new Uint8Array(bytes)) : bodyOf(bytes, type.toLowerCase(), form);
   if (!body.ok) return body;
   try {
     return success(encodeValue(body.value));
@@ -70,7 +75,7 @@ export function encodedBody(
 }
 
 /** A body that is not UTF-8 text of a known type stays bytes. */
-function bodyOf(bytes: Buffer, contentType: string): Result<unknown> {
+function bodyOf(bytes: Buffer, contentType: string, form: BodyForm): Result<unknown> {
   if (bytes.length === 0) return success(null);
   const type = contentType.split(';', 1)[0]?.trim() ?? '';
   const isJson = JSON_TYPE.test(type);
@@ -80,12 +85,12 @@ function bodyOf(bytes: Buffer, contentType: string): Result<unknown> {
       : success(new Uint8Array(bytes));
   const text = new TextDecoder().decode(bytes);
   // `curl -d` labels JSON as a form, which cannot start with a brace or a bracket.
-  if (isJson || (type === FORM_TYPE && /^\s*[{[]/.test(text))) return jsonIn(text);
+  if (isJson || (type === FORM_TYPE && /^\s*[{[]/.test(text))) return jsonIn(text, form);
   return type === FORM_TYPE ? parseForm(text, 'body') : success(text);
 }
 
-function jsonIn(text: string): Result<Json> {
-  const parsed = parseJson(text);
+function jsonIn(text: string, form: BodyForm): Result<Json> {
+  const parsed = form === 'digits' ? parseForeignJson(text) : parseJson(text);
   if (!parsed.ok) return failure('ARGUMENT_INVALID', jsonArgumentError('body', parsed.error));
   return refuseTooComplex(parsed.value) ?? parsed;
 }

@@ -66,7 +66,7 @@ export class WebhookReceiver {
       base64,
     });
     if (!verified.ok) return verified;
-    const payload = encodedBody(request, bytes.value, false);
+    const payload = encodedBody(request, bytes.value, 'digits');
     if (!payload.ok) return payload;
     const event = { ...verified.value, payload: payload.value };
     const published = await askTriggers(this.#node, {

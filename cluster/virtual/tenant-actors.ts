@@ -5,6 +5,7 @@ import type { ActorQueries } from './actor-queries.ts';
 import type { Requests } from './partition-requests.ts';
 import type { Route, Router } from './router.ts';
 import { formOf } from './type-access.ts';
+import type { VirtualAddress } from './virtual-address.ts';
 
 /** The rewrite of a large partition takes a while. */
 const REQUEST_MS = 50_000;
@@ -42,9 +43,18 @@ export class TenantActors {
       await this.#request(route, '$purge', tenant);
   }
 
-  /** Removes the purged actors from this node's cache. */
-  async dropCopies(tenant: string): Promise<void> {
-    await valueIn(await this.#opened()).placement.dropCopies(tenant);
+  /** Measures or purges only the partition of one actor. */
+  atPartitionOf<T extends '$measure' | '$purge'>(
+    address: VirtualAddress,
+    type: T,
+    tenant: string,
+  ): Promise<Requests[T][1]> {
+    return this.#request({ ...address, timeoutMs: REQUEST_MS }, type, tenant);
+  }
+
+  /** Removes the purged actors from this node's cache, of one type or of all. */
+  async dropCopies(tenant: string, kind?: string): Promise<void> {
+    await valueIn(await this.#opened()).placement.dropCopies(tenant, kind);
   }
 
   /** Returns the types that `erase` leaves out: no node hosts them, or their keys have no tenant. */

@@ -17,6 +17,7 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
+import type { RunTarget } from '../erasure/erase-runs.ts';
 import { DueTable, emptyTable, type TableState } from './due-table.ts';
 import {
   ERROR_BYTES,
@@ -31,7 +32,7 @@ type EventId = Pick<NewEvent, 'name' | 'id'>;
 /** How the start of one subscriber has ended. */
 type Attempt = { readonly workflow: string; readonly error: StartError | null };
 
-interface WaitingEvent extends EventId {
+interface WaitingEvent extends Omit<NewEvent, 'payload'> {
   readonly acceptedAtMs: number;
   readonly dueAtMs: number;
   readonly bytes: number;
@@ -60,6 +61,12 @@ const keyOf = ({ name, id }: EventId): string =>
 const runIdOf = (tenant: TenantId, { name, id }: EventId, workflow: string) =>
   triggeredRunId(tenant, 'event', name, id, workflow);
 
+const labelsOf = ({ name, id, labels }: NewEvent) => ({
+  ...labels,
+  [EVENT_LABEL]: name,
+  [EVENT_ID_LABEL]: id,
+});
+
 const isRefused = (attempts: readonly Attempt[]): boolean =>
   attempts.some(({ error }) => error && TENANT_WIDE.includes(error.code));
 
@@ -70,7 +77,7 @@ export function startSubscribers(
   workflows: readonly string[],
   parts: TriggerParts,
 ): Promise<readonly Attempt[]> {
-  const labels = { [EVENT_LABEL]: event.name, [EVENT_ID_LABEL]: event.id };
+  const labels = labelsOf(event);
   const input = event.payload as Json | undefined;
   return Promise.all(
     workflows.map(async (workflow) => {
@@ -98,11 +105,11 @@ class Events {
   }
 
   /** With `mustStart`, the sender starts the runs and calls `report`. */
-  accept(event: NewEvent, workflows: readonly string[]) {
+  accept(event: NewEvent, workflows: readonly string[], { admitBytes }: TriggerParts) {
     const key = keyOf(event);
     const isNew = !this.#table.get(key) && !this.#ctx.receipts?.get(key);
     if (!isNew) return { mustStart: false, event: this.#viewOf(event) };
-    const { name, id, payload } = event;
+    const { payload, ...head } = event;
     const acceptedAtMs = Math.floor(this.#ctx.clock.wallMs());
     const bytes =
       Buffer.byteLength(JSON.stringify(event)) + RECORD_BYTES + workflows.length * SUBSCRIBER_BYTES;
@@ -115,11 +122,12 @@ class Events {
           limit,
         }),
       );
+    if (workflows.length > 0) valueIn(admitBytes(this.#tenant, bytes));
     const mustStart = workflows.length > 0 && !this.#state.isBehind;
     const dueAtMs = acceptedAtMs + (mustStart ? START_MS + RETRY_MS_MIN : 0);
     const waiting = workflows.map((workflow) => ({ workflow, error: null }));
     this.#table.putInput(key, payload);
-    const view = this.#store({ name, id, acceptedAtMs, dueAtMs, bytes, workflows, waiting });
+    const view = this.#store({ ...head, acceptedAtMs, dueAtMs, bytes, workflows, waiting });
     this.#table.remind();
     return { mustStart, event: view };
   }
@@ -138,10 +146,29 @@ class Events {
     return { events: entries.map(([, event]) => this.#viewOf(event, event)), next };
   }
 
+  /** Withdraws the waiting runs of one page that an erasure selects. Their events still count as published. */
+  erase({ run, label, untilMs = Infinity }: RunTarget, page: PageRequest) {
+    const { entries, next } = this.#table.page(page);
+    let count = 0;
+    for (const [, event] of entries) {
+      const hasLabel =
+        event.acceptedAtMs <= untilMs &&
+        Object.entries(labelsOf(event)).some((each) => each.join('=') === label);
+      const waiting = event.waiting.filter(
+        ({ workflow }) => !hasLabel && runIdOf(this.#tenant, event, workflow) !== run,
+      );
+      if (waiting.length === event.waiting.length) continue;
+      count += event.waiting.length - waiting.length;
+      this.#store({ ...event, waiting });
+    }
+    if (count > 0) this.#table.remind();
+    return { count, next };
+  }
+
   async startDue(parts: TriggerParts): Promise<void> {
     await this.#ctx.committed?.();
     const attempts = this.#table.due().map(async ([key, stored]) => {
-      const event = { name: stored.name, id: stored.id, payload: this.#table.input(key) };
+      const event = { ...stored, payload: this.#table.input(key) };
       const workflows = stored.waiting.map(({ workflow }) => workflow);
       const ended = await startSubscribers(this.#tenant, event, workflows, parts);
       this.#record(stored, ended);
@@ -205,18 +232,23 @@ class Events {
   }
 }
 
-/** Defines the actor. The kinds of tenants are lowercase, so none of them can have or reach this one. */
+/** The kinds of tenants are lowercase, so none of them can have or reach this one. */
+export const EVENTS_KIND = 'SkeinEvents';
+
+/** Defines the actor. */
 export const eventsActor = (parts: TriggerParts) =>
   defineVirtualActor({
-    kind: 'SkeinEvents',
+    kind: EVENTS_KIND,
     pipelined: true,
     initial: (): EventsState => emptyTable(),
     receive: {
       accept: (state, sent: { event: NewEvent; workflows: readonly string[] }, ctx) =>
-        new Events(state, ctx).accept(sent.event, sent.workflows),
+        new Events(state, ctx).accept(sent.event, sent.workflows, parts),
       report: (state, sent: { event: EventId; attempts: readonly Attempt[] }, ctx) =>
         new Events(state, ctx).report(sent.event, sent.attempts),
       waiting: (state, page: PageRequest, ctx) => new Events(state, ctx).waiting(page),
+      erase: (state, sent: { target: RunTarget; page: PageRequest }, ctx) =>
+        new Events(state, ctx).erase(sent.target, sent.page),
     },
     reminders: { due: (state, _, ctx) => new Events(state, ctx).startDue(parts) },
   });

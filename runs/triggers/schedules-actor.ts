@@ -64,14 +64,15 @@ class Schedules {
     return { tenant: this.#tenant, id, schedule, input: this.table.input(id) };
   }
 
-  set({ id, definition: given, limit }: SetRequest): LoadedSchedule {
+  set({ id, definition: given, limit }: SetRequest, { admitBytes }: TriggerParts): LoadedSchedule {
     const { input, ...definition } = given;
     const tenant = this.#tenant;
     const before = this.table.get(id);
     const bytes = Buffer.byteLength(JSON.stringify(given)) + 3 * id.length + RECORD_BYTES;
     if (!before && this.#state.count >= limit)
       valueIn(failure('TRIGGER_LIMIT_EXCEEDED', { tenant, limit, unit: 'schedules' }));
-    if (this.#state.bytes + bytes - (before?.bytes ?? 0) > LIMITS.tenantTriggerBytes)
+    const growth = bytes - (before?.bytes ?? 0);
+    if (this.#state.bytes + growth > LIMITS.tenantTriggerBytes)
       valueIn(
         failure('TRIGGER_LIMIT_EXCEEDED', {
           tenant,
@@ -79,6 +80,7 @@ class Schedules {
           unit: 'bytes of schedules',
         }),
       );
+    if (growth > 0) valueIn(admitBytes(tenant, growth));
     const unused = {
       nextAtMs: 0,
       dueAtMs: null,
@@ -149,7 +151,7 @@ export function schedulesActor(parts: TriggerParts) {
     pipelined: true,
     initial: (): SchedulesState => ({ ...emptyTable(), service: { sinceMs: 0, untilMs: 0 } }),
     receive: {
-      set: (state, request: SetRequest, ctx) => new Schedules(state, ctx).set(request),
+      set: (state, request: SetRequest, ctx) => new Schedules(state, ctx).set(request, parts),
       get: (state, id: string, ctx) => new Schedules(state, ctx).load(id),
       list: (state, page: PageRequest, ctx) => new Schedules(state, ctx).table.page(page),
       pause: (state, id: string, ctx) => new Schedules(state, ctx).setPaused(id, true),

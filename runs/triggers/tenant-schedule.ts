@@ -9,10 +9,11 @@ import {
   timeSpan,
   within,
 } from '../../contracts/index.ts';
-import { refuseReservedLabels, type ScheduleDefinition } from '../../contracts/schemas.ts';
+import type { ScheduleDefinition } from '../../contracts/schemas.ts';
 import { lastBefore, nextAfter, timesProblem } from './cron.ts';
 import { decide, isBusy, type LastRun, WAIT_MS } from './occurrences.ts';
 import {
+  refuseLabels,
   START_MS,
   type StartError,
   startOnce,
@@ -44,14 +45,13 @@ export interface LoadedSchedule {
 
 const EVERY_MS_MIN = 1_000;
 const EVERY_MS_MAX = 366 * 86_400_000;
-const LABELS_MAX = 24;
 const RETRY_MS_MAX = 30_000;
 
 const millisecondsOf = (span = ''): number => timeSpan.read(span) ?? 0;
 
 /** Returns ARGUMENT_INVALID for what the schema of a definition cannot check. */
 export function refuseSchedule(definition: ScheduleDefinition): Failure | undefined {
-  const { cron, every, timeZone, labels = {} } = definition;
+  const { cron, every, timeZone, labels } = definition;
   const invalid = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found, expected });
   if ((cron === undefined) === (every === undefined))
@@ -70,12 +70,10 @@ export function refuseSchedule(definition: ScheduleDefinition): Failure | undefi
     );
   const wrong = cron && timesProblem(cron, timeZone ?? 'UTC');
   if (wrong) return invalid(wrong.pointer, wrong.found, wrong.expected);
-  const count = Object.keys(labels).length;
-  if (count > LABELS_MAX) return invalid('labels', `${count} labels`, `at most ${LABELS_MAX}`);
   const bytes = Buffer.byteLength(JSON.stringify(definition));
   if (bytes > LIMITS.scheduleBytes)
     return invalid('input', `${bytes} bytes`, `at most ${LIMITS.scheduleBytes} bytes`);
-  return refuseReservedLabels(labels);
+  return refuseLabels(labels);
 }
 
 /** Returns the latest occurrence that is not after `nowMs`. */

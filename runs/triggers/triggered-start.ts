@@ -1,7 +1,10 @@
 /** Starts the run of a tenant's event or schedule. Its ID follows from its cause, so a repeat starts no second one. */
 import {
+  type Failure,
+  failure,
   type Json,
   type ResourceLimits,
+  type Result,
   type RunId,
   type SkeinError,
   skeinError,
@@ -9,6 +12,7 @@ import {
   type Timers,
   within,
 } from '../../contracts/index.ts';
+import { refuseReservedLabels } from '../../contracts/schemas.ts';
 import { runIdForKey } from '../engine/idempotent-start.ts';
 import { beginRun, type RunStarter } from './occurrences.ts';
 
@@ -17,6 +21,10 @@ export interface TriggerParts {
   readonly node: RunStarter;
   readonly timers: Timers;
   readonly limitsOf: (tenant: TenantId) => ResourceLimits;
+  /** Fails while a tenant is suspended or being deleted. */
+  readonly refusal: (tenant: TenantId) => Failure | undefined;
+  /** Counts new data against the tenant's storage quota. Fails with QUOTA_EXCEEDED. */
+  readonly admitBytes: (tenant: TenantId, bytes: number) => Result<void>;
 }
 
 interface TriggeredRun {
@@ -37,6 +45,18 @@ const MESSAGE_BYTES = 240;
 export const ERROR_BYTES = MESSAGE_BYTES + 80;
 const NOT_YET = skeinError('OVERLOADED', { reason: 'the start of the run is not yet recorded' });
 
+/** A run needs room for the labels that Skein adds. */
+const LABELS_MAX = 24;
+
+/** Returns ARGUMENT_INVALID if a trigger may not give these labels to its runs. */
+export function refuseLabels(labels: object = {}): Failure | undefined {
+  const count = Object.keys(labels).length;
+  const problem = { found: `${count} labels`, expected: `at most ${LABELS_MAX}` };
+  return count > LABELS_MAX
+    ? failure('ARGUMENT_INVALID', { argument: 'labels', ...problem })
+    : refuseReservedLabels(labels);
+}
+
 /** A caller's key has no line break, so it cannot name the same run. Stored triggers depend on this formula. */
 export const triggeredRunId = (tenant: string, ...cause: readonly (string | number)[]): RunId =>
   runIdForKey(tenant, `\n${JSON.stringify(cause)}`);
@@ -44,14 +64,13 @@ export const triggeredRunId = (tenant: string, ...cause: readonly (string | numb
 /** Returns null once the run exists, or why it may not. */
 export async function startOnce(
   { runId, tenant, workflow, input, labels }: TriggeredRun,
-  { node, timers, limitsOf }: TriggerParts,
+  { node, timers, limitsOf, refusal }: TriggerParts,
 ): Promise<StartError | null> {
   const attempt = async (): Promise<SkeinError | undefined> => {
     const target = { kind: 'skill', skill: workflow } as const;
-    const error = await beginRun(
-      { target, runId, tenant, input, labels, profile: limitsOf(tenant) },
-      node,
-    );
+    const error =
+      refusal(tenant)?.error ??
+      (await beginRun({ target, runId, tenant, input, labels, profile: limitsOf(tenant) }, node));
     if (!error) return undefined;
     // A repeat can be refused for any reason before its ID is found to be in use.
     const earlier = await node.query({ kind: 'run', run: runId });

@@ -31,10 +31,12 @@ export interface ErasableData {
   readonly endRuns: (runs: readonly ErasedRun[]) => Promise<unknown>;
   /** Returns how many of the runs existed. */
   readonly deleteRuns: (tenant: string, runs: readonly ErasedRun[]) => Promise<number>;
+  /** Withdraws the runs that wait for their start, and returns their number. */
+  readonly withdrawRuns: (tenant: string, target: RunTarget) => Promise<number>;
   /** Deletes everything of a tenant but its runs, in steps. */
   readonly deleteTenant: (tenant: string) => AsyncIterator<Deleted, void>;
-  /** Removes the deleted runs, and the other data of a deleted tenant, from the cluster's streams. */
-  readonly purge: (tenant?: string) => Promise<readonly ErasureRemainder[]>;
+  /** Removes the deleted runs and events, and the other data of a deleted tenant, from the cluster's streams. */
+  readonly purge: (tenant: string, isDeleted: boolean) => Promise<readonly ErasureRemainder[]>;
   /** Lists the nodes that must confirm an erasure, and the names of all members by their IDs. */
   readonly nodes: () => {
     readonly running: readonly string[];
@@ -92,14 +94,18 @@ export class ErasureJob {
     return this.#stored.erasure.report;
   }
 
-  get #deletedTenant(): string | undefined {
-    return this.#report.scope === 'tenant' ? this.#stored.erasure.tenant : undefined;
+  get #isOfTenant(): boolean {
+    return this.#report.scope === 'tenant';
   }
 
   async #delete(target: RunTarget): Promise<void> {
-    const tenant = this.#deletedTenant;
+    const { tenant } = this.#stored.erasure;
     await this.#save({});
-    await (tenant === undefined ? this.#deleteRuns(target) : this.#deleteTenant(tenant));
+    if (this.#isOfTenant) await this.#deleteTenant(tenant);
+    else {
+      await this.#count(['runs', await this.#parts.data.withdrawRuns(tenant, target)]);
+      await this.#deleteRuns(target);
+    }
     await this.#save({ state: 'purging' }, { target: undefined });
   }
 
@@ -138,15 +144,15 @@ export class ErasureJob {
   }
 
   async #purge(): Promise<void> {
-    const left = await this.#parts.data.purge(this.#deletedTenant);
+    const left = await this.#parts.data.purge(this.#stored.erasure.tenant, this.#isOfTenant);
     await this.#save({ state: 'scrubbing', remains: [...this.#report.remains, ...left] });
   }
 
   /** Waits until the running nodes have erased their copies, and returns the others. */
   async #awaitNodes(): Promise<readonly ErasureRemainder[]> {
     const { notices, data, ports, stopping } = this.#parts;
-    const tenant = this.#deletedTenant;
-    const position = await notices.append({ kind: 'purged', ...(tenant && { tenant }) });
+    const { tenant } = this.#stored.erasure;
+    const position = await notices.append({ kind: 'purged', tenant, isDeleted: this.#isOfTenant });
     this.#shared.onPurged();
     for (
       let polls = 1;

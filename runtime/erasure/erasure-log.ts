@@ -9,8 +9,8 @@ import { changeValue } from '../../store/index.ts';
 export type ErasureNotice =
   /** These runs are about to be deleted. */
   | { readonly kind: 'runs'; readonly runs: readonly ErasedRun[] }
-  /** The data of an erasure has left the cluster's streams. `tenant` is set if that is being deleted. */
-  | { readonly kind: 'purged'; readonly tenant?: string };
+  /** The data of an erasure has left the cluster's streams. */
+  | { readonly kind: 'purged'; readonly tenant: string; readonly isDeleted: boolean };
 
 /** A restored backup reuses sequences, so the time is a part of a position. */
 export type LogPosition = { readonly sequence: number; readonly atMs: number };

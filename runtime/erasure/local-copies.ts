@@ -12,8 +12,8 @@ export interface LocalCopiesParts {
   readonly own: KeyValue;
   readonly logFolder: string | undefined;
   readonly dropRun: (run: ErasedRun) => Promise<unknown>;
-  /** Clears the caches and the free space of the databases. `tenants` are the deleted ones. */
-  readonly scrub: (tenants: readonly string[]) => Promise<void>;
+  /** Clears the caches and the free space of the databases. The tenants in `kept` have only lost runs. */
+  readonly scrub: (deleted: readonly string[], kept: readonly string[]) => Promise<void>;
 }
 
 const CURSOR = ['erasures', 'scrubbed'] as const;
@@ -59,9 +59,13 @@ export class LocalCopies {
       const last = entries.at(-1);
       if (!last) return;
       const deletedAtMs = new Map<string, number>();
-      for (const entry of entries)
-        if (entry.kind === 'purged' && entry.tenant) deletedAtMs.set(entry.tenant, entry.atMs);
-      await scrub([...deletedAtMs.keys()]);
+      const kept = new Set<string>();
+      for (const entry of entries) {
+        if (entry.kind !== 'purged') continue;
+        if (entry.isDeleted) deletedAtMs.set(entry.tenant, entry.atMs);
+        else kept.add(entry.tenant);
+      }
+      await scrub([...deletedAtMs.keys()], [...kept]);
       if (logFolder)
         await eraseLogLines(logFolder, isErasedLine(entries.flatMap(runsIn), deletedAtMs));
       await log.confirm(node, last);

@@ -11,6 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import {
   type ErasedRun,
+  EVENTS_KIND,
   GATE_KIND,
   type NodeRuns,
   periodsOf,
@@ -84,7 +85,7 @@ export function openErasures(
     logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
     // The journal of a standalone node holds no copies.
     dropRun: async (run) => partitioned && dropRun(node, run),
-    scrub: (tenants) => scrub(node, tenants),
+    scrub: (deleted, kept) => scrub(node, deleted, kept),
   });
   const erasures = new NodeErasures({
     store: new ErasureStore(opened.values),
@@ -108,18 +109,23 @@ async function dropRun(node: Sources, run: ErasedRun): Promise<void> {
   if (!isReused) await node.services.effects.workspaces.endAll((owner) => owner.run === run.runId);
 }
 
-async function scrub(node: Sources, tenants: readonly string[]): Promise<void> {
+async function scrub(
+  node: Sources,
+  deleted: readonly string[],
+  kept: readonly string[],
+): Promise<void> {
   const { cluster, stores } = node.base.opened;
   await node.partitioned?.stored.pruneCatalog();
   // A query makes the catalog write its pending changes.
   valueIn(await node.index.countMissingTool());
-  for (const tenant of tenants) {
+  for (const tenant of kept) await tenantActorsOf(node).dropCopies(tenant, EVENTS_KIND);
+  for (const tenant of deleted) {
     await tenantActorsOf(node).dropCopies(tenant);
     await node.deployments.lookup.refresh(tenant);
     if (cluster) await eraseMovedValues(stores.keyValue, tenant);
     node.storage.forget(tenant);
   }
-  await node.retention.eraseValues(tenants.length === 0);
+  await node.retention.eraseValues(deleted.length === 0);
   await node.cleanup.scrub();
 }
 
@@ -150,13 +156,18 @@ function erasableData(node: Sources, eraser: RunEraser, search: Search): Erasabl
       );
       return atOwners('delete', runs);
     },
+    withdrawRuns: (tenant, target) => node.triggers.events.erase(tenant, target),
     deleteTenant: (tenant) => data.delete(tenant),
-    purge: async (tenant) => {
+    purge: async (tenant, isDeleted) => {
       if (partitioned)
         await purges.ask('runs', () =>
           sleep(ports.timers, PURGE_DELAY_MS).then(() => partitioned.stored.purge()),
         );
-      if (tenant === undefined) return [];
+      if (!isDeleted) {
+        // The input of a run that an event has started was stored with that event first.
+        if (partitioned) await node.triggers.events.actor.purge(tenant);
+        return [];
+      }
       const actors = tenantActorsOf(node);
       await actors.purge(tenant);
       const kinds = (await actors.skippedKinds()).filter((kind) => kind !== GATE_KIND);

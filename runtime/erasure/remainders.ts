@@ -10,7 +10,7 @@ const REASONS: Readonly<Record<Kind, string>> = {
   telemetry: 'Logs and traces that were exported or written to stderr are outside Skein.',
   usage: 'Usage totals are kept for billing. They hold only numbers.',
   shared:
-    'A value that another run has too stays with that run. So does whatever an erased run has passed to a parent, an actor, ctx.kv, agent memory or a tool that is not erased.',
+    'A value that another run has too stays with that run. So does whatever an erased run has passed to a parent, an actor, ctx.kv, agent memory or a tool that is not erased, and the input of a schedule.',
   configuration:
     'Entries of tenants.yaml, schedules.yaml and the policy, and keys from `skein keys create`, stay until the operator removes them.',
   'server-files':

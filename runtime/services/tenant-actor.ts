@@ -19,6 +19,8 @@ const SPACE = 'skill/_system-actors';
 /** This covers the failover of the actor. */
 const ASK_MS = 20_000;
 
+const keyOf = (tenant: string): string => moduleKey(tenant as TenantId, 'all');
+
 /** The `TenantActor` of a definition. */
 export type TenantActorOf<Definition> =
   Definition extends VirtualActorDefinition<infer State, infer Handlers>
@@ -49,8 +51,7 @@ export class TenantActor<State, Handlers extends VirtualHandlers<State>> {
     payload: Parameters<Handlers[Type]>[1],
   ): Promise<Awaited<ReturnType<Handlers[Type]>>> {
     const virtual = await this.#host();
-    const key = moduleKey(tenant as TenantId, 'all');
-    const actor = virtual.get<State, VirtualHandlers<State>>(this.#definition, key);
+    const actor = virtual.get<State, VirtualHandlers<State>>(this.#definition, keyOf(tenant));
     const answer = await actor.ask(type as string, payload, { timeoutMs: ASK_MS });
     if (answer.kind === 'answered') return answer.value as Awaited<ReturnType<Handlers[Type]>>;
     // Every message is safe to repeat, so the caller need not know what became of the actor.
@@ -59,6 +60,21 @@ export class TenantActor<State, Handlers extends VirtualHandlers<State>> {
     return valueIn<never>(
       isOutage ? failure('NODE_AWAY', { reason: error.message }) : { ok: false, error },
     );
+  }
+
+  /** Removes what a tenant's actor has deleted from the cluster's streams. */
+  async purge(tenant: string): Promise<void> {
+    await this.#atPartition('$purge', tenant);
+  }
+
+  async bytesOf(tenant: string): Promise<number> {
+    return (await this.#atPartition('$measure', tenant)) ?? 0;
+  }
+
+  async #atPartition(type: '$measure' | '$purge', tenant: string): Promise<number | null> {
+    if (!(await this.hostIfUsed())) return null;
+    const address = { kind: this.#definition.kind, key: keyOf(tenant) };
+    return (await this.#host()).tenants.atPartitionOf(address, type, tenant);
   }
 
   async #isMarked(): Promise<boolean> {

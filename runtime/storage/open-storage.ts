@@ -35,6 +35,7 @@ export function tenantDataOf(node: StorageSources): TenantData {
     values: opened.values,
     deployments: node.deployments,
     actors: () => tenantActorsOf(node),
+    triggers: node.triggers,
     memories: () =>
       mayHaveMemories
         ? node.features.load('tenantMemories')

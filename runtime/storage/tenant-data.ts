@@ -15,6 +15,7 @@ export interface TenantDataParts {
   readonly values: KeyValue;
   readonly deployments: NodeDeployments;
   readonly actors: () => VirtualActors['tenants'];
+  readonly triggers: { readonly bytesOf: (tenant: string) => Promise<number> };
   /** Returns undefined on a node that cannot have any. */
   readonly memories: () => NodeHooks['tenantMemories'] | undefined;
   /** Returns the names of the registered skills. */
@@ -48,14 +49,14 @@ export class TenantData {
   async measure(
     tenant: string,
   ): Promise<Record<'kv' | 'actors' | 'memory' | 'deployments', number>> {
-    const { values, actors, memories } = this.#parts;
+    const { values, actors, triggers, memories } = this.#parts;
     const { bytesOf } = spacesIn(values);
     let kv = 0;
     for (const space of await this.#spacesOf(tenant)) kv += valueIn(await bytesOf(space));
     const memory = await memories()?.bytesOf(tenant as TenantId);
     return {
       kv,
-      actors: await actors().bytesOf(tenant),
+      actors: (await actors().bytesOf(tenant)) + (await triggers.bytesOf(tenant)),
       memory: memory ?? 0,
       deployments: valueIn(await bytesOf(deploymentsOf(tenant))),
     };

@@ -2,7 +2,6 @@
 import Type, { type Static } from 'typebox';
 import {
   closed,
-  type Failure,
   failure,
   type Result,
   resultOf,
@@ -52,20 +51,17 @@ export type TriggerRequest = Static<typeof TriggerRequestSchema>;
 export interface NodeTriggersParts
   extends TenantEventsParts,
     TenantSchedulesParts,
-    TenantWebhooksParts {
-  /** Fails while a tenant is suspended or being deleted. */
-  readonly refusal: (tenant: TenantId) => Failure | undefined;
-}
+    TenantWebhooksParts {}
 
 export class NodeTriggers {
+  readonly events: TenantEvents;
   readonly #parts: NodeTriggersParts;
-  readonly #events: TenantEvents;
   readonly #schedules: TenantSchedules;
   readonly #webhooks: TenantWebhooks;
 
   constructor(parts: NodeTriggersParts) {
     this.#parts = parts;
-    this.#events = new TenantEvents(parts);
+    this.events = new TenantEvents(parts);
     this.#schedules = new TenantSchedules(parts);
     this.#webhooks = new TenantWebhooks(parts);
   }
@@ -73,10 +69,17 @@ export class NodeTriggers {
   /** Takes part in the triggers that were stored before a restart, or by another node. */
   resume(): Promise<Result<void>> {
     return resultOf(async () => {
-      await this.#events.actor.hostIfUsed();
+      await this.events.actor.hostIfUsed();
       await this.#schedules.actor.hostIfUsed();
       await this.#webhooks.shareSecrets();
     });
+  }
+
+  /** Returns the size of a tenant's schedules and waiting events. Rejects if they are unavailable. */
+  async bytesOf(tenant: string): Promise<number> {
+    return (
+      (await this.events.actor.bytesOf(tenant)) + (await this.#schedules.actor.bytesOf(tenant))
+    );
   }
 
   answer(request: TriggerRequest): Promise<Result<unknown>> {
@@ -86,12 +89,12 @@ export class NodeTriggers {
   async #answer(request: TriggerRequest): Promise<unknown> {
     switch (request.kind) {
       case 'publish':
-        return this.#events.publish(this.#active(request.tenant), request.event);
+        return this.events.publish(this.#active(request.tenant), request.event);
       case 'listWaitingEvents':
-        return this.#events.waiting(request.tenant, request.page);
+        return this.events.waiting(request.tenant, request.page);
       case 'setSchedule':
         return this.#schedules.set(
-          this.#active(request.tenant),
+          this.#editable(request.tenant),
           validId(request.id),
           request.definition,
         );
@@ -105,7 +108,7 @@ export class NodeTriggers {
         return this.#schedules.list(request.tenant, request.page);
       case 'setWebhook':
         return this.#webhooks.set(
-          this.#active(request.tenant),
+          this.#editable(request.tenant),
           validId(request.id),
           request.definition,
         );
@@ -121,6 +124,14 @@ export class NodeTriggers {
           body: Buffer.from(request.base64, 'base64'),
         });
     }
+  }
+
+  /** A gateway refuses the keys of a suspended tenant, but lets the platform correct its triggers. */
+  #editable(tenant: TenantId): TenantId {
+    const { details } = this.#parts.refusal(tenant)?.error ?? {};
+    return details && 'isDeleting' in details && !details.isDeleting
+      ? tenant
+      : this.#active(tenant);
   }
 
   #active(tenant: TenantId): TenantId {

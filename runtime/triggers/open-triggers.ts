@@ -5,12 +5,14 @@ import type { NodeVirtual } from '../cluster/node-virtual.ts';
 import type { NodeConfig } from '../configuration/node-config.ts';
 import type { NodeDeployments } from '../deployments/node-deployments.ts';
 import type { NodeBase, NodeServices } from '../services/node-services.ts';
+import type { TenantStorage } from '../storage/tenant-storage.ts';
 import { NodeTriggers, type NodeTriggersParts } from './node-triggers.ts';
 
 interface OtherParts extends Pick<NodeTriggersParts, 'cipher'> {
   readonly base: NodeBase;
   readonly services: NodeServices;
   readonly config: NodeConfig;
+  readonly storage: Pick<TenantStorage, 'admitNow'>;
   readonly deployments: NodeDeployments;
   readonly workflows: Partial<Pick<NodeTriggersParts, 'publicUrl'>>;
   readonly virtual: NodeVirtual | undefined;
@@ -29,6 +31,7 @@ export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node'])
     virtual: () => parts.virtual?.actors,
     publicUrl: () => parts.workflows.publicUrl?.(),
     refusal: (tenant) => tenants.refusal(tenant),
+    admitBytes: (tenant, bytes) => parts.storage.admitNow(tenant, 'actors', bytes),
     limitsOf: (tenant) => tenants.ceilingOf(tenant),
     schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
     workflowsOf: (tenant) => lookup.workflows(tenant),

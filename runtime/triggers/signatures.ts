@@ -4,7 +4,7 @@ import {
   CALLER_ID_LENGTH_MAX,
   EVENT_NAME,
   failure,
-  parseJson,
+  parseForeignJson,
   type Result,
   success,
   timeSpan,
@@ -35,6 +35,8 @@ interface Claim {
 }
 
 const TOLERANCE_MS = 300_000;
+/** Unrelated senders use these, so equal IDs at two webhooks are different events. */
+const OPEN_SCHEMES: readonly Scheme[] = ['standard', 'hmac'];
 const DIGEST_BYTES = 32;
 
 const valuesAfter = (prefix: string, list: string, separator: string): string[] =>
@@ -94,7 +96,7 @@ export const signingKey = (scheme: Scheme, secret: string): Buffer =>
     : Buffer.from(secret);
 
 function fieldIn(body: Buffer, name: string): string {
-  const parsed = parseJson(body.toString());
+  const parsed = parseForeignJson(body.toString());
   const isObject = parsed.ok && typeof parsed.value === 'object' && parsed.value !== null;
   const value: unknown = isObject ? Reflect.get(parsed.value as object, name) : undefined;
   return typeof value === 'string' ? value : '';
@@ -102,7 +104,7 @@ function fieldIn(body: Buffer, name: string): string {
 
 /** Returns the event of a request that one of `secrets` has signed. Fails with WEBHOOK_REFUSED or ARGUMENT_INVALID. */
 export function verifiedEvent(
-  settings: WebhookSettings,
+  settings: WebhookSettings & { readonly id: string },
   secrets: readonly string[],
   request: WebhookRequest,
   nowMs: number,
@@ -130,9 +132,15 @@ export function verifiedEvent(
 
   const invalid = (argument: string, found: string, expected: string) =>
     failure('ARGUMENT_INVALID', { argument, found: JSON.stringify(found.slice(0, 100)), expected });
-  const id = claim.id ?? fieldIn(body, 'id');
-  if (id === '' || id.length > CALLER_ID_LENGTH_MAX)
-    return invalid('delivery ID', id, `1 to ${CALLER_ID_LENGTH_MAX} characters`);
+  const delivery = claim.id ?? fieldIn(body, 'id');
+  const prefix = OPEN_SCHEMES.includes(scheme) ? `${settings.id}/` : '';
+  const id = prefix + delivery;
+  if (delivery === '' || id.length > CALLER_ID_LENGTH_MAX)
+    return invalid(
+      'delivery ID',
+      delivery,
+      `1 to ${CALLER_ID_LENGTH_MAX - prefix.length} characters`,
+    );
   if (!event.includes('{type}')) return success({ name: event, id });
   const type = claim.type ?? fieldIn(body, 'type');
   const name = event.replace('{type}', () => type);

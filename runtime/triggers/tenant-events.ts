@@ -10,7 +10,13 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
-import { eventsActor, startSubscribers, type TriggerParts } from '../../runs/index.ts';
+import {
+  eventsActor,
+  type RunTarget,
+  refuseLabels,
+  startSubscribers,
+  type TriggerParts,
+} from '../../runs/index.ts';
 import {
   TenantActor,
   type TenantActorOf,
@@ -21,6 +27,8 @@ export interface TenantEventsParts extends TriggerParts, TenantActorParts {
   /** Returns the current workflows of a tenant. */
   readonly workflowsOf: (tenant: string) => Promise<Result<readonly SkillManifest[]>>;
 }
+
+const ERASED_AT_ONCE = 500;
 
 export class TenantEvents {
   readonly actor: TenantActorOf<ReturnType<typeof eventsActor>>;
@@ -33,7 +41,7 @@ export class TenantEvents {
 
   async publish(tenant: TenantId, event: NewEvent): Promise<PublishedEvent> {
     const { name, id } = event;
-    valueIn(checkedJson(event, 'event'));
+    valueIn(refuseLabels(event.labels) ?? checkedJson(event, 'event'));
     const bytes = Buffer.byteLength(JSON.stringify(event.payload ?? null));
     if (bytes > LIMITS.eventPayloadBytes) {
       const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;
@@ -51,6 +59,19 @@ export class TenantEvents {
     return this.actor
       .ask(tenant, 'report', { event: { name, id }, attempts })
       .catch(() => accepted.event);
+  }
+
+  /** Withdraws the runs of an erasure that have not started yet, and returns their number. */
+  async erase(tenant: string, target: RunTarget): Promise<number> {
+    if (!(await this.actor.hostIfUsed())) return 0;
+    let total = 0;
+    for (let after: string | null = ''; after !== null; ) {
+      const page: PageRequest = { after, limit: ERASED_AT_ONCE };
+      const { count, next } = await this.actor.ask(tenant, 'erase', { target, page });
+      total += count;
+      after = next;
+    }
+    return total;
   }
 
   async waiting(tenant: TenantId, page: PageRequest) {

@@ -122,17 +122,18 @@ export class TenantWebhooks {
 
   /** Returns the webhook of a URL's token, and its tenant. */
   async find(token: string) {
-    const [, tenant, id] = TOKEN.exec(token) ?? [];
+    const [, tenant, id = ''] = TOKEN.exec(token) ?? [];
     const { webhook } = tenant && id ? await this.#read(tenant, id) : {};
     // A comparison of hashes takes no longer for a token that is nearly right.
     if (webhook && hash('sha256', webhook.token) === hash('sha256', token))
-      return { tenant, webhook };
+      return { tenant, id, webhook };
     return valueIn<never>(failure('WEBHOOK_NOT_FOUND', {}));
   }
 
   /** Returns the name and the ID of a request's event, if its signature is valid. */
   async verify(token: string, request: WebhookRequest) {
-    const { settings, secrets } = (await this.find(token)).webhook;
+    const { id, webhook } = await this.find(token);
+    const { settings, secrets } = webhook;
     const nowMs = this.#parts.ports.clock.wallMs();
     const valid = secrets.flatMap(({ item, untilMs = Infinity }) =>
       untilMs > nowMs ? (this.#decrypt(token, item) ?? []) : [],
@@ -143,7 +144,7 @@ export class TenantWebhooks {
           reason: "this node cannot decrypt the webhook's secret; set it again",
         }),
       );
-    return valueIn(verifiedEvent(settings, valid, request, nowMs));
+    return valueIn(verifiedEvent({ ...settings, id }, valid, request, nowMs));
   }
 
   /** Encrypts for the whole cluster the secrets that this node stored before it joined. */

@@ -29,6 +29,8 @@ export class SimulatedTriggers {
   startMs = 1;
   schedulesMax = 1_000;
   isHalted = false;
+  tenantRefusal: Failure | undefined;
+  storageRefusal: Failure | undefined;
   refuse: (request: ExecuteRequest) => Failure | undefined = () => undefined;
   readonly #triggers: NodeTriggers;
 
@@ -57,7 +59,8 @@ export class SimulatedTriggers {
       cipher: new SecretCipher({ directory: [ports.random.bytes(32)] }, ports.random),
       virtual: () => actors,
       publicUrl: () => undefined,
-      refusal: () => undefined,
+      refusal: () => this.tenantRefusal,
+      admitBytes: () => this.storageRefusal ?? success(undefined),
       limitsOf: () => ({}),
       schedulesMax: () => this.schedulesMax,
       isConfigured: (_, id) => id === 'configured',
@@ -78,15 +81,23 @@ export class SimulatedTriggers {
   /** Sends a request, by default for the tenant `acme`. Resolves to the answer or the error. */
   // biome-ignore lint/suspicious/noExplicitAny: tests match the answers
   async ask(kind: TriggerRequest['kind'], fields: object = {}): Promise<any> {
-    let isSettled = false;
-    const asked = this.#triggers
-      .answer({ kind, tenant: 'acme', ...fields } as TriggerRequest)
-      .finally(() => {
-        isSettled = true;
-      });
-    for (let stepMs = 1; !isSettled; stepMs *= 2) await this.time.advance(stepMs);
-    const answer = await asked;
+    const answer = await this.#settled(
+      this.#triggers.answer({ kind, tenant: 'acme', ...fields } as TriggerRequest),
+    );
     return answer.ok ? answer.value : answer.error;
+  }
+
+  erase(target: object): Promise<number> {
+    return this.#settled(this.#triggers.events.erase('acme', target));
+  }
+
+  async #settled<T>(work: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const watched = work.finally(() => {
+      isSettled = true;
+    });
+    for (let stepMs = 1; !isSettled; stepMs *= 2) await this.time.advance(stepMs);
+    return watched;
   }
 
   async #execute(request: ExecuteRequest, onStarted: () => void): Promise<never> {

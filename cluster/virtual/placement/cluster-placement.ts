@@ -136,9 +136,10 @@ export class ClusterPlacement implements Placement, ClusterNode {
     return [...new Set(logs.map((log) => parseLogName(log).kind))];
   }
 
-  async dropCopies(tenant: string): Promise<void> {
+  async dropCopies(tenant: string, onlyKind?: string): Promise<void> {
     for (const rows of this.parts.table.partitions()) {
       const { kind, partition } = parseLogName(rows.name);
+      if (kind !== (onlyKind ?? kind)) continue;
       await new Promise<void>((resolve) => this.parts.ports.timers.immediate(resolve));
       while (this.#types.get(kind)?.isLoading(partition) && !this.#isClosed) await this.changed();
       const type = this.#types.get(kind);

@@ -52,6 +52,6 @@ export interface Placement {
   /** Returns the types that may have stored actors, whether or not a node hosts them. */
   readonly storedKinds: () => Promise<readonly string[]>;
   /** Drops this node's copies of other nodes' partitions that have rows of a tenant. */
-  readonly dropCopies: (tenant: string) => Promise<void>;
+  readonly dropCopies: (tenant: string, onlyKind?: string) => Promise<void>;
   readonly close: () => Promise<void>;
 }

@@ -8,6 +8,7 @@ import { searchFolder, searchNats, searchNewBackup } from '../../support/marker-
 import { NatsNodes, ownedBy, startSuspended } from '../../support/nats-nodes.ts';
 import { manifestOf } from '../../support/packages.ts';
 import { serveNode } from '../../support/run-gateway.ts';
+import { workflowSource } from '../../support/tenants.ts';
 import { webService } from '../../support/web-service.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { folderWith, removeFolders } from '../deployments/shop.ts';
@@ -83,6 +84,19 @@ withNats.describe('three nodes', () => {
         });
     }
     await startMarkedRuns(app.tenant('acme.eu'), 'ADAMARK');
+    const labels = { customer: 'ADAMARK-label' };
+    const files = {
+      'paid.ts': workflowSource('paid', '', { on: ['paid'] }),
+      'held.ts': workflowSource('held', "await ctx.signal('go');"),
+    };
+    const queued = app.tenant('queued');
+    await queued.configure({ runsAtOnce: 1 });
+    await queued.deploy({ files });
+    const publish = async (id) =>
+      (await queued.publish('paid', `ADAMARK-${id}`, { id, labels })).runs[0];
+    await queued.run((await publish('started')).id).result();
+    await queued.start('held');
+    expect((await publish('waiting')).state).toBe('waiting');
     // This erasure makes the partitions take snapshots, which other nodes then cache.
     await (await app.start('hello', { name: 'Ada' }, { id: 'first' })).result();
     expect((await app.erase({ run: 'first' })).erased.runs).toBe(1);
@@ -95,6 +109,9 @@ withNats.describe('three nodes', () => {
     const inBackup = () => searchNewBackup(dataDir, MARKERS);
     for (const hits of [await inNats(), await inBackup()])
       expect(tagsIn(hits, 'ACMEMARK')).toEqual(expect.arrayContaining(IN_NATS));
+    expect(tagsIn(await inNats(), 'ADAMARK')).toEqual(
+      expect.arrayContaining(['started', 'waiting']),
+    );
     for (const place of [
       'logs',
       'workspaces',
@@ -114,6 +131,7 @@ withNats.describe('three nodes', () => {
     await cluster.stop(leader);
     const byLabel = await app.tenant('acme.eu').erase({ label: 'customer=ADAMARK-label' });
     expect(byLabel.erased.runs).toBe(7);
+    expect((await queued.erase({ label: 'customer=ADAMARK-label' })).erased.runs).toBe(2);
     const report = await deleting;
     expect(report.remains.filter(({ name }) => name).map(({ kind }) => kind)).toEqual(['node']);
     expect(

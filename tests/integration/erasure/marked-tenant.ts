@@ -64,9 +64,7 @@ export const TOOLS = {
 
 /** Creates the tenant, and returns a key of its own. */
 export async function createTenant(tenant: TenantHandle, marker: string): Promise<string> {
-  await tenant.configure({
-    grants: { kv: true, memory: { agents: ['clerk'] }, actor: { kinds: ['box'] } },
-  });
+  await tenant.configure();
   const { key } = await tenant.createKey('own');
   await tenant.deploy({ files: { 'all.ts': sourceOf(marker) } });
   return key;

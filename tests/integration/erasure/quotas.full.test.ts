@@ -55,6 +55,7 @@ async function checkQuotas(node: SkeinNode, dataDir: string): Promise<void> {
 
   await box.set(50_000);
   await box.resize(40_000);
+  await acme.schedules.set('later', { workflow: 'echo', every: '100d', input: 'x'.repeat(20_000) });
   const open = await acme.start('patient');
   await (await acme.start('echo', 'x'.repeat(300_000), { id: 'large' })).result();
   const bytes = async () => valueIn(await node.storage.of('acme'));
@@ -62,7 +63,7 @@ async function checkQuotas(node: SkeinNode, dataDir: string): Promise<void> {
   expect(await bytes()).toMatchObject({
     runs: expect.closeTo(600_000, -5),
     kv: 50_003,
-    actors: expect.closeTo(40_000, -3),
+    actors: expect.closeTo(60_500, -3),
   });
   await acme.configure({ storageBytes: 100_000 });
   await expect(acme.start('echo')).rejects.toMatchObject(REFUSED);

@@ -53,7 +53,7 @@ it('a webhook publishes a signed request once', async () => {
     scheme: 'github',
     secret,
   });
-  const body = '{ "total": 12 }';
+  const body = String.raw`{ "total": 12, "id": 820982911946154508, "note": "\ud83d\ude00 \\ud83d \ud83d" }`;
   const send = async (signedWith: string) => {
     const headers = {
       'content-type': 'application/json',
@@ -68,7 +68,9 @@ it('a webhook publishes a signed request once', async () => {
     200, 200, 2,
   ]);
   const { runs } = await acme().publish('order.paid', null, { id: 'd1' });
-  expect(await acme().run(runs[1].id).result()).toMatchObject({ input: { total: 12 } });
+  expect(await acme().run(runs[1].id).result()).toMatchObject({
+    input: { total: 12, id: '820982911946154508', note: '😀 \\ud83d \ufffd' },
+  });
   expect(await acme().webhooks.list()).toEqual([
     { id: 'pay:1', url, event: 'order.{type}', scheme: 'github', hasSecret: true },
   ]);

@@ -24,6 +24,7 @@ function leaderWith(counts: Record<string, number>) {
         runId: `run-${at}`,
         correlationId: 'a',
       })),
+    withdrawRuns: async () => 0,
     endRuns: nothing,
     deleteRuns: async (tenant, runs) => {
       await new Promise((resolve) => timers.after(1_000, resolve));

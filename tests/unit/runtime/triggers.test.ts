@@ -71,6 +71,37 @@ describe('an event', () => {
     expect((await world.ask('listWaitingEvents', { page: {} })).events).toEqual([]);
   });
 
+  it('gives its labels to its runs, and starts none that was erased while it waited', async () => {
+    const world = new SimulatedTriggers();
+    world.refuse = () => OVER_QUOTA;
+    const send = (id: string, labels: object) =>
+      world.ask('publish', { event: { name: 'paid', id, labels } });
+    await send('1', { customer: 'ada' });
+    const { runs } = await send('2', { customer: 'bob' });
+    expect([
+      await world.erase({ label: 'customer=ada' }),
+      await world.erase({ run: runs[0].id }),
+    ]).toEqual([2, 1]);
+    world.refuse = () => undefined;
+    await send('1', { customer: 'ada' });
+    await world.time.advance(10_000);
+    expect([...world.runs.values()]).toMatchObject([
+      { runId: runs[1].id, labels: { customer: 'bob' } },
+    ]);
+    expect((await send('3', { 'skein/event': 'other' })).code).toBe('ARGUMENT_INVALID');
+  });
+
+  it('is refused at the storage quota, like a new schedule, unless it is a repeat', async () => {
+    const world = new SimulatedTriggers();
+    const first = await publish(world, '1');
+    await set(world, { every: '1h' });
+    world.storageRefusal = OVER_QUOTA;
+    expect(await publish(world, '1')).toEqual(first);
+    expect((await set(world, { every: '2h' })).name).toBe('a');
+    for (const refused of [await publish(world, '2'), await set(world, { every: '1h' }, 'b')])
+      expect(refused.code).toBe('QUOTA_EXCEEDED');
+  });
+
   it('finds the runs whose starts were never confirmed', async () => {
     const world = new SimulatedTriggers();
     world.startMs = HOUR;
@@ -195,7 +226,7 @@ describe('a schedule of a tenant', () => {
 describe('a webhook', () => {
   const TIME = 1_614_265_330;
   const SECRET = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw';
-  const BODY = '{"id":"evt_1", "type":"paid"}';
+  const BODY = '{"id":"evt_1", "type":"paid", "order":820982911946154508}';
   const sign = (text: string, encoding: 'hex' | 'base64', secret = SECRET) =>
     createHmac('sha256', secret).update(text).digest(encoding);
   // The first two are the examples that Standard Webhooks and GitHub publish.
@@ -205,7 +236,7 @@ describe('a webhook', () => {
       secret: SECRET,
       body: '{"test": 2432232314}',
       event: 'paid',
-      id: 'msg_p5jXN8AQM9LWM0D4loKWxJek',
+      id: 'w/msg_p5jXN8AQM9LWM0D4loKWxJek',
       headers: {
         'webhook-id': 'msg_p5jXN8AQM9LWM0D4loKWxJek',
         'webhook-timestamp': `${TIME}`,
@@ -250,7 +281,7 @@ describe('a webhook', () => {
       secret: SECRET,
       body: BODY,
       event: '{type}',
-      id: expect.stringMatching(/^\w{64}$/),
+      id: expect.stringMatching(/^w\/\w{64}$/),
       headers: { 'x-signature': sign(BODY, 'hex') },
     },
   ] as const;
@@ -259,7 +290,7 @@ describe('a webhook', () => {
     const check = (changes: object, lateS = 0) => {
       const { secret, body, headers } = { ...sent, ...changes };
       return verifiedEvent(
-        { scheme, event },
+        { id: 'w', scheme, event },
         [secret],
         { headers, body: Buffer.from(body) },
         (TIME + lateS) * 1_000,
@@ -271,6 +302,19 @@ describe('a webhook', () => {
     for (const lateS of [301, -301])
       expect(check({}, lateS).ok).toBe(scheme !== 'standard' && scheme !== 'stripe');
   });
+
+  it.each([
+    [false, undefined],
+    [true, 'TENANT_SUSPENDED'],
+  ])(
+    'of an inactive tenant can be changed, unless that is being deleted: %s',
+    async (isDeleting, code) => {
+      const world = new SimulatedTriggers();
+      world.tenantRefusal = failure('TENANT_SUSPENDED', { tenant: 'acme', isDeleting });
+      const definition = { event: 'paid', scheme: 'hmac', secret: 'a new secret' };
+      expect((await world.ask('setWebhook', { id: 'w', definition })).code).toBe(code);
+    },
+  );
 
   it('rotates its secret under one URL, and stores it encrypted', async () => {
     const world = new SimulatedTriggers();
