@@ -78,6 +78,7 @@ export const FAKE_OPTIONS = knownOptions<SkillFakes>({
   memory: true,
   random: true,
   secrets: true,
+  tenantSecrets: true,
   notify: true,
   llm: true,
   embed: true,
@@ -85,7 +86,7 @@ export const FAKE_OPTIONS = knownOptions<SkillFakes>({
 });
 
 export interface FakeEffects {
-  readonly effects: HostEffects;
+  readonly effects: HostEffects & Pick<Required<HostEffects>, 'secret'>;
   readonly store: KeyValue;
   readonly lines: LogLine[];
   readonly files: MemoryFiles;
@@ -117,7 +118,7 @@ export async function fakeEffects(
     resolve: async (host) => addresses(host),
     send: (request) => answer(request, guarded, time),
   };
-  const effects: HostEffects = {
+  const effects: FakeEffects['effects'] = {
     ...(http ? { http: client } : {}),
     ...fakeServices(fakes, faults),
     fs: files,

@@ -26,7 +26,10 @@ type FakeCompletion =
 
 /** Fakes of the services that a skill can call. */
 export interface FakeServices {
+  /** The operator's secrets, which code must request and be granted. */
   readonly secrets?: Readonly<Record<string, FakeSecret>>;
+  /** The tenant's own secrets, which a workflow or an actor can send without a request or a grant. */
+  readonly tenantSecrets?: Readonly<Record<string, FakeSecret>>;
   /** Receives the notifications of all channels. Without it, no channel is configured. */
   readonly notify?: (note: Note) => void;
   /**
@@ -42,10 +45,22 @@ export interface FakeServices {
   readonly actor?: (call: ActorCall) => unknown;
 }
 
+/** @throws SkeinException with ARGUMENT_INVALID if the value is too short. */
+export function checkedSecret(
+  option: string,
+  fake: FakeSecret,
+): FakeSecret & { readonly hosts: readonly string[] } {
+  requireArgument(String(fake.value).length >= SECRET_LENGTH_MIN, option, {
+    found: JSON.stringify(fake),
+    expected: `{ value, hosts, plain } with a value of at least ${SECRET_LENGTH_MIN} characters`,
+  });
+  return { ...fake, hosts: fake.hosts ?? [] };
+}
+
 export function fakeServices(
   { secrets = {}, notify, llm, embed, actor }: FakeServices,
   faults: unknown[],
-): HostEffects {
+): HostEffects & Pick<Required<HostEffects>, 'secret'> {
   const guarded = async (service: string, act: () => unknown): Promise<Result<Json>> => {
     try {
       return success(((await act()) ?? null) as Json);
@@ -68,12 +83,7 @@ export function fakeServices(
     secret: {
       find: (name) => {
         const found = Object.hasOwn(secrets, name) ? secrets[name] : undefined;
-        const isLong = found === undefined || String(found.value).length >= SECRET_LENGTH_MIN;
-        requireArgument(isLong, `fakes.secrets.${name}`, {
-          found: JSON.stringify(found),
-          expected: `{ value, hosts, plain } with a value of at least ${SECRET_LENGTH_MIN} characters`,
-        });
-        if (found) return success({ ...found, hosts: found.hosts ?? [] });
+        if (found !== undefined) return success(checkedSecret(`fakes.secrets.${name}`, found));
         return failure('SECRET_UNAVAILABLE', {
           name,
           reason: 'the test defines no secret with that name',

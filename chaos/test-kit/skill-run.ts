@@ -28,6 +28,7 @@ import { fakeEffects, type SkillFakes } from './fake-effects.ts';
 import { loadHandler } from './load-handler.ts';
 import { type HostedSkill, runInFakeHost, type SkillHandler } from './skill-host.ts';
 import { type SteppedTime, steppedTime } from './stepped-time.ts';
+import { withTenantSecrets } from './tenant-secrets.ts';
 
 /**
  * Everything that a replay needs, with the expected result. It is plain JSON, so it can be saved to
@@ -106,13 +107,16 @@ export function runSkill(execution: SkillExecution): Promise<SkillRun> {
 
 /** Rethrows the first error that a fake threw. */
 async function execute(execution: SkillExecution): Promise<SkillRun> {
-  const { manifest, startWallMs, fakes, input, grants } = execution;
+  const { manifest, startWallMs, fakes, input } = execution;
   const time = manifest.sandbox === false ? REAL_TIME : steppedTime(startWallMs);
   const space = `skill/${DEFAULT_TENANT}/${manifest.name}`;
   const { effects, store, lines, files, faults } = await fakeEffects(fakes, { space, time });
   const items: Json[] = [];
   const onItem = (item: Json): void => void items.push(item);
-  const { report, thrown } = await host(execution, { effects, onItem }, time);
+  const operator = { grants: execution.grants, secrets: effects.secret };
+  const { grants, secrets } = withTenantSecrets(operator, manifest, fakes);
+  const outlets = { effects: { ...effects, secret: secrets }, onItem };
+  const { report, thrown } = await host({ ...execution, grants }, outlets, time);
   if (faults.length > 0) throw faults[0];
   const { result, tape, usage, outputHash } = report;
   const hash = outputHash === undefined ? {} : { outputHash };

@@ -9,6 +9,7 @@ import type { WorkflowRun, WorkflowTest } from './workflow-test.ts';
 
 const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
   input: true,
+  event: knownOptions<NonNullable<WorkflowTest['event']>>({ name: true, id: true }),
   calls: true,
   signals: true,
   during: true,
@@ -41,7 +42,7 @@ export async function testWorkflow(
   test: WorkflowTest = {},
 ): Promise<WorkflowRun> {
   assertKnownOptions('testWorkflow', WORKFLOW_OPTIONS, test);
-  const { crash } = test;
+  const { crash, event } = test;
   requireArgument(typeof file === 'string' || file instanceof URL, 'file', {
     found: file,
     expected: "the path or URL of a workflow's file",
@@ -50,6 +51,11 @@ export async function testWorkflow(
   requireArgument(crash === undefined || crash === 'everywhere' || isIndex, 'crash', {
     found: crash,
     expected: "the index of a call, or 'everywhere'",
+  });
+  const isEvent = typeof event?.name === 'string' && typeof event.id === 'string';
+  requireArgument(event === undefined || isEvent, 'event', {
+    found: event,
+    expected: '{ name, id } with two strings',
   });
   const path = typeof file === 'string' ? resolve(file) : fileURLToPath(file) + file.hash;
   // Tests of skills and actors do not need the engine, so it is loaded on first use.

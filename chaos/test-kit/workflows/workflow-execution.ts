@@ -1,6 +1,8 @@
 /** Executes a workflow under test once, on a node of its own. */
 import {
   decodeValue,
+  EVENT_ID_LABEL,
+  EVENT_LABEL,
   encodeValue,
   type Log,
   type Result,
@@ -63,7 +65,7 @@ export class WorkflowExecution {
   }
 
   async #execute(file: string): Promise<WorkflowRun> {
-    const { input, signals = {}, grants, during } = this.#test;
+    const { input, event, signals = {}, grants, during } = this.#test;
     const node = this.#node;
     const time = this.#time;
     const { manifest } = valueIn(await this.#calls.registry.read(file));
@@ -73,6 +75,7 @@ export class WorkflowExecution {
       target: { kind: 'skill', skill: file },
       grants: grantsFrom(grants),
       ...(input !== undefined && { input: encodeValue(input) }),
+      ...(event && { labels: { [EVENT_LABEL]: event.name, [EVENT_ID_LABEL]: event.id } }),
     });
     const runId = valueIn(started);
     const ended = node

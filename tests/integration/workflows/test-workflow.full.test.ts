@@ -195,3 +195,33 @@ describe('a mistake in the test', () => {
     await expect(testWorkflow(`${files.folder}/none.ts`)).rejects.toThrow(/none\.ts/);
   });
 });
+
+describe("a tenant's workflow", () => {
+  const http = { hosts: ['crm.example.com'], methods: ['POST'] };
+  const crm = { value: 'a test token', hosts: http.hosts };
+  const sync = files.make(
+    `const headers = { authorization: 'Bearer {{secret.crm}}' };
+    await fetch('https://crm.example.com/orders', { method: 'POST', headers });
+    return ctx.event;`,
+    { options: JSON.stringify({ on: ['order.paid'], capabilities: { http } }) },
+  );
+
+  it("gets its event, and sends its tenant's secret without requesting it", async () => {
+    const event = { name: 'order.paid', id: 'order 1' };
+    const sent = [];
+    const record = ({ headers }) => void sent.push(headers.authorization);
+    const fakes = { http: record, tenantSecrets: { crm } };
+    const run = await testWorkflow(sync, { event, grants: { http }, fakes });
+    expect([run.error, run.value, sent]).toEqual([undefined, event, ['Bearer a test token']]);
+  });
+
+  it("is denied the operator's secret, which it has not requested", async () => {
+    const fakes = { http: () => ({}), secrets: { crm } };
+    const run = await testWorkflow(sync, { grants: { http, secret: { names: ['crm'] } }, fakes });
+    expect(run.error.message).toMatch(/secret.* denied/);
+  });
+
+  it('needs the ID of its event', async () => {
+    await expect(testWorkflow(sync, { event: { name: 'order.paid' } })).rejects.toThrow(/event/);
+  });
+});

@@ -234,3 +234,20 @@ it.each([
   const { result } = await (await testActor({ actor: alarm })).ask('set', time);
   expect(result).toMatchObject({ error: { code: 'SKILL_OUTPUT_INVALID', details: { found } } });
 });
+
+it("sends a secret of the actor's tenant without a request, and only to its hosts", async () => {
+  const http = { hosts: ['crm.example.com', 'other.example.com'] };
+  const headers = { authorization: 'Bearer {{secret.crm}}' };
+  const actor = defineDurableActor({
+    kind: 'contact',
+    capabilities: { http },
+    methods: { get: async (_, host) => (await fetch(`https://${host}/`, { headers })).text() },
+  });
+  const secrets = { crm: { value: 'a test token', hosts: ['crm.example.com'] } };
+  const echo = (request) => ({ body: request.headers.authorization });
+  const start = (fakes) => testActor({ actor, grants: { http }, fakes: { http: echo, ...fakes } });
+  const own = await start({ tenantSecrets: secrets });
+  expect(await own.call.get('crm.example.com')).toBe('Bearer [secret]');
+  await expect(own.call.get('other.example.com')).rejects.toThrow(/secret/);
+  await expect((await start({ secrets })).call.get('crm.example.com')).rejects.toThrow(/denied/);
+});
