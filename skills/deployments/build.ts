@@ -19,7 +19,9 @@ import { ImportBoundary } from '../packages/import-boundary.ts';
 import { ancestorsOf } from '../packages/npm-project.ts';
 import { type Bundles, compress, type DefinitionKind, versionOf } from './bundles.ts';
 import { definitionFiles } from './definition-files.ts';
+import type { DefinitionSite } from './definition-sites.ts';
 import { entryOf, reporterModules } from './entries.ts';
+import type { SourcePosition } from './parse-sources.ts';
 
 /** The bundler reads only the kind of package from these. The node derives the real manifests. */
 const MANIFESTS: Readonly<Record<DefinitionKind, SkillManifest>> = {
@@ -30,12 +32,13 @@ const MANIFESTS: Readonly<Record<DefinitionKind, SkillManifest>> = {
 /** A folder whose version is known, which takes one build. */
 export interface ScannedFolder extends DeploymentVersion {
   /** Builds each file. Fails with SKILL_BUILD_FAILED. */
-  readonly build: () => Promise<Result<BuiltDeployment>>;
+  readonly build: (sites?: readonly DefinitionSite[]) => Promise<Result<BuiltDeployment>>;
 }
 
-export const noDefinitions = (file: string): Failure =>
+export const noDefinitions = (file: string, position?: SourcePosition): Failure =>
   failure('SKILL_BUILD_FAILED', {
     file,
+    ...position,
     reason:
       "no file exports a workflow or an actor. Write `export const order = workflow('order', …)`, with `workflow` from skein/workflow",
   });
@@ -53,13 +56,17 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
   const reporter = await bundle(names[0], REPORTER, await reporterModules(names));
   if (!reporter.ok) return reporter;
   const id = { name: await defaultNameOf(folder), version: versionOf(reporter.value.source) };
-  const build = () =>
+  const build: ScannedFolder['build'] = (sites) =>
     resultOf(async () => {
       const building = found.value.map(async (each) => {
         const built = await bundle(each.file, MANIFESTS[each.kind], { entry: entryOf(each) });
         return { ...each, source: valueIn(built).source };
       });
-      const bundles = { reporter: reporter.value.source, files: await Promise.all(building) };
+      const bundles = {
+        reporter: reporter.value.source,
+        files: await Promise.all(building),
+        sites,
+      };
       return { ...id, code: valueIn(await encode(bundles, folder)) };
     });
   return success({ ...id, build });

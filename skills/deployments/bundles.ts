@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
 import { LIMITS } from '../../contracts/index.ts';
+import type { DefinitionSite } from './definition-sites.ts';
 
 export type DefinitionKind = 'workflow' | 'actor';
 
@@ -17,6 +18,8 @@ export interface Bundles {
   /** Imports every file and reports what it exports, so its hash covers all the code. */
   readonly reporter: string;
   readonly files: readonly FileBundle[];
+  /** Present if a node has built the bundles from source files. */
+  readonly sites?: readonly DefinitionSite[] | undefined;
 }
 
 /** The node replaces this text in the bundle of an actor's file with the kind that a package serves. */

@@ -2,6 +2,7 @@
  * Derives the manifests of an upload. Its report comes from untrusted code, so it can only request what
  * the options of a workflow or an actor can.
  */
+import { isDeepStrictEqual } from 'node:util';
 import Type, { type Static } from 'typebox';
 import type { AnyDurableActor } from '../../actor.ts';
 import {
@@ -28,6 +29,7 @@ import {
   type FileBundle,
   versionOf,
 } from './bundles.ts';
+import { type DefinitionName, DefinitionSiteSchema, positionIn } from './definition-sites.ts';
 
 /** The code of a version, as a node stores it. `source` is a position in `sources`. */
 export interface DeployedCode {
@@ -46,6 +48,7 @@ const checkBundles = checker(
     files: Type.Array(Type.Object({ file, kind: Type.Enum(['workflow', 'actor']), source }), {
       maxItems: 1_000,
     }),
+    sites: Type.Optional(Type.Array(DefinitionSiteSchema)),
   }),
 );
 const ReportSchema = Type.Object({
@@ -87,18 +90,27 @@ export async function readUpload(
 }
 
 function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<DeployedCode> {
+  const { sites = [] } = bundles;
   const hidden = reported.workflows.find(
     ({ files, options }) => files.length === 0 && options.some(([name]) => name === 'on'),
   );
   if (hidden) {
     const reason = `the workflow ${hidden.data.name.slice(0, 64)} subscribes to events, so a file must export it`;
-    return failure('SKILL_BUILD_FAILED', { file: deployment, reason });
+    const position = positionIn(sites, nameOf(hidden));
+    return failure('SKILL_BUILD_FAILED', { file: deployment, ...position, reason });
   }
   const byName = new Map<string, { manifest: SkillManifest; bundle: FileBundle }>();
-  for (const [manifest, bundle] of manifestsOf(reported, bundles)) {
-    if (!manifest.ok) return manifest;
+  for (const [manifest, bundle, definition] of manifestsOf(reported, bundles)) {
+    const refuse = (reason: string, pointer?: string) => {
+      const position = positionIn(sites, definition, pointer);
+      return failure('SKILL_BUILD_FAILED', { file: bundle.file, ...position, reason });
+    };
+    if (!manifest.ok) {
+      if (!bundles.sites || manifest.error.code !== 'MANIFEST_INVALID') return manifest;
+      const { pointer, found, expected } = manifest.error.details as Mismatch;
+      return refuse(`${pointer}: found ${found}, expected ${expected}`, pointer);
+    }
     const { name, workflow } = manifest.value;
-    const refuse = (reason: string) => failure('SKILL_BUILD_FAILED', { file: bundle.file, reason });
     const twin = byName.get(name)?.bundle;
     if (twin)
       return refuse(`the ${bundle.kind} ${name} has the name of a ${twin.kind} in ${twin.file}`);
@@ -109,7 +121,10 @@ function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<
     byName.set(name, { manifest: manifest.value, bundle });
   }
   const all = [...byName.values()];
-  if (all.length === 0) return noDefinitions(deployment);
+  if (all.length === 0) {
+    const [first] = [...reported.workflows, ...reported.actors];
+    return noDefinitions(deployment, first && positionIn(sites, nameOf(first)));
+  }
   // Each package is hashed and stored by itself, even if it shares its file with others.
   const length = all.reduce((sum, { bundle }) => sum + bundle.source.length, 0);
   if (length > LIMITS.deploymentSourceBytes) {
@@ -123,10 +138,18 @@ function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<
   });
 }
 
+type ReportedWorkflow = Report['workflows'][number];
+
+const nameOf = (reported: ReportedWorkflow | Report['actors'][number]): DefinitionName =>
+  'options' in reported
+    ? { kind: 'workflow', name: reported.data.name, files: reported.files }
+    : { kind: 'actor', name: reported.data.kind, files: reported.files };
+
+/** Yields each manifest with its bundle, and with the definition that an error in it belongs to. */
 function* manifestsOf(
   { workflows, actors }: Report,
   bundles: Bundles,
-): Generator<readonly [Result<SkillManifest>, FileBundle]> {
+): Generator<readonly [Result<SkillManifest>, FileBundle, DefinitionName]> {
   // A file that re-exports a definition contains more code than the one that makes it.
   const smallest = (kind: DefinitionKind, files: readonly string[]): FileBundle | undefined =>
     bundles.files
@@ -137,17 +160,30 @@ function* manifestsOf(
   for (const workflow of workflows) {
     const bundle = smallest('workflow', workflow.files);
     if (!bundle) continue;
-    const members = [workflow, ...unexported];
-    const definition = {
-      ...workflow.data,
-      all: members.map(({ data }) => data),
-      options: members.map(({ data, options }) => [data.name, options]),
-      hasGates: members.some(({ options }) => options.some(([name]) => GATES.includes(name))),
-    };
-    yield [manifestOfWorkflow(definition, bundle.source, bundle.file), bundle];
+    const manifest = manifestOfPackage(workflow, unexported, bundle);
+    const failsAlike = (member: ReportedWorkflow): boolean =>
+      isDeepStrictEqual(manifestOfPackage(member, [], bundle), manifest);
+    const culprit = manifest.ok ? undefined : [workflow, ...unexported].find(failsAlike);
+    yield [manifest, bundle, nameOf(culprit ?? workflow)];
   }
-  for (const { data, files } of actors) {
-    const bundle = smallest('actor', files);
-    if (bundle) yield [manifestOfActor(data as AnyDurableActor, bundle.file), bundle];
+  for (const actor of actors) {
+    const bundle = smallest('actor', actor.files);
+    if (!bundle) continue;
+    yield [manifestOfActor(actor.data as AnyDurableActor, bundle.file), bundle, nameOf(actor)];
   }
+}
+
+function manifestOfPackage(
+  workflow: ReportedWorkflow,
+  children: readonly ReportedWorkflow[],
+  { source, file }: FileBundle,
+): Result<SkillManifest> {
+  const members = [workflow, ...children];
+  const definition = {
+    ...workflow.data,
+    all: members.map(({ data }) => data),
+    options: members.map(({ data, options }) => [data.name, options]),
+    hasGates: members.some(({ options }) => options.some(([name]) => GATES.includes(name))),
+  };
+  return manifestOfWorkflow(definition, source, file);
 }

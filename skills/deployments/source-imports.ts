@@ -2,10 +2,9 @@
  * Checks the names and the imports of uploaded source files, in memory. A build that follows can then
  * reach nothing on the disk but those files and the listed packages.
  */
-import { isBuiltin, SourceMap, type SourceMapping } from 'node:module';
+import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
 import type { AnyNode } from 'acorn';
-import type { TransformFailure } from 'esbuild';
 import {
   type Failure,
   failure,
@@ -15,13 +14,11 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
-import { withEsbuild } from '../../host/index.ts';
-import { failedBuild } from '../packages/bundle.ts';
+import type { ParsedSource, SourcePosition } from './parse-sources.ts';
 
 const FILE_NAME = /^(?:\w[\w-]*\/){0,10}\w[\w.-]*\.(?:m?[jt]s|json)$/;
 /** These would change how imports are resolved. */
 const RESERVED = /(?:^|\/)(?:node_modules\/|(?:package|[tj]sconfig)\.json$)/i;
-const ERRORS_SHOWN = 10;
 
 /** Fails with SKILL_BUILD_FAILED. */
 export function refuseFiles(files: SourceFiles): Failure | undefined {
@@ -47,63 +44,26 @@ export function refuseFiles(files: SourceFiles): Failure | undefined {
   return undefined;
 }
 
-/** Returns the listed packages that the files import. Fails with SKILL_BUILD_FAILED. */
-export async function importedPackages(
-  files: SourceFiles,
+/** Returns the packages that the files import, each with its first import. Fails with SKILL_BUILD_FAILED. */
+export function importedPackages(
+  sources: readonly ParsedSource[],
   listed: readonly string[],
-): Promise<Result<readonly string[]>> {
-  const { parse } = await import('acorn');
-  const imported = new Set<string>();
-  for (const [file, text] of Object.entries(files)) {
-    if (file.endsWith('.json')) continue;
-    const compiled = await withoutTypes(file, text);
-    if (!compiled.ok) return compiled;
-    const { code, map } = compiled.value;
-    for (const node of importsIn(
-      parse(code, { ecmaVersion: 'latest', sourceType: 'module', locations: true }),
-    )) {
+): Result<ReadonlyMap<string, SourcePosition>> {
+  const imported = new Map<string, SourcePosition>();
+  for (const { file, tree, positionOf } of sources)
+    for (const node of importsIn(tree)) {
+      const refuse = (reason: string) =>
+        failure('SKILL_BUILD_FAILED', { ...positionOf(node), reason });
       // esbuild would search the disk for the files that a computed path may name.
       if (node.type !== 'Literal')
-        return refuseAt(
-          file,
-          node,
-          map,
-          'an upload loads modules only with `import` and a constant path',
-        );
+        return refuse('an upload loads modules only with `import` and a constant path');
       const path = String(node.value);
       const problem = whyRefused(path, file, listed);
-      if (problem)
-        return refuseAt(
-          file,
-          node,
-          map,
-          `cannot import ${JSON.stringify(path.slice(0, 200))}: ${problem}`,
-        );
-      imported.add(packageOf(path));
+      if (problem) return refuse(`cannot import ${JSON.stringify(path.slice(0, 200))}: ${problem}`);
+      const name = packageOf(path);
+      if (listed.includes(name) && !imported.has(name)) imported.set(name, positionOf(node));
     }
-  }
-  return success(listed.filter((name) => imported.has(name)));
-}
-
-async function withoutTypes(
-  file: string,
-  text: string,
-): Promise<Result<{ code: string; map: string }>> {
-  const loader = file.endsWith('ts') ? 'ts' : 'js';
-  const options = {
-    loader,
-    sourcefile: file,
-    sourcemap: true,
-    format: 'esm',
-    target: 'es2024',
-  } as const;
-  try {
-    return success(await withEsbuild(({ transform }) => transform(text, options)));
-  } catch (thrown) {
-    const { errors } = thrown as Partial<TransformFailure>;
-    if (!errors) throw thrown;
-    return failedBuild(errors.slice(0, ERRORS_SHOWN));
-  }
+  return success(imported);
 }
 
 /** Yields the path of each import, and each mention of `require`, which esbuild recognises in many forms. */
@@ -115,18 +75,6 @@ function* importsIn(root: AnyNode): Generator<AnyNode> {
     const children = node.type === 'Property' && !node.computed ? [node.value] : childrenOf(node);
     for (const child of children) nodes.push(child);
   }
-}
-
-function refuseAt(file: string, { loc }: AnyNode, map: string, reason: string): Failure {
-  const { line = 1, column = 0 } = loc?.start ?? {};
-  const entry: Partial<SourceMapping> = new SourceMap(JSON.parse(map)).findEntry(line - 1, column);
-  const { originalLine = 0, originalColumn = 0 } = entry;
-  return failure('SKILL_BUILD_FAILED', {
-    file,
-    line: originalLine + 1,
-    column: originalColumn + 1,
-    reason,
-  });
 }
 
 const packageOf = (path: string): string => path.split('/', path.startsWith('@') ? 2 : 1).join('/');

@@ -11,7 +11,9 @@ import { type BuiltDeployment, failure, resultOf, valueIn } from '../../contract
 import { makeFolder, withEsbuild } from '../../host/index.ts';
 import { installedPackage } from '../packages/npm-project.ts';
 import { scanDeployment } from './build.ts';
+import { parseSources } from './parse-sources.ts';
 import type { SourceJob } from './source-builder.ts';
+import { definitionSites } from './source-definitions.ts';
 import { importedPackages } from './source-imports.ts';
 
 const FOLDER = resolve('upload');
@@ -23,19 +25,21 @@ function withParent(path: string): string {
 
 /** The packages become linked dependencies of a project, which the import boundary then allows. */
 async function build({ files, packages, project }: SourceJob): Promise<BuiltDeployment> {
-  const imported = valueIn(await importedPackages(files, packages));
-  for (const name of imported) {
-    const reason = 'the platform offers this package, but has not installed it on this node';
+  const sources = valueIn(await parseSources(files));
+  const imported = valueIn(importedPackages(sources, packages));
+  const sites = valueIn(definitionSites(sources));
+  for (const [name, position] of imported) {
+    const reason = `the platform offers the package ${name}, but has not installed it on this node`;
     const installed =
       (await installedPackage(name, project)) ??
-      valueIn<never>(failure('SKILL_BUILD_FAILED', { file: name, reason }));
+      valueIn<never>(failure('SKILL_BUILD_FAILED', { ...position, reason }));
     await symlink(installed, withParent(resolve('node_modules', name)));
   }
-  const dependencies = Object.fromEntries(imported.map((name) => [name, '*']));
+  const dependencies = Object.fromEntries(Array.from(imported.keys(), (name) => [name, '*']));
   await writeFile('package.json', JSON.stringify({ dependencies }));
   for (const [file, text] of Object.entries(files))
     await writeFile(withParent(resolve(FOLDER, file)), text);
-  return valueIn(await valueIn(await scanDeployment(FOLDER)).build());
+  return valueIn(await valueIn(await scanDeployment(FOLDER)).build(sites));
 }
 
 const pipe = new Socket({ fd: 3 });

@@ -45,6 +45,18 @@ export const check = (n) => { if (n < 0) throw new Error('negative'); return z.n
   expect((await failed.status()).error.detail).toContain('lib/check.ts:3');
 });
 
+const IMPORT = "import { workflow } from 'skein/workflow';\n";
+/** The options start on line 3. */
+const withOptions = (options, name = "'a'") => ({
+  'a.ts': `${IMPORT}export default workflow(${name}, async (): Promise<number> => 1, {\n${options} });`,
+});
+const beside = (text) => ({ ...sync(''), 'lib/b.ts': text });
+
+it('accepts a function of its own that is named workflow', async () => {
+  const files = beside('export const run = (workflow: () => void) => workflow();');
+  expect((await acme.deploy({ files })).workflows).toEqual(['sync']);
+});
+
 const ownFile = join(import.meta.dirname, '../../../package.json');
 it.each([
   ['a syntax error', sync('return 1 +;'), /^sync\.ts:3:11: /],
@@ -55,7 +67,58 @@ it.each([
     sync("await import('yaml');"),
     /^sync\.ts:3:\d+: .*only the packages zod/,
   ],
-  ['a package that is missing', sync("await import('not-installed');"), /has not installed/],
+  [
+    'a package that is missing',
+    sync("await import('not-installed');"),
+    /^sync\.ts:3:.*has not installed/,
+  ],
+  ['a bad name', withOptions('', "'my flow!'"), /^a\.ts:2:16: \/name: found "my flow!"/],
+  ['an event that is not in a list', withOptions("on: 'x'"), /^a\.ts:3:1: \/on: /],
+  ['a wildcard event', withOptions("on: ['a',\n'order.*']"), /^a\.ts:4:1: \/on\/1: /],
+  ['a misspelt option', withOptions("onn: ['x']"), /^a\.ts:3:1: \/onn: /],
+  ['a bad host', withOptions("capabilities: { http: {\nhosts: ['https://x/'] } }"), /^a\.ts:4:9: /],
+  [
+    'a limit under a computed name',
+    withOptions('limits: { memoryMiB: 1e6 }', "'A'.toLowerCase()"),
+    /^a\.ts:3:11: /,
+  ],
+  ['an option from elsewhere', withOptions('...JSON.parse(\'{"on":1}\')'), /^a\.ts:2:16: \/on: /],
+  [
+    'a misspelt option of a child',
+    beside(`${IMPORT}workflow('b', async () => 1, {\nonn: 1 });`),
+    /^lib\/b\.ts:3:1: /,
+  ],
+  [
+    'a limit of an actor',
+    beside(`import { defineDurableActor as define } from 'skein/actor';
+export default define({ kind: 'b', methods: { get: () => 1 },\nlimits: { memoryMiB: 1e6 } });`),
+    /^lib\/b\.ts:3:11: /,
+  ],
+  [
+    'a subscriber that is not exported',
+    beside(`${IMPORT}workflow('b', async () => 1, { on: ['x'] });`),
+    /^lib\/b\.ts:2:1: .*must export it/,
+  ],
+  [
+    'an upload that exports nothing',
+    { 'a.ts': `${IMPORT}workflow('a', async () => 1);` },
+    /^a\.ts:2:1: no file exports/,
+  ],
+  [
+    'a workflow without its import',
+    beside("\nexport default workflow('b', async () => 1);"),
+    /^lib\/b\.ts:2:16: workflow is not imported/,
+  ],
+  [
+    'an actor without its import',
+    beside("export default defineDurableActor({ kind: 'b' });"),
+    /^lib\/b\.ts:1:16: .*'skein\/actor'/,
+  ],
+  [
+    'a default import of workflow',
+    beside("import workflow from 'skein/workflow';\nexport default workflow('b', async () => 1);"),
+    /^lib\/b\.ts:2:16: workflow is not imported/,
+  ],
   ['a way out of a package', sync("import('zod/../yaml');"), /leaves its package/],
   ['an absolute path', sync(`try { import('${ownFile}') } catch {}`), /neither an uploaded/],
   ['a parent folder', sync("import('../package.json');"), /outside the upload/],
@@ -74,7 +137,7 @@ it.each([
   expect(error.code).toBe('SKILL_BUILD_FAILED');
   expect(error.message.replace(`${error.code}: `, '')).toMatch(message);
   const { file, line, column } = error.position ?? {};
-  expect(file && `${file}:${line}:${column}`).toBe(/\w+\.ts:\d+:\d+/.exec(error.message)?.[0]);
+  expect(file && `${file}:${line}:${column}`).toBe(/[\w/]+\.ts:\d+:\d+/.exec(error.message)?.[0]);
   expect(error.message).not.toContain('skein-build-');
 });
 
