@@ -54,6 +54,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   ),
   'GET /v1/schedules': admin(),
   'POST /v1/schedules/:name': admin('Schedule'),
+  'POST /v1/triggers': admin(),
   'GET /v1/approvals': admin(),
   'GET /v1/approvals/:id': admin(),
   'POST /v1/approvals': admin('vote'),
@@ -77,6 +78,12 @@ const QUERY_ROLES: Readonly<Record<string, Role>> = {
   audit: 'admin',
   'audit-summary': 'admin',
   policy: 'admin',
+};
+
+/** These routes carry several kinds of request. A kind that is not listed is refused. */
+const ROLES_BY_KIND: Readonly<Record<string, Readonly<Record<string, Role>>>> = {
+  'POST /v1/queries': QUERY_ROLES,
+  'POST /v1/triggers': { listSchedules: 'admin' },
 };
 
 /** A control request, with the route that it matches. */
@@ -104,7 +111,7 @@ export function admit(
 ): Result<AdmittedRequest> {
   const { route, name, body } = request;
   const access = Object.hasOwn(ACCESS, route) ? ACCESS[route] : undefined;
-  const role = route === 'POST /v1/queries' ? queryRole(body?.kind) : access?.role;
+  const role = Object.hasOwn(ROLES_BY_KIND, route) ? roleOfKind(route, body?.kind) : access?.role;
   if (!access || !role) return localOnly(route);
   const has = session.caller.role;
   if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
@@ -129,8 +136,10 @@ export function admit(
   return success({ ...admitted, body: isClaimed ? { ...body, by: nameOf(session.caller) } : body });
 }
 
-const queryRole = (kind: unknown): Role | undefined =>
-  Object.hasOwn(QUERY_ROLES, String(kind)) ? QUERY_ROLES[String(kind)] : undefined;
+function roleOfKind(route: string, kind: unknown): Role | undefined {
+  const roles = ROLES_BY_KIND[route] ?? {};
+  return Object.hasOwn(roles, String(kind)) ? roles[String(kind)] : undefined;
+}
 
 /** Returns what the equivalent operation of the public API names as its resource. */
 function resourceOf({ route, name, body = {} }: ControlRequest): string {

@@ -48,9 +48,12 @@ export function addGatewayCommands(program: CliCommand): void {
     .handle(async (options: ServeOptions) => (await commands()).serveCommand(options));
   program
     .add('tenants', 'List tenants with their usage and quotas')
+    .remote()
     .helpGroup(HELP_GROUPS.gateway)
     .example('skein tenants')
-    .handle(async (options: GlobalOptions) => (await commands()).tenantsCommand(options));
+    .handle(async (options: GlobalOptions) =>
+      (await import('./tenants.ts')).tenantsCommand(options),
+    );
   addKeys(program);
 }
 

@@ -1,26 +1,10 @@
-/** `skein serve` runs the HTTP gateway, and `skein tenants` lists who uses it. */
+/** `skein serve` runs the HTTP gateway. */
 
 import { existsSync, readFileSync, watchFile } from 'node:fs';
-import { ControlClient } from '../../api/control/client.ts';
-import { ApiKeys, type HttpServer, type HttpTls, startGateway } from '../../api/http/index.ts';
-import {
-  decodeText,
-  failure,
-  printable,
-  type Result,
-  reasonOf,
-  success,
-} from '../../contracts/index.ts';
+import { type HttpServer, type HttpTls, startGateway } from '../../api/http/index.ts';
+import { decodeText, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { loadHttpExtensions } from '../../features.ts';
-import { openParentPipe, realPorts } from '../../host/index.ts';
-import {
-  CachedConfig,
-  type QueryAnswers,
-  type Tenant,
-  type TenantEntry,
-  TenantLimits,
-} from '../../runtime/index.ts';
-import { askJournals } from '../shared/ask-node.ts';
+import { openParentPipe } from '../../host/index.ts';
 import {
   bold,
   type GlobalOptions,
@@ -30,9 +14,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { onStopSignal } from '../shared/stop-signals.ts';
-import { printTable, type Row } from '../shared/table.ts';
 
-const RUNS_MAX = 1_000;
 const RENEWAL_MS = 2_000;
 
 export interface ServeOptions extends GlobalOptions {
@@ -125,96 +107,4 @@ function tlsFrom({ tlsCert, tlsKey, tlsClientCa }: ServeOptions): Result<HttpTls
   } catch (thrown) {
     return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
   }
-}
-
-/** Lists the tenants that were created at run time, or have a key, an open run or an entry in `tenants.yaml`. */
-export async function tenantsCommand({ data, json }: GlobalOptions): Promise<number> {
-  const keys = new ApiKeys(data, realPorts).list();
-  const shared = new CachedConfig(data).current().get('tenants');
-  const terms = new TenantLimits(
-    data,
-    () => undefined,
-    () => shared,
-  ).all();
-  const open = await askJournals(data, { kind: 'runs', isOpen: true, limit: RUNS_MAX });
-  for (const read of [keys, terms, open]) if (!read.ok) return reportError(read.error, json);
-  if (!keys.ok || !terms.ok || !open.ok) return 1;
-  const day = new Date(realPorts.clock.wallMs()).toISOString().slice(0, 10);
-  // These two are only available from a running node.
-  const stored = await storedTenants(new ControlClient(data));
-  const found = await new ControlClient(data).post<QueryAnswers['spent']>('/v1/queries', {
-    kind: 'spent',
-    day,
-  });
-  const spent = found.ok ? found.value : {};
-  const of = (each: { readonly tenant: string }): string => each.tenant;
-  const names = [
-    ...keys.value.map(of),
-    ...open.value.map(of),
-    ...Object.keys(terms.value),
-    ...stored.keys(),
-  ];
-  const tenants = [...new Set(names)].sort().map((name) => ({
-    name,
-    keys: keys.value.filter((key) => of(key) === name).length + (stored.get(name)?.keys ?? 0),
-    state: stored.get(name)?.state,
-    openRuns: open.value.filter((run) => of(run) === name).length,
-    spentToday: spent[name] ?? null,
-    terms: { ...(terms.value[name] ?? terms.value['*']), ...stored.get(name)?.settings },
-  }));
-  if (json) printJson(tenants);
-  else if (tenants.length === 0)
-    printLine('No tenants. To create one: skein keys create NAME --tenant TENANT');
-  else printTable(tenants.map(tenantRow), { fit: 'wrap' });
-  return 0;
-}
-
-async function storedTenants(node: ControlClient): Promise<ReadonlyMap<string, TenantEntry>> {
-  const all = new Map<string, TenantEntry>();
-  for (let after: string | undefined = ''; after !== undefined; ) {
-    const page: Result<TenantEntry[]> = await node.post('/v1/tenant-lists', {
-      prefix: '',
-      after,
-      limit: 1_000,
-    });
-    if (!page.ok) break;
-    for (const entry of page.value) all.set(entry.name, entry);
-    after = page.value.at(-1)?.name;
-  }
-  return all;
-}
-
-interface TenantSummary {
-  readonly state: TenantEntry['state'] | undefined;
-  readonly name: string;
-  readonly keys: number;
-  readonly openRuns: number;
-  readonly spentToday: QueryAnswers['spent'][string] | null;
-  readonly terms: Tenant;
-}
-
-function tenantRow({
-  name,
-  state = 'active',
-  keys,
-  openRuns,
-  spentToday,
-  terms,
-}: TenantSummary): Row {
-  const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
-  const limits = [
-    ...(state === 'active' ? [] : [state]),
-    ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
-    ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} runs/s`]),
-    ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens/day`]),
-    ...(costPerDay === undefined ? [] : [`model cost ${costPerDay}/day`]),
-    ...(skills ? [`skills ${skills.join(', ')}`] : []),
-    ...(grants ? [`grants ${Object.keys(grants).join(', ')}`] : []),
-  ];
-  const has = name === '*' ? 'all other tenants' : `${keys} keys, ${openRuns} open runs`;
-  const used = spentToday
-    ? `; today ${spentToday.tokens} tokens, cost ${Number(spentToday.cost.toPrecision(4))}`
-    : '';
-  const summary = `${has}${used}${limits.length === 0 ? '' : `; limits: ${limits.join(', ')}`}`;
-  return [bold(printable(name)), printable(summary)];
 }

@@ -18,6 +18,7 @@ import type { PlanOptions } from './plan.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunOptions } from './run.ts';
 import type { RunAction, RunActionOptions, RunsOptions } from './runs.ts';
+import type { SchedulesOptions } from './schedules.ts';
 import type { SimulateOptions } from './simulate.ts';
 
 export function addRunCommands(program: CliCommand): void {
@@ -249,8 +250,20 @@ function addSchedules(program: CliCommand): void {
     .add('schedules', 'List, trigger, pause and resume schedules')
     .remote()
     .helpGroup(HELP_GROUPS.runs)
-    .example('skein schedules');
-  schedules.handle(async (options) => (await commands()).schedulesCommand(options));
+    .example('skein schedules --tenant acme')
+    .option(
+      '--tenant <name>',
+      'list the schedules that this tenant has set, not the configured ones',
+    )
+    .option('--after <name>', 'with --tenant, list the schedules that follow this one')
+    .option(
+      '--limit <n>',
+      'with --tenant, maximum number of schedules (default: 100)',
+      wholeNumber(1, 500),
+    );
+  schedules.handle(async (options: SchedulesOptions) =>
+    (await commands()).schedulesCommand(options),
+  );
   const actions = {
     run: 'Trigger a schedule now',
     pause: 'Pause a schedule',
@@ -261,7 +274,7 @@ function addSchedules(program: CliCommand): void {
       .add(action, description)
       .example(`skein schedules ${action} nightly`)
       .argument('<name>', 'schedule name')
-      .handle(async (options, name: string) =>
+      .handle(async (options: SchedulesOptions, name: string) =>
         (await commands()).scheduleActionCommand(action as keyof typeof actions, name, options),
       );
 }

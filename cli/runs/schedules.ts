@@ -1,6 +1,6 @@
 /** `skein schedules`: lists and controls scheduled plans. */
 
-import { printable } from '../../contracts/index.ts';
+import { failure, printable } from '../../contracts/index.ts';
 import { realClock } from '../../host/clock.ts';
 import type { ScheduleView } from '../../runs/index.ts';
 import type { ConfigView } from '../../runtime/index.ts';
@@ -18,7 +18,45 @@ import { clientOf } from '../shared/running.ts';
 import { printTable, type Row, truncate } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
 
-export async function schedulesCommand({ data, json }: GlobalOptions): Promise<number> {
+export interface SchedulesOptions extends GlobalOptions {
+  readonly tenant?: string;
+  readonly after?: string;
+  readonly limit?: number;
+}
+
+const HEADER = ['name', 'next', 'last', 'run', 'state'];
+const NAME_WIDTH = 16;
+
+export async function schedulesCommand(options: SchedulesOptions): Promise<number> {
+  const { tenant, after, limit, json } = options;
+  if (tenant !== undefined) return listOfTenant(tenant, options);
+  if (after === undefined && limit === undefined) return listConfigured(options);
+  const facts = {
+    found: 'none',
+    expected: 'a tenant, because --after and --limit page its schedules',
+  };
+  return reportError(failure('ARGUMENT_INVALID', { argument: '--tenant', ...facts }).error, json);
+}
+
+async function listOfTenant(
+  tenant: string,
+  { data, json, after, limit }: SchedulesOptions,
+): Promise<number> {
+  type Page = { readonly schedules: readonly ScheduleView[]; readonly next: string | null };
+  const request = { kind: 'listSchedules', tenant, page: { after, limit } };
+  const page = await clientOf(data).post<Page>('/v1/triggers', request);
+  if (!page.ok) return reportError(page.error, json);
+  const { schedules, next } = page.value;
+  if (json) printJson(schedules);
+  else if (schedules.length === 0)
+    printLine(printable(`The tenant ${tenant} has set no ${after ? 'further ' : ''}schedules.`));
+  // A tenant's names often differ only at the end, so they are not shortened.
+  else printTable(schedules.flatMap(rowsOf), { header: HEADER, gap: 1, fit: 'wrap' });
+  if (next !== null) printNote(printable(`For the next page: --after ${next}`));
+  return 0;
+}
+
+async function listConfigured({ data, json }: GlobalOptions): Promise<number> {
   const client = clientOf(data);
   const found = await client.get<readonly ScheduleView[]>('/v1/schedules');
   if (!found.ok) return reportError(found.error, json);
@@ -29,14 +67,15 @@ export async function schedulesCommand({ data, json }: GlobalOptions): Promise<n
       `warning: the schedules file is invalid, so its changes are not in effect: ${printable(problem.reason)}`,
     );
   if (json) printJson(found.value);
-  else if (found.value.length === 0)
-    printLine(problem ? 'No schedules.' : 'No schedules. To load some: skein up --schedules FILE');
-  else
-    printTable(found.value.flatMap(rowsOf), {
-      header: ['name', 'next', 'last', 'run', 'state'],
-      gap: 1,
-    });
+  else printConfigured(found.value, Boolean(problem));
   return 0;
+}
+
+function printConfigured(schedules: readonly ScheduleView[], isFileInvalid: boolean): void {
+  const advice = isFileInvalid ? '' : ' To load some: skein up --schedules FILE';
+  if (schedules.length === 0) printLine(`No configured schedules.${advice}`);
+  else printTable(schedules.flatMap(shortRowsOf), { header: HEADER, gap: 1 });
+  printLine(dim('To list those that a tenant has set: skein schedules --tenant NAME'));
 }
 
 function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView): readonly Row[] {
@@ -46,7 +85,7 @@ function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView
   const before = last ? [time(last.atMs), last.runId, state] : [];
 
   return [
-    [truncate(name, 16), next, ...before],
+    [name, next, ...before],
     ...(skipped > 0
       ? [dim(`  ${skipped} runs skipped: too late, or the previous run was still active`)]
       : []),
@@ -54,15 +93,24 @@ function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView
   ];
 }
 
+const shortRowsOf = (view: ScheduleView): readonly Row[] =>
+  rowsOf({ ...view, name: truncate(view.name, NAME_WIDTH) });
+
 export async function scheduleActionCommand(
   action: 'run' | 'pause' | 'resume',
   name: string,
-  { data, json }: GlobalOptions,
+  { data, json, tenant }: SchedulesOptions,
 ): Promise<number> {
+  // Ignoring the flag would act on a configured schedule of the same name.
+  if (tenant !== undefined) {
+    const expected = `none: to ${action} a schedule that a tenant has set, use the HTTP API or the console`;
+    const refused = failure('ARGUMENT_INVALID', { argument: '--tenant', found: tenant, expected });
+    return reportError(refused.error, json);
+  }
   const path = `/v1/schedules/${encodeURIComponent(name)}`;
   const view = await clientOf(data).post<ScheduleView>(path, { wish: action, by: userName() });
   if (!view.ok) return reportError(view.error, json);
   if (json) printJson(view.value);
-  else printTable(rowsOf(view.value));
+  else printTable(shortRowsOf(view.value));
   return 0;
 }
