@@ -30,9 +30,12 @@ import type { ScheduleStatusView } from './api/http/schedules.ts';
 import type { RunRequest } from './api/http/tenant-runs.ts';
 import type { TenantView } from './api/http/tenants.ts';
 import type { SpanView, StretchView, TraceView } from './api/http/traces.ts';
+import type { WebhookView } from './api/http/triggers.ts';
+import type { TenantUsage } from './api/http/usage.ts';
 import { canonicalJson } from './contracts/canonical-json.ts';
 import type { StreamEvent } from './contracts/run-stream.ts';
 import { withoutAbandoned } from './contracts/stream-reading.ts';
+import type { PublishedEvent } from './contracts/triggers.ts';
 
 export type {
   ActorDetailView,
@@ -53,6 +56,7 @@ export type {
   LogLineView,
   NodeDetailView,
   NodeView,
+  PublishedEvent,
   ReplicaView,
   RunRequest,
   RunStatisticsView,
@@ -65,7 +69,9 @@ export type {
   StreamEvent,
   StreamToken,
   StretchView,
+  TenantUsage,
   TraceView,
+  WebhookView,
 };
 export { SkeinHttpError, withoutAbandoned };
 
@@ -737,6 +743,23 @@ export class SkeinClient {
     page: { readonly prefix?: string; readonly after?: string; readonly limit?: number } = {},
   ): Promise<readonly Pick<TenantView, 'name' | 'state'>[]> {
     return (await this.#request<{ tenants: TenantView[] }>(`/v1/tenants?${queryOf(page)}`)).tenants;
+  }
+
+  /** Returns what the tenant has used in the current month. */
+  usage(): Promise<TenantUsage> {
+    return this.#request('/v1/usage');
+  }
+
+  /** Lists the tenant's webhooks, without their secrets. */
+  async webhooks(): Promise<readonly WebhookView[]> {
+    return (await this.#request<{ webhooks: WebhookView[] }>('/v1/webhooks')).webhooks;
+  }
+
+  /** Lists a page of the tenant's events that still have a run to start. `next` is the `after` of the next page. */
+  waitingEvents(
+    page: { readonly after?: string; readonly limit?: number } = {},
+  ): Promise<{ readonly events: readonly PublishedEvent[]; readonly next: string | null }> {
+    return this.#request(`/v1/waiting-events?${queryOf(page)}`);
   }
 
   /** Lists the tenant's approval requests, newest first. */

@@ -21,3 +21,15 @@ export const day = (time: string | number): string =>
 
 /** Formats a day and a time: "31 Jan, 14:05". */
 export const dayAndTime = (time: string | number): string => `${day(time)}, ${clockTime(time)}`;
+
+const BYTE_UNITS = [
+  [2 ** 30, 'GiB'],
+  [2 ** 20, 'MiB'],
+  [2 ** 10, 'KiB'],
+] as const;
+
+/** Formats a number of bytes: "512 B", "1.5 MiB". */
+export function byteCount(bytes: number): string {
+  const [size, unit] = BYTE_UNITS.find(([least]) => bytes >= least) ?? [1, 'B'];
+  return `${rounded(bytes / size)} ${unit}`;
+}

@@ -7,6 +7,7 @@ import { BusiestPlans } from './overview-plans.tsx';
 import { linkTo, type ParameterValues, useParameters } from './parameters.ts';
 import { ago, span, useQuery } from './session.ts';
 import { LAST_HOUR, rangeNamed, startOf, TIME_RANGES, type TimeRange } from './time-range.ts';
+import { UsageCard } from './usage-card.tsx';
 
 const EVERY_MS = 5_000;
 const FAILURES_SHOWN = 6;
@@ -227,6 +228,7 @@ export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOp
           <Failures codes={shown.total.codes} latest={shown.failures} scope={shown.scope} />
         </div>
       )}
+      {shown && <UsageCard client={client} />}
     </>
   );
 }

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { type ForecastView, type SkeinClient, SkeinHttpError } from 'skein/client';
 import { Problem } from './components.tsx';
 import { Graph } from './graph.tsx';
-import { countOf, jsonOf, messageOf, span, useAction } from './session.ts';
+import { countOf, jsonOf, messageOf, span, useAction, useQuery } from './session.ts';
 
 /** The session storage keys of the draft. */
 export const DRAFT_PLAN = 'skein-plan';
@@ -15,6 +15,11 @@ steps:
   - id: sum
     skill: summarize
     input: { text: "\${steps.greet.greeting} It was good to see you." }
+`;
+const EXAMPLE_SKILLS: readonly string[] = ['hello', 'summarize'];
+const OUTLINE = `plan: NAME
+steps:
+  - { id: first, skill: SKILL, input: {} }
 `;
 
 /** Builds a placeholder input from the fields that the plan reads. */
@@ -98,9 +103,22 @@ function Forecast({ forecast }: { forecast: ForecastView }) {
   );
 }
 
-export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
-  const [text, setText] = useState(sessionStorage.getItem(DRAFT_PLAN) ?? EXAMPLE_PLAN);
-  const [given, setGiven] = useState(sessionStorage.getItem(DRAFT_INPUT) ?? inputFor(EXAMPLE_PLAN));
+interface PlansProps {
+  readonly client: SkeinClient;
+  readonly mayAct: boolean;
+}
+
+/** Opens the example only for a tenant that can run it. */
+export function PlansPage({ client, mayAct }: PlansProps) {
+  const { value: skills, problem } = useQuery(() => client.skills(), 0, []);
+  if (!skills && !problem) return null;
+  const canRun = EXAMPLE_SKILLS.every((wanted) => skills?.some(({ name }) => name === wanted));
+  return <PlanEditor client={client} mayAct={mayAct} example={canRun ? EXAMPLE_PLAN : ''} />;
+}
+
+function PlanEditor({ client, mayAct, example }: PlansProps & { readonly example: string }) {
+  const [text, setText] = useState(sessionStorage.getItem(DRAFT_PLAN) ?? example);
+  const [given, setGiven] = useState(sessionStorage.getItem(DRAFT_INPUT) ?? inputFor(example));
   const [forecast, setForecast] = useState<ForecastView | undefined>();
   const [problem, setProblem] = useState<string | undefined>();
   const { isBusy, problem: refused, work } = useAction();
@@ -129,8 +147,13 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
     }
   };
   useEffect(() => {
-    sessionStorage.setItem(DRAFT_PLAN, text);
-    sessionStorage.setItem(DRAFT_INPUT, given);
+    // An untouched example is no draft, or it would follow an admin to another tenant.
+    if (text === example && given === inputFor(example))
+      for (const key of [DRAFT_PLAN, DRAFT_INPUT]) sessionStorage.removeItem(key);
+    else {
+      sessionStorage.setItem(DRAFT_PLAN, text);
+      sessionStorage.setItem(DRAFT_INPUT, given);
+    }
     const soon = setTimeout(refresh, DEBOUNCE_MS);
     return () => clearTimeout(soon);
   }, [text, given]);
@@ -149,6 +172,7 @@ export function PlansPage({ client, mayAct }: { client: SkeinClient; mayAct: boo
         <textarea
           id="plan"
           rows={12}
+          placeholder={OUTLINE}
           spellcheck={false}
           value={text}
           onInput={(event) => {

@@ -64,7 +64,7 @@ function RunRow({ run, selection, onSelect, onLabel }: RunTableProps & { run: Li
         {run.callerId ?? id}
       </td>
       <td class="right">
-        {span(elapsedMs)}
+        {span(elapsedMs)}{' '}
         {elapsedMs !== null && totalMsOf(run) - elapsedMs > SUSPENDED_MS && (
           <small class="dim total">{durationOf(run)} in total</small>
         )}

@@ -248,6 +248,12 @@ export function SkillsPage({ client, mayAct }: { client: SkeinClient; mayAct: bo
   return (
     <>
       <StaleNotice seen={query} />
+      {query.value?.length === 0 && (
+        <p class="card empty">
+          No skills are available to this tenant. Its own code is under{' '}
+          <a href="#/workflows">Workflows</a>.
+        </p>
+      )}
       <ul class="plain">
         {query.value?.map((skill) => {
           const id = `${skill.name}@${skill.version}`;

@@ -1,9 +1,11 @@
-/** The tenant's deployed workflows with their versions, and the replicas that serve its tools. */
+/** The tenant's deployed workflows with their versions, its waiting events and webhooks, and the replicas that serve its tools. */
 import type { DeploymentView, ReplicaView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
 import { dayAndTime } from './format.ts';
 import { linkTo } from './parameters.ts';
 import { ago, useQuery } from './session.ts';
+import { WaitingEventsCard } from './waiting-events-card.tsx';
+import { WebhooksCard } from './webhooks-card.tsx';
 
 const EVERY_MS = 3_000;
 
@@ -101,6 +103,8 @@ export function WorkflowsPage({ client }: { client: SkeinClient }) {
           </table>
         </section>
       ))}
+      <WaitingEventsCard client={client} />
+      <WebhooksCard client={client} />
       {replicas && (
         <section class="card">
           <h2>Replicas</h2>

@@ -1,9 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { ApiKeys } from '../../../api/http/index.ts';
 import { connect } from '../../../app.ts';
-import { LIMITS } from '../../../contracts/index.ts';
+import { LIMITS, valueIn } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { resultOf, startPlatform, workflowSource } from '../../support/tenants.ts';
 import { until } from '../../support/until.ts';
+import { openBrowser, withChromium } from '../../support/with-chromium.ts';
 
 const ticks = [];
 const tools = { tick: { isPublic: true, run: (at) => ticks.push(at) } };
@@ -108,4 +112,114 @@ it('stores no upload that was waiting when its tenant was deleted', async () => 
   await tenant.configure();
   expect(await Promise.all(uploads)).toContain('TENANT_SUSPENDED');
   expect(await tenant.deployments.list()).toEqual([]);
+});
+
+describe('the CLI', () => {
+  const keys = {};
+  const local = (...args) => skeinInProcess(args, platform.dataDir);
+  const remote = (role, ...args) => {
+    vi.stubEnv('SKEIN_URL', platform.app.url);
+    vi.stubEnv('SKEIN_API_KEY', keys[role]);
+    return skeinInProcess(args, `${platform.dataDir}/elsewhere`);
+  };
+  const names = ['digest:customer-0001', 'digest:customer-0002', 'digest:customer-0003'];
+
+  beforeAll(async () => {
+    const tenant = await platform.create('listed', {}, { 'a.ts': workflowSource('a', '') });
+    for (const name of names) await tenant.schedules.set(name, { workflow: 'a', every: '30d' });
+    keys.runner = (await tenant.createKey('web')).key;
+    const store = new ApiKeys(platform.dataDir, realPorts);
+    for (const role of ['operator', 'admin'])
+      keys[role] = valueIn(
+        store.create({ name: role, tenant: 'default', role, expiresAtMs: null }),
+      );
+    await platform.restart();
+  }, 120_000);
+
+  it('lists the tenants at a URL', async () => {
+    expect((await remote('admin', 'tenants')).stdout).toMatch(/^listed +active$/m);
+  });
+
+  it('reports that a stopped data directory cannot list all tenants', async () => {
+    const { stdout, stderr } = await skeinInProcess(['tenants'], `${platform.dataDir}/stopped`);
+    expect(stderr).toContain('needs a running node');
+    expect(stdout).not.toContain('No tenants');
+    expect(await local('tenants')).toMatchObject({
+      stdout: expect.stringContaining('listed'),
+      stderr: '',
+    });
+  });
+
+  it.each([
+    ['a data directory', local],
+    ['a URL', (...args) => remote('admin', ...args)],
+  ])("pages through a tenant's schedules at %s", async (_, skein) => {
+    expect((await skein('schedules')).stdout).toMatch(/^No configured schedules.*--tenant NAME/s);
+    const first = await skein('schedules', '--tenant', 'listed', '--limit', '2');
+    expect(first.stdout.match(/digest:\S+/g)).toEqual(names.slice(0, 2));
+    const [, after] = /--after (\S+)/.exec(first.stderr);
+    const rest = await skein('schedules', '--tenant', 'listed', '--after', after, '--json');
+    expect([JSON.parse(rest.stdout).map(({ name }) => name), rest.stderr]).toEqual([
+      [names[2]],
+      '',
+    ]);
+    expect((await skein('schedules', 'pause', names[0], '--tenant', 'listed')).code).toBe(2);
+  });
+
+  it.each([
+    ['runner', 'status', 'operator'],
+    ['runner', 'runs', 'admin'],
+    ['runner', 'audit', 'admin'],
+    ['runner', 'tenants', 'admin'],
+    ['runner', 'schedules --tenant listed', 'admin'],
+    ['operator', 'schedules --tenant listed', 'admin'],
+  ])('tells a key of the role %s that `%s` needs the role %s', async (role, command, needed) => {
+    expect((await remote(role, ...command.split(' '))).stderr).toContain(
+      `with the role ${needed},`,
+    );
+  });
+
+  it('changes no trigger through the route that carries its requests', async () => {
+    const body = { kind: 'deleteSchedule', tenant: 'listed', id: names[0] };
+    const response = await fetch(`${platform.app.url}/v1/control`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${keys.admin}`, 'content-type': 'application/json' },
+      body: JSON.stringify({ method: 'POST', path: '/v1/triggers', body }),
+    });
+    expect((await response.json()).detail).toContain("only on the node's machine");
+  });
+});
+
+withChromium("the console with a customer's key", () => {
+  it('shows its usage, webhooks and waiting events, and no skill that it lacks', async () => {
+    const files = { 'a.ts': workflowSource('sync', '', { on: ['paid'] }) };
+    const tenant = await platform.create('watcher', { offers: { tools: [] } }, files);
+    await resultOf(tenant, 'sync');
+    await tenant.configure({ offers: { tools: [] }, skills: [] });
+    await tenant.publish('paid', null, { id: 'order-7' });
+    const { url } = await tenant.webhooks.set('payments', { event: 'paid', scheme: 'stripe' });
+    const { key } = await tenant.createKey('web', { role: 'reader' });
+    await using browser = await openBrowser();
+    const page = await browser.newPage();
+    const open = (name) => page.locator('nav').getByRole('link', { name }).click();
+    await page.goto(`${platform.app.url}/#key=${key}`);
+    expect(await page.getByLabel('usage').locator('[data-name=Runs]').textContent()).toBe('1');
+    await open('Workflows');
+    expect(await page.getByLabel('webhooks').textContent()).toContain(url);
+    expect(await page.getByLabel('waiting events').textContent()).toMatch(/order-7.*sync/);
+    // The list shows a total only for a run that has been suspended.
+    await page.route(/\/v1\/runs\?/, async (route) => {
+      const json = await (await route.fetch()).json();
+      for (const run of json.runs) run.startedAt = new Date(0).toISOString();
+      await route.fulfill({ json });
+    });
+    await open('Runs');
+    const total = page.locator('.run-list .total');
+    expect(await total.evaluate((each) => getComputedStyle(each).display)).toBe('block');
+    await page.unrouteAll({ behavior: 'wait' });
+    await open('Skills');
+    await page.getByText('No skills are available').waitFor();
+    await open('Plans');
+    expect(await page.getByLabel('Plan (YAML or JSON)').inputValue()).toBe('');
+  });
 });
