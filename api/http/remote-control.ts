@@ -18,11 +18,9 @@ const PATH = /^(\/(?!(\.|%2e){1,2}(\/|$))[\w.~!*'()%-]+)+$/i;
 export const REMOTE_CONTROL: Operation = operation('sendCommand', {
   method: 'POST',
   path: REMOTE_CONTROL_PATH,
-  // `admit` requires operator or admin, so that a refusal names the role that the request needs.
-  role: 'reader',
+  role: 'operator',
   status: 200,
-  summary:
-    'Carries a request of the CLI, which needs the role operator or admin. The format is private to the CLI of the same release.',
+  summary: 'Carries a request of the CLI. The format is private to the CLI of the same release.',
   maxBodyBytes: INPUT_BYTES,
   // The handler checks the policy under the name of the equivalent operation.
   isReadOnly: true,

@@ -167,16 +167,11 @@ describe('the CLI', () => {
   });
 
   it.each([
-    ['runner', 'status', 'operator'],
-    ['runner', 'runs', 'admin'],
-    ['runner', 'audit', 'admin'],
-    ['runner', 'tenants', 'admin'],
-    ['runner', 'schedules --tenant listed', 'admin'],
-    ['operator', 'schedules --tenant listed', 'admin'],
-  ])('tells a key of the role %s that `%s` needs the role %s', async (role, command, needed) => {
-    expect((await remote(role, ...command.split(' '))).stderr).toContain(
-      `with the role ${needed},`,
-    );
+    ['runner', 'runs', /with the role operator,.* need admin/],
+    ['runner', 'tenants', /with the role admin,/],
+    ['operator', 'schedules --tenant listed', /with the role admin,/],
+  ])('tells a key of the role %s which role `%s` needs', async (role, command, advice) => {
+    expect((await remote(role, ...command.split(' '))).stderr).toMatch(advice);
   });
 
   it('changes no trigger through the route that carries its requests', async () => {
