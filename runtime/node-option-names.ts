@@ -178,11 +178,11 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   untilMs: true,
   withinMs: true,
   marksMidway: true,
+  withChanges: true,
   withDecisions: true,
   withLabels: true,
   withoutCancelled: true,
   withoutExperiments: true,
   withOutput: true,
-  withPrincipal: true,
   withTrims: true,
 });

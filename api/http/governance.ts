@@ -305,7 +305,6 @@ export const GOVERNANCE_OPERATIONS: readonly Operation[] = [
       const found = await node.post<readonly AuditEntry[]>('/v1/queries', {
         kind: 'audit',
         tenant,
-        withPrincipal: true,
         ...filter,
         ...(denied ? { denied: true } : {}),
         ...range.value,

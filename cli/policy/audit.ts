@@ -39,6 +39,7 @@ export async function auditCommand(options: AuditOptions): Promise<number> {
     untilMs,
     skill,
     tenant,
+    ...(tenant === undefined ? {} : { withChanges: true }),
     ...(denied ? { denied } : {}),
     ...(options.here ? { isHere: true } : {}),
   };

@@ -28,8 +28,8 @@ export interface AuditFilter {
   readonly skill?: string;
   /** Selects records about this tenant. */
   readonly tenant?: string;
-  /** Selects only what a skill or an API key has done. */
-  readonly withPrincipal?: boolean;
+  /** With `tenant`, also selects the changes of its settings, keys and secrets, its erasures and its halt orders. */
+  readonly withChanges?: boolean;
   /** Selects denials only. */
   readonly denied?: boolean;
   /** Selects the records of one decision ID. */
@@ -213,7 +213,7 @@ export function isWanted(
   if (decision !== undefined && record?.decision !== decision) return false;
   const facts: Partial<PolicyRequest> & { tenant?: string } = record?.request ?? Object(entry.body);
   const { principal } = facts;
-  if (filter.withPrincipal && !principal) return false;
-  if (tenant !== undefined && (principal ?? facts).tenant !== tenant) return false;
+  const owner = principal ?? (filter.withChanges ? facts : undefined);
+  if (tenant !== undefined && owner?.tenant !== tenant) return false;
   return skill === undefined || principal?.name === skill;
 }

@@ -28,7 +28,9 @@ async function publish(tenant, id) {
   return tenant.run(runs[0].id).status();
 }
 const audit = async (filter) =>
-  valueIn(await node.post('/v1/queries', { kind: 'audit', limit: 1_000, ...filter }));
+  valueIn(
+    await node.post('/v1/queries', { kind: 'audit', limit: 1_000, withChanges: true, ...filter }),
+  );
 
 it("an event runs its tenant's code once, with its tenant's secret, and is counted for it", async () => {
   for (const tenant of [acme, globex, acme]) await publish(tenant, '1');
@@ -75,8 +77,9 @@ it('every audit record has a tenant, by which it is found', async () => {
     timeoutMs: 10_000,
   };
   valueIn(await node.post('/v1/halts', { ...halt, scope: { kind: 'tenant', name: 'acme' } }));
+  const all = await audit({});
   const selected = await Promise.all(['acme', 'globex', '*'].map((tenant) => audit({ tenant })));
-  expect(selected.flat()).toHaveLength((await audit({})).length);
+  expect(selected.flat()).toEqual(expect.arrayContaining(all));
   expect(selected[0].map(({ type }) => type)).toEqual(
     expect.arrayContaining([
       'tenant.changed',
