@@ -84,7 +84,7 @@ export interface TenantTriggers {
    * Starts every deployed workflow that has the event in `on`, with the payload as its input. A repeat
    * with the same name and `id` returns the first runs.
    * @example
-   * const { runs } = await app.tenant('acme').publish('order.paid', order, { id: order.id });
+   * const { runs } = await app.tenant('acme').publish('order.paid', { cents: 1200 }, { id: 'order-17' });
    */
   publish(
     name: string,

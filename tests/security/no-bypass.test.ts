@@ -235,6 +235,8 @@ const STAGES: readonly Rule[] = [
       'runs/tools/replica-messages.ts': 'reads the text of a pattern, not a skill',
       'skills/deployments/build.ts': 'compresses the bundles of a folder, and executes nothing',
       'skills/deployments/source-imports.ts': 'reads the paths of imports from a syntax tree',
+      'skills/deployments/source-definitions.ts': 'reads the paths of imports from a syntax tree',
+      'runtime/usage/usage-ledger.ts': 'reads the name of a meter, not a skill',
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'actors/workflow/workflow-lanes.ts': 'measures its length',

@@ -149,7 +149,7 @@ test('an upload calls only the tools that its key allows, and gets no grants of 
   }
   const message = { skill: 'reader', key: 'a', type: 'get', tenant: 'tools' };
   expect(await node.actors.ask(message)).toMatchObject({
-    error: { code: denied, message: expect.stringContaining('does not grant') },
+    error: { code: denied, message: expect.stringContaining('name a secret') },
   });
   const typesOf = async (tenant: string) =>
     JSON.stringify(await new SkeinClient({ url, key: keyOf(tenant) }).actorTypes());

@@ -101,7 +101,7 @@ export async function storeMarkedData(tenant: TenantHandle, mark: string): Promi
     secret: `${mark}-secret-of-the-hook`,
   });
   await tenant.publish('paid', { text: `${mark}-payload` }, { id: `${mark}-eventid` });
-  await tenant.secrets.set('crm', { value: `${mark}-secret`, hosts: ['127.0.0.1:26500'] });
+  await tenant.secrets.set('crm', { value: `${mark}-secret`, hosts: ['localhost'] });
 }
 
 export const tagsIn = (hits: readonly string[], marker: string): string[] =>

@@ -76,7 +76,11 @@ it.each([
   ['an event that is not in a list', withOptions("on: 'x'"), /^a\.ts:3:1: \/on: /],
   ['a wildcard event', withOptions("on: ['a',\n'order.*']"), /^a\.ts:4:1: \/on\/1: /],
   ['a misspelt option', withOptions("onn: ['x']"), /^a\.ts:3:1: \/onn: /],
-  ['a bad host', withOptions("capabilities: { http: {\nhosts: ['https://x/'] } }"), /^a\.ts:4:9: /],
+  [
+    'a bad host',
+    withOptions("capabilities: { http: {\nhosts: ['https://localhost/'] } }"),
+    /^a\.ts:4:9: /,
+  ],
   [
     'a limit under a computed name',
     withOptions('limits: { memoryMiB: 1e6 }', "'A'.toLowerCase()"),

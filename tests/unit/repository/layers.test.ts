@@ -20,6 +20,7 @@ const DIRECT_IMPORTS = new Set([
   'runs/code/compile-thread.ts > skills/without-types.ts',
   'skills/packages/code-hash-thread.ts > contracts/syntax-tree.ts',
   'skills/packages/scopes.ts > contracts/syntax-tree.ts',
+  'skills/deployments/source-definitions.ts > contracts/syntax-tree.ts',
   'skills/deployments/source-imports.ts > contracts/syntax-tree.ts',
   'skills/packages/rewrite-thread.ts > contracts/syntax-tree.ts',
   // The test kit's index leaves out the workflow engine, which most tests do not need.
