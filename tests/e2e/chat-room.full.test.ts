@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { expect, it } from 'vitest';
-import { moduleKey } from '../../actors/module/module-kind.ts';
+import { moduleKey } from '../../actors/index.ts';
 import { ControlClient } from '../../api/control/client.ts';
 import { place } from '../../cluster/ownership/placement.ts';
 import { partitionOf } from '../../cluster/partitions/partition-keys.ts';
