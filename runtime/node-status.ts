@@ -25,6 +25,7 @@ export function readinessOf({
   retention,
   cleanup,
   partitioned,
+  tenants,
 }: NodeParts): Readiness {
   const { system, tree, names } = base.main;
   const { haltedBy, channel } = services.halts.status();
@@ -38,7 +39,7 @@ export function readinessOf({
     isRefused: place?.isRefused() ?? false,
     membership: base.opened.cluster?.membership?.(),
     isSuperseded: base.opened.cluster?.isSuperseded?.(),
-    isStateAway: channel === 'away',
+    isStateAway: channel === 'away' || (base.opened.cluster !== undefined && !tenants.isLoaded),
     stateLoss: base.opened.cluster?.lossMonitor?.loss,
     storageOutage: partitioned?.outage(),
     isIsolated: partitioned?.isIsolated,

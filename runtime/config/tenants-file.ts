@@ -153,7 +153,7 @@ export class TenantLimits {
     return terms.ok ? terms.value.offers : undefined;
   }
 
-  /** Fails with TENANT_SUSPENDED, or with NODE_AWAY while the state of the tenant is unknown. */
+  /** Fails with TENANT_SUSPENDED, or with a retryable error while the state of the tenant is unknown. */
   refusal(tenant: string): Failure | undefined {
     const record = this.#recordOf(tenant);
     return record.ok ? refuseInactive(tenant, record.value?.state) : record;

@@ -1,5 +1,6 @@
 /** Creates, changes and follows the tenants that are managed at run time. */
 import {
+  type Failure,
   failure,
   type Json,
   KeyedMutex,
@@ -68,6 +69,10 @@ export class NodeTenants {
   /** The record with which the latest deletion of each tenant began. */
   readonly #deletions = new Map<string, TenantRecord>();
   #timer: TimerHandle | undefined;
+  /** Has the cause once a read has failed, such as a loss of data that the operator must accept. */
+  #notLoaded: Failure = failure('NODE_AWAY', {
+    reason: 'the node has not read the tenants of its cluster yet',
+  });
   #hasCurrentKeys = false;
   #isClosed = false;
 
@@ -86,6 +91,10 @@ export class NodeTenants {
     await within(this.#parts.ports.timers, FIRST_READ_MS, this.#poll(1));
   }
 
+  get isLoaded(): boolean {
+    return this.#directory.isLoaded;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -96,11 +105,11 @@ export class NodeTenants {
     if (this.#directory.isLoaded) await resultOf(() => this.#directory.sync());
   }
 
-  /** Returns null for a tenant without a record. Fails with NODE_AWAY until the records have been read. */
+  /** Returns null for a tenant without a record. Until the records have been read, it fails with NODE_AWAY or CLUSTER_UNAVAILABLE. */
   readonly find = (tenant: string): Result<TenantRecord | null> =>
     this.#directory.isLoaded
       ? success(this.#directory.records.get(tenant) ?? null)
-      : failure('NODE_AWAY', { reason: 'the node has not read the tenants of its cluster yet' });
+      : this.#notLoaded;
 
   /** Like `find`, without the secrets. */
   accessOf(tenant: string): Result<TenantAccess | null> {
@@ -215,8 +224,13 @@ export class NodeTenants {
       if (count % POLLS_PER_VERIFICATION === 0) await this.#directory.verifyNextShard();
       if (!this.#hasCurrentKeys) await this.#encryptForCluster();
     } catch (thrown) {
+      const reason = reasonOf(thrown);
+      if (this.#parts.announce)
+        this.#notLoaded = failure('CLUSTER_UNAVAILABLE', {
+          reason: `the node cannot read the tenants: ${reason}`,
+        });
       // An outage of the store has alerts of its own.
-      log.debug('cannot read the tenants', { reason: reasonOf(thrown) });
+      log.debug('cannot read the tenants', { reason });
     }
     if (!this.#isClosed)
       this.#timer = ports.timers.after(POLL_MS, () => void this.#poll(count + 1));
