@@ -6,6 +6,7 @@
  */
 import { failure, reasonOf } from './errors.ts';
 import { type Result, success } from './outcome.ts';
+import { plainJsonText } from './plain-json.ts';
 import { RefusedPart } from './refused-part.ts';
 
 /** Deeper nesting is rejected, so that no value can overflow the stack of a reader. */
@@ -83,7 +84,8 @@ type KeysOf = (record: object) => readonly string[];
 
 function checkedText(value: unknown, argument: string, keysOf: KeysOf): Result<string> {
   try {
-    return success(write(value, 0, keysOf));
+    const plain = keysOf === Object.keys ? plainJsonText(value) : undefined;
+    return success(plain ?? write(value, 0, keysOf));
   } catch (thrown) {
     const problem = RefusedPart.is(thrown)
       ? { pointer: thrown.pointer, found: thrown.message }

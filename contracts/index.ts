@@ -62,6 +62,7 @@ export {
   type ToolAccess,
 } from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
+export { EncodedJson, encodedJsonOf, keepEncoded } from './encoded-json.ts';
 export {
   ERASURE_STATES,
   type ErasureRemainder,

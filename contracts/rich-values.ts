@@ -4,11 +4,13 @@
  * so its imports have no dependencies.
  */
 import type { Json } from './outcome.ts';
+import { plainJsonText } from './plain-json.ts';
 import { parseTimestamp } from './timestamp.ts';
 
 /** The key that marks a value which JSON cannot express. */
 export const VALUE_TAG = '$skein';
 const DEPTH_MAX = 60;
+const FIELD = { enumerable: true, writable: true, configurable: true };
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 /** Thrown for a value that cannot be stored. */
@@ -30,15 +32,16 @@ export class UnsupportedValueError extends TypeError {
 
 const tagged = (type: string, value: Json): Json => ({ [VALUE_TAG]: type, value });
 
+/** The objects that enclose the current part, and the keys that lead to it. */
 interface Position {
-  readonly pointer: string;
-  readonly parents: readonly object[];
+  readonly parents: object[];
+  readonly keys: (string | number)[];
 }
 
-const below = (at: Position, key: string | number): Position => ({
-  ...at,
-  pointer: `${at.pointer}/${String(key).replaceAll('~', '~0').replaceAll('/', '~1')}`,
-});
+function unsupported({ keys }: Position, found: string): UnsupportedValueError {
+  const parts = keys.map((key) => `/${String(key).replaceAll('~', '~0').replaceAll('/', '~1')}`);
+  return new UnsupportedValueError(parts.join(''), found);
+}
 
 /**
  * Returns the JSON form of a value, for the input of a run or a signal. It supports JSON, `Date`,
@@ -47,13 +50,23 @@ const below = (at: Position, key: string | number): Position => ({
  * @example
  * await node.runs.signal(runId, 'paid', { by: 'billing', value: encodeValue({ at: new Date() }) });
  */
-export const encodeValue = (value: unknown): Json => encode(value, { pointer: '', parents: [] });
+export const encodeValue = (value: unknown): Json => encode(value, { parents: [], keys: [] });
+
+/** Returns the text of `encodeValue`, without a copy if the value is plain JSON. */
+export function stringifyValue(value: unknown): string {
+  const text = plainJsonText(value);
+  const isFinal = text !== undefined && !mayHaveTags(text) && !text.includes('"__proto__"');
+  return isFinal ? text : JSON.stringify(encodeValue(value));
+}
+
+/** Returns false if a text of `JSON.stringify` needs no `decodeValue`. */
+export const mayHaveTags = (json: string): boolean => json.includes(VALUE_TAG);
 
 function encode(value: unknown, at: Position): Json {
   switch (typeof value) {
     case 'string':
       if (value.isWellFormed()) return value;
-      throw new UnsupportedValueError(at.pointer, 'a string with a lone surrogate');
+      throw unsupported(at, 'a string with a lone surrogate');
     case 'boolean':
       return value;
     case 'number':
@@ -63,45 +76,64 @@ function encode(value: unknown, at: Position): Json {
       return tagged('BigInt', String(value));
     case 'undefined':
       return tagged('undefined', null);
-    case 'object':
+    case 'object': {
       if (value === null) return null;
-      if (at.parents.includes(value)) throw new UnsupportedValueError(at.pointer, 'a cycle');
+      if (at.parents.includes(value)) throw unsupported(at, 'a cycle');
       if (at.parents.length >= DEPTH_MAX)
-        throw new UnsupportedValueError(at.pointer, `a value nested over ${DEPTH_MAX} levels`);
-      return encodeObject(value, { ...at, parents: [...at.parents, value] });
+        throw unsupported(at, `a value nested over ${DEPTH_MAX} levels`);
+      at.parents.push(value);
+      const encoded = encodeObject(value, at);
+      at.parents.pop();
+      return encoded;
+    }
     default:
-      throw new UnsupportedValueError(at.pointer, `a ${typeof value}`);
+      throw unsupported(at, `a ${typeof value}`);
   }
+}
+
+function encodeMember(member: unknown, key: string | number, at: Position): Json {
+  at.keys.push(key);
+  const encoded = encode(member, at);
+  at.keys.pop();
+  return encoded;
+}
+
+function encodeList(items: Iterable<unknown>, at: Position): Json {
+  const list: Json[] = [];
+  for (const item of items) list.push(encodeMember(item, list.length, at));
+  return list;
 }
 
 function encodeObject(value: object, at: Position): Json {
   const prototype: unknown = Object.getPrototypeOf(value);
-  const list = (items: Iterable<unknown>): Json =>
-    Array.from(items, (item, index) => encode(item, below(at, index)));
-  if (Array.isArray(value)) return list(value);
+  if (Array.isArray(value)) return encodeList(value, at);
   if (prototype === null || prototype === Object.prototype) return encodeRecord(value, at);
   if (prototype === Date.prototype) return tagged('Date', (value as Date).toJSON());
-  if (prototype === Map.prototype) return tagged('Map', list(value as Map<unknown, unknown>));
-  if (prototype === Set.prototype) return tagged('Set', list(value as Set<unknown>));
+  if (prototype === Map.prototype)
+    return tagged('Map', encodeList(value as Map<unknown, unknown>, at));
+  if (prototype === Set.prototype) return tagged('Set', encodeList(value as Set<unknown>, at));
   if (value instanceof Uint8Array) return tagged('Uint8Array', toBase64(value));
   if (value instanceof ArrayBuffer) return tagged('ArrayBuffer', toBase64(new Uint8Array(value)));
   if (value instanceof Error) return tagged('Error', encodeError(value, at));
-  if (value instanceof Promise)
-    throw new UnsupportedValueError(at.pointer, 'a Promise that lacks an await');
+  if (value instanceof Promise) throw unsupported(at, 'a Promise that lacks an await');
   // The bundler shortens the names of the classes that stand in for web APIs.
   const name = Object(value)[Symbol.toStringTag] || value.constructor?.name || 'a class';
-  throw new UnsupportedValueError(at.pointer, `an instance of ${name}`);
+  throw unsupported(at, `an instance of ${name}`);
 }
 
 function encodeRecord(record: object, at: Position): Json {
-  const entries: [string, Json][] = [];
-  for (const [key, member] of Object.entries(record)) {
+  const fields: Record<string, Json> = {};
+  for (const key of Object.keys(record)) {
+    const member = (record as Record<string, unknown>)[key];
     if (member === undefined) continue;
     encode(key, at);
-    entries.push([key, encode(member, below(at, key))]);
+    const value = encodeMember(member, key, at);
+    // An assignment to an inherited name such as `__proto__` would not create a field.
+    if (key in fields) Object.defineProperty(fields, key, { ...FIELD, value });
+    else fields[key] = value;
   }
-  const isAmbiguous = entries.some(([key]) => key === VALUE_TAG || key === '__proto__');
-  return isAmbiguous ? tagged('Object', entries) : Object.fromEntries(entries);
+  const isAmbiguous = Object.hasOwn(fields, VALUE_TAG) || Object.hasOwn(fields, '__proto__');
+  return isAmbiguous ? tagged('Object', Object.entries(fields)) : fields;
 }
 
 /** The stack is left out, because it would reveal the paths of one process to another. */
@@ -114,7 +146,7 @@ function encodeError(error: Error, at: Position): Json {
     if (key in fields || key === 'stack' || key === VALUE_TAG) continue;
     const member: unknown = Reflect.get(error, key);
     encode(key, at);
-    if (member !== undefined) fields[key] = encode(member, below(at, key));
+    if (member !== undefined) fields[key] = encodeMember(member, key, at);
   }
   return fields;
 }
@@ -131,7 +163,10 @@ export function decodeValue(json: unknown): unknown {
   const isTagged = typeof type === 'string' && Object.keys(json).length === 2;
   const decoded = isTagged ? decodeTagged(type, value) : NOT_TAGGED;
   if (decoded !== NOT_TAGGED) return decoded;
-  return Object.fromEntries(Object.entries(json).map(([key, each]) => [key, decodeValue(each)]));
+  const fields: Record<string, unknown> = { ...json };
+  for (const key of Object.keys(fields))
+    if (typeof fields[key] === 'object') fields[key] = decodeValue(fields[key]);
+  return fields;
 }
 
 const NOT_TAGGED = Symbol('not tagged');

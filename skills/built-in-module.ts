@@ -40,7 +40,7 @@ export async function builtIn(name: string): Promise<string> {
   const workflows = [
     'skills/workflow-runtime/*',
     'workflow.ts',
-    'contracts/{causes,credentials,rich-values,thrown-values,timestamp,trimmed-value}.ts',
+    'contracts/{causes,credentials,plain-json,rich-values,thrown-values,timestamp,trimmed-value}.ts',
   ];
   const bundled = [`skills/{${name},platform}/*`, ...(name === 'run_code' ? workflows : [])];
   const files = [...own, ...globSync(bundled, { cwd: ROOT }).sort()];

@@ -1,8 +1,10 @@
 /** Prepares the result of a call for the workflow's code, within the size that its sandbox takes. */
 import { bytesInBatch } from '../../actors/index.ts';
 import {
+  encodedJsonOf,
   failure,
   type Json,
+  keepEncoded,
   LIMITS,
   type Result,
   type SkeinError,
@@ -19,7 +21,7 @@ const CHARACTER_BYTES = 3;
 const STORED_LENGTH_MAX = 63 * 1024 * 1024;
 
 const bytesOf = (value: unknown): number =>
-  bytesInBatch([0, JSON.stringify(value)]) + ENVELOPE_BYTES;
+  bytesInBatch([0, encodedJsonOf(value as Json).text]) + ENVELOPE_BYTES;
 
 /** Returns the output of a call in the form of `encodeValue`, which tools and children already use. */
 export const encodedOutput = (via: CommandRoute | undefined, output: Json): Json =>
@@ -54,7 +56,7 @@ export function withinLimit(
 
 /** Fails the attempt of a tool whose result the journal would refuse, which would pause the run. */
 export function storable(tool: string, result: Result<Json>): Result<Json> {
-  const json = result.ok ? JSON.stringify(result.value) : '';
+  const json = result.ok ? keepEncoded(result.value).text : '';
   // Escaping at most doubles the length.
   if (2 * json.length <= STORED_LENGTH_MAX || JSON.stringify(json).length <= STORED_LENGTH_MAX)
     return result;

@@ -4,13 +4,13 @@ import {
   ATTEMPT_MS,
   contractOf,
   type Execution,
-  hashOf,
   type LocalCall,
   resourcesOf,
 } from '../../actors/index.ts';
 import {
   type CodeInput,
   decodeValue,
+  encodedJsonOf,
   type Failure,
   failure,
   type Json,
@@ -457,7 +457,7 @@ export class CallTargets {
     this.#executing.delete(step.id);
     return {
       result,
-      ...(result.ok && { outputHash: hashOf(result.value) }),
+      ...(result.ok && { outputHash: encodedJsonOf(result.value).hash }),
       usage: { ...NO_USAGE, wallMs: system.clock.monotonicMs() - startMs },
       tape: { seed: '', startWallMs, effects: [] },
       limitTouched: false,

@@ -10,6 +10,7 @@ import {
   type FetchHint,
   failure,
   type Json,
+  keepEncoded,
   PATCHES_MAX,
   type Result,
   type Step,
@@ -139,20 +140,32 @@ const checkReply = checker(
   }),
 );
 
-function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
-  const refuse = (found: string) =>
-    failure('SKILL_OUTPUT_INVALID', { skill, pointer: '', found, expected: 'valid JSON' });
+const refuse = (skill: string, found: string): Result<never> =>
+  failure('SKILL_OUTPUT_INVALID', { skill, pointer: '', found, expected: 'valid JSON' });
+
+function parse<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
   let parsed: unknown;
   try {
     parsed = JSON.parse(json);
   } catch {
-    return refuse('a malformed message');
+    return refuse(skill, 'a malformed message');
   }
-  if (!checkedJson(parsed, 'message').ok) return refuse('a value that cannot be stored');
   const checked = check(parsed);
   return checked.ok
     ? success(checked.value)
     : failure('SKILL_OUTPUT_INVALID', { skill, ...checked.mismatch });
+}
+
+/** Returns the JSON in which a parsed message is stored. */
+function storedText(message: unknown, skill: string): Result<string> {
+  const text = checkedJson(message, 'message');
+  return text.ok ? text : refuse(skill, 'a value that cannot be stored');
+}
+
+function read<T>(json: string, check: (value: unknown) => Checked<T>, skill: string): Result<T> {
+  const parsed = parse(json, check, skill);
+  const text = parsed.ok ? storedText(parsed.value, skill) : parsed;
+  return text.ok ? parsed : text;
 }
 
 /** Fails with SKILL_OUTPUT_INVALID. */
@@ -169,10 +182,13 @@ export interface IssuedCommand {
 /** Fails with SKILL_OUTPUT_INVALID. */
 export function readCommand(line: string, workflow: string): Result<IssuedCommand> {
   const [head, optionsJson, callers = ''] = line.split('\t', 3);
-  const parsed = read(`[${head},${optionsJson}]`, checkCommand, workflow);
+  const parsed = parse(`[${head},${optionsJson}]`, checkCommand, workflow);
   if (!parsed.ok) return parsed;
   const [[kind, target, input], options] = parsed.value;
   const command = { kind, target, input, options } as Command;
+  const text = storedText(command, workflow);
+  if (!text.ok) return text;
+  keepEncoded(command as unknown as Json, text.value);
   return success({ command, digest: commandDigest(line), callers });
 }
 

@@ -18,6 +18,7 @@ import {
   type EmittedItems,
   EVENT_ID_LABEL,
   EVENT_LABEL,
+  encodedJsonOf,
   failure,
   type Json,
   LIMITS,
@@ -254,7 +255,7 @@ export class WorkflowInstance {
     for (const { cause, nowMs } of this.#history.inputs.slice(this.#inputs.length, length)) {
       const input = await this.#inputFor(cause);
       if (!input.ok) return input;
-      const json = this.#jsonOf(input.value);
+      const json = this.#jsonOfInput(input.value);
       this.#bytes += json.length;
       this.#inputs.push([nowMs, json]);
     }
@@ -265,6 +266,12 @@ export class WorkflowInstance {
 
   #jsonOf(value: unknown): string {
     return sortsKeys(this.#history.behaviour) ? canonicalJson(value) : JSON.stringify(value);
+  }
+
+  /** Reuses the text of a result, which was encoded when it arrived. */
+  #jsonOfInput(input: WorkflowInput): string {
+    if (input.kind !== 'result' || sortsKeys(this.#history.behaviour)) return this.#jsonOf(input);
+    return `{"kind":"result","seq":${input.seq},"value":${encodedJsonOf(input.value).text}}`;
   }
 
   async #inputFor(cause: InputRecord['cause']): Promise<Result<WorkflowInput>> {

@@ -5,7 +5,7 @@ import type {
   WorkflowHost,
   WorkflowStatus,
 } from '../../contracts/index.ts';
-import { encodeValue, UnsupportedValueError } from '../../workflow.ts';
+import { stringifyValue, UnsupportedValueError } from '../../contracts/rich-values.ts';
 import { type Interruptible, onAbort } from './abort.ts';
 import { PERMANENT_SHIELD } from './shields.ts';
 import { type Pending, pending, rejected } from './tasks.ts';
@@ -69,11 +69,11 @@ export class Commands {
 
   /** Sends a command, and expects no result. Throws if it is too large, or has an unsupported value. */
   post(kind: CommandKind, target: string, input: unknown, options: object): void {
-    const value = input === undefined ? null : encodeValue(input);
+    const head = `["${kind}",${JSON.stringify(target)},${stringifyValue(input ?? null)}]`;
     const { stackTraceLimit } = Error;
     Reflect.set(Error, 'stackTraceLimit', stackTraceLimit && CALLERS_MAX);
     try {
-      this.#host.command(`${JSON.stringify([kind, target, value])}\t${JSON.stringify(options)}`);
+      this.#host.command(`${head}\t${JSON.stringify(options)}`);
     } finally {
       Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
     }

@@ -11,6 +11,7 @@ import type {
   WorkflowInput,
   WorkflowStatus,
 } from '../../contracts/index.ts';
+import { mayHaveTags, stringifyValue } from '../../contracts/rich-values.ts';
 import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../contracts/workflow-protocol.ts';
 import { CancelledError, decodeValue, encodeValue, type Workflow } from '../../workflow.ts';
 import { Cancellation } from './cancellation.ts';
@@ -32,6 +33,8 @@ import { currentScope, enterScope, ROOT_SCOPE } from './scope.ts';
 import { Shields } from './shields.ts';
 import { hasUnwatchedCode, pending, rejected, watchFailures } from './tasks.ts';
 import { Timers } from './timers.ts';
+
+type Decode = (value: Json) => unknown;
 
 export class Instance implements WorkflowGuest, Operations {
   readonly host: WorkflowHost;
@@ -91,12 +94,13 @@ export class Instance implements WorkflowGuest, Operations {
     }
     enterScope(ROOT_SCOPE);
     watchFailures();
-    if (input.kind === 'start') void this.#start(input);
+    const decode = (value: Json): unknown => (mayHaveTags(json) ? decodeValue(value) : value);
+    if (input.kind === 'start') void this.#start(input, decode);
     else if (input.kind === 'cancel') this.#cancel(input.message);
     else if (input.kind === 'part') this.#receive(input.seq, input.value as ResponsePart);
-    else if (input.kind !== 'signal') this.#settle(input);
+    else if (input.kind !== 'signal') this.#settle(input, decode);
     else {
-      this.mailbox.add({ ...input, value: decodeValue(input.value), position });
+      this.mailbox.add({ ...input, value: decode(input.value), position });
       if (!this.#ending && !this.#finishing) this.handlers.step();
     }
   };
@@ -162,7 +166,7 @@ export class Instance implements WorkflowGuest, Operations {
 
   emit(value: unknown): void {
     if (this.#isAnswering) throw new TypeError('a query only reads, so it cannot call ctx.emit');
-    this.host.emit(JSON.stringify(encodeValue(value ?? null)));
+    this.host.emit(stringifyValue(value ?? null));
   }
 
   patched(name: string): boolean {
@@ -201,7 +205,7 @@ export class Instance implements WorkflowGuest, Operations {
     return commands.open.size === 0 && mailbox.awaited.length === 0 && !awaitsHandler;
   }
 
-  async #start(start: Extract<WorkflowInput, { kind: 'start' }>): Promise<void> {
+  async #start(start: Extract<WorkflowInput, { kind: 'start' }>, decode: Decode): Promise<void> {
     const { workflow, input, gates, isProbe, runtime = 1 } = start;
     this.#isProbe = isProbe;
     this.#patches = new Patches(start);
@@ -211,7 +215,7 @@ export class Instance implements WorkflowGuest, Operations {
     const definition = this.#workflows.get(workflow);
     if (!definition) return this.#end({ kind: 'unknown', known: [...this.#workflows.keys()] });
     try {
-      const given = decodeValue(input);
+      const given = decode(input);
       if (isProbe) return this.#end(await issueGates(this, definition, given, start));
       const ctx = contextOf(this, start);
       const { value, issues } = (
@@ -236,7 +240,7 @@ export class Instance implements WorkflowGuest, Operations {
     command.onPart?.(part);
   }
 
-  #settle(input: Extract<WorkflowInput, { kind: 'result' | 'failure' }>): void {
+  #settle(input: Extract<WorkflowInput, { kind: 'result' | 'failure' }>, decode: Decode): void {
     const { seq } = input;
     const command = this.commands.close(seq);
     if (!command) {
@@ -248,7 +252,7 @@ export class Instance implements WorkflowGuest, Operations {
     command.task.resumed();
     if (input.kind === 'result')
       return deadlineMs === undefined
-        ? resolve(decodeValue(input.value))
+        ? resolve(decode(input.value))
         : this.timers.reach(deadlineMs, () => resolve(undefined));
     const isEndedEarly = input.error.code === 'RUN_CANCELLED';
     // Each client library has its own error for an abort.

@@ -6,6 +6,8 @@
 import { hash } from 'node:crypto';
 import {
   type Clock,
+  type EncodedJson,
+  encodedJsonOf,
   failure,
   type Journal,
   type Json,
@@ -35,10 +37,8 @@ const RECENT_WRITES_MAX = 1_000;
  */
 export const FRESH_MS = 60_000;
 
-const formOf = (value: Json, text: string): StoredValue =>
-  text.length <= INLINE_LENGTH
-    ? { value }
-    : { hash: hash('sha256', text), bytes: Buffer.byteLength(text) };
+const formOf = (value: Json, encoded: EncodedJson): StoredValue =>
+  encoded.text.length <= INLINE_LENGTH ? { value } : { hash: encoded.hash, bytes: encoded.bytes };
 
 const streamOf = (contentHash: string): string => `content/${contentHash}`;
 
@@ -143,17 +143,29 @@ export class Contents {
     readonly stored: StoredValue;
     readonly written: Promise<Result<unknown>> | undefined;
   } {
-    const text = JSON.stringify(value);
-    const stored = formOf(value, text);
+    const encoded = encodedJsonOf(value);
+    const stored = formOf(value, encoded);
     if ('value' in stored) return { stored, written: undefined };
-    const done = this.#written.get(stored.hash)?.done ?? this.#write(stored.hash, text);
-    this.#remember(stored.hash, done, run);
-    return { stored, written: done };
+    return { stored, written: this.storeEncoded(encoded, run) };
+  }
+
+  /** Stores a value that is too large for an event. Settles once the journal has committed it. */
+  storeEncoded({ hash, text }: EncodedJson, run?: string): Promise<Result<unknown>> {
+    const done = this.#written.get(hash)?.done ?? this.#write(hash, text);
+    this.#remember(hash, done, run);
+    return done;
+  }
+
+  /** Stores a recently written value again without having it. Returns undefined for any other. */
+  renew(contentHash: string): Promise<Result<unknown>> | undefined {
+    const { done } = this.#written.get(contentHash) ?? {};
+    if (done) this.#remember(contentHash, done);
+    return done;
   }
 
   /** Returns the form that an immutable object has in an event, without writing it. */
   formOf(value: object): StoredValue {
-    const stored = this.#known.get(value) ?? formOf(value as Json, JSON.stringify(value));
+    const stored = this.#known.get(value) ?? formOf(value as Json, encodedJsonOf(value as Json));
     this.#known.set(value, stored);
     return stored;
   }
@@ -161,11 +173,8 @@ export class Contents {
   /** Like `store`, but for an immutable object, which is serialised only once. */
   storeImmutable(value: object): ReturnType<Contents['store']> {
     const stored = this.#known.get(value);
-    const known = stored && 'hash' in stored ? this.#written.get(stored.hash) : undefined;
-    if (stored && known && 'hash' in stored) {
-      this.#remember(stored.hash, known.done);
-      return { stored, written: known.done };
-    }
+    const written = stored && 'hash' in stored && this.renew(stored.hash);
+    if (written) return { stored, written };
     const made = this.store(value as Json);
     this.#known.set(value, made.stored);
     return made;

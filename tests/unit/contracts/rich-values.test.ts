@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { canonicalJson, decodeValue, encodeThrown, encodeValue } from '../../../contracts/index.ts';
+import { stringifyValue } from '../../../contracts/rich-values.ts';
 
 const roundTrip = (value) => decodeValue(JSON.parse(canonicalJson(encodeValue(value))));
 
@@ -18,7 +19,28 @@ it('every supported value survives its JSON form', () => {
       fc.array(tie('value')).map((items) => new Set(items)),
     ),
   }));
-  fc.assert(fc.property(value, (given) => void expect(roundTrip(given)).toEqual(given)));
+  fc.assert(
+    fc.property(value, (given) => {
+      expect(roundTrip(given)).toEqual(given);
+      expect(stringifyValue(given)).toBe(JSON.stringify(encodeValue(given)));
+    }),
+  );
+});
+
+it.each([
+  ['negative zero', [-0]],
+  ['a hole', new Array(1)],
+  ['an undefined item', [undefined]],
+  ['a tag', { $skein: 'Date', value: null }],
+  ['the key __proto__', JSON.parse('{"a":{"__proto__":1}}')],
+  ['inherited names', { constructor: 1, toString: 2 }],
+  ['a hidden toJSON', Object.defineProperty({ a: 1 }, 'toJSON', { value: () => 'other' })],
+  ['an array with toJSON', Object.assign([1], { toJSON: () => 'other' })],
+])('the fast path keeps %s', (_, given) => {
+  expect(stringifyValue(given)).toBe(JSON.stringify(encodeValue(given)));
+  expect(Object.entries(decodeValue(JSON.parse(stringifyValue(given))))).toEqual(
+    Object.entries(Array.isArray(given) ? [...given] : given),
+  );
 });
 
 it('bytes are standard base64', () => {
@@ -46,7 +68,8 @@ it.each([
   [['\ud800'], '/0', 'a string with a lone surrogate'],
   [{ floats: new Float32Array(1) }, '/floats', 'an instance of Float32Array'],
 ])('%o is refused at %s', (value, pointer, found) => {
-  expect(() => encodeValue(value)).toThrow(expect.objectContaining({ pointer, found }));
+  for (const encode of [encodeValue, stringifyValue])
+    expect(() => encode(value)).toThrow(expect.objectContaining({ pointer, found }));
 });
 
 it('a cycle is refused, except that a thrown error only loses that reference', () => {
