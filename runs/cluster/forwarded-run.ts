@@ -4,12 +4,13 @@
  */
 
 import type { SkillPackage } from '../../contracts/index.ts';
-import { failure, type Json, keepNewest, type Result, success } from '../../contracts/index.ts';
-import { loadValue, type StoredValue } from '../../store/index.ts';
+import { failure, type Result, success } from '../../contracts/index.ts';
+import type { StoredValue } from '../../store/index.ts';
 import { type PrepareParts, readsNodeFiles, underOwnRules } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { skillsOf } from '../engine/tool-calls.ts';
+import { StoredPackages } from '../history/stored-packages.ts';
 import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { ValueLookup } from './run-values.ts';
 
@@ -19,12 +20,9 @@ export interface ForwardedRun extends Omit<NewRun, 'definition'> {
   readonly skills: Readonly<Record<string, StoredValue>>;
 }
 
-const PACKAGES_MAX = 100;
-
 export class ForwardedRuns {
   readonly #history: PartitionedJournal;
   readonly #prepare: PrepareParts;
-  readonly #packages = new Map<string, SkillPackage>();
 
   constructor(history: PartitionedJournal, prepare: PrepareParts) {
     this.#prepare = prepare;
@@ -60,7 +58,7 @@ export class ForwardedRuns {
     for (const [wanted, where] of Object.entries(stored)) {
       const skill = await this.#load(where);
       if (!skill.ok) return skill;
-      skills.set(wanted, skill.value as SkillPackage);
+      skills.set(wanted, skill.value);
     }
     const whole: RunDefinition = { ...definition, skills };
     const missing = whole.plan.steps
@@ -85,14 +83,11 @@ export class ForwardedRuns {
     });
   }
 
-  async #load(where: StoredValue): Promise<Result<Json | SkillPackage>> {
-    if ('value' in where) return success(where.value);
-    const known = this.#packages.get(where.hash);
-    if (known) return success(known);
-    const fetched = await this.#history.values.fetchPackage(where.hash);
-    const loaded = fetched.ok ? await loadValue(where, this.#history.journal) : fetched;
-    if (loaded.ok)
-      keepNewest(this.#packages, where.hash, loaded.value as unknown as SkillPackage, PACKAGES_MAX);
-    return loaded;
+  async #load(where: StoredValue): Promise<Result<SkillPackage>> {
+    const { journal, values } = this.#history;
+    const packages = StoredPackages.of(journal);
+    const isHere = 'value' in where || packages.cached(where.hash);
+    const fetched = isHere ? undefined : await values.fetchPackage(where.hash);
+    return fetched?.ok === false ? fetched : packages.load(where);
   }
 }

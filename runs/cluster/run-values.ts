@@ -2,11 +2,10 @@
  * Copies the values that events refer to between a node's journal and the cluster. A skill package is
  * stored once for the whole cluster, under its hash, until `PackageRetention` finds it unused.
  */
-import { hash as hashOf } from 'node:crypto';
 import {
+  EncodedJson,
   type Journal,
   type JournalEvent,
-  type Json,
   type Result,
   resultOf,
   success,
@@ -44,6 +43,7 @@ export class RunValues {
   /** The values that the journal is still writing, which cannot be read from it yet. */
   readonly #writing = new Map<string, readonly JournalEvent[]>();
   readonly #shared = new Map<string, Promise<Result<void>>>();
+  readonly #fetching = new Map<string, Promise<Result<void>>>();
   /** The writes that the catalog may not know yet. */
   readonly #inFlight = new Map<Promise<unknown>, readonly JournalEvent[]>();
 
@@ -101,11 +101,16 @@ export class RunValues {
 
   /** Copies a package from the cluster into the journal, unless it is there. */
   fetchPackage(hash: string): Promise<Result<void>> {
-    return this.#copyIn(hash, async () => {
+    const download: ValueLookup = async () => {
       const storage = this.#parts.storage();
       const found = storage.ok ? await storage.value.objects.get(PACKAGE_PREFIX + hash) : storage;
       return found.ok ? success(found.value?.toString()) : found;
-    });
+    };
+    const fetched =
+      this.#fetching.get(hash) ??
+      this.#copyIn(hash, download).finally(() => this.#fetching.delete(hash));
+    this.#fetching.set(hash, fetched);
+    return fetched;
   }
 
   /** Copies into the journal what the events refer to. A value that the cluster lacks is reported when it is read. */
@@ -120,15 +125,15 @@ export class RunValues {
     return success(undefined);
   }
 
+  /** A value that is there already is stored again, which protects it from deletion until its events follow. */
   async #copyIn(hash: string, lookup: ValueLookup): Promise<Result<void>> {
     const { local, contents } = this.#parts;
+    if ((await contents.renew(hash))?.ok) return success(undefined);
     const here = await readContentText(hash, local);
     const text = here.ok && here.value !== undefined ? here : await lookup(hash);
     if (!text.ok) return text;
-    if (text.value === undefined || hashOf('sha256', text.value) !== hash)
-      return success(undefined);
-    // A value that is there already is stored again, which protects it from deletion until its events follow.
-    const written = await contents.store(JSON.parse(text.value) as Json).written;
+    const encoded = text.value === undefined ? undefined : new EncodedJson(text.value);
+    const written = encoded?.hash === hash ? await contents.storeEncoded(encoded) : undefined;
     return written?.ok === false ? written : success(undefined);
   }
 

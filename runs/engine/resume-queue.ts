@@ -3,7 +3,6 @@
 import {
   isOutage,
   type Journal,
-  type Json,
   type KeyedMutex,
   type Result,
   type RunId,
@@ -94,7 +93,6 @@ export class ResumeQueue {
   readonly #loading = new Set<RunId>();
   /** Runs that could continue if their tenant were not suspended. */
   readonly #held = new Map<RunId, TenantId>();
-  readonly #packages = new Map<string, Json>();
   readonly due: DueRuns;
 
   constructor(parts: ResumeParts, target: ResumeTarget) {
@@ -254,10 +252,7 @@ export class ResumeQueue {
     queuedMs: number | undefined,
   ): Promise<SkeinError | 'later' | 'skip' | undefined> {
     const { journal, halted, system, approvals, placement } = this.#parts;
-    const loaded = await loadRun(runId, journal, false, {
-      withoutResults: true,
-      packages: this.#packages,
-    });
+    const loaded = await loadRun(runId, journal, false, { withoutResults: true });
     if (!loaded.ok) return isOutage(loaded.error) ? 'later' : loaded.error;
     if (!loaded.value) return 'skip';
     const { definition: stored, past, context } = loaded.value;

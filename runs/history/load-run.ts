@@ -3,7 +3,6 @@
 import {
   failure,
   type Json,
-  keepNewest,
   type RecordedEvent,
   type Result,
   type RunId,
@@ -16,6 +15,7 @@ import { type JournalReader, loadValue, type StoredValue } from '../../store/ind
 import type { RunArgs, RunDefinition } from '../engine/run-args.ts';
 import { type RunLog, runStream } from './run-log.ts';
 import { recordOf } from './run-record.ts';
+import { StoredPackages } from './stored-packages.ts';
 
 /** The definition that is stored when a run starts. */
 export interface StoredDefinition
@@ -39,11 +39,9 @@ export interface LoadedRun {
 export interface LoadOptions {
   /** Leaves the results of a workflow's calls out of `past.values`. Together they may not fit in memory. */
   readonly withoutResults?: boolean;
-  /** A cache by hash, through which runs share one copy of each package. */
-  readonly packages?: Map<string, Json>;
+  /** The packages may lack their source. */
+  readonly withoutSources?: boolean;
 }
-
-const CACHED_PACKAGES_MAX = 100;
 
 /**
  * Loads a run. Returns undefined for a finished run unless `isOver` is true. Fails with
@@ -79,13 +77,11 @@ export async function loadForReport(
   const { skills: first, ...rest } = stored.value as unknown as StoredDefinition;
   const skills = { ...first, ...record.skills };
   const packages = new Map<string, SkillPackage>();
+  const source = StoredPackages.of(journal);
   for (const [wanted, where] of Object.entries(skills)) {
-    const cached = 'hash' in where && options.packages?.get(where.hash);
-    const skill = cached ? success(cached) : await loadValue(where, journal);
+    const skill = await (options.withoutSources ? source.loadOutline(where) : source.load(where));
     if (!skill.ok) return skill;
-    if (options.packages && 'hash' in where)
-      keepNewest(options.packages, where.hash, skill.value, CACHED_PACKAGES_MAX);
-    packages.set(wanted, skill.value as unknown as SkillPackage);
+    packages.set(wanted, skill.value);
   }
   const values = new Map<string, Map<number, Json>>();
   const steps = record.workflow && options.withoutResults ? [] : record.steps;

@@ -138,7 +138,10 @@ async function reportOf(
   const key = `${run.runId} ${run.changedAtMs}`;
   const before = known.get(key);
   if (before) return success(before);
-  const loaded = await loadForReport(run.runId, journal, true, { withoutResults: true });
+  const loaded = await loadForReport(run.runId, journal, true, {
+    withoutResults: true,
+    withoutSources: true,
+  });
   if (!loaded.ok) return loaded;
   if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = loaded.value;
