@@ -73,7 +73,7 @@ const isRefused = (attempts: readonly Attempt[]): boolean =>
 /** Tries once to start the runs of an event. */
 export function startSubscribers(
   tenant: TenantId,
-  event: NewEvent,
+  event: NewEvent & Partial<Pick<WaitingEvent, 'acceptedAtMs'>>,
   workflows: readonly string[],
   parts: TriggerParts,
 ): Promise<readonly Attempt[]> {
@@ -84,7 +84,10 @@ export function startSubscribers(
       const runId = runIdOf(tenant, event, workflow);
       return {
         workflow,
-        error: await startOnce({ runId, tenant, workflow, input, labels }, parts),
+        error: await startOnce(
+          { runId, tenant, workflow, input, labels, causedAtMs: event.acceptedAtMs },
+          parts,
+        ),
       };
     }),
   );

@@ -110,7 +110,7 @@ export async function startScheduled(
   const { workflow } = schedule.definition;
   const labels = { ...schedule.definition.labels, schedule: id };
   const error = await startOnce(
-    { runId: run.runId as RunId, tenant, workflow, input, labels },
+    { runId: run.runId as RunId, tenant, workflow, input, labels, causedAtMs: run.atMs },
     parts,
   );
   schedule.error = error?.message ?? null;

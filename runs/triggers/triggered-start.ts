@@ -3,6 +3,7 @@ import {
   type Failure,
   failure,
   type Json,
+  keepNewest,
   type ResourceLimits,
   type Result,
   type RunId,
@@ -33,6 +34,8 @@ interface TriggeredRun {
   readonly workflow: string;
   readonly input: Json | undefined;
   readonly labels: Readonly<Record<string, string>>;
+  /** Set if the caller retries. It tells this cause from an equal one of a deleted tenant with the same name. */
+  readonly causedAtMs: number | undefined;
 }
 
 /** The stored form of a failed start. */
@@ -61,23 +64,43 @@ export function refuseLabels(labels: object = {}): Failure | undefined {
 export const triggeredRunId = (tenant: string, ...cause: readonly (string | number)[]): RunId =>
   runIdForKey(tenant, `\n${JSON.stringify(cause)}`);
 
+type Attempt = Promise<SkeinError | undefined>;
+
+/**
+ * The attempts on each node that have taken longer than `START_MS`. The next retry takes one up. If it
+ * started afresh, it would be late again, and the retries alone would keep a slow cluster overloaded.
+ */
+const lateAttempts = new WeakMap<RunStarter, Map<string, Attempt>>();
+const LATE_ATTEMPTS_MAX = 100_000;
+
 /** Returns null once the run exists, or why it may not. */
 export async function startOnce(
-  { runId, tenant, workflow, input, labels }: TriggeredRun,
+  { runId, tenant, workflow, input, labels, causedAtMs }: TriggeredRun,
   { node, timers, limitsOf, refusal }: TriggerParts,
 ): Promise<StartError | null> {
-  const attempt = async (): Promise<SkeinError | undefined> => {
+  const exists = async (): Promise<boolean> => (await node.query({ kind: 'run', run: runId })).ok;
+  const attempt = async (): Attempt => {
     const target = { kind: 'skill', skill: workflow } as const;
     const error =
       refusal(tenant)?.error ??
       (await beginRun({ target, runId, tenant, input, labels, profile: limitsOf(tenant) }, node));
     if (!error) return undefined;
     // A repeat can be refused for any reason before its ID is found to be in use.
-    const earlier = await node.query({ kind: 'run', run: runId });
-    if (earlier.ok) return undefined;
+    if (await exists()) return undefined;
     return error.code === 'RUN_CONFLICT' || error.code === 'JOURNAL_CONFLICT' ? NOT_YET : error;
   };
-  const ended = await within(timers, START_MS, attempt());
+  const late = lateAttempts.get(node) ?? new Map<string, Attempt>();
+  lateAttempts.set(node, late);
+  const key = `${runId} ${causedAtMs}`;
+  const earlier = late.get(key);
+  // Its confirmation may have been lost.
+  const started = earlier
+    ? Promise.race([earlier, exists().then((isFound) => (isFound ? undefined : earlier))])
+    : attempt();
+  late.delete(key);
+  const ended = await within(timers, START_MS, started);
+  if (ended === 'late' && causedAtMs !== undefined)
+    keepNewest(late, key, started, LATE_ATTEMPTS_MAX);
   if (!ended) return null;
   const { code, message, retryable } = ended === 'late' ? NOT_YET : ended;
   return { code, retryable, message: Buffer.from(message).toString('utf8', 0, MESSAGE_BYTES) };

@@ -38,6 +38,8 @@ const { values } = parseArgs({
 const range = (length) => [...Array(Number(length)).keys()];
 const IDLE_MS = 20_000;
 const ZONES = ['Europe/Vienna', 'America/New_York', 'Asia/Kathmandu', 'Pacific/Auckland'];
+/** Three nodes and hundreds of sandbox hosts share one machine, so waits are reported and not judged. */
+const PATIENCE_MS = 600_000;
 const DUE_EACH = 5;
 const due = Math.min(values.schedules, DUE_EACH * values.tenants);
 const folder = fs.mkdtempSync(join(tmpdir(), 'skein-tenants-'));
@@ -59,7 +61,9 @@ try {
   const key = await cluster.skein('keys', 'create', 'platform', '--role', 'admin');
   const urls = cluster.nodes.map(({ url }) => new URL(url).origin);
   apps = await Promise.all(
-    range(3).map((at) => connect({ key, url: [...urls.slice(at), ...urls.slice(0, at)] })),
+    range(3).map((at) =>
+      connect({ key, url: [...urls.slice(at), ...urls.slice(0, at)], timeoutMs: PATIENCE_MS }),
+    ),
   );
   if (values.idle !== '0') await addIdleTenants();
   await forEach('deploys', values.tenants, 3, deploy);
@@ -78,7 +82,7 @@ try {
   await replaced;
   const scheduled = () =>
     new Set(crm.requests.flatMap(({ url }) => (url.includes('/daily') ? url : [])));
-  await until('the scheduled runs', () => scheduled().size >= due, 600_000);
+  await until('the scheduled runs', () => scheduled().size >= due, PATIENCE_MS);
   await stopFlood();
   checkRequests(2 * count + due);
   await deleteFirstTenant();
@@ -162,7 +166,7 @@ async function publish(at) {
   let [run] = (await send()).runs;
   do [run] = (await delay(run.state === 'waiting' ? 200 : 0).then(send)).runs;
   while (run.state === 'waiting');
-  await tenant.run(run.id).result({ signal: AbortSignal.timeout(180_000) });
+  await tenant.run(run.id).result({ signal: AbortSignal.timeout(PATIENCE_MS) });
 }
 
 /** Sets a daily schedule whose next time is `atMs`, as a clock in its time zone shows that. */

@@ -6,7 +6,14 @@ import {
   simulatedTime,
 } from '../../chaos/environment/index.ts';
 import { VirtualActors } from '../../cluster/index.ts';
-import { type Failure, failure, type NodeId, success, valueIn } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type NodeId,
+  sleep,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
 import { ActorSystem } from '../../kernel/index.ts';
 import { duplicateRunId } from '../../runs/engine/run-request.ts';
 import type { ExecuteRequest } from '../../runs/index.ts';
@@ -27,6 +34,8 @@ export class SimulatedTriggers {
   subscribers = ['mail', 'sync'];
   attempts = 0;
   startMs = 1;
+  /** How long each request waits before the node looks at it. */
+  queuedMs = 0;
   schedulesMax = 1_000;
   isHalted = false;
   tenantRefusal: Failure | undefined;
@@ -70,10 +79,12 @@ export class SimulatedTriggers {
       node: {
         execute: (request, onEvent) =>
           this.#execute(request, () => onEvent({ type: 'run.started' } as never)),
-        query: (async ({ run }: { run: string }) =>
-          this.runs.has(run)
+        query: (async ({ run }: { run: string }) => {
+          if (this.queuedMs > 0) await sleep(this.time.timers, this.queuedMs);
+          return this.runs.has(run)
             ? success({ run: this.runs.get(run) })
-            : failure('RUN_NOT_FOUND', { runId: run })) as never,
+            : failure('RUN_NOT_FOUND', { runId: run });
+        }) as never,
       },
     });
   }
@@ -102,6 +113,7 @@ export class SimulatedTriggers {
 
   async #execute(request: ExecuteRequest, onStarted: () => void): Promise<never> {
     this.attempts++;
+    if (this.queuedMs > 0) await sleep(this.time.timers, this.queuedMs);
     const { runId } = request;
     const refused =
       this.refuse(request) ?? (this.runs.has(runId) && { ok: false, error: duplicateRunId(runId) });

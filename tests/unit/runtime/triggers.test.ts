@@ -115,6 +115,17 @@ describe('an event', () => {
   });
 });
 
+it('an overloaded node confirms the starts of events and schedules, and does not repeat them', async () => {
+  const world = new SimulatedTriggers();
+  [world.subscribers, world.queuedMs] = [['sync'], 10_000];
+  await set(world, { every: '1h' });
+  await publish(world, '1');
+  await world.time.advance(HOUR + 5 * MINUTE);
+  expect((await publish(world, '1')).runs).toMatchObject([{ state: 'started' }]);
+  expect((await control(world, 'get')).last).toMatchObject({ state: 'running' });
+  expect([world.attempts, world.runs.size]).toEqual([3, 2]);
+});
+
 describe('a schedule of a tenant', () => {
   it.each([
     ['2026-03-29T00:00Z', /^03-29T01:[03]0$/, '2026-03-30T00:30Z'],
