@@ -59,6 +59,7 @@ export async function moduleOf(
       names: output.map.names,
       sources: output.map.sources,
       isWorkflow: manifest.workflow !== undefined,
+      isSandboxed: manifest.sandbox !== false,
     },
     REWRITE_MS_MAX,
   );

@@ -13,8 +13,10 @@ import {
 import { type AnyNode, type Function as FunctionNode, parse } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
 import { HOOKS, REST } from '../workflow-runtime/async-functions.ts';
+import { type Origin, originOfFile } from './bundle-statements.ts';
 import { AWAITED, around, type Edit, hooksAt, TASK, type Wrapper } from './hook-calls.ts';
 import { lostNameOf, naming, type RecordedName } from './original-names.ts';
+import { NO_PRUNING, pruningOf } from './prune.ts';
 
 export interface MappedModule {
   readonly text: string;
@@ -23,24 +25,18 @@ export interface MappedModule {
   readonly names: readonly string[];
 }
 
-/** Who has written a source. The platform's functions and promises are not tracked. */
-type Origin = 'author' | 'package' | 'platform';
-
 export interface RewriteTask extends MappedModule {
   readonly sources: readonly string[];
   readonly isWorkflow: boolean;
-  /** Keeps only one position for each line that the author has not written. */
+  /** Removes the library code that nothing uses. */
+  readonly prunes: boolean;
+  /** Keeps only one position for each line of a package, as is always done for the platform. */
   readonly thinsMap: boolean;
 }
 
 const ARGUMENT = '__skein_';
 const PROLOGUE = `const ${TASK} = ${HOOKS}.task(); let ${AWAITED};`;
 const LINE_END = /(?<=[\n\u2028\u2029]|\r(?!\n))/;
-
-function originOfFile(source: string): Origin {
-  if (source.startsWith('skein:')) return 'platform';
-  return source.includes('node_modules/') ? 'package' : 'author';
-}
 
 export default function rewrite(task: RewriteTask): MappedModule {
   const { text, names, sources } = task;
@@ -49,9 +45,12 @@ export default function rewrite(task: RewriteTask): MappedModule {
   const segments = decode(task.mappings);
   const edits: Edit[] = [];
   const statements: Edit[] = [];
+  const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
+  const { unused, replacements } = task.prunes ? pruningOf(program, text) : NO_PRUNING;
 
   /** `owner` is the innermost function around the node. */
   function visit(node: AnyNode, parent: AnyNode, owner?: FunctionNode): void {
+    if (unused.has(node)) return;
     const isFunction = 'params' in node;
     const wrappers = task.isWorkflow ? hooksAround(node, parent, owner) : [];
     const name = isFunction || 'superClass' in node ? lostName(node, parent) : undefined;
@@ -63,7 +62,9 @@ export default function rewrite(task: RewriteTask): MappedModule {
         node.generator ? generatorWrapperOf(node) : wrapperOf(node, parent, text, name),
       );
     for (const { before } of wrappers) edits.push(...before);
-    for (const child of childrenOf(node)) visit(child, node, isFunction ? node : owner);
+    const replacement = replacements.get(node);
+    if (replacement !== undefined) edits.push(replacing(node, replacement));
+    else for (const child of childrenOf(node)) visit(child, node, isFunction ? node : owner);
     for (const { after } of wrappers.reverse()) edits.push(after);
   }
 
@@ -93,22 +94,42 @@ export default function rewrite(task: RewriteTask): MappedModule {
       lineOf(variable).findLast(([column]) => column === variable.loc?.start.column)?.[4] ?? -1
     ];
 
-  const program = parse(text, { ecmaVersion: 'latest', sourceType: 'module', locations: true });
   visit(program, program);
   // The sort is stable, so edits at one offset stay nested as they were made.
   const all = [...statements, ...edits].sort((a, b) => a.at - b.at);
-  const moved = shifted(segments, text, all);
+  const isKept = keptLines(unused);
+  const moved = shifted(segments, text, all).filter(isKept);
   return {
-    text: edited(text, all),
-    mappings: encode(task.thinsMap ? thinned(moved, origins) : moved),
+    text: edited(text, all).split(LINE_END).filter(isKept).join(''),
+    mappings: encode(thinned(moved, origins, task.thinsMap)),
     names: task.thinsMap ? [] : names,
   };
 }
 
-const thinned = (segments: SourceMapMappings, origins: readonly Origin[]): SourceMapMappings =>
+/** The padding keeps the columns of the source map in order. */
+function replacing({ start, end }: AnyNode, text: string): Edit {
+  return { at: start, text: text.padEnd(end - start), removed: end - start };
+}
+
+/** Returns a filter for an array that has an element for each line. */
+function keptLines(unused: ReadonlySet<AnyNode>): (line: unknown, index: number) => boolean {
+  const dropped = new Set<number>();
+  for (const { loc } of unused)
+    for (let line = loc?.start.line ?? 0; line <= (loc?.end.line ?? -1); line++)
+      dropped.add(line - 1);
+  return (_, index) => !dropped.has(index);
+}
+
+const thinned = (
+  segments: SourceMapMappings,
+  origins: readonly Origin[],
+  isLarge: boolean,
+): SourceMapMappings =>
   segments.map((line) => {
+    const origin = origins[line.at(-1)?.[1] ?? -1];
+    if (!isLarge && origin !== 'platform') return line;
     const plain = line.map((segment) => segment.slice(0, 4) as SourceMapSegment);
-    if (origins[line.at(-1)?.[1] ?? -1] === 'author') return plain;
+    if (origin === 'author') return plain;
     // A segment in the first column may only continue the line before it.
     const first = plain.find(([column]) => column > 0) ?? plain[0];
     if (first) first[0] = 0;

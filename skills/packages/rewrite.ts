@@ -1,6 +1,6 @@
 /**
- * Finishes esbuild's output: restores names, lets a workflow's runtime see what each async function
- * awaits, and thins a large source map.
+ * Finishes esbuild's output: removes unused library code, restores names, lets a workflow's runtime
+ * see what each async function awaits, and thins a large source map.
  * The parser runs on a worker thread, because a bundle may be large and untrusted.
  */
 import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
@@ -9,6 +9,8 @@ import type { MappedModule, RewriteTask } from './rewrite-thread.ts';
 
 const THREAD_URL = moduleBeside(import.meta.url, 'rewrite-thread');
 const FULL_MAPPINGS_MAX = 512 * 1024;
+/** Without these helpers, esbuild's own tree shaking has left nothing to prune. */
+const NAMESPACES_OR_WRAPPERS = /^var __(?:export|esm) = /m;
 const THREADS_MAX = 2;
 const IDLE_MS = 10_000;
 
@@ -17,11 +19,13 @@ let threads: TaskPool<RewriteTask, MappedModule> | undefined;
 
 /** Rejects if the module cannot be parsed in time. */
 export async function rewritten(
-  bundle: Omit<RewriteTask, 'thinsMap'>,
+  bundle: Omit<RewriteTask, 'thinsMap' | 'prunes'> & { readonly isSandboxed: boolean },
   timeoutMs: number,
 ): Promise<MappedModule> {
-  const task = { ...bundle, thinsMap: bundle.mappings.length > FULL_MAPPINGS_MAX };
-  if (!task.isWorkflow && !task.thinsMap && !mayHaveRenamed(task.text)) return bundle;
+  const thinsMap = bundle.mappings.length > FULL_MAPPINGS_MAX;
+  const prunes = bundle.isSandboxed && NAMESPACES_OR_WRAPPERS.test(bundle.text);
+  const task = { ...bundle, thinsMap, prunes };
+  if (!task.isWorkflow && !thinsMap && !prunes && !mayHaveRenamed(task.text)) return bundle;
   threads ??= taskPool(THREAD_URL, THREADS_MAX, { idleMs: IDLE_MS });
   const late = new AbortController();
   const timer = realTimers.after(timeoutMs, () => late.abort());

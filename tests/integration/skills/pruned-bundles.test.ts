@@ -1,0 +1,73 @@
+/** A bundle loses the library code that nothing uses, and behaves as before. */
+import { expect, it } from 'vitest';
+import { valueIn } from '../../../contracts/index.ts';
+import { withoutMap } from '../../../sandbox/index.ts';
+import { sourceOf } from '../../../sandbox/run/source-positions.ts';
+import { projectOf, resultOf } from '../../support/built-project.ts';
+
+/** `lib` is a namespace that its package re-exports, which esbuild keeps whole. */
+async function built(skill: string, library: string) {
+  const { build } = projectOf({
+    'skill/index.ts': `import { lib } from 'dep';\n${skill}`,
+    'node_modules/dep/package.json': '{ "name": "dep", "type": "module" }',
+    'node_modules/dep/index.js': `export * as lib from './lib.js';`,
+    'node_modules/dep/inner.js': `export const deep = () => 'deep', spare = () => 'UNUSED';`,
+    'node_modules/dep/lib.js': `export * as inner from './inner.js';\n${library}`,
+  });
+  const skillPackage = valueIn(await build());
+  return { skillPackage, text: withoutMap(skillPackage.source) };
+}
+
+it('drops unused definitions, and keeps effects and source positions', async () => {
+  const { skillPackage, text } = await built(
+    `export default () => [lib.used(), lib.inner.deep(),\n  lib.effects];`,
+    `export const effects = [];
+    const note = (name) => effects.push(name);
+    export const used = () => 'used';
+    export const pure = /* @__PURE__ */ note('UNUSED');
+    export class Spare extends Error { field = note('UNUSED'); }
+    export const call = note('call');
+    export const argument = /* @__PURE__ */ String(note('argument'));
+    export class Eager { static field = note('static'); }
+    export const { destructured } = { get destructured() { return note('getter'); } };`,
+  );
+  const effects = ['call', 'argument', 'static', 'getter'];
+  expect(await resultOf(skillPackage)).toEqual(['used', 'deep', effects]);
+  expect(text).not.toContain('UNUSED');
+  const lines = text.split('\n');
+  const line = lines.findIndex((each) => /^\s+effects\s*$/.test(each));
+  const site = sourceOf(skillPackage, line + 1, lines[line].indexOf('effects') + 1);
+  expect(site.at).toMatch(/^index\.ts:3:/);
+});
+
+it.each([
+  ['is enumerated', 'Object.keys(lib)', ['count', 'increment', 'inner', 'self']],
+  ['is indexed', `lib[['co', 'unt'].join('')]`, 0],
+  ['is the receiver of a function', 'lib.self()', 0],
+  ['has a variable that changes', '[lib.increment(), lib.count]', [1, 1]],
+  ['is reached by eval', `eval('typeof increment')`, 'function'],
+])('a namespace that %s works', async (_, expression, expected) => {
+  const { skillPackage } = await built(
+    `export default () => (lib.count, ${expression});`,
+    `export let count = 0;
+    export const increment = () => ++count;
+    export function self() { return this.count; }`,
+  );
+  expect(await resultOf(skillPackage)).toEqual(expected);
+});
+
+it('evaluates a platform module when the code first uses it', async () => {
+  const { skillPackage, text } = await built(
+    `export default () => lib.convert('é');`,
+    `const root = globalThis;
+    export function convert(text) {
+      const { TextEncoder: Indirect } = root;
+      const all = { URL, TextDecoder, Blob };
+      class Link extends URL {}
+      const bytes = new Indirect().encode(text);
+      return [new all.TextDecoder().decode(bytes), new Link('http://a/' + text).pathname, new Blob([text]).size];
+    }`,
+  );
+  expect(await resultOf(skillPackage)).toEqual(['é', '/%C3%A9', 2]);
+  expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
+});
