@@ -98,6 +98,8 @@ export interface Invocation extends ExecutionRequest {
   readonly place?: StepPlace;
   /** Calls of one skill and tenant with the same lane go to one sandbox host, which keeps state for them. */
   readonly lane?: string;
+  /** The packages of the members of `entry`, which the pool checks instead of `skill`. */
+  readonly packages?: readonly SkillPackage[];
   /** On the pool's monotonic clock, the time at which the call leaves the queue because its caller has gone. */
   readonly startByMs?: number | undefined;
   /** Called when the call leaves the queue. Only a caller on the pool's thread may set it. */

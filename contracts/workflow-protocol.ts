@@ -181,6 +181,8 @@ export interface WorkflowStatus {
 /** Delivers inputs to an instance of a workflow. Each input is followed by all the microtasks that it causes. */
 export interface Activation {
   readonly instance: string;
+  /** In a batch of several packages, the position of its own among the `members` of the call. */
+  readonly member?: number;
   /** The number of inputs that the instance already has. At 0 it is created. */
   readonly from: number;
   /** The workflow's clock at each input, and the input's JSON. */

@@ -191,7 +191,7 @@ export {
   type Withheld,
 } from './run/run-request.ts';
 export { exitFailure } from './run/run-result.ts';
-export type { BatchedTurn, RunEntry } from './run/schema-rules.ts';
+export type { BatchedTurn, BatchMember, RunEntry } from './run/schema-rules.ts';
 export { callSiteOf, withoutMap } from './run/source-positions.ts';
 export {
   insteadOf,

@@ -27,6 +27,7 @@ export function queuedCall(
     avoidThreads,
     place,
     lane,
+    packages,
     onStart,
     isCompact,
     rebuildsLane,

@@ -9,6 +9,7 @@ import {
   describeSandboxExit,
   LIMITS,
   type SkeinError,
+  type SkillPackage,
   skeinError,
 } from '../../contracts/index.ts';
 import {
@@ -78,7 +79,9 @@ export const skillPoolActor = defineActor({
   }),
   receive: {
     invoke: (state, invocation: Invocation, ctx) => {
-      const refused = state.refusal?.(invocation.skill);
+      const refused = packagesOf(invocation)
+        .map((each) => state.refusal?.(each))
+        .find(Boolean);
       if (refused) return failedExecution(refused, invocation, '');
       const barred = whyBarred(state, invocation, ctx);
       if (barred) return failedWith(barred, invocation);
@@ -228,6 +231,8 @@ export const skillPoolActor = defineActor({
   },
 });
 
+const packagesOf = ({ skill, packages = [skill] }: Invocation): readonly SkillPackage[] => packages;
+
 const slotOf = (state: PoolState, { incarnation }: ActorRef): Slot | undefined =>
   state.slots.values().find((slot) => refOf(state, slot).incarnation === incarnation);
 
@@ -258,7 +263,9 @@ function whyBarred(
       found: 'none',
       expected: 'the tenant of the call',
     });
-  const halted = state.halted?.(subjectOf(invocation.skill, invocation.tenant));
+  const halted = packagesOf(invocation)
+    .map((each) => state.halted?.(subjectOf(each, invocation.tenant)))
+    .find(Boolean);
   if (halted) return halted;
   const key = keyOf(invocation);
   const quarantined = state.quarantined.get(key);

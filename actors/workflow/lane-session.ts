@@ -5,17 +5,28 @@
 import {
   type Activation,
   type ActivationReport,
+  isOutage,
   type Result,
+  type SkeinError,
   success,
 } from '../../contracts/index.ts';
+import type { Member } from './deployment-group.ts';
 import type { Lane, LaneKind, LaneOutcome, Unfinished } from './lane.ts';
 
-/** The lanes of one package and tenant. */
+/** The lanes of a tenant's package or deployment. */
 export interface LaneSource {
   readonly laneFor: (kind: LaneKind, instance: string) => Lane;
   readonly instancesMax: () => number;
   /** Reports that this many runs have exceeded the memory of a host together. */
   readonly overflowedWith: (instances: number) => void;
+}
+
+/** The place of a package among the workflows of its deployment. */
+export interface Sharing {
+  readonly lanes: LaneSource;
+  readonly member: Member;
+  /** Reports that a run has harmed a host, so the next runs of the package keep to their own. */
+  readonly keepApart: () => void;
 }
 
 /** After these errors, another run in the same batch or isolate may have been the cause. */
@@ -31,7 +42,10 @@ const LOSSES_MAX = 2;
 const LOST: Result<ActivationReport> = success(null);
 
 export class LaneSession {
-  readonly #lanes: LaneSource;
+  readonly #ownLanes: LaneSource;
+  readonly #sharing: Sharing | undefined;
+  /** Those of the deployment, until a batch there has failed. */
+  #lanes: LaneSource;
   readonly #instance: string;
   readonly #onQueued: ((isQueued: boolean) => void) | undefined;
   #lane: Lane;
@@ -42,11 +56,17 @@ export class LaneSession {
   /** The number of instances in the host whose memory this run exhausted, until it has passed alone. */
   #overflowedWith: number | undefined;
 
-  constructor(lanes: LaneSource, instance: string, onQueued?: (isQueued: boolean) => void) {
+  constructor(
+    { lanes, sharing }: { readonly lanes: LaneSource; readonly sharing: Sharing | undefined },
+    instance: string,
+    onQueued?: (isQueued: boolean) => void,
+  ) {
     this.#onQueued = onQueued;
-    this.#lanes = lanes;
+    this.#ownLanes = lanes;
+    this.#sharing = sharing;
+    this.#lanes = sharing?.lanes ?? lanes;
     this.#instance = instance;
-    this.#lane = lanes.laneFor('shared', instance).join(instance);
+    this.#lane = this.#lanes.laneFor('shared', instance).join(instance);
     this.#failuresSeen = this.#lane.failures;
   }
 
@@ -55,13 +75,18 @@ export class LaneSession {
     onCpu?: (cpuMs: number) => void,
   ): Promise<Result<ActivationReport>> => {
     const own = { ...activation, instance: this.#instance };
-    const outcome = await this.#lane.submit(own, this.#unfinished, this.#onQueued);
+    const outcome = await this.#lane.submit({
+      activation: own,
+      member: this.#isInDeployment ? this.#sharing?.member : undefined,
+      follows: this.#unfinished,
+      onQueued: this.#onQueued,
+    });
     this.#onQueued?.(false);
     if (!activation.isReplay) onCpu?.(outcome.cpuMs ?? 0);
     const { report } = outcome;
     if (this.#isClosed) return report;
     this.#unfinished = report.ok ? unfinishedAfter(own, report.value) : undefined;
-    if (!report.ok) return this.#afterFailure(report.error.code, outcome);
+    if (!report.ok) return this.#afterFailure(report.error, outcome);
     if (report.value === null) this.#afterLoss();
     else if (!activation.isReplay) this.#afterProgress();
     return report;
@@ -72,8 +97,14 @@ export class LaneSession {
     this.#lane.leave(this.#instance);
   };
 
+  get #isInDeployment(): boolean {
+    return this.#lanes !== this.#ownLanes;
+  }
+
   #afterProgress(): void {
-    if (this.#overflowedWith) this.#lanes.overflowedWith(this.#overflowedWith);
+    if (this.#overflowedWith)
+      for (const lanes of [this.#ownLanes, this.#sharing?.lanes])
+        lanes?.overflowedWith(this.#overflowedWith);
     this.#overflowedWith = undefined;
     this.#losses = 0;
   }
@@ -90,10 +121,20 @@ export class LaneSession {
 
   /** Memory is measured for a whole host, so only a run that has one to itself fails for memory. */
   #afterFailure(
-    code: string,
+    error: SkeinError,
     { report, isOwn, neighbours }: LaneOutcome,
   ): Result<ActivationReport> {
-    if (!SHARED_LIMITS.has(code) || this.#lane.kind === 'exclusive') return report;
+    const { code } = error;
+    const isLimit = SHARED_LIMITS.has(code);
+    if (isOutage(error)) return report;
+    // A refusal in the lane of a deployment may be meant for another package, or name the deployment.
+    if (!isLimit && this.#isInDeployment) {
+      this.#lanes = this.#ownLanes;
+      this.#moveTo('shared');
+      return LOST;
+    }
+    if (isOwn || !isLimit) this.#sharing?.keepApart();
+    if (!isLimit || this.#lane.kind === 'exclusive') return report;
     if (isOwn && code !== 'SKILL_HEAP_EXCEEDED') return report;
     if (isOwn && neighbours > 0) this.#overflowedWith = neighbours + 1;
     this.#moveTo(isOwn ? 'exclusive' : 'alone');
@@ -101,6 +142,7 @@ export class LaneSession {
   }
 
   #moveTo(kind: LaneKind): void {
+    if (kind !== 'shared') this.#lanes = this.#ownLanes;
     if (kind !== this.#lane.kind) this.#losses = 0;
     this.#lane.leave(this.#instance);
     this.#lane = this.#lanes.laneFor(kind, this.#instance).join(this.#instance);

@@ -1,6 +1,6 @@
 /**
- * A lane is one sandbox host for the runs of a package and tenant. It has one batch of activations in
- * flight, and those that arrive meanwhile form the next.
+ * A lane is one sandbox host for the runs of a tenant's package or deployment. It has one batch of
+ * activations in flight, and those that arrive meanwhile form the next.
  */
 import type { Activation, ActivationReport, Result } from '../../contracts/index.ts';
 import type { ActorSystem, RefOf } from '../../kernel/index.ts';
@@ -8,7 +8,9 @@ import { RUN_FINISHED } from '../../sandbox/index.ts';
 import { ATTEMPT_MS, executionOf } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
+import { BatchMembers } from './batch-members.ts';
 import { batchBytesOf, bytesInBatch } from './batch-size.ts';
+import type { Member } from './deployment-group.ts';
 
 /** A `shared` lane batches its runs, an `alone` lane executes them one by one, and an `exclusive` lane has one. */
 export type LaneKind = 'shared' | 'alone' | 'exclusive';
@@ -37,10 +39,15 @@ export interface LaneOutcome {
 /** What an instance has just done that an eviction would discard: a replay, or a part of its backlog. */
 export type Unfinished = 'replay' | 'backlog' | undefined;
 
-interface Queued {
-  readonly follows: Unfinished;
+export interface Submission {
   readonly activation: Activation;
+  /** Set in the lane of a deployment. */
+  readonly member: Member | undefined;
+  readonly follows: Unfinished;
   readonly onQueued: ((isQueued: boolean) => void) | undefined;
+}
+
+interface Queued extends Submission {
   readonly settle: (outcome: LaneOutcome) => void;
 }
 
@@ -68,6 +75,7 @@ export class Lane {
   /** The instances that the host has created since the last failure. */
   readonly #live = new Set<string>();
   readonly #released: string[] = [];
+  readonly #members = new BatchMembers();
   #queue: Queued[] = [];
   #isBusy = false;
   /** When the current batch reached its host. */
@@ -109,17 +117,14 @@ export class Lane {
   }
 
   /** Unfinished work goes first if other runs might displace its instance meanwhile. */
-  submit(
-    activation: Activation,
-    follows: Unfinished,
-    onQueued: Queued['onQueued'],
-  ): Promise<LaneOutcome> {
+  submit(submission: Submission): Promise<LaneOutcome> {
+    const { follows, onQueued } = submission;
     onQueued?.(true);
     return new Promise((settle) => {
       const mayBeDisplaced = this.sessions > this.#options.instancesMax();
       if (follows === 'replay' || (follows && mayBeDisplaced))
-        this.#queue.unshift({ activation, follows, onQueued, settle });
-      else this.#queue.push({ activation, follows, onQueued, settle });
+        this.#queue.unshift({ ...submission, settle });
+      else this.#queue.push({ ...submission, settle });
       if (!this.#isBusy) void this.#drain();
     });
   }
@@ -166,13 +171,14 @@ export class Lane {
 
   async #execute(queued: readonly Queued[]): Promise<BatchOutcome> {
     const { system, pool, program, name: lane, instancesMax } = this.#options;
-    const activations = queued.map(({ activation }) => activation);
+    const { activations, ...ofMembers } = this.#members.describe(queued, program.tenant);
     const batch = { activations, released: this.#released.splice(0), instancesMax: instancesMax() };
     const rebuildsLane = queued.some(
       ({ activation: { isReplay, inputs }, follows }) => isReplay || (follows && inputs.length > 1),
     );
     const invocation = {
       ...activationCall(program, batch),
+      ...ofMembers,
       lane,
       rebuildsLane,
       onStart: (): void => {
@@ -200,6 +206,7 @@ export class Lane {
         untouched.push(queued);
         continue;
       }
+      if (!report.ok || !report.value) this.#members.forget(queued.member);
       this.#live.delete(instance);
       const neighbours = Math.min(this.#live.size, this.#options.instancesMax() - 1);
       if (report.ok && report.value && this.#sessions.has(instance)) this.#live.add(instance);

@@ -1,8 +1,9 @@
-/** Spreads the runs of each workflow package and tenant over lanes. */
+/** Spreads the runs of each tenant's workflow packages and deployments over lanes. */
 
 import {
   type Activation,
   type ActivationReport,
+  formatDeployment,
   keepNewest,
   type Result,
 } from '../../contracts/index.ts';
@@ -11,8 +12,9 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { encodedBytesOf } from '../../sandbox/index.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { WorkflowProgram } from './activation-call.ts';
+import { DeploymentGroup } from './deployment-group.ts';
 import { Lane, type LaneKind } from './lane.ts';
-import { LaneSession, type LaneSource } from './lane-session.ts';
+import { LaneSession, type LaneSource, type Sharing } from './lane-session.ts';
 
 /** The connection to one instance of a workflow. It takes one activation at a time. */
 export interface WorkflowSession {
@@ -43,13 +45,33 @@ const INSTANCES_MAX = 256;
 /** After runs have overflowed a host, a lane keeps this share of their number, for this long. */
 const OVERFLOW_SHARE = 2 / 3;
 const OVERFLOW_MS = 600_000;
+/** A package of which fewer instances fit a host would leave its deployment's lanes too little room. */
+const SHARED_FIT_MIN = 32;
+/** How long a package keeps to its own hosts after a run has failed in the sandbox. */
+const APART_MS = 600_000;
 
 /**
  * Estimates how many instances fit a host before any has overflowed it. One of the AI SDK takes a little more
  * memory than its bundle has characters, and the garbage collector needs as much again.
  */
-const likelyFit = ({ skill, contract }: WorkflowProgram): number =>
-  Math.ceil((contract.resources.memoryMiB * 1024 * 1024) / (3 * skill.source.length));
+const likelyFit = ({ contract }: WorkflowProgram, sourceLength: number): number =>
+  Math.ceil((contract.resources.memoryMiB * 1024 * 1024) / (3 * sourceLength));
+
+/** The lanes of a package, and its place in those of its deployment. */
+interface Placement {
+  readonly lanes: ProgramLanes;
+  readonly sharing: Sharing | undefined;
+  apartUntilMs: number;
+}
+
+export interface WorkflowLanesOptions {
+  /** Busy runs are spread over a lane for each. */
+  readonly cores?: number;
+  /** How many hosts the pool can keep busy. */
+  readonly hosts?: number;
+  /** Whether the workflows of a deployment share hosts. Default: they do. */
+  readonly sharesHosts?: boolean;
+}
 
 /** What the lanes of all packages have in common. */
 interface NodeLanes {
@@ -64,14 +86,15 @@ interface NodeLanes {
 /** Executes workflow code in the node's sandbox hosts. */
 export class WorkflowLanes implements WorkflowSandbox {
   readonly #node: NodeLanes;
-  readonly #programs = new Map<string, ProgramLanes>();
+  readonly #programs = new Map<string, Placement>();
+  readonly #groups = new Map<string, readonly (readonly [DeploymentGroup, ProgramLanes])[]>();
+  readonly #sharesHosts: boolean;
   #instances = 0;
 
-  /**
-   * `pool` is the node's own skill pool, which can keep `hosts` hosts busy. Busy runs are spread over
-   * a lane for each of the `cores`.
-   */
-  constructor(system: ActorSystem, pool: ActorRef, cores = 1, hosts = 2 * LANES_MAX) {
+  /** `pool` is the node's own skill pool. */
+  constructor(system: ActorSystem, pool: ActorRef, options: WorkflowLanesOptions = {}) {
+    const { cores = 1, hosts = 2 * LANES_MAX, sharesHosts = true } = options;
+    this.#sharesHosts = sharesHosts;
     // With more, a backlog of runs would take the hosts of the skills that those runs wait for.
     const extraMax = Math.floor(hosts / 2) - 1;
     this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
@@ -85,24 +108,62 @@ export class WorkflowLanes implements WorkflowSandbox {
     const terms = [memoryMiB, cpuMs, inputBytes, outputBytes, logBytes, mayLog, responseBytes].join(
       ' ',
     );
-    const key = `${identityOf(skill)} ${skill.contentHash} ${tenant} ${terms}`;
-    const lanes = this.#programs.get(key) ?? new ProgramLanes(this.#node, program, terms);
-    keepNewest(this.#programs, key, lanes, PROGRAMS_MAX);
-    return new LaneSession(lanes, String(++this.#instances), onQueued);
+    const version = skill.deployment ? formatDeployment(skill.deployment) : '';
+    const key = `${identityOf(skill)} ${skill.contentHash} ${version} ${tenant} ${terms}`;
+    const placement = this.#programs.get(key) ?? this.#place(program, terms);
+    keepNewest(this.#programs, key, placement, PROGRAMS_MAX);
+    const { lanes, sharing, apartUntilMs } = placement;
+    const isApart = this.#node.system.clock.monotonicMs() < apartUntilMs;
+    const places = { lanes, sharing: isApart ? undefined : sharing };
+    return new LaneSession(places, String(++this.#instances), onQueued);
   };
+
+  #place(program: WorkflowProgram, terms: string): Placement {
+    const { length } = program.skill.source;
+    const mayShare = this.#sharesHosts && likelyFit(program, length) >= SHARED_FIT_MIN;
+    const shared = mayShare ? this.#joinGroup(program, terms) : undefined;
+    const keepApart = (): void => {
+      placement.apartUntilMs = this.#node.system.clock.monotonicMs() + APART_MS;
+    };
+    const placement = {
+      lanes: new ProgramLanes(this.#node, { program, sourceLength: length }, terms),
+      sharing: shared && { ...shared, keepApart },
+      apartUntilMs: -Infinity,
+    };
+    return placement;
+  }
+
+  /** Returns undefined unless the package is one of several workflows of a deployment. */
+  #joinGroup(program: WorkflowProgram, terms: string): Omit<Sharing, 'keepApart'> | undefined {
+    const { skill, tenant } = program;
+    if (!skill.deployment || skill.deployment.workflows.length < 2) return undefined;
+    const key = `${formatDeployment(skill.deployment)} ${tenant} ${terms}`;
+    const groups = this.#groups.get(key) ?? [];
+    for (const [group, lanes] of groups) {
+      const member = group.add(skill);
+      if (member) return { lanes, member };
+    }
+    const group = new DeploymentGroup(program);
+    const lanes = new ProgramLanes(this.#node, group, `group ${groups.length}, ${terms}`);
+    keepNewest(this.#groups, key, [...groups, [group, lanes]], PROGRAMS_MAX);
+    const member = group.add(skill);
+    return member && { lanes, member };
+  }
 }
+
+type Code = Pick<DeploymentGroup, 'program' | 'sourceLength'>;
 
 class ProgramLanes implements LaneSource {
   readonly #node: NodeLanes;
-  readonly #program: WorkflowProgram;
+  readonly #code: Code;
   readonly #terms: string;
   readonly #shared: Lane[] = [];
   #alone: Lane | undefined;
   #overflow = { instancesMax: INSTANCES_MAX, untilMs: 0 };
 
-  constructor(node: NodeLanes, program: WorkflowProgram, terms: string) {
+  constructor(node: NodeLanes, code: Code, terms: string) {
     this.#node = node;
-    this.#program = program;
+    this.#code = code;
     this.#terms = terms;
   }
 
@@ -125,7 +186,8 @@ class ProgramLanes implements LaneSource {
 
   #sharedLane(): Lane {
     const { extra, extraMax, cores } = this.#node;
-    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax(), likelyFit(this.#program));
+    const fit = likelyFit(this.#code.program, this.#code.sourceLength);
+    const sessionsMax = Math.min(SESSIONS_PER_LANE, this.instancesMax(), fit);
     const lanesMax = sessionsMax < SESSIONS_PER_LANE ? LANES_MAX_FOR_MEMORY : LANES_MAX;
     const lanes: Lane[] = [];
     const crowded: Lane[] = [];
@@ -151,7 +213,7 @@ class ProgramLanes implements LaneSource {
       system,
       pool,
       kind,
-      program: this.#program,
+      program: this.#code.program,
       name: `${name} (${this.#terms})`,
       instancesMax: this.instancesMax,
     });

@@ -40,8 +40,9 @@ export function openWorkflows(
     names.length * slotsPerThread,
     memoryBytes / reservedBytesFor(LIMITS.workflowMemoryMiB),
   );
+  const lanes = { cores, hosts: busyHosts, sharesHosts: options.sandbox?.level !== 'strict' };
   return {
-    sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, cores, busyHosts),
+    sandbox: ports.workflowSandbox ?? new WorkflowLanes(system, pool, lanes),
     tools,
     values: opened.values,
     // A temporary node serves one command, which must not wait for a deploy.

@@ -6,6 +6,7 @@ import { LIMITS, type ResourceContract } from '../../contracts/index.ts';
 import { copyShareMiB, QUANTUM_MS } from '../isolate/run-limits.ts';
 import { argumentBoundsOf, type CallLimits } from '../protocol/frames.ts';
 import type { JsonBounds } from '../protocol/json-measure.ts';
+import { membersOf, type RunEntry } from '../run/schema-rules.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -64,8 +65,12 @@ const MODULE_BYTES_PER_MS = 2 * KIB;
 /** Returns the extra CPU time that the first call in a host gets for loading the module. */
 export const loadMsOf = (source: string): number => Math.floor(source.length / MODULE_BYTES_PER_MS);
 
-/** What a batch of activations may take beside its longest input: its quantum, and new contexts. */
-export const ACTIVATIONS_EXTRA_MS = QUANTUM_MS + 500;
+/** Returns what a batch of activations may take beside its longest input: its quantum, new contexts and new modules. */
+export const activationsExtraMs = (entry: RunEntry): number =>
+  (membersOf(entry) ?? []).reduce(
+    (sum, { source = '' }) => sum + loadMsOf(source),
+    QUANTUM_MS + 500,
+  );
 
 /**
  * Returns the watchdog timeouts for a host that is never starved of CPU: one for time with host

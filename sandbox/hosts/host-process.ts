@@ -15,6 +15,7 @@ import {
   type ProcessSpec,
   type Result,
   type SandboxExit,
+  type SkeinError,
   success,
   type TenantId,
   type TimerHandle,
@@ -29,6 +30,7 @@ import { refuseInput } from '../run/refuse-input.ts';
 import { runFrameOf } from '../run/run-frame.ts';
 import { RUN_FINISHED, type RunReport, type RunRequest, type WarmUp } from '../run/run-request.ts';
 import { classifyExit } from '../run/run-result.ts';
+import { membersOf } from '../run/schema-rules.ts';
 import { withoutMap } from '../run/source-positions.ts';
 import {
   type FrameBudget,
@@ -89,6 +91,12 @@ export interface HostAtWork extends CallUnderWay {
   /** CPU time of the process since it started. */
   readonly cpuMs: number;
 }
+
+/** Returns the error of a halt order that covers any package of a call. */
+const haltOf = ({ skill, entry, tenant }: RunRequest, judge: HaltCheck): SkeinError | undefined =>
+  (membersOf(entry) ?? [skill.manifest])
+    .map(({ name }) => judge({ skill: name, tenant }))
+    .find(Boolean);
 
 export class HostProcess {
   /** Settles once, with the host's `ready` frame or the reason why it failed to start. */
@@ -154,7 +162,7 @@ export class HostProcess {
   /** Has a ready, unassigned process execute a warm-up. */
   warmUp(request: WarmUp): void {
     const { skill, resources } = request;
-    const terms = { run: 0, resources, loadMs: 0, log: false, isRepeated: false, holdsHost: false };
+    const terms = { run: 0, resources, loadMs: 0, logs: [], isRepeated: false, holdsHost: false };
     this.#source = skill.source;
     this.#send({ kind: 'module', source: withoutMap(skill.source) });
     this.#send(runFrameOf(request, terms));
@@ -190,7 +198,7 @@ export class HostProcess {
     if (this.#exit) return undefined;
     const runs = this.#current?.runs ?? [];
     const tenant = this.#tenant === undefined ? {} : { tenant: this.#tenant };
-    const error = judge({ ...tenant, ...(runs[0] ? { skill: runs[0].skill } : {}) });
+    const error = this.#current && runs[0] ? haltOf(this.#current.request, judge) : judge(tenant);
     if (!error) return undefined;
     const hostCalls = runs.reduce((sum, run) => sum + run.halt(error), 0);
     const stopped = { runs: runs.length, hostCalls };
@@ -264,7 +272,7 @@ export class HostProcess {
   #refuse(request: RunRequest): Result<never> | undefined {
     const { tenant, skill, resources } = request;
     const unavailable = (reason: string) => failure('SANDBOX_UNAVAILABLE', { reason });
-    const halted = this.#options.halted?.({ skill: skill.manifest.name, tenant });
+    const halted = this.#options.halted && haltOf(request, this.#options.halted);
     if (halted) return { ok: false, error: halted };
     if (this.#exit)
       return unavailable(`the host process exited: ${describeSandboxExit(this.#exit)}`);

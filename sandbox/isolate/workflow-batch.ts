@@ -173,8 +173,9 @@ export class WorkflowBatch {
   }
 
   /** Returns an object that fills with what the instance posts from now on. */
-  #collect(instance: Instance, { recorded, isReplay, emitsFrom = Infinity }: Activation) {
-    const { resources, log } = this.#frame;
+  #collect(instance: Instance, { recorded, isReplay, member, emitsFrom = Infinity }: Activation) {
+    const { resources, members } = this.#frame;
+    const { log } = members?.[member ?? 0] ?? this.#frame;
     const output: Output = {
       commands: [],
       logs: [],

@@ -1,7 +1,7 @@
 /**
- * Keeps the live instances of one workflow package and tenant. Each has its own context, so runs share
- * no variables and no globals. They share one isolate and its memory limit. An instance is only a
- * cache, which the node rebuilds from the run's history when it is missing.
+ * Keeps the live instances of a tenant's workflow package or deployment. Each has its own context, so
+ * runs share no variables and no globals. They share one isolate and its memory limit. An instance is
+ * only a cache, which the node rebuilds from the run's history when it is missing.
  */
 import type ivm from 'isolated-vm';
 import type { Activation, ActivationBatch } from '../../contracts/index.ts';
@@ -23,7 +23,8 @@ interface Program {
   readonly realm: Realm;
   readonly source: string;
   readonly prelude: ivm.Script;
-  readonly script: ivm.Script;
+  /** The compiled modules. That of `source` has the key `OWN`. */
+  readonly scripts: Map<string, ivm.Script>;
 }
 
 export interface BatchEnd extends RunEnd {
@@ -33,6 +34,7 @@ export interface BatchEnd extends RunEnd {
 }
 
 const IDLE_MS = 2;
+const OWN = '';
 
 export class WorkflowInstances {
   readonly #options: WorkflowInstancesOptions;
@@ -40,7 +42,7 @@ export class WorkflowInstances {
   readonly #instances = new Map<string, Instance>();
   #program: Program | undefined;
   /** A context that no code of the package has run in yet. */
-  #spare: Instance | undefined;
+  #spare: GuestContext | undefined;
   #isBusy = false;
   /** The size of the process before its first batch. */
   #freshBytes: number | undefined;
@@ -78,32 +80,36 @@ export class WorkflowInstances {
   /** Frees the isolate, because a process has room for only one. */
   discard(): void {
     if (!this.#program) return;
-    this.#program.realm.isolate.dispose();
+    const { isolate } = this.#program.realm;
+    if (!isolate.isDisposed) isolate.dispose();
     this.#instances.clear();
     this.#program = this.#spare = undefined;
   }
 
   async #programFor(frame: RunFrame & Skill): Promise<Program | Ending> {
-    const { memoryMiB } = frame.resources;
+    const { source, resources, members = [{ module: OWN, source }] } = frame;
     const known = this.#program;
-    const isFit = known?.source === frame.source && known.realm.memoryMiB === memoryMiB;
-    if (isFit) return known;
-    this.discard();
-    const realm = await this.#options.realms.take(memoryMiB, frame);
-    const { isolate } = realm;
+    const isFit = known?.source === source && known.realm.memoryMiB === resources.memoryMiB;
+    const program = isFit ? known : await this.#newProgram(frame);
     try {
-      // Source that parses as a module cannot break out of the script's wrapper function.
-      await isolate.compileModule(frame.source, SKILL_FILE);
-      const wrapped = scriptOf(frame);
-      if (!wrapped) throw new Error('its source is not a bundled workflow');
-      const script = await isolate.compileScript(wrapped.text, wrapped.origin);
-      const prelude = isolate.compileScriptSync(WORKFLOW_PRELUDE, { filename: 'skein:prelude' });
-      this.#program = { realm, source: frame.source, prelude, script };
-      return this.#program;
+      for (const { module, source: text } of members)
+        if (text !== undefined && !program.scripts.has(module))
+          program.scripts.set(module, await compile(text, program.realm.isolate));
+      return program;
     } catch (thrown) {
-      if (!isolate.isDisposed) isolate.dispose();
+      this.discard();
       return { kind: 'refused', reason: String(Object(thrown).message).slice(0, 1_000) };
     }
+  }
+
+  async #newProgram(frame: RunFrame & Skill): Promise<Program> {
+    this.discard();
+    const realm = await this.#options.realms.take(frame.resources.memoryMiB, frame);
+    const prelude = realm.isolate.compileScriptSync(WORKFLOW_PRELUDE, {
+      filename: 'skein:prelude',
+    });
+    this.#program = { realm, source: frame.source, prelude, scripts: new Map() };
+    return this.#program;
   }
 
   async #execute(
@@ -121,7 +127,7 @@ export class WorkflowInstances {
       { clock, timers, residentBytes, resources: frame.resources, cpuMs },
       (limit) => end.resolve(limit === 'heap' ? limit : 'cpu'),
     );
-    Promise.try(() => batch.execute(this.#instancesFor(given, program), clock.wallMs())).then(
+    Promise.try(() => batch.execute(this.#instancesFor(frame, program), clock.wallMs())).then(
       () => end.resolve(program.realm.isolate.isDisposed ? 'heap' : undefined),
       outOfMemory,
     );
@@ -129,24 +135,29 @@ export class WorkflowInstances {
   }
 
   /** Creating a context waits for the isolate, so all are created before any code is queued. */
-  #instancesFor(
-    { activations, released, instancesMax = Infinity }: ActivationBatch,
-    program: Program,
-  ): readonly (Instance | undefined)[] {
+  #instancesFor({ input, members }: RunFrame, program: Program): readonly (Instance | undefined)[] {
+    const { activations, released, instancesMax = Infinity } = input as unknown as ActivationBatch;
     for (const id of released) this.#release(id);
-    const instances = activations.map((each) => this.#instanceFor(each, program));
+    const instances = activations.map((each) => {
+      const script = program.scripts.get(members?.[each.member ?? 0]?.module ?? OWN);
+      return script && this.#instanceFor(each, program, script);
+    });
     for (const id of this.#instances.keys())
       if (this.#instances.size > Math.max(instancesMax, activations.length)) this.#release(id);
       else break;
     return instances;
   }
 
-  #instanceFor({ instance: id, from }: Activation, program: Program): Instance | undefined {
+  #instanceFor(
+    { instance: id, from }: Activation,
+    program: Program,
+    script: ivm.Script,
+  ): Instance | undefined {
     let instance = this.#instances.get(id);
     // The context of a deferred start is still unused.
     if (from === 0 && instance?.isLoaded !== false) {
       this.#release(id);
-      instance = this.#spare ?? createInstance(program);
+      instance = createInstance(this.#spare ?? createContext(program), script);
       this.#spare = undefined;
     }
     if (instance?.inputs !== from) return undefined;
@@ -165,32 +176,49 @@ export class WorkflowInstances {
   #prepareSpare(program: Program): void {
     if (this.#isBusy || this.#spare || this.#program !== program) return;
     try {
-      this.#spare = createInstance(program);
+      this.#spare = createContext(program);
     } catch {
       // The isolate has no memory left, which the next batch reports.
     }
   }
 }
 
-function createInstance({ realm: { isolate }, prelude, script }: Program): Instance {
+/** @throws Error if the source is not a bundled workflow */
+async function compile(source: string, isolate: ivm.Isolate): Promise<ivm.Script> {
+  // Source that parses as a module cannot break out of the script's wrapper function.
+  (await isolate.compileModule(source, SKILL_FILE)).release();
+  const wrapped = scriptOf({ source, entry: 'workflow' });
+  if (!wrapped) throw new Error('its source is not a bundled workflow');
+  return isolate.compileScript(wrapped.text, wrapped.origin);
+}
+
+/** A context that has run only the prelude. */
+type GuestContext = Pick<Instance, 'isolate' | 'context' | 'enter' | 'post'>;
+
+function createContext({ realm: { isolate }, prelude }: Program): GuestContext {
   const context = isolate.createContextSync();
-  const post = new addon.Callback((kind: string, text: string) => instance.post(kind, text), {
+  const post = new addon.Callback((kind: string, text: string) => created.post(kind, text), {
     ignored: true,
   });
   const enclose = prelude.runSync(context, { reference: true }) as ivm.Reference;
-  const instance: Instance = {
+  const created: GuestContext = {
     isolate,
     context,
     enter: enclose.applySync(undefined, [post], { result: { reference: true } }) as ivm.Reference,
-    load: script.runSync(context, { reference: true }) as ivm.Reference,
     post: () => undefined,
+  };
+  enclose.release();
+  return created;
+}
+
+/** Extends the object itself, because the guest posts to that. */
+const createInstance = (created: GuestContext, script: ivm.Script): Instance =>
+  Object.assign(created, {
+    load: script.runSync(created.context, { reference: true }) as ivm.Reference,
     isLoaded: false,
     inputs: 0,
     commands: 0,
-  };
-  enclose.release();
-  return instance;
-}
+  });
 
 /**
  * Returns a function that reads the CPU time of the batch's current input. It lags by one reading,

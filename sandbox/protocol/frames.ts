@@ -22,7 +22,7 @@ import {
 } from '../capabilities/call-table.ts';
 import { encodedBytesOf } from '../capabilities/http-limits.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
-import type { RunEntry, RunRules } from '../run/schema-rules.ts';
+import type { BatchMember, RunEntry, RunRules } from '../run/schema-rules.ts';
 import { exceededBound, type JsonBounds } from './json-measure.ts';
 
 /**
@@ -73,9 +73,14 @@ export interface RunFrame {
   readonly batch?: TurnBatch;
   /** Set if `input` lists the inputs of several skill calls. The value is then a list of results. */
   readonly calls?: readonly BatchedCall[];
+  /** Set if the activations in `input` are of several packages, whose `log` replaces that of the frame. */
+  readonly members?: readonly MemberModule[];
   /** For an unsandboxed skill: an ID of the call that is stable across retries. */
   readonly callId?: string;
 }
+
+/** What a host needs of a `BatchMember`. */
+export type MemberModule = Pick<BatchMember, 'module' | 'source'> & Pick<RunFrame, 'log'>;
 
 /** What differs between the calls of a batch, besides the input. */
 export type BatchedCall = Pick<RunFrame, 'seed' | 'loadSeed' | 'startWallMs'>;

@@ -27,7 +27,7 @@ import {
 import { WAIT } from '../capabilities/call-table.ts';
 import type { PartSink } from '../capabilities/live-response.ts';
 import { logLine } from '../capabilities/log.ts';
-import { ACTIVATIONS_EXTRA_MS, LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
+import { activationsExtraMs, LOG_LINE_BYTES, LOG_NOTICE_BYTES } from '../hosts/host-limits.ts';
 import { HostWatchdog } from '../hosts/watchdog.ts';
 import { guardedStart } from '../policy/policy-check.ts';
 import {
@@ -59,7 +59,7 @@ import { originOf, redactedEnding, redactedLine, strayLogOf } from './run-diagno
 import { initialStateOf, isResidentTurn, runFrameOf } from './run-frame.ts';
 import { CALL_DEADLINE_PASSED, type RunReport, type RunRequest } from './run-request.ts';
 import { exitFailure, type RunFacts, resultOf } from './run-result.ts';
-import type { BatchedTurn } from './schema-rules.ts';
+import { type BatchedTurn, membersOf } from './schema-rules.ts';
 
 export interface HostedRunPorts {
   readonly clock: Clock;
@@ -124,10 +124,11 @@ export class HostedRun implements HostJob {
   readonly #startedWallMs: number;
   #latestWallMs: number;
   /** The policy's decision for the run as a whole. It resolves to undefined on denial. */
-  #begun: Promise<{ readonly log: boolean } | undefined> | undefined;
+  #begun: Promise<readonly boolean[] | undefined> | undefined;
   #phase: Phase;
   #watchdog: HostWatchdog | undefined;
-  #mayLog = false;
+  /** See `ExecutionTerms`. */
+  #logs: readonly boolean[] = [];
   /** Set once the turn has left a resident realm. */
   #restart: RestartFrame | undefined;
   /** Whether the current execution is not to be suspended. */
@@ -227,7 +228,7 @@ export class HostedRun implements HostJob {
     this.#begun ??= this.#begin();
     const begun = await this.#begun;
     if (!begun || this.#phase !== entering) return;
-    this.#mayLog = begun.log;
+    this.#logs = begun;
     this.#execute(slot);
   }
 
@@ -245,8 +246,8 @@ export class HostedRun implements HostJob {
     const wallMs = Math.max(1, Math.ceil(contract.wallMs - this.#waitedMs));
     const cpuMs = Math.max(0, contract.cpuMs - (this.#restart?.cpuMs ?? 0));
     const resources = { ...contract, wallMs, cpuMs };
-    const terms = { run, resources, loadMs, log: this.#mayLog, isRepeated, holdsHost };
-    const extraMs = request.entry?.kind === 'workflow' ? ACTIVATIONS_EXTRA_MS : 0;
+    const terms = { run, resources, loadMs, logs: this.#logs, isRepeated, holdsHost };
+    const extraMs = request.entry?.kind === 'workflow' ? activationsExtraMs(request.entry) : 0;
     // The watchdog starts once the frame is written, because a slow write of a large input is not
     // the host's fault.
     slot.send(runFrameOf(request, terms), () =>
@@ -254,15 +255,17 @@ export class HostedRun implements HostJob {
     );
   }
 
-  async #begin(): Promise<{ readonly log: boolean } | undefined> {
-    const permitted = await guardedStart('run', this.#hostCalls.gate);
-    if (!permitted.ok) {
-      this.refuse(permitted);
-      return undefined;
+  /** Returns whether each package of the run may log. */
+  async #begin(): Promise<readonly boolean[] | undefined> {
+    const { grants, isAudit, entry } = this.request;
+    const logs: boolean[] = [];
+    for (const { principal } of membersOf(entry) ?? [this.#hostCalls.gate]) {
+      const gate = { ...this.#hostCalls.gate, principal };
+      const permitted = await guardedStart('run', gate);
+      if (!permitted.ok) return void this.refuse(permitted);
+      logs.push(grants.log === true && (isAudit ?? (await guardedStart('log', gate)).ok));
     }
-    const { grants, isAudit } = this.request;
-    if (grants.log !== true) return { log: false };
-    return { log: isAudit ?? (await guardedStart('log', this.#hostCalls.gate)).ok };
+    return logs;
   }
 
   #watch(slot: HostSlot, resources: ResourceContract): void {

@@ -6,7 +6,7 @@ import { identityOf } from '../../contracts/schemas.ts';
 import { argumentBoundsOf, type RunFrame, type TurnBatch } from '../protocol/frames.ts';
 import { deliveredInput } from './key-order.ts';
 import type { RunRequest, WarmUp } from './run-request.ts';
-import { type BatchedTurn, rulesOf } from './schema-rules.ts';
+import { type BatchedTurn, membersOf, rulesOf } from './schema-rules.ts';
 
 type FramedRequest = WarmUp &
   Partial<Pick<RunRequest, 'grants'>> &
@@ -17,7 +17,8 @@ export interface ExecutionTerms {
   readonly run: number;
   readonly resources: ResourceContract;
   readonly loadMs: number;
-  readonly log: boolean;
+  /** Whether the run may log, or else each member of its batch. */
+  readonly logs: readonly boolean[];
   /** The run has made host calls or left a resident realm before, so it needs a fresh realm. */
   readonly isRepeated: boolean;
   readonly holdsHost: boolean;
@@ -30,8 +31,13 @@ export const initialStateOf = (request: FramedRequest): Pick<RunRequest, 'seed' 
 export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFrame {
   const { skill, entry = { kind: 'skill' }, task = '' } = request;
   const { manifest } = skill;
-  const { run, resources, loadMs, log, isRepeated, holdsHost } = terms;
+  const { run, resources, loadMs, logs, isRepeated, holdsHost } = terms;
   const { seed, startWallMs } = initialStateOf(request);
+  const members = membersOf(entry)?.map(({ module, source }, at) => ({
+    module,
+    source,
+    log: logs[at] === true,
+  }));
   return {
     kind: 'run',
     run,
@@ -41,7 +47,7 @@ export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFr
     resources,
     loadMs,
     argumentCap: argumentBoundsOf(request),
-    log,
+    log: logs[0] === true,
     seed: seedWords(seed),
     startWallMs: Math.floor(startWallMs),
     webAssembly: manifest.webAssembly === true,
@@ -51,6 +57,7 @@ export function runFrameOf(request: FramedRequest, terms: ExecutionTerms): RunFr
       ? { loadSeed: seedWords(`${seed}/load`) }
       : {}),
     ...(entry.kind === 'actor' && entry.batch ? { batch: batchOf(skill, entry.batch) } : {}),
+    ...(members && { members }),
     ...(manifest.sandbox === false ? { callId: task } : {}),
   };
 }

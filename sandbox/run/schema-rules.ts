@@ -3,6 +3,7 @@
  * input and output.
  */
 import type { SkillManifest } from '../../contracts/index.ts';
+import type { Principal } from '../policy/policy-request.ts';
 
 /**
  * The entry point: the default export, or one turn of the exported `actor`. A reminder turn has no
@@ -11,12 +12,29 @@ import type { SkillManifest } from '../../contracts/index.ts';
 export type RunEntry =
   | { readonly kind: 'skill' }
   /** The input is an `ActivationBatch`, and the output lists an `ActivationReport` for each activation. */
-  | { readonly kind: 'workflow' }
+  | { readonly kind: 'workflow'; readonly members?: readonly BatchMember[] }
   | {
       readonly kind: 'actor';
       readonly message?: string | undefined;
       readonly batch?: readonly BatchedTurn[];
     };
+
+/**
+ * One of the packages of a batch of activations. The policy and the kill switch judge these, and the
+ * package of the call only names the host.
+ */
+export interface BatchMember {
+  readonly name: string;
+  readonly principal: Principal;
+  /** Identifies its source. A host that lacks the module reports its instances as lost. */
+  readonly module: string;
+  /** Set unless the host is believed to have the module. */
+  readonly source?: string;
+}
+
+/** Returns the packages of a batch of activations, if it has several. */
+export const membersOf = (entry: RunEntry | undefined): readonly BatchMember[] | undefined =>
+  entry?.kind === 'workflow' ? entry.members : undefined;
 
 /**
  * One of several turns of a resident actor that run together. The run's input and output are then

@@ -100,7 +100,7 @@ function startPool(
     call,
     status,
     finish,
-    lanes: new WorkflowLanes(system, pool, 1, SLOTS),
+    lanes: new WorkflowLanes(system, pool, { hosts: SLOTS }),
   };
 }
 

@@ -13,7 +13,11 @@ async function lanesUsed({ runs, cores, slots = 8, isIdle = false, bundleShare =
     const reports = input.activations.map(() => ({ commands: [], logs: [], status: '' }));
     return { kind: 'answered', value: { result: success(reports), usage: NO_USAGE } };
   };
-  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask }, {}, cores, slots);
+  const sandbox = new WorkflowLanes(
+    { clock: simulatedTime().clock, ask },
+    {},
+    { cores, hosts: slots },
+  );
   const { skill, tenant, resources } = runRequest('source');
   const source = skill.source.padEnd(bundleShare * resources.memoryMiB * 2 ** 20);
   const program = { skill: { ...skill, source }, tenant, contract: { resources, grants: {} } };
