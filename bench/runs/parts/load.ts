@@ -1,7 +1,7 @@
 /** The load of the `runs` suite: runs of three sequential steps that each return a greeting. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Session } from '../../harness/contest.ts';
-import { processTreeCpuMs } from '../../harness/process-tree.ts';
+import { processTreeCpuMs, processTreePssKiB } from '../../harness/process-tree.ts';
 import { type Measured, percentile } from '../../harness/statistics.ts';
 
 /** Executes one run, and resolves with the output of its last step. */
@@ -115,9 +115,35 @@ export function sessionOf(
       [cpu]: loaded.cpu,
     };
   };
+  const units = { [warm]: 'steps/s', [cold]: 'steps/s', [p50]: 'ms', [p99]: 'ms', [cpu]: 'ms' };
+  return sessionWith(starts, units, measure);
+}
+
+/** Measures the warm throughput in runs, the memory of all processes after that, and a lone run. */
+export function briefSessionOf(starts: Readonly<Record<string, Start>>, name: string): Session {
+  const [rate, memory, p50] = [
+    `${name}: runs, ${IN_FLIGHT} in flight`,
+    `${name}: memory after that load`,
+    `${name}: latency of a lone run, p50`,
+  ] as const;
+  return sessionWith(starts, { [rate]: 'runs/s', [memory]: 'MB', [p50]: 'ms' }, async (run) => {
+    const { warm, cpu } = await underLoad(run);
+    return {
+      [rate]: { value: warm.value / STEPS, n: cpu.n },
+      [memory]: { value: (processTreePssKiB() * 1024) / 1e6, n: 1 },
+      [p50]: await latency(run),
+    };
+  });
+}
+
+function sessionWith(
+  starts: Readonly<Record<string, Start>>,
+  units: Session['units'],
+  measure: (run: Run) => Promise<Record<string, Measured>>,
+): Session {
   return {
     suite: 'runs',
-    units: { [warm]: 'steps/s', [cold]: 'steps/s', [p50]: 'ms', [p99]: 'ms', [cpu]: 'ms' },
+    units,
     limitMs: LIMIT_MS,
     // Restate's server asks GitHub for its latest release, and no setting turns that off.
     offline: ['Restate'],

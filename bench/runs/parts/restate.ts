@@ -15,7 +15,7 @@ import { Processes } from '../../actors/parts/processes.ts';
 import { importBaseline } from '../../harness/missing.ts';
 import type { Run } from './load.ts';
 
-interface Context {
+export interface Context {
   readonly run: <T>(name: string, step: () => T) => Promise<T>;
 }
 
@@ -41,27 +41,37 @@ function post(port: number, path: string, body: object): Promise<unknown> {
   });
 }
 
-/** Returns the port of the service. */
-async function serveGreeter(): Promise<number> {
+type Handler = (ctx: Context, input: never) => Promise<unknown>;
+
+/** Serves a service of each name. Returns the port of their endpoint. */
+async function serve(names: readonly string[], run: Handler): Promise<number> {
   const restate = await importBaseline('@restatedev/restate-sdk');
-  const greetings = async (ctx: Context, { name }: { readonly name: string }) => {
-    const greet = () => ctx.run('greet', () => ({ greeting: `Hello, ${name}!` }));
-    await greet();
-    await greet();
-    return greet();
-  };
   const ready = async (): Promise<boolean> => true;
-  const endpoint = restate
-    .endpoint()
-    .bind(restate.service({ name: 'greeter', handlers: { greetings, ready } }))
-    .setLogger(() => undefined);
+  const endpoint = restate.endpoint().setLogger(() => undefined);
+  for (const name of names) endpoint.bind(restate.service({ name, handlers: { run, ready } }));
   const server = createServer(endpoint.http2Handler()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 
 export async function startRestate(cleanup: AsyncDisposableStack): Promise<Run> {
-  const uri = `http://${at(await serveGreeter())}`;
+  const greetings = async (ctx: Context, { name }: { readonly name: string }) => {
+    const greet = () => ctx.run('greet', () => ({ greeting: `Hello, ${name}!` }));
+    await greet();
+    await greet();
+    return greet();
+  };
+  const call = await startRestateWith(cleanup, ['greeter'], greetings);
+  return () => call('greeter', { name: 'you' });
+}
+
+/** Returns a function that calls the handler through one of the services. */
+export async function startRestateWith(
+  cleanup: AsyncDisposableStack,
+  names: readonly string[],
+  handler: Handler,
+): Promise<(name: string, input: object) => Promise<unknown>> {
+  const uri = `http://${at(await serve(names, handler))}`;
   const [ingress, admin, own] = [await freePort(), await freePort(), await freePort()];
   const env = serverEnvironment({ ingress, admin, own });
   const processes = cleanup.adopt(new Processes(), (each) => each.end());
@@ -71,8 +81,8 @@ export async function startRestate(cleanup: AsyncDisposableStack): Promise<Run> 
     post(port, path, body).catch(() => false);
   await until('Restate has the service', answers(admin, '/deployments', { uri }), READY_MS);
   // The election of partition leaders belongs to the start, not to the first runs.
-  await until('Restate answers', answers(ingress, '/greeter/ready', {}), READY_MS);
-  return () => post(ingress, '/greeter/greetings', { name: 'you' });
+  await until('Restate answers', answers(ingress, `/${names[0]}/ready`, {}), READY_MS);
+  return (name, input) => post(ingress, `/${name}/run`, input);
 }
 
 /** Keeps a server on loopback, and turns its telemetry off. */
