@@ -23,6 +23,7 @@ import { RealmPool } from './isolate/realm-pool.ts';
 import { WorkflowInstances } from './isolate/workflow-instances.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
+import { parseSplitJson } from './protocol/long-texts.ts';
 import { openNodePipe } from './protocol/node-pipe.ts';
 
 const MIB = 1024 * 1024;
@@ -91,7 +92,7 @@ let current: { readonly run: number; readonly guest: GuestRun } | undefined;
 const os = process.platform === 'linux' ? readOsFacts() : undefined;
 const reader = new FrameReader({
   maxBytes: () => NODE_FRAME_BYTES_MAX,
-  onFrame: (body) => receive(JSON.parse(body.toString())),
+  onFrame: (body) => receive(parseSplitJson(body.toString()) as NodeFrame),
 });
 const write = openNodePipe((chunk) => void (reader.push(chunk) || die()), die);
 const missing = dropPermissions();
@@ -143,7 +144,7 @@ async function execute(frame: RunFrame & Skill): Promise<void> {
   const { run, resources } = frame;
   if (frame.entry === 'workflow') {
     const end = await workflows.run(frame);
-    if (run > 0) send(doneJson(run, end, end.isBroken));
+    if (run > 0) send(doneJson(run, end, end.isBroken) + end.texts);
     else if (end.limitTouched) die();
     return;
   }

@@ -161,6 +161,7 @@ export type {
   RunFrame,
 } from './protocol/frames.ts';
 export { exceededBound } from './protocol/json-measure.ts';
+export { textBytesOf } from './protocol/long-texts.ts';
 export type { HeldExecution } from './run/call-hold.ts';
 export { callRate } from './run/call-rate.ts';
 export type { Checkpoint, CheckpointSink } from './run/checkpoints.ts';

@@ -1,14 +1,15 @@
 /** Decides how many inputs of workflows travel to the sandbox together. */
 import type { Activation } from '../../contracts/index.ts';
+import { textBytesOf } from '../../sandbox/index.ts';
 import type { CallContract } from '../resources.ts';
 
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
-/** The timestamp and the punctuation around one input. */
-const FRAMING_BYTES = 32;
+/** The timestamp, the placeholder and the punctuation of one input. */
+const FRAMING_BYTES = 40;
 
-/** Returns the size of one input within the JSON of a batch. */
+/** Returns the size of one input within a batch. */
 export const bytesInBatch = ([, json]: Activation['inputs'][number]): number =>
-  Buffer.byteLength(JSON.stringify(json)) + FRAMING_BYTES;
+  textBytesOf(json) + FRAMING_BYTES;
 
 /**
  * Returns the size at which a batch is full. A batch is the input of one sandbox call, so it stays

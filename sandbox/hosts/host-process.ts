@@ -24,6 +24,7 @@ import {
 import type { HaltCheck } from '../kill-switch/active-orders.ts';
 import { encodeFrame, FrameReader } from '../protocol/frame-codec.ts';
 import { type NodeFrame, parseHostFrame, type ReadyFrame } from '../protocol/frames.ts';
+import { splitJson } from '../protocol/long-texts.ts';
 import type { CallUnderWay, HostJob, HostSlot } from '../run/host-job.ts';
 import { HostedRun } from '../run/hosted-run.ts';
 import { refuseInput } from '../run/refuse-input.ts';
@@ -303,7 +304,9 @@ export class HostProcess {
   }
 
   #send(frame: NodeFrame, sent?: () => void): void {
-    if (!this.#exit) this.#handle.write(encodeFrame(JSON.stringify(frame)), sent);
+    if (this.#exit) return;
+    const split = frame.kind === 'run' && frame.entry === 'workflow' && splitJson(frame);
+    this.#handle.write(encodeFrame(split ? split.json + split.texts : JSON.stringify(frame)), sent);
   }
 
   #read(bytes: Uint8Array): void {

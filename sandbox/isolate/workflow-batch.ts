@@ -9,6 +9,7 @@ import type { Activation, ActivationReport, BatchReport } from '../../contracts/
 import { inputOfItem } from '../guest/workflow-prelude.ts';
 import { commandDigest } from '../protocol/command-digest.ts';
 import type { RunFrame } from '../protocol/frames.ts';
+import { type SplitJson, splitBytesOf, splitJson } from '../protocol/long-texts.ts';
 import { QUANTUM_MS } from './run-limits.ts';
 
 /** The context of one run. */
@@ -74,7 +75,7 @@ export class WorkflowBatch {
   }
 
   /** Returns the JSON of the reports, or undefined if it exceeds the output limit. */
-  json(): string | undefined {
+  json(): SplitJson | undefined {
     return this.#serialize(this.#reports.map((report) => report ?? null));
   }
 
@@ -82,7 +83,7 @@ export class WorkflowBatch {
    * Returns the same for a batch that was cut off at a limit. It names the activation that was
    * executing, so that the others do not fail with it.
    */
-  jsonAtLimit(limit: 'cpu' | 'heap'): string | undefined {
+  jsonAtLimit(limit: 'cpu' | 'heap'): SplitJson | undefined {
     const [culprit] = this.#executing;
     if (culprit === undefined || this.#activations.length === 1) return undefined;
     return this.#serialize(
@@ -219,11 +220,11 @@ export class WorkflowBatch {
   }
 
   /** Log lines that do not fit beside the commands are dropped, so that they fail no workflow. */
-  #serialize(reports: readonly BatchReport[]): string | undefined {
+  #serialize(reports: readonly BatchReport[]): SplitJson | undefined {
     const { outputBytes } = this.#frame.resources;
-    const fitting = (each: readonly BatchReport[]): string | undefined => {
-      const json = JSON.stringify(each);
-      return Buffer.byteLength(json) <= outputBytes ? json : undefined;
+    const fitting = (each: readonly BatchReport[]): SplitJson | undefined => {
+      const json = splitJson(each);
+      return splitBytesOf(json) <= outputBytes ? json : undefined;
     };
     if (this.#outputBytes > outputBytes) return undefined;
     return fitting(reports) ?? fitting(reports.map(withoutLogs));

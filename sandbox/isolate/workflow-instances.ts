@@ -8,6 +8,7 @@ import type { Activation, ActivationBatch } from '../../contracts/index.ts';
 import { addon } from '../addon.ts';
 import { WORKFLOW_PRELUDE } from '../guest/workflow-prelude.ts';
 import type { Ending, RunFrame } from '../protocol/frames.ts';
+import type { SplitJson } from '../protocol/long-texts.ts';
 import type { RunEnd } from './guest-run.ts';
 import { SKILL_FILE, type Skill, scriptOf } from './module-as-script.ts';
 import type { Realm } from './realm.ts';
@@ -29,6 +30,8 @@ interface Program {
 
 export interface BatchEnd extends RunEnd {
   readonly ending: Ending;
+  /** The long strings of `outputJson`. */
+  readonly texts: string;
   /** An activation has exceeded a limit and may still be running, so the process must be killed. */
   readonly isBroken: boolean;
 }
@@ -58,12 +61,13 @@ export class WorkflowInstances {
     const startMs = processCpuMs();
     const freshBytes = this.#freshBytes ?? residentBytes();
     this.#freshBytes = freshBytes;
-    const endWith = (ending: Ending, outputJson?: string, isBroken = false): BatchEnd => {
+    const endWith = (ending: Ending, output?: SplitJson, isBroken = false): BatchEnd => {
       const limitTouched = isBroken || ending.kind === 'limit';
       const cpuMs = processCpuMs() - startMs;
       // The statistics of an isolate cannot be read while its code runs.
       const heapBytes = limitTouched ? Math.max(0, residentBytes() - freshBytes) : 0;
-      return { ending, outputJson, cpuMs, heapBytes, limitTouched, isBroken };
+      const { json: outputJson, texts = '' } = output ?? {};
+      return { ending, outputJson, texts, cpuMs, heapBytes, limitTouched, isBroken };
     };
     if ('kind' in program) return endWith(program);
     const { batch, limit } = await this.#execute(program, frame);

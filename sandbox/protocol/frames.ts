@@ -24,6 +24,7 @@ import { encodedBytesOf } from '../capabilities/http-limits.ts';
 import { PROPERTIES_LENGTH_MAX } from '../guest/diagnostics.ts';
 import type { BatchMember, RunEntry, RunRules } from '../run/schema-rules.ts';
 import { exceededBound, type JsonBounds } from './json-measure.ts';
+import { parseSplitJson, TEXTS_START } from './long-texts.ts';
 
 /**
  * Node to host: the module for subsequent runs. It is sent once because it can be far larger than
@@ -274,18 +275,20 @@ export function parseHostFrame(
   data: JsonBounds,
 ): { readonly frame: HostFrame } | { readonly invalid: string } {
   const bounds = { depth: data.depth + ENVELOPE.depth, nodes: data.nodes + ENVELOPE.nodes };
-  const exceeded = exceededBound(bytes, bounds);
+  const textsAt = bytes.indexOf(TEXTS_START.charCodeAt(0));
+  const exceeded = exceededBound(textsAt < 0 ? bytes : bytes.subarray(0, textsAt), bounds);
   if (exceeded) return { invalid: `a frame over its ${exceeded} limit` };
   let text: string;
   let parsed: unknown;
   try {
     text = utf8.decode(bytes);
-    parsed = JSON.parse(text);
+    parsed = parseSplitJson(text);
   } catch {
     return { invalid: 'a frame that is not valid UTF-8 JSON' };
   }
   if (!isHostFrame(parsed)) return { invalid: 'a frame that matches no known schema' };
-  if (SUSPICIOUS.test(text) && !isSafeJson(parsed))
+  // A wrong length can divide a surrogate pair.
+  if ((textsAt >= 0 || SUSPICIOUS.test(text)) && !isSafeJson(parsed))
     return { invalid: 'a forbidden key, a lone surrogate or a non-finite number' };
   return { frame: parsed };
 }

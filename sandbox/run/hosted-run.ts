@@ -38,6 +38,7 @@ import {
   type LogFrame,
   type RestartFrame,
 } from '../protocol/frames.ts';
+import { splitJson } from '../protocol/long-texts.ts';
 import { CallHold } from './call-hold.ts';
 import { callsWithin } from './call-rate.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -640,6 +641,14 @@ export class HostedRun implements HostJob {
     if (ending.kind === 'limit') this.#slot?.endHost({ kind: ending.limit });
   }
 
+  /** Returns the text by which an output is measured and hashed. */
+  #textOf(output: Json): string {
+    if (this.request.entry?.kind !== 'workflow')
+      return this.#batch ? JSON.stringify(output) : canonicalJson(output);
+    const { json, texts } = splitJson(output);
+    return json + texts;
+  }
+
   #finish(
     result: Result<Json>,
     host: { exit?: SandboxExit; cpuMs: number; heapBytes: number; limitTouched: boolean },
@@ -655,9 +664,9 @@ export class HostedRun implements HostJob {
     if (this.#calls > 0) this.#hostCalls.abort();
     const { seed, startWallMs } = initialStateOf(this.request);
     const held = this.#hold?.ending && this.#hold.held;
-    // A batch of turns is neither verified nor replayed.
-    const isHashed = !this.#batch;
-    const json = result.ok ? (isHashed ? canonicalJson : JSON.stringify)(result.value) : '';
+    // A batch of turns or activations is neither verified nor replayed.
+    const isHashed = !this.#batch && this.request.entry?.kind !== 'workflow';
+    const json = result.ok ? this.#textOf(result.value) : '';
     const tape = this.#recorder.tape(seed, Math.floor(startWallMs), held);
     const outputBytes = Buffer.byteLength(json);
     const isTooLong =

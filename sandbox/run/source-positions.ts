@@ -16,6 +16,8 @@ const POSITION = /(\d+):(\d+)/g;
 /** The files of Skein's own runtime in a bundle. */
 const PLATFORM_FILE = /^skein[\w-]*:/;
 const PACKAGES_CACHED = 64;
+/** The runs of a workflow issue their commands from the same few places. */
+const POSITIONS_CACHED = 256;
 
 const lookups = new WeakMap<object, Lookup>();
 /** Every run that resumes has a copy of its package, so they share a lookup by the package's hash. */
@@ -72,7 +74,7 @@ function lookupIn(source: string): Lookup {
     const payload = JSON.parse(json.replace(MAPPINGS, ''));
     const map = new Mappings(mappings);
     const lines = Object(payload.x_skein_lines);
-    return (line, column) => {
+    const find: Lookup = (line, column) => {
       const found = map.find(line - 1, column - 1);
       const file: unknown = found && payload.sources?.[found.source];
       if (!found || typeof file !== 'string') return undefined;
@@ -82,6 +84,12 @@ function lookupIn(source: string): Lookup {
         at: printable(`${file}:${originalLine + 1}:${originalColumn + 1}`, 300),
         line: typeof text === 'string' ? printable(text.replaceAll('\t', ' '), 200) : '',
       };
+    };
+    const known = new Map<string, CallSite | undefined>();
+    return (line, column) => {
+      const position = `${line}:${column}`;
+      if (!known.has(position)) keepNewest(known, position, find(line, column), POSITIONS_CACHED);
+      return known.get(position);
     };
   } catch {
     return () => undefined;

@@ -23,6 +23,9 @@ const DIRECT_IMPORTS = new Set([
   'skills/deployments/source-definitions.ts > contracts/syntax-tree.ts',
   'skills/deployments/source-imports.ts > contracts/syntax-tree.ts',
   'skills/packages/rewrite-thread.ts > contracts/syntax-tree.ts',
+  'skills/packages/bundle-statements.ts > contracts/syntax-tree.ts',
+  'skills/packages/prune.ts > contracts/syntax-tree.ts',
+  'skills/packages/pure-statements.ts > contracts/syntax-tree.ts',
   // The test kit's index leaves out the workflow engine, which most tests do not need.
   'cli/runs/debug-workflow.ts > chaos/test-kit/workflows/vm-sandbox.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
@@ -84,6 +87,8 @@ const DIRECT_IMPORTS = new Set([
   'skills/run_code/unfinished-work.ts > contracts/code-protocol.ts',
   'skills/workflow-runtime/errors.ts > contracts/thrown-values.ts',
   'skills/workflow-runtime/instance.ts > contracts/workflow-protocol.ts',
+  'skills/workflow-runtime/commands.ts > contracts/rich-values.ts',
+  'skills/workflow-runtime/instance.ts > contracts/rich-values.ts',
   'skills/workflow-runtime/patches.ts > contracts/workflow-protocol.ts',
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/credentials.ts',
