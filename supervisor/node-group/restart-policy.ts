@@ -48,7 +48,9 @@ export function decideRestart(
 ): RestartDecision {
   // A process from an earlier supervisor may still be shutting down.
   const isTransient = error?.code === 'NODE_RUNNING';
-  if (exit.exitCode === BAD_INPUT && !wasReady && !isTransient)
+  // A build that has only timed out names no line.
+  const hasBadSource = error?.code === 'SKILL_BUILD_FAILED' && 'line' in (error.details ?? {});
+  if ((exit.exitCode === BAD_INPUT || hasBadSource) && !wasReady && !isTransient)
     return { kind: 'failed', why: 'bad settings' };
   // A restart would find the journal just as corrupt.
   if (error?.code === 'JOURNAL_CORRUPT') return { kind: 'failed', why: 'damaged data' };
