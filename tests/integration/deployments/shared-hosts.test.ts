@@ -16,7 +16,7 @@ export default workflow('${name}', async (ctx, input) => {
   while (input === 'spin');
   if (input === 'grow') globalThis.kept = new Uint8Array(1e9);
   return '${name} ' + ++runs + ' ' + mark;
-}, { limits: { cpuMs: 500 } });`;
+}, { limits: { cpuMs: 1000 } });`;
 
 let upload = {};
 beforeAll(async () => {

@@ -95,7 +95,8 @@ it('scripts succeed beside others of their tenant that keep exceeding limits', F
     ['let n = 0; while (n < 10) n = await tools.next(n); return n;', 10],
   ];
   const outcomes = await times(24, (at) =>
-    node.runCode(scripts[at % 4][0], { tools, limits: { cpuMs: 200 } }),
+    // V8 collects the whole heap several times before it refuses memory, which must fit into the limit.
+    node.runCode(scripts[at % 4][0], { tools, limits: { cpuMs: 1_000 } }),
   );
   expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => scripts[at % 4][1]));
 });

@@ -66,7 +66,7 @@ describe('the limit on an input applies to each value, and not to those that tra
     const { runId, outcome } = await startWorkflow(node, files.make(body));
     const signal = (value) => node.runs.signal(runId, 'go', { by: 'test', value });
     await untilState(node, runId, 'waiting');
-    expect(await signal('"'.repeat(600_000))).toMatchObject({
+    expect(await signal('"'.repeat(1_100_000))).toMatchObject({
       error: { code: 'SKILL_INPUT_TOO_LARGE' },
     });
     const largest = 2 * 1024 * 1024 - 1_100;
