@@ -21,11 +21,18 @@ export class DeploymentGroup {
   readonly #modules: Member[] = [];
   #freeLength: number;
 
-  constructor({ skill: { manifest, deployment }, tenant, contract }: WorkflowProgram) {
-    const { workflow: _, capabilities: __, ...common } = manifest;
-    const name = `deployment ${deployment?.name}`;
-    const own = { ...common, name, version: deployment?.version ?? '', workflow: {} };
-    this.program = { skill: packageOf(own, ''), tenant, contract };
+  constructor({ skill: { deployment }, tenant, contract }: WorkflowProgram) {
+    const manifest = {
+      name: `deployment ${deployment?.name}`,
+      version: deployment?.version ?? '',
+      description: 'The workflows of a deployment.',
+      input: true,
+      output: true,
+      workflow: {},
+      // These select the memory class of its hosts.
+      resources: contract.resources,
+    };
+    this.program = { skill: packageOf(manifest, ''), tenant, contract };
     this.#freeLength = contract.resources.memoryMiB * 1024 * 1024 * MODULES_SHARE;
   }
 

@@ -1,6 +1,6 @@
 /** Which sandbox host the runs of one workflow go to. */
 import { expect, it } from 'vitest';
-import { WorkflowLanes } from '../../../actors/index.ts';
+import { resourcesOf, WorkflowLanes } from '../../../actors/index.ts';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, NO_USAGE, success } from '../../../contracts/index.ts';
 import { runRequest } from '../../support/sandbox.ts';
@@ -147,4 +147,37 @@ it('a run that reaches the CPU limit beside a large heap fails only if it does s
   expect(await run(0, 'cpu')).toEqual(success(null));
   expect(await run(0, 'cpu')).toMatchObject({ error: { code: 'SKILL_CPU_EXCEEDED' } });
   expect(laneOfInput.get('cpu')).toBe('alone');
+});
+
+/** Returns the first call of the pool for each of some workflows of one deployment. */
+async function deployedCalls(lengths, options = {}) {
+  const calls = [];
+  const ask = async (_pool, _type, call) => {
+    calls.push(call);
+    return { kind: 'answered', value: { result: success([DONE]), usage: NO_USAGE } };
+  };
+  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask }, {}, options);
+  const { skill, tenant, resources } = runRequest('source');
+  const contract = { resources: { ...resources, memoryMiB: 96 }, grants: {} };
+  const deployment = { name: 'shop', version: '1', workflows: ['a', 'b'] };
+  for (const [at, length] of lengths.entries()) {
+    const own = { ...skill, deployment, contentHash: `${at}`, source: `${at}`.padEnd(length) };
+    await sandbox.open({ skill: own, tenant, contract }).activate({ from: 0, inputs: [] });
+  }
+  return calls;
+}
+
+it.each([
+  ['share a host', [10, 10], {}, 1],
+  ['share none if the node forbids it', [10, 10], { sharesHosts: false }, 2],
+  ['leave a large bundle its own host', [10, 10, 2e6], {}, 2],
+  ['take another host when their modules have filled one', Array(13).fill(1e6), {}, 2],
+])('the workflows of a deployment %s', async (_, lengths, options, hosts) => {
+  const calls = await deployedCalls(lengths, options);
+  expect(new Set(calls.map(({ skill, lane }) => skill.contentHash + lane)).size).toBe(hosts);
+});
+
+it('the host of a deployment has room for the limits of its calls', async () => {
+  const [{ skill, resources }] = await deployedCalls([10]);
+  expect(resourcesOf(skill.manifest)).toEqual(resources);
 });
