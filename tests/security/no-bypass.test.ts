@@ -240,6 +240,10 @@ const STAGES: readonly Rule[] = [
       'skills/deployments/read-upload.ts': 'measures and stores the bundles of an upload',
       'actors/workflow/warm-up.ts': 'compares it with the built-in code runner',
       'actors/workflow/workflow-lanes.ts': 'measures its length',
+      'actors/workflow/deployment-group.ts': 'measures and compares the modules of a deployment',
+      'actors/workflow/batch-members.ts':
+        'sends it to the sandbox, in a call whose packages the pool verifies',
+      'runs/history/stored-packages.ts': 'measures its length',
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
       'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',

@@ -65,7 +65,7 @@ it('evaluates a platform module when the code first uses it', async () => {
       const all = { URL, TextDecoder, Blob };
       class Link extends URL {}
       const bytes = new Indirect().encode(text);
-      return [new all.TextDecoder().decode(bytes), new Link('http://a/' + text).pathname, new Blob([text]).size];
+      return [new all.TextDecoder().decode(bytes), new Link('file:///' + text).pathname, new Blob([text]).size];
     }`,
   );
   expect(await resultOf(skillPackage)).toEqual(['é', '/%C3%A9', 2]);
