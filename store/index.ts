@@ -19,12 +19,12 @@ export { StreamReader } from './backup/stream-reader.ts';
 export type { StreamLimits } from './budget/divide-storage.ts';
 export { applyStorageBudget } from './budget/storage-budget.ts';
 export type { BlobStore, Content } from './content/blob-store.ts';
+export { partsOf, textOfEvents } from './content/content-parts.ts';
 export {
   Contents,
   FRESH_MS,
   hashesIn,
   loadValue,
-  partsOf,
   readContentText,
   type StoredValue,
   valuesIn,

@@ -11,7 +11,13 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
-import { type Contents, hashesIn, loadValue, readContentText } from '../../store/index.ts';
+import {
+  type Contents,
+  hashesIn,
+  loadValue,
+  readContentText,
+  textOfEvents,
+} from '../../store/index.ts';
 import { packagesIn } from '../history/run-index-tables.ts';
 import type { ClusterStorage } from './cluster-storage.ts';
 
@@ -61,7 +67,7 @@ export class RunValues {
   readonly localText: ValueLookup = async (hash) => {
     const { local } = this.#parts;
     const parts = this.#writing.get(hash);
-    if (parts) return success(parts.map(({ body }) => body).join(''));
+    if (parts) return success(textOfEvents(parts));
     const here = await readContentText(hash, local);
     if (!here.ok || here.value !== undefined) return here;
     const offloaded = await loadValue({ hash, bytes: 0 }, local);

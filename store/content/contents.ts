@@ -10,10 +10,12 @@ import {
   encodedJsonOf,
   failure,
   type Journal,
+  type JournalEvent,
   type Json,
   type Result,
   success,
 } from '../../contracts/index.ts';
+import { eventsOfText, textOfEvents } from './content-parts.ts';
 import { readOffloadedText, type ValueSource } from './offloaded-values.ts';
 
 /** An inline value, or a reference to a value stored under its hash. */
@@ -24,11 +26,6 @@ export type StoredValue =
 
 /** Values with longer JSON are stored outside the event. */
 const INLINE_LENGTH = 4_096;
-/**
- * Characters per chunk event. A character takes at most 3 bytes, and escaping JSON text again takes
- * at most 2.
- */
-const CHUNK_LENGTH = 128 * 1024;
 /** How many recently written values are tracked to avoid writing them again. */
 const RECENT_WRITES_MAX = 1_000;
 /**
@@ -43,21 +40,6 @@ const formOf = (value: Json, encoded: EncodedJson): StoredValue =>
 const streamOf = (contentHash: string): string => `content/${contentHash}`;
 
 /**
- * Splits text into chunks of `length` characters. A chunk is one longer where the cut would split a
- * surrogate pair.
- */
-export function partsOf(text: string, length: number): readonly string[] {
-  const parts: string[] = [];
-  for (let at = 0; at < text.length; ) {
-    let end = at + length;
-    if ((text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end++;
-    parts.push(text.slice(at, end));
-    at = end;
-  }
-  return parts;
-}
-
-/**
  * Reads a value's JSON text from the journal, or returns undefined if the journal has none of it.
  * Fails as the journal does.
  */
@@ -65,12 +47,13 @@ export async function readContentText(
   contentHash: string,
   journal: Pick<Journal, 'read'>,
 ): Promise<Result<string | undefined>> {
-  const parts: string[] = [];
+  const parts: JournalEvent[] = [];
   for (;;) {
     const page = await journal.read(streamOf(contentHash), { afterStreamSequence: parts.length });
     if (!page.ok) return page;
-    if (page.value.length === 0) return success(parts.length === 0 ? undefined : parts.join(''));
-    for (const { body } of page.value) parts.push(body as string);
+    if (page.value.length === 0)
+      return success(parts.length === 0 ? undefined : textOfEvents(parts));
+    parts.push(...page.value);
   }
 }
 
@@ -236,8 +219,7 @@ export class Contents {
    * the same content.
    */
   async #write(contentHash: string, text: string): Promise<Result<unknown>> {
-    const parts = partsOf(text, CHUNK_LENGTH).map((body) => ({ type: 'part', body }));
-    const written = await this.#journal.append(streamOf(contentHash), parts, {
+    const written = await this.#journal.append(streamOf(contentHash), eventsOfText(text), {
       expectedStreamSequence: 0,
     });
     if (written.ok || written.error.code === 'JOURNAL_CONFLICT') return success(null);

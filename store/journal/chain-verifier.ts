@@ -23,6 +23,8 @@ export interface StoredRow {
   readonly sequence: unknown;
   readonly event: unknown;
   readonly hash: unknown;
+  /** This process has just written the row, and has not read it from storage. */
+  readonly isFromMemory?: true;
 }
 
 /** Describes corruption. `sequence` is the first event that cannot be trusted. */
@@ -104,7 +106,7 @@ const HEAD_MISMATCH = "the event's hash does not match the head record";
 function verifyRow(row: StoredRow, previousHash: string): RecordedEvent | string {
   if (typeof row.event !== 'string' || typeof row.hash !== 'string')
     return "the row's columns have the wrong type";
-  if (linkHash(previousHash, row.event) !== row.hash)
+  if (!row.isFromMemory && linkHash(previousHash, row.event) !== row.hash)
     return "the event's hash does not match its content";
   const event = recordedEvent(row.event, row.hash);
   return event.sequence === row.sequence

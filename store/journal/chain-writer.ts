@@ -15,7 +15,7 @@ import type { AcceptedAppend } from './event-limits.ts';
 import { type ChainHead, link } from './hash-chain.ts';
 import type { Segment, StreamIndex } from './stream-index.ts';
 
-export type StoreRow = (sequence: number, text: string, hash: string) => void;
+export type StoreRow = (sequence: number, text: string, hash: string, previousHash: string) => void;
 
 export interface ChainWriter {
   /**
@@ -87,8 +87,8 @@ export function chainWriter(options: {
           options.format?.(),
         );
         const linked = link(hash, text);
+        store(count, linked.text, linked.hash, hash);
         hash = linked.hash;
-        store(count, linked.text, hash);
         stagedStreams.push(stream);
       }
       stagedLast.set(stream, streamSequence);

@@ -20,6 +20,7 @@ import { type ChainHead, GENESIS } from './hash-chain.ts';
 import { scanEvents } from './integrity-check.ts';
 import { MatchBlocks } from './match-blocks.ts';
 import { PageCache } from './page-cache.ts';
+import { RecentRows } from './recent-rows.ts';
 import { StreamIndex, type StreamLookup } from './stream-index.ts';
 
 export interface DurableJournalOptions {
@@ -56,8 +57,9 @@ export function durableJournal(
    * lose them.
    */
   let readableTo = Infinity;
+  const recent = new RecentRows(store, timers);
   const reader = journalReader(
-    store,
+    { file, isOpen: store.isOpen, rowAt: recent.rowAt, rowsAfter: recent.rowsAfter },
     index,
     () => readableTo,
     (texts, after) => matches.skip(texts, after, writer.head().count),
@@ -68,9 +70,10 @@ export function durableJournal(
     index,
     head,
     durability: 'fsynced',
-    store: (sequence, text, hash) => {
+    store: (sequence, text, hash, previousHash) => {
       matches.note(sequence, text);
       store.add(sequence, text, hash);
+      recent.add(sequence, text, hash, previousHash);
     },
     format,
   });
@@ -96,6 +99,7 @@ export function durableJournal(
     },
     rolledBack: () => {
       isDeleting = false;
+      recent.clear();
       writer.rollback();
     },
   });
@@ -103,6 +107,7 @@ export function durableJournal(
     isDeleting = true;
     deletions++;
     pages.clear();
+    recent.clear();
     store.forget(sequences);
   };
   const trimSome = (stream: string, upTo: number): Result<number> => {
@@ -161,6 +166,7 @@ export function durableJournal(
       await commits.close();
       if (store.isOpen()) store.close();
       pages.clear();
+      recent.clear();
     },
   };
 }

@@ -36,7 +36,6 @@ it('each further call parses its input once, encodes it and its result once, and
   await countsOf(1);
   const [one, two] = [await countsOf(1), await countsOf(2)];
   const further = Object.fromEntries(Object.keys(one).map((name) => [name, two[name] - one[name]]));
-  // The journal escapes the text of each value that it stores.
-  expect(further).toEqual({ encodings: 2, escapings: 2, parses: 1, activations: 1 });
-  expect(one).toEqual({ encodings: 5, escapings: 3, parses: 1, activations: 2 });
+  expect(further).toEqual({ encodings: 2, escapings: 0, parses: 1, activations: 1 });
+  expect(one).toEqual({ encodings: 5, escapings: 0, parses: 1, activations: 2 });
 });

@@ -9,6 +9,7 @@ import { type KeepSettings, Retention } from '../../../runs/history/retention.ts
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
+import { incompressible } from '../../support/incompressible.ts';
 import { recordingLog } from '../../support/systems.ts';
 
 const HOUR_MS = 3_600_000;
@@ -94,9 +95,9 @@ it('deletes a value together with the last run that references it', async () => 
 it('deletes the oldest runs early when the journal is too large, and warns if that is not enough', async () => {
   const { time, keeper: retention, run, there: listed, lines } = setUp({ journalMiB: 1 });
   const [first, ...more] = ['a', 'b', 'c', 'd', 'e', 'f'];
-  await run('living', '0'.repeat(200_000));
+  await run('living', incompressible(200_000));
   for (const name of [first, ...more]) {
-    await run(name as string, (name as string).repeat(250_000), 'succeeded');
+    await run(name as string, incompressible(250_000, name), 'succeeded');
     await time.advance(1_000);
   }
   await time.advance(HOUR_MS);
@@ -104,7 +105,7 @@ it('deletes the oldest runs early when the journal is too large, and warns if th
   const kept = await listed();
   expect(kept).toContain('living');
   expect(kept).not.toContain(first);
-  await run('more', 'm'.repeat(1_200_000));
+  await run('more', incompressible(1_200_000, 'more'));
   await time.advance(HOUR_MS);
   await retention.tidy();
   expect(await listed()).toEqual(['living', 'more']);
