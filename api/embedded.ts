@@ -2,7 +2,8 @@
 import { resolve } from 'node:path';
 import { type Result, success } from '../contracts/index.ts';
 import type { NodeEndpoints, NodeOptions, SkeinNode } from '../runtime/index.ts';
-import { directRequests, startControlServer } from './control/server.ts';
+import { linkTo } from './control/dispatch.ts';
+import { startControlServer } from './control/server.ts';
 import { tryControlSocket } from './control/socket.ts';
 import type { HttpExtension } from './http/extension.ts';
 
@@ -31,7 +32,7 @@ export async function serveEmbedded(
   const gateway = await startGateway({
     ...listenOptions(dataDir, http),
     ownKey: http.ownKey,
-    direct: directRequests(node),
+    direct: linkTo(node),
     extensions: await loadExtensions(),
     warn: (message) => log.warn(message),
   });

@@ -5,6 +5,7 @@
 export { layOutGraph } from './console/graph-layout.ts';
 export { shownStateOf, waitOfTimer } from './console/timed-waits.ts';
 export { ControlClient, type ControlRun, type RunAnswer } from './control/client.ts';
+export { callInProcess } from './control/dispatch.ts';
 export type { NodeSnapshot } from './control/group-queries.ts';
 export { askAll, stoppedNode } from './control/group-queries.ts';
 export {
@@ -17,7 +18,6 @@ export {
 } from './control/members.ts';
 export { ALIVE_PATH, controlSocket, RELEASE_GRACE_MS } from './control/protocol.ts';
 export { RemoteApi } from './control/remote-api.ts';
-export { callInProcess } from './control/routes.ts';
 export { startControlServer, startGroupServer, startSingleRunServer } from './control/server.ts';
 export { tryControlSocket } from './control/socket.ts';
 export { serveEmbedded, tryEndpoints } from './embedded.ts';

@@ -6,14 +6,16 @@ export function nearest(word: string, candidates: Iterable<string>): string | un
   const limit = Math.max(2, Math.floor(word.length / 3));
   let best: { readonly candidate: string; readonly distance: number } | undefined;
   for (const candidate of candidates) {
-    const distance = levenshtein(word.slice(0, 64), candidate.slice(0, 64));
+    const [left, right] = [word.slice(0, 64), candidate.slice(0, 64)];
+    if (Math.abs(left.length - right.length) > limit) continue;
+    const distance = levenshtein(left, right);
     if (distance <= limit && (!best || distance < best.distance)) best = { candidate, distance };
   }
   return best?.candidate;
 }
 
 function levenshtein(left: string, right: string): number {
-  let previous = Array.from({ length: right.length + 1 }, (_, i) => i);
+  let previous = [...Array(right.length + 1).keys()];
   for (let i = 1; i <= left.length; i++) {
     const row = [i];
     for (let j = 1; j <= right.length; j++) {

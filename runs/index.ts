@@ -35,7 +35,12 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
-export { IdempotentStarts, runIdForKey, withIdempotencyKeys } from './engine/idempotent-start.ts';
+export {
+  IdempotentStarts,
+  requestDigest,
+  runIdForKey,
+  withIdempotencyKeys,
+} from './engine/idempotent-start.ts';
 export { forkIdForKey } from './engine/keyed-actions.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';

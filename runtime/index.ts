@@ -88,7 +88,7 @@ export {
   type PolicyLine,
   policyToSkipApproval,
 } from './policy/explain.ts';
-export type { PolicyStatus, PolicyView } from './policy/node-policy.ts';
+export type { ApiCall, PolicyStatus, PolicyView } from './policy/node-policy.ts';
 export type { ActorPage, ActorTypes, ActorViewer } from './queries/actor-browser.ts';
 export type { Forecast, ForecastStep } from './queries/forecast.ts';
 export type { Percentiles, Span } from './queries/forecast-estimates.ts';

@@ -29,10 +29,11 @@ import {
   CHANNEL_PATH,
   type ControlSocket,
   controlSocket,
-  type DirectRequest,
+  copyAsJson,
+  type DirectLink,
   folderProblem,
+  isDisconnection,
   type RedeployLine,
-  RUN_STREAM_PATH,
   type RunLine,
   SUPERVISE_PATH,
   WORKER_STREAM_PATH,
@@ -77,6 +78,7 @@ const ACTOR_MESSAGES: ReadonlySet<string> = new Set([
   'POST /v1/actors',
   `POST ${ACTOR_CALLS_PATH}`,
 ]);
+const ABORTED = 'the request was aborted';
 const CLOSED_EARLY = 'the node closed the connection before responding';
 
 const STATES: ReadonlyMap<string, SupervisorState> = new Map([
@@ -98,7 +100,7 @@ export class ControlClient {
   #socket: ControlSocket;
   /** Replaces the socket. */
   #remote: RemoteApi | undefined;
-  #direct: DirectRequest | undefined;
+  #direct: DirectLink | undefined;
   #aliveMs = Number.NEGATIVE_INFINITY;
   /** The liveness probe in progress, which concurrent requests share. */
   #probe: Promise<Result<void>> | undefined;
@@ -125,8 +127,8 @@ export class ControlClient {
     return client;
   }
 
-  /** Returns a client for a node in this process, which gets the messages for actors without the socket. */
-  static beside(dataDir: string, direct: DirectRequest): ControlClient {
+  /** Returns a client for a node in this process. It uses no socket. */
+  static beside(dataDir: string, direct: DirectLink): ControlClient {
     const client = new ControlClient(dataDir);
     client.#direct = direct;
     return client;
@@ -148,11 +150,11 @@ export class ControlClient {
 
   /**
    * Like `post`, but shares one connection with other requests, which costs far less. The route must
-   * have no parameters and must not depend on the working directory.
+   * have no parameters and must not depend on the working directory. The body and the answer must be JSON that
+   * nobody changes, because a node in this process shares them.
    */
   async postFrequent<T>(path: string, body: object): Promise<Result<T>> {
-    if (this.#direct && (path === ACTOR_CALLS_PATH || path === RUN_STREAM_PATH))
-      return this.#direct(path, body) as Promise<Result<T>>;
+    if (this.#direct) return this.#direct.request(path, body) as Promise<Result<T>>;
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#remote || this.#standIn !== undefined) return this.post(path, body);
@@ -177,6 +179,10 @@ export class ControlClient {
   }
 
   async #exchange<T>(method: string, path: string, body: string | undefined): Promise<Result<T>> {
+    if (this.#direct) {
+      const answer = await this.#direct.request(path, body && JSON.parse(body));
+      return copyAsJson(answer.ok ? success(answer.value ?? null) : answer) as Result<T>;
+    }
     const alive = await this.#alive();
     if (!alive.ok) return alive;
     if (this.#standIn !== undefined) {
@@ -316,6 +322,7 @@ export class ControlClient {
     origin: URLSearchParams,
     path = WORKER_STREAM_PATH,
   ): Promise<Duplex | undefined> {
+    if (this.#direct) return this.#direct.openStream(path, origin);
     const nodes = this.#nodes().map((name) => join(this.#dataDir, 'nodes', name));
     const first = this.#workerStreams++ % Math.max(1, nodes.length);
     for (const dataDir of [...nodes.slice(first), ...nodes.slice(0, first), this.#dataDir]) {
@@ -352,6 +359,7 @@ export class ControlClient {
     take: (line: T) => void,
     options: SendOptions = {},
   ): Promise<Result<void>> {
+    if (this.#direct) return this.#directLines(this.#direct, path, body, take, options);
     let rest = '';
     let refused: SkeinError | undefined;
     const read = (text: string): void => {
@@ -371,6 +379,23 @@ export class ControlClient {
     return refused ? { ok: false, error: refused } : success(undefined);
   }
 
+  #directLines<T>(
+    link: DirectLink,
+    path: string,
+    body: object,
+    take: (line: T) => void,
+    { signal, onSent }: SendOptions,
+  ): Promise<Result<void>> {
+    const { promise, resolve } = Promise.withResolvers<Result<void>>();
+    const write = (line: unknown): void => void (signal?.aborted || take(line as T));
+    onSent?.();
+    void link.request(path, body, { write, signal }).then((last) => {
+      if (last.ok) write(last.value);
+      resolve(last.ok ? success(undefined) : last);
+    });
+    return onAbortDuring(promise, signal, () => resolve(this.#unreachable(ABORTED)));
+  }
+
   async #send(
     method: string,
     path: string,
@@ -387,7 +412,7 @@ export class ControlClient {
   }
 
   async #alive(): Promise<Result<void>> {
-    if (this.#remote) return success(undefined);
+    if (this.#remote || this.#direct) return success(undefined);
     const { clock } = realPorts;
     const forMs = this.#standIn === undefined ? PROBE_CACHE_MS : STAND_IN_MS;
     if (clock.monotonicMs() - this.#aliveMs <= forMs) return success(undefined);
@@ -495,7 +520,7 @@ export class ControlClient {
       });
       sent.end(body);
       // A request that still waits for its connection reports nothing when it is aborted.
-      const onAbort = (): void => resolve(this.#unreachable('the request was aborted'));
+      const onAbort = (): void => resolve(this.#unreachable(ABORTED));
       return onAbortDuring(promise, signal, onAbort);
     });
   }
@@ -505,9 +530,6 @@ export class ControlClient {
     return failure('NODE_UNREACHABLE', { endpoint: this.#socket.path, reason });
   }
 }
-
-const isDisconnection = ({ code }: SkeinError): boolean =>
-  code === 'NODE_UNREACHABLE' || code === 'API_UNREACHABLE';
 
 function parsed<T>(text: string): Result<T> {
   const answer = JSON.parse(text) as { readonly value: T } | { readonly error: SkeinError };

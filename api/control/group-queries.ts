@@ -90,7 +90,7 @@ export interface Call<Body = unknown> {
   /** Aborts when the client disconnects. */
   readonly signal: AbortSignal;
   /** The request arrived on a channel, and is forwarded on one. */
-  readonly isFrequent?: true;
+  readonly isFrequent?: true | undefined;
 }
 
 type Ask = (client: ControlClient) => Promise<Result<unknown>>;

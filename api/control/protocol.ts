@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Duplex } from 'node:stream';
 import {
   type Failure,
   failure,
@@ -39,8 +40,30 @@ export const REPLICA_STREAM_PATH = '/v1/replica-stream';
 /** Checks the policy for a client of the HTTP API, and then sends its message to an actor. */
 export const ACTOR_CALLS_PATH = '/v1/actor-calls';
 
-/** Answers a POST request in the node's own process. */
-export type DirectRequest = (path: string, body: object) => Promise<Result<unknown>>;
+/** Checks the policy for a client of the HTTP API, starts its run, and reports on it. */
+export const RUN_STARTS_PATH = '/v1/run-starts';
+
+/** What a client uses in place of the socket if the node is in its own process. */
+export interface DirectLink {
+  /** Passes the body and the answer by reference, and never rejects. */
+  readonly request: (
+    path: string,
+    body: unknown,
+    options?: {
+      readonly write?: (line: object) => void;
+      readonly signal?: AbortSignal | undefined;
+      readonly isFrequent?: true | undefined;
+    },
+  ) => Promise<Result<unknown>>;
+  readonly openStream: (path: string, origin: URLSearchParams) => Duplex;
+}
+
+/** Returns what the socket would make of a value. */
+export const copyAsJson = <T>(value: T): T =>
+  value === undefined ? value : JSON.parse(JSON.stringify(value));
+
+export const isDisconnection = ({ code }: SkeinError): boolean =>
+  code === 'NODE_UNREACHABLE' || code === 'API_UNREACHABLE';
 
 /** The route of the HTTP API that carries control requests from another machine. */
 export const REMOTE_CONTROL_PATH = '/v1/control';

@@ -11,7 +11,6 @@ import {
   checker,
   failure,
   findMember,
-  invariant,
   isRunId,
   type Json,
   LIMITS,
@@ -33,10 +32,8 @@ import {
 import { realTimers } from '../../host/index.ts';
 import {
   CodeTargetSchema,
-  type ExecuteRequest,
   type ForkRun,
   type RetryRun,
-  type RunEvent,
   StreamPollSchema,
 } from '../../runs/index.ts';
 import {
@@ -52,8 +49,6 @@ import type { HaltRequest } from '../../sandbox/index.ts';
 import { HALT_ID, HALT_TEXT_MAX, HaltScopeSchema } from '../../sandbox/index.ts';
 import { isActorFile, loadSkillPackage, PromotionSchema } from '../../skills/index.ts';
 import { freezeDatabases, thawDatabases } from '../../store/index.ts';
-import { announcement, needsRunId } from './announce-run.ts';
-import type { ControlRun } from './client.ts';
 import { groupHalts, haltGroup, releaseGroup } from './group-halts.ts';
 import { isInGroup, memberOfCluster, nodesOutsideGroup } from './group-members.ts';
 import {
@@ -72,7 +67,9 @@ import {
   queryGroup,
   traceOfGroup,
 } from './group-queries.ts';
-import { ACTOR_CALLS_PATH, RUN_STREAM_PATH } from './protocol.ts';
+import { ACTOR_CALLS_PATH, RUN_STARTS_PATH, RUN_STREAM_PATH } from './protocol.ts';
+import { runnerOf, streamRun } from './run-lines.ts';
+import { type RunStart, startWith } from './run-start.ts';
 
 type Answer = Result<unknown> | Promise<Result<unknown>>;
 
@@ -164,6 +161,16 @@ const Run = closed({
   tenant: Type.Optional(text(64)),
   origin: Type.Optional(Type.Object({})),
   callerTrace: Type.Optional(TraceHeadersSchema),
+});
+const Start = closed({
+  ...Run.properties,
+  tenant: text(64),
+  start: closed({
+    calls: Type.Array(ApiCall),
+    once: Type.Optional(closed({ key: Type.String(), digest: text() })),
+    waitMs: Type.Number({ minimum: 0 }),
+    withReport: Type.Boolean(),
+  }),
 });
 const By = closed({ by: text(HALT_TEXT_MAX) });
 const Cancel = closed({
@@ -334,20 +341,21 @@ export const ROUTES: readonly Route[] = [
 
   post('/v1/runs', Run, {
     isLines: true,
-    node: async (node, { body, write, signal }) => {
-      const emit = (event: RunEvent): void => write({ event });
-      const runId = needsRunId(body as ControlRun) ? node.gateway.reserveRunId() : undefined;
-      if (runId) write(announcement(runId));
-      const request = { ...(body as ExecuteRequest), ...(runId && { runId }) };
-      return success({ outcome: await node.execute(request, emit, signal) });
+    node: (node, call) => streamRun(runnerOf(node), call),
+    group: ({ runs }, call) => streamRun(runs.run.bind(runs), call),
+  }),
+  post(RUN_STARTS_PATH, Start, {
+    isLines: true,
+    node: (node, call) => {
+      const query = (asked: object) => node.query(asked as Query);
+      return startWith({ query, run: runnerOf(node) }, call.body as unknown as RunStart, call);
     },
-    group: ({ runs }, { body, write, signal }) =>
-      runs.run(
-        body as ControlRun,
-        (event) => write({ event }),
-        signal,
-        (runId) => write(announcement(runId)),
-      ),
+    group: (group, call) => {
+      const query = (body: object) =>
+        queryGroup(group, { ...call, path: '/v1/queries', body, isFrequent: true });
+      const run = group.runs.run.bind(group.runs);
+      return startWith({ query, run }, call.body as unknown as RunStart, call);
+    },
   }),
   post('/v1/runs/:id/follow', closed({}), {
     isLines: true,
@@ -764,24 +772,6 @@ export const ROUTES: readonly Route[] = [
   }),
 ];
 
-/** Calls a control route on a node in this process, without the socket. */
-export async function callInProcess<T>(
-  node: SkeinNode,
-  path: string,
-  body?: object,
-): Promise<Result<T>> {
-  const route = routeOf(body ? 'POST' : 'GET', path);
-  invariant(route?.node, 'commands call only routes that a node serves');
-  // The JSON round trip gives the handler the same body as the socket would.
-  const sent: unknown = body && JSON.parse(JSON.stringify(body));
-  const checked = body && route.check(sent);
-  if (checked?.ok === false)
-    return failure('ARGUMENT_INVALID', { argument: 'request', ...checked.mismatch });
-  const signal = new AbortController().signal;
-  const call = { ...pathParameters(route, path), body: sent, write: () => undefined, signal };
-  return route.node(node, call) as Promise<Result<T>>;
-}
-
 /** Returns a failure unless `name` is the node's name, its ID or `self`. */
 function checkNodeName({ id, members }: SkeinNode, name: string): Result<never> | undefined {
   if (name === 'self' || name === id) return undefined;
@@ -792,6 +782,8 @@ function checkNodeName({ id, members }: SkeinNode, name: string): Result<never> 
   return failure('ARGUMENT_INVALID', { argument: 'node', found: name.slice(0, 100), expected });
 }
 
+const SEGMENTS = ROUTES.map(({ path }) => path.split('/'));
+
 /** Returns the matching route, or undefined. */
 export function routeOf(
   method: string | undefined,
@@ -799,14 +791,12 @@ export function routeOf(
   isServed: (route: Route) => boolean = () => true,
 ): Route | undefined {
   const parts = requestPath.split('/');
-  const fits = (path: string): boolean => {
-    const wanted = path.split('/');
-    return (
-      wanted.length === parts.length &&
-      wanted.every((part, at) => part === parts[at] || part.startsWith(':'))
-    );
-  };
-  return ROUTES.find((route) => route.method === method && fits(route.path) && isServed(route));
+  const fits = (wanted: readonly string[] = []): boolean =>
+    wanted.length === parts.length &&
+    wanted.every((part, at) => part === parts[at] || part.startsWith(':'));
+  return ROUTES.find(
+    (route, at) => route.method === method && fits(SEGMENTS[at]) && isServed(route),
+  );
 }
 
 /** Extracts the path parameter of a request. */

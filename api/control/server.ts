@@ -7,21 +7,14 @@ import { realPorts, withWorkingDir } from '../../host/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { ChannelHandler } from './channel.ts';
+import { type Answerer, answererOf, dispatchTo, streamReceiversOf } from './dispatch.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
 import { PendingResponses } from './pending-responses.ts';
-import {
-  controlSocket,
-  type DirectRequest,
-  REPLICA_STREAM_PATH,
-  unknownRoute,
-  WORKER_STREAM_PATH,
-  WORKING_DIR_HEADER,
-} from './protocol.ts';
+import { controlSocket, RUN_STARTS_PATH, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
-  checkBody,
   listenForControl,
   type NextSupervisor,
   readChecked,
@@ -67,7 +60,7 @@ async function serveNode(
   node.onDrain(() => pending.allSent());
   const answer = (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const route = routeOf(request.method, pathOf(request), ({ node }) => node !== undefined);
-    if (isSingleRun && route?.path === '/v1/runs')
+    if (isSingleRun && (route?.path === '/v1/runs' || route?.path === RUN_STARTS_PATH))
       return serve(request, response, route, () =>
         failure('NODE_RUNNING', { dataDir, pid: process.pid }),
       );
@@ -80,20 +73,8 @@ async function serveNode(
     dataDir,
     answer,
     nextSupervisor,
-    channelHandler((route, call) => route.node?.(node, call)),
-    new Map([
-      [WORKER_STREAM_PATH, (stream, origin) => node.workers.accept(stream, origin)],
-      [
-        REPLICA_STREAM_PATH,
-        (stream, origin) =>
-          node.replicas.accept(stream, {
-            key: origin.get('key') ?? '',
-            tenant: origin.get('tenant') ?? '',
-            tools: origin.get('tools')?.match(/\S+/g) ?? [],
-            tenants: origin.get('tenants')?.match(/\S+/g) ?? [],
-          }),
-      ],
-    ]),
+    channelHandler(answererOf(node)),
+    streamReceiversOf(node),
   );
   if (!listening.ok) return listening;
   let closed: Promise<void> | undefined;
@@ -126,27 +107,10 @@ export function startGroupServer(
   return listenForControl(dataDir, answer, undefined, onChannelRequest);
 }
 
-/** Returns the function that serves a node's frequent requests without a socket. */
-export function directRequests(node: SkeinNode): DirectRequest {
-  const handle = channelHandler((route, call) => route.node?.(node, call));
-  const { signal } = new AbortController();
-  return (path, body) => handle(path, body, signal);
-}
-
-/** Serves the POST routes that have no parameters and do not stream. */
-function channelHandler(
-  answer: (route: Route, call: Call) => ReturnType<Route['group']> | undefined,
-): ChannelHandler {
-  const routes = new Map<string, Route>();
-  return async (path, given, signal) => {
-    const route = routes.get(path) ?? routeOf('POST', path);
-    if (route?.path !== path || route.isLines) return unknownRoute('POST', path);
-    routes.set(path, route);
-    const body = checkBody(given, route.check);
-    if (!body.ok) return body;
-    const call = { path, name: '', body: body.value, write: () => undefined, signal };
-    return (await answer(route, { ...call, isFrequent: true })) ?? unknownRoute('POST', path);
-  };
+/** A channel carries no lines. */
+function channelHandler(answer: Answerer): ChannelHandler {
+  const dispatch = dispatchTo((route, call) => (route.isLines ? undefined : answer(route, call)));
+  return (path, body, signal) => dispatch(path, body, { signal, isFrequent: true });
 }
 
 /** Shared, because `abort()` without a reason captures a stack trace each time. */

@@ -146,7 +146,7 @@ interface Asker {
 /** The longest target that the audit log records. */
 const TARGET_LENGTH_MAX = 600;
 
-const apiCallOf = ({ id, name, role, tenant }: Caller, operation: string, on: string) => ({
+export const apiCallOf = ({ id, name, role, tenant }: Caller, operation: string, on: string) => ({
   operation,
   on,
   by: name,

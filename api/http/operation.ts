@@ -40,6 +40,8 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
    * POLICY_DENIED.
    */
   readonly permit: (on?: string, operation?: string) => Promise<Result<unknown>>;
+  /** Returns this operation and the implied ones, for a request with which the node checks them. */
+  readonly deferPermit: (implied: readonly string[]) => readonly string[];
   /** Like `permit` on an actor, and then sends it the message and returns its reply. */
   readonly askPermitted: (message: ActorMessage) => Promise<Result<unknown>>;
 }

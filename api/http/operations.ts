@@ -53,7 +53,7 @@ import {
   latestRun,
   nameOf,
   refuseUnlisted,
-  startRun,
+  startAndReport,
   targetFor,
   tenantRun,
   WaitSchema,
@@ -268,14 +268,12 @@ const OPERATIONS: readonly Operation[] = [
       const request = {
         ...given,
         body,
+        operations: given.deferPermit(body.signal ? ['signalRun'] : []),
         idempotencyKey: body.id ?? given.idempotencyKey,
         callerTrace: readTraceHeaders(trace) ?? given.callerTrace,
       };
-      const mayStart = await request.permit();
-      const permitted =
-        mayStart.ok && request.body.signal ? await request.permit('', 'signalRun') : mayStart;
-      const started = permitted.ok ? await startRun(request) : permitted;
-      return started.ok ? newRunView(request, started.value) : started;
+      const report = await startAndReport(request);
+      return report.ok ? success(viewOf(report.value)) : report;
     },
   }),
   operation('forecastPlan', {

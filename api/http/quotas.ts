@@ -68,6 +68,16 @@ export class Quotas {
     return this.#terms.of(tenant);
   }
 
+  ceilingOf(tenant: TenantId): ResourceLimits {
+    return this.#terms.ceilingOf(tenant);
+  }
+
+  /** Returns whether `admit` would only call its function for a new run. */
+  admitsAll({ tenant, mayJoin }: QuotaRequest): boolean {
+    const terms = this.termsOf(tenant);
+    return terms.ok && (terms.value.runsAtOnce === undefined || mayJoin === true);
+  }
+
   /**
    * Calls `start` with the tenant's resource limits if its quotas allow another run. Fails with
    * QUOTA_EXCEEDED, or with NODE_AWAY if there is no valid `tenants.yaml`.
@@ -81,7 +91,7 @@ export class Quotas {
     if (!terms.ok)
       return failure('NODE_AWAY', { reason: "the operator must fix the server's configuration" });
     const { runsAtOnce } = terms.value;
-    const profile = this.#terms.ceilingOf(tenant);
+    const profile = this.ceilingOf(tenant);
     const limited = isNewRun ? undefined : await this.checkRate(tenant, node, terms);
     if (limited) return limited;
     if (runsAtOnce === undefined || mayJoin) return start(profile);

@@ -172,6 +172,10 @@ export function createRouter(options: RouterOptions): Router {
         onPolicyCheck();
         return permit(session, operation, on);
       },
+      deferPermit: (implied) => {
+        onPolicyCheck();
+        return [id, ...implied];
+      },
       askPermitted: (message) => {
         onPolicyCheck();
         return askPermitted(session, id, message);

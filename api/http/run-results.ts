@@ -1,7 +1,7 @@
 /** The operations with which a client waits for the results of runs. */
 
 import Type, { type Static } from 'typebox';
-import { closed, isRunId, type RunId, success } from '../../contracts/index.ts';
+import { closed, isRunId, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunReport, RunSummary, StreamPage } from '../../runs/index.ts';
 import { RUN_STREAM_PATH } from '../control/protocol.ts';
@@ -42,22 +42,25 @@ function resultOf(report: RunReport): RunResultView {
 }
 
 /**
- * Returns the latest run if it is still open when no time is left. Unlike a report, this does not read the
- * history again for each request, which a stream can make long. Returns undefined after any error too.
+ * Waits for the latest run to finish. Unlike a report, this does not read the history again, which a stream
+ * can make long. Returns undefined if only a report has the result, and after any error.
  */
-async function stillOpen(
+async function polledResult(
   { node, caller, name, signal }: ApiRequest,
   leftMs: () => number,
-): Promise<RunId | undefined> {
+): Promise<RunResultView | undefined> {
   let run = isRunId(name) ? name : runIdFor(caller, name);
   do {
     const waitMs = Math.min(POLL_MS, leftMs());
     const poll = { run, tenant: caller.tenant, waitMs, isEndOnly: true };
     const page = await node.postFrequent<StreamPage>(RUN_STREAM_PATH, poll);
-    if (!page.ok || page.value.end) return undefined;
+    if (!page.ok) return undefined;
     run = page.value.run;
+    const { end } = page.value;
+    if (end)
+      return end.output === undefined ? undefined : { run, isFinished: true, output: end.output };
   } while (leftMs() > 0 && !signal.aborted);
-  return run;
+  return { run, isFinished: false };
 }
 
 export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
@@ -73,8 +76,8 @@ export const RUN_RESULT_OPERATIONS: readonly Operation[] = [
       const { clock } = realPorts;
       const untilMs = clock.monotonicMs() + (request.query.waitMs ?? 0);
       const leftMs = (): number => Math.max(0, Math.ceil(untilMs - clock.monotonicMs()));
-      const run = leftMs() > 0 && (await stillOpen(request, leftMs));
-      if (run) return success({ run, isFinished: false });
+      const polled = leftMs() > 0 && (await polledResult(request, leftMs));
+      if (polled) return success(polled);
       const found = await awaitedRun(request, request.name, leftMs());
       return found.ok ? success(resultOf(found.value)) : found;
     },

@@ -15,7 +15,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { ControlClient } from '../control/client.ts';
-import type { DirectRequest } from '../control/protocol.ts';
+import type { DirectLink } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
@@ -53,7 +53,7 @@ export interface HttpServerOptions {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   readonly version: string;
   /** @internal Set if the node runs in this process. */
-  readonly direct?: DirectRequest;
+  readonly direct?: DirectLink;
   /** The routes of optional features. */
   readonly extensions?: readonly HttpExtension[];
   readonly subscriptions?: Partial<SubscriptionSettings>;

@@ -17,6 +17,7 @@ import {
   RequestCoalescer,
   type Result,
   type RunId,
+  type SkeinError,
   type SkillManifest,
   success,
   within,
@@ -24,21 +25,27 @@ import {
 import { realPorts } from '../../host/index.ts';
 import {
   FIRST_LABEL,
-  IdempotentStarts,
   type RunEvent,
   type RunReport,
   type RunSummary,
+  requestDigest,
   runIdForKey,
 } from '../../runs/index.ts';
-import type { Tenant } from '../../runtime/index.ts';
+import type { ApiCall, Tenant } from '../../runtime/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
+import {
+  type RunStart,
+  type StartedRun,
+  type StartOptions,
+  startThrough,
+} from '../control/run-start.ts';
 import type { Caller } from './api-keys.ts';
+import { apiCallOf, permit } from './auth.ts';
 import { heldRequestsOf } from './held-requests.ts';
 import type { Quotas } from './quotas.ts';
 import { failedStart, namingRun, runContinues } from './repeat-advice.ts';
 import { KEY_LABEL } from './run-views.ts';
-import { StartStream } from './start-stream.ts';
 
 interface TenantAccess {
   readonly caller: Caller;
@@ -138,6 +145,8 @@ interface StartRequest extends TenantAccess {
   readonly body: RunRequest;
   readonly query: { readonly waitMs?: number };
   readonly idempotencyKey: string | undefined;
+  /** The operations that the policy must permit, unless the caller has checked them. */
+  readonly operations?: readonly string[];
   /** A target built by the server. It replaces the one in `body` and is not checked. */
   readonly target?: ControlRun['target'];
   readonly origin?: ControlRun['origin'];
@@ -147,23 +156,89 @@ interface StartRequest extends TenantAccess {
   readonly onEvent?: (event: RunEvent) => void;
 }
 
-const starts = new IdempotentStarts(realPorts.timers);
-
 /**
  * Starts a run and returns its ID once it has finished or `waitMs` has passed. For a workflow
  * that has continued as new by then, it is the ID of the latest run. Fails only if the run does not start.
  */
 export async function startRun(args: StartRequest): Promise<Result<RunId>> {
-  const refused = refuseCallerId(args.body);
-  if (refused) return refused;
-  const target = args.target ? success(args.target) : targetFor(args);
+  const started = await startAndWait(args, false);
+  return started.ok ? success(started.value.runId) : started;
+}
+
+/** Like `startRun`, but returns the run's report, and says in a failure whether the run has started. */
+export async function startAndReport(args: StartRequest): Promise<Result<RunReport>> {
+  const started = await startAndWait(args, true);
+  if (!started.ok) return started;
+  const { runId, report } = started.value;
+  const found = report ? success(report) : await tenantRun(args, runId);
+  return found.ok ? found : runContinues(args, runId, found.error);
+}
+
+async function startAndWait(args: StartRequest, withReport: boolean): Promise<Result<StartedRun>> {
+  const { caller, node, quotas, body, signal, onEvent } = args;
+  const request = runStartOf(args, withReport);
+  if (!request.ok) {
+    // The audit log has refused requests too, and a denial comes before any other error.
+    for (const { operation } of callsOf(args)) {
+      const permitted = await permit(args, operation, '');
+      if (!permitted.ok) return permitted;
+    }
+    return request;
+  }
+  const quota = { tenant: caller.tenant, node, isNewRun: true, mayJoin: body.key !== undefined };
+  const admit: StartOptions['admit'] = quotas.admitsAll(quota)
+    ? undefined
+    : (start) => quotas.admit(quota, start);
+  const started = await startThrough(node, request.value, { signal, admit, onEvent });
+  if (!started.ok) return refusalOf(args, started.error);
+  const { runId, leftMs } = started.value;
+  return success({ ...started.value, runId: await waitForRun(args, runId, leftMs) });
+}
+
+const callsOf = ({ caller, operations = [] }: StartRequest): readonly ApiCall[] =>
+  operations.map((operation) => apiCallOf(caller, operation, ''));
+
+/** Fails with ARGUMENT_INVALID, or as `targetFor` does. */
+function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
+  const { caller, body, quotas, origin, callerTrace, idempotencyKey } = args;
+  const target = refuseCallerId(body) ?? (args.target ? success(args.target) : targetFor(args));
   if (!target.ok) return target;
-  const stream = new StartStream();
-  const started = await (args.idempotencyKey === undefined || args.body.key !== undefined
-    ? start(args, stream, { target: target.value })
-    : startOnce(args, stream, args.idempotencyKey, target.value));
-  const leftMs = await stream.watch(started.ok ? (args.query.waitMs ?? 0) : 0);
-  return started.ok ? success(await waitForRun(args, started.value, leftMs)) : started;
+  const once = onceOf(args);
+  if (!once.ok) return once;
+  const named = once.value && body.id !== undefined && { [CALLER_ID_LABEL]: body.id };
+  return success({
+    start: { calls: callsOf(args), once: once.value, waitMs: args.query.waitMs ?? 0, withReport },
+    target: target.value,
+    profile: quotas.ceilingOf(caller.tenant),
+    tenant: caller.tenant,
+    labels: { ...body.labels, ...named, [KEY_LABEL]: caller.id },
+    ...(body.key !== undefined && { key: body.key, idempotencyKey, by: nameOf(caller) }),
+    ...(body.signal && { signal: body.signal as ControlRun['signal'] }),
+    ...(origin ? { origin } : {}),
+    ...(callerTrace ? { callerTrace } : {}),
+    ...(body.input === undefined ? {} : { input: body.input as Json }),
+  });
+}
+
+/** The owner of a business key recognises repeats itself. */
+function onceOf({ body, idempotencyKey: key }: StartRequest): Result<RunStart['start']['once']> {
+  if (key === undefined || body.key !== undefined) return success(undefined);
+  const { id, plan, skill, input } = body;
+  // Another version of the application may repeat a start with other labels and another deployment.
+  const digest = requestDigest(
+    id === undefined ? { ...body, deployment: undefined } : { plan, skill, input },
+  );
+  return digest.ok ? success({ key, digest: digest.value }) : digest;
+}
+
+async function refusalOf(args: StartRequest, error: SkeinError): Promise<Failure> {
+  const { id } = args.body;
+  if (id === undefined || error.code !== 'IDEMPOTENCY_KEY_REUSED') return failedStart(args, error);
+  const first = runIdFor(args.caller, id);
+  const found = await readRun(args, first, true);
+  const existing = found.ok ? found.value.run.runId : first;
+  const message = `the ID ${JSON.stringify(id)} belongs to ${existing}, which was started with another workflow or input`;
+  return namingRun({ ...error, message }, existing);
 }
 
 function refuseCallerId({ id, key, labels = {} }: RunRequest): Failure | undefined {
@@ -217,87 +292,8 @@ export async function waitForRun(
   return latest;
 }
 
-/** Starts the run of an idempotency key unless it exists. Fails with IDEMPOTENCY_KEY_REUSED if the body differs. */
-async function startOnce(
-  args: StartRequest,
-  stream: StartStream,
-  key: string,
-  target: ControlRun['target'],
-): Promise<Result<RunId>> {
-  const { id, plan, skill, input } = args.body;
-  const named = id !== undefined && { [CALLER_ID_LABEL]: id };
-  let existing: RunId | undefined;
-  const started = await starts.startOnce({
-    tenant: args.caller.tenant,
-    key,
-    // Another version of the application may repeat a start with other labels and another deployment.
-    body: named ? { plan, skill, input } : { ...args.body, deployment: undefined },
-    signal: args.signal,
-    find: async (runId) => {
-      const found = await readRun(args, runId, true);
-      if (found.ok) existing = found.value.run.runId;
-      return found;
-    },
-    start: (runId, labels) =>
-      start(args, stream, { target, runId, labels: { ...labels, ...named } }),
-  });
-  if (started.ok) return success(existing ?? started.value);
-  if (!named || started.error.code !== 'IDEMPOTENCY_KEY_REUSED') return started;
-  const message = `the ID ${JSON.stringify(id)} belongs to ${existing}, which was started with another workflow or input`;
-  return namingRun({ ...started.error, message }, existing);
-}
-
 /** Derives a run ID from the caller's tenant and an idempotency key. */
 export const runIdFor = ({ tenant }: Caller, key: string): RunId => runIdForKey(tenant, key);
-
-/** Resolves as soon as the run has started. The run continues without the client. */
-const start = (
-  {
-    caller,
-    node,
-    body,
-    quotas,
-    signal,
-    onEvent,
-    origin,
-    callerTrace,
-    idempotencyKey,
-  }: StartRequest,
-  stream: StartStream,
-  {
-    labels,
-    ...options
-  }: Pick<ControlRun, 'target'> & Pick<RunRequest, 'labels'> & { runId?: RunId },
-): Promise<Result<RunId>> =>
-  quotas.admit(
-    { tenant: caller.tenant, node, isNewRun: true, mayJoin: body.key !== undefined },
-    async (profile) => {
-      const started = Promise.withResolvers<RunId>();
-      const run = {
-        ...options,
-        profile,
-        tenant: caller.tenant,
-        labels: { ...body.labels, ...labels, [KEY_LABEL]: caller.id },
-        ...(body.key !== undefined && { key: body.key, idempotencyKey, by: nameOf(caller) }),
-        ...(body.signal && { signal: body.signal as ControlRun['signal'] }),
-        ...(origin ? { origin } : {}),
-        ...(callerTrace ? { callerTrace } : {}),
-        ...(body.input === undefined ? {} : { input: body.input as Json }),
-      };
-      const onRunEvent = (event: RunEvent): void => {
-        if (event.type === 'run.started') started.resolve(event.runId);
-        stream.onEvent(event);
-        onEvent?.(event);
-      };
-      const answer = node.run(run, onRunEvent, onEvent ? signal : stream.signal);
-      stream.endsWith(answer);
-      const first = await Promise.race([started.promise, answer]);
-      if (typeof first === 'string') return success(first);
-      if (!first.ok) return failedStart({ idempotencyKey }, first.error);
-      const { outcome } = first.value;
-      return outcome.ok ? success(outcome.runId) : failedStart({ idempotencyKey }, outcome.error);
-    },
-  );
 
 /** Returns whether a tenant's settings let it call a skill or a public tool. */
 export const mayCall = ({ skills, offers }: Tenant, name: string): boolean =>

@@ -39,18 +39,24 @@ const ALREADY_STARTED: ReadonlySet<string> = new Set(['RUN_CONFLICT', 'JOURNAL_C
 const POLLS_MAX = 100;
 const POLL_MS = 50;
 
-const digest = (text: string): string => hash('sha256', text).slice(0, 16);
+const digestOf = (text: string): string => hash('sha256', text).slice(0, 16);
 
 /** Derives a run ID from a tenant and an idempotency key. Stored runs depend on this formula. */
 export const runIdForKey = (tenant: string, key: string): RunId =>
-  `run-${digest(`${tenant}\n${key}`)}` as RunId;
+  `run-${digestOf(`${tenant}\n${key}`)}` as RunId;
+
+/** Identifies the JSON of a request. Fails if it is not JSON. */
+export function requestDigest(body: unknown): Result<string> {
+  const text = checkedCanonicalJson(body, 'body');
+  return text.ok ? success(digestOf(text.value)) : text;
+}
 
 /** A request with an idempotency key, and the operations that find and start its run. */
 export interface KeyedStart {
   readonly tenant: string;
   readonly key: string;
-  /** The JSON that must be equal in a repeat. */
-  readonly body: unknown;
+  /** The result of `requestDigest`, which must be equal in a repeat. */
+  readonly digest: string;
   /** Must fail with RUN_NOT_FOUND only if the run is known not to exist. */
   readonly find: (runId: RunId) => Promise<Result<Pick<RunReport, 'labels'>>>;
   /** Resolves once the run has started with this ID and these labels. */
@@ -76,23 +82,27 @@ export class IdempotentStarts {
    * differs, with JOURNAL_UNAVAILABLE while an earlier start is not stored yet, or with the error
    * of `find` or `start`.
    */
-  async startOnce({ tenant, key, body, find, start, signal }: KeyedStart): Promise<Result<RunId>> {
+  async startOnce({
+    tenant,
+    key,
+    digest,
+    find,
+    start,
+    signal,
+  }: KeyedStart): Promise<Result<RunId>> {
     const runId = runIdForKey(tenant, key);
-    const text = checkedCanonicalJson(body, 'body');
-    if (!text.ok) return text;
-    const request = digest(text.value);
     const existing = async (): Promise<Result<RunId> | undefined> => {
       const found = await find(runId);
       if (!found.ok) return found.error.code === 'RUN_NOT_FOUND' ? undefined : found;
       // A continuation stands for a first run that has been deleted, together with its request.
-      const marks = [`${REQUEST_LABEL}=${request}`, `${FIRST_LABEL}=${runId}`];
+      const marks = [`${REQUEST_LABEL}=${digest}`, `${FIRST_LABEL}=${runId}`];
       const isRepeat = marks.some((mark) => found.value.labels.includes(mark));
       return isRepeat ? success(runId) : keyReused(key);
     };
     return this.#mutex.take(runId, async (): Promise<Result<RunId>> => {
       const found = await existing();
       if (found) return found;
-      const started = await start(runId, { [REQUEST_LABEL]: request });
+      const started = await start(runId, { [REQUEST_LABEL]: digest });
       if (started.ok) return success(runId);
       if (!ALREADY_STARTED.has(started.error.code)) return started;
       // The run that won the race becomes visible as soon as its first event is written.
@@ -174,11 +184,13 @@ async function executeOnce(
   if (!read.ok) return failed(read.error, newRunId(random));
   const { idempotencyKey: key = '', ...request } = copy;
   const { tenant = DEFAULT_TENANT } = request;
+  const digest = requestDigest(bodyOf(request));
+  if (!digest.ok) return failed(digest.error, runIdForKey(tenant, key));
   let own: Promise<StructuredOutcome> | undefined;
   const started = await starts.startOnce({
     tenant,
     key,
-    body: bodyOf(request),
+    digest: digest.value,
     signal: listener.left,
     find: async (runId) => {
       const found = await find(runId);

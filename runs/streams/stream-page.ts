@@ -2,6 +2,7 @@
 import Type from 'typebox';
 import {
   closed,
+  type Json,
   type Result,
   type RunId,
   type SkeinError,
@@ -42,7 +43,11 @@ export interface StreamPage {
   /** The latest sequence of that run. In a page without events, it is the position of the next poll. */
   readonly last: number;
   /** Set if the last run has finished, and no event follows these. */
-  readonly end?: { readonly error?: SkeinError };
+  readonly end?: {
+    readonly error?: SkeinError;
+    /** Only a poll for the end gets the output, and only if that is small. */
+    readonly output?: Json;
+  };
 }
 
 /** Fails with RUN_NOT_FOUND, with EVENTS_EXPIRED, or with a retryable error. */

@@ -11,7 +11,7 @@ import {
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import type { JournalReader } from '../../store/index.ts';
+import { type JournalReader, loadValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { runStream } from '../history/run-log.ts';
 import type { RunTable } from '../history/run-table.ts';
@@ -30,6 +30,7 @@ interface Position {
 }
 
 const SWEEP_MS = 10_000;
+const OUTPUT_BYTES_MAX = 256 * 1024;
 /** The events that can precede `stream.continued` in a run's first append. */
 const OPENING_EVENTS: ReadonlySet<string> = new Set([
   'run.started',
@@ -89,7 +90,11 @@ export class StreamReader {
     const tail = newest.value;
     if (poll.waitMs > 0 && !tail.outcome) await this.#changeOf(tail, poll);
     const run = tail.continuedAs ?? tail.runId;
-    return success(withEnd({ run, events: [], last: tail.last }, tail));
+    const page = withEnd({ run, events: [], last: tail.last }, tail);
+    const stored = page.end && tail.outcome?.ok ? tail.outcome.value : undefined;
+    if (!stored || ('bytes' in stored && stored.bytes > OUTPUT_BYTES_MAX)) return success(page);
+    const output = await loadValue(stored, this.#parts.journal);
+    return success(output.ok ? { ...page, end: { output: output.value } } : page);
   }
 
   /** The tenant is checked first, so that no history is read for a caller who may not see it. */

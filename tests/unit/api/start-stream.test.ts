@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { StartStream } from '../../../api/http/start-stream.ts';
+import { StartStream } from '../../../api/control/start-stream.ts';
 
 const WAIT_MS = 600_000;
 const NEVER = new Promise(() => undefined);

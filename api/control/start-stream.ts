@@ -8,6 +8,8 @@ import { realPorts } from '../../host/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 
 const WATCH_MS = 500;
+/** Shared, because `abort()` without a reason captures a stack trace each time. */
+const UNWATCHED = new Error('the start has been answered');
 
 export class StartStream {
   readonly #closed = new AbortController();
@@ -39,7 +41,7 @@ export class StartStream {
     const end = waitMs > 0 && (await within(timers, Math.min(waitMs, WATCH_MS), this.#end.promise));
     // The node ends the stream of a finished run, and its connection can then be reused.
     if (end === true) return 0;
-    this.#closed.abort();
+    this.#closed.abort(UNWATCHED);
     return Math.max(0, untilMs - clock.monotonicMs());
   }
 }

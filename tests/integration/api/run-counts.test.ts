@@ -1,0 +1,127 @@
+/** Guards the requests, the reads and the commits that a run causes between HTTP and the journal. */
+import { rmSync } from 'node:fs';
+import { StatementSync } from 'node:sqlite';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { controlSocket, RUN_STARTS_PATH, unknownRoute } from '../../../api/control/protocol.ts';
+import { ApiKeys, type HttpServer, startGateway } from '../../../api/http/index.ts';
+import { ControlClient } from '../../../api/index.ts';
+import { connect } from '../../../app.ts';
+import { SkeinClient } from '../../../client.ts';
+import { failure, valueIn } from '../../../contracts/index.ts';
+import { realPorts } from '../../../host/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
+import { WRITE_HEAD } from '../../../store/journal/journal-file.ts';
+import { http } from '../../support/node-interfaces.ts';
+import { dataDir } from '../../support/skein-command.ts';
+import { workflowFiles, workflowNode } from '../../support/workflows.ts';
+
+const [files, data, key] = [workflowFiles(), dataDir(), 'k'.repeat(72)];
+const file = files.make(
+  `for (let call = 0; call < input; call++) await ctx.call('next', call); return input;`,
+  { name: 'count' },
+);
+let node: SkeinNode;
+let gateway: HttpServer;
+
+beforeAll(async () => {
+  const tools = { next: (n) => n + 1 };
+  node = await workflowNode({
+    dataDir: data.path,
+    control: true,
+    tools,
+    http: { port: 0, ownKey: key },
+  });
+  valueIn(await node.register(valueIn(await node.describe(file))));
+  const place = { dataDir: data.path, host: '127.0.0.1', port: 0 };
+  gateway = valueIn(await startGateway({ ...place, ownKey: key, warn: expect.unreachable }));
+  await http(gateway.url, key).result(await http(gateway.url, key).start('count', 1));
+});
+afterAll(async () => {
+  await gateway.close();
+  await node.close();
+  files.remove();
+  data.remove();
+});
+
+/** Returns the paths that the gateway requests from its node during `action`. */
+async function requestsDuring(action) {
+  const spies = ['get', 'post', 'postFrequent', 'lines'].map((method) =>
+    vi.spyOn(ControlClient.prototype, method),
+  );
+  await action();
+  const paths = spies.flatMap((spy) => spy.mock.calls.map(([path]) => path));
+  for (const spy of spies) spy.mockRestore();
+  // The gateway refreshes its records of tenants on a timer.
+  return paths.filter((path) => path !== '/v1/tenant-access');
+}
+
+it('takes one request to authorise, start and report on a run, and one for its result', async () => {
+  const { start, result } = http(gateway.url, key);
+  let run = '';
+  const starting = async () => {
+    run = await start('count', 2, 'once');
+  };
+  expect(await requestsDuring(starting)).toEqual(['/v1/run-starts']);
+  expect(await requestsDuring(async () => expect(await result(run)).toBe(2))).toEqual([
+    '/v1/run-streams',
+  ]);
+});
+
+it('commits twice for a run, and twice for each call', async () => {
+  const commitsOf = async (input) => {
+    const { run } = StatementSync.prototype;
+    let [commits, hasRunEvent] = [0, false];
+    using _ = vi.spyOn(StatementSync.prototype, 'run').mockImplementation(function (...values) {
+      hasRunEvent ||= values.some((value) => String(value).includes('"stream":"run/'));
+      if (hasRunEvent && this.sourceSQL === WRITE_HEAD)
+        [commits, hasRunEvent] = [commits + 1, false];
+      return run.apply(this, values);
+    });
+    valueIn(await node.execute({ target: { kind: 'skill', skill: 'count' }, input }));
+    return commits;
+  };
+  expect([await commitsOf(0), await commitsOf(1), await commitsOf(3)]).toEqual([2, 4, 8]);
+});
+
+it('performs the steps of a start in the gateway if the node is of an earlier release', async () => {
+  const { lines } = ControlClient.prototype;
+  using _ = vi.spyOn(ControlClient.prototype, 'lines').mockImplementation(async function (...args) {
+    return args[0] === RUN_STARTS_PATH ? unknownRoute('POST', args[0]) : lines.apply(this, args);
+  });
+  const client = new SkeinClient({ url: gateway.url, key });
+  const run = () =>
+    client.run({ skill: 'count', input: 1 }, { idempotencyKey: 'b', waitMs: 60_000 });
+  const first = await run();
+  expect(first).toMatchObject({ state: 'succeeded', output: 1 });
+  expect(await run()).toEqual(first);
+});
+
+it('names the run if the node is lost before it confirms the start', async () => {
+  const named = 'run-0123456789abcdef';
+  using _ = vi
+    .spyOn(ControlClient.prototype, 'lines')
+    .mockImplementation(async (_path, _body, take, { onSent }) => {
+      onSent();
+      take({ named });
+      return failure('NODE_UNREACHABLE', { endpoint: 'node', reason: 'socket hang up' });
+    });
+  const started = new SkeinClient({ url: gateway.url, key }).run({ skill: 'count', input: 1 });
+  await expect(started).rejects.toMatchObject({ message: expect.stringContaining(named) });
+});
+
+it("serves HTTP and connected tools in the node's process without the control socket", async () => {
+  rmSync(controlSocket(data.path).path);
+  const workflows = files.write(
+    'app/double.ts',
+    `import { workflow } from 'skein/workflow';
+    export default workflow('double', (ctx, n) => ctx.call('twice', n));`,
+  );
+  const tools = { twice: (n) => 2 * n };
+  const keys = new ApiKeys(data.path, realPorts);
+  const serves = { tools: ['*'] };
+  const key = valueIn(
+    keys.create({ name: 'app', tenant: 'default', role: 'admin', serves, expiresAtMs: null }),
+  );
+  await using app = await connect({ url: node.httpUrl, key, tools, workflows: `${workflows}/..` });
+  expect(await (await app.start('double', 4)).result()).toBe(8);
+});
