@@ -97,6 +97,7 @@ export class TenantLimits {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
   readonly #shared: () => string | null | undefined;
   readonly #recordOf: RecordOf;
+  #justRead: Result<Tenants> | undefined;
   #parsed: { readonly text: string; readonly tenants: Result<Tenants> } | undefined;
 
   /**
@@ -127,13 +128,23 @@ export class TenantLimits {
   /** Returns the limits in effect, by tenant. Fails like `of`. */
   all(): Result<Tenants> {
     // The file is read in any case, so that an invalid edit is reported.
-    const own = this.#file?.current() ?? success({});
+    const own = this.#ofFile();
     const text = this.#shared();
     if (text === undefined) return own;
     if (text === null) return success({});
     if (this.#parsed?.text !== text)
       this.#parsed = { text, tenants: tenantsIn(text, TENANTS_FILE) };
     return this.#parsed.tenants;
+  }
+
+  /** Each call of a run asks several times, so code that runs without a pause shares one look at the file. */
+  #ofFile(): Result<Tenants> {
+    if (this.#justRead) return this.#justRead;
+    void Promise.resolve().then(() => {
+      this.#justRead = undefined;
+    });
+    this.#justRead = this.#file?.current() ?? success({});
+    return this.#justRead;
   }
 
   /** Fails like `readTenants` if the file has never been valid. The tenant may then run nothing. */
