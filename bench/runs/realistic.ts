@@ -1,77 +1,18 @@
 /**
  * Measures the work that applications bring: large values, a library, many workflow types, and starts
- * by HTTP with connected tools. The baseline is Restate, whose steps are closures without a sandbox.
+ * by HTTP with connected tools.
  *
  *     node bench/runs/realistic.ts
  */
-import { join } from 'node:path';
-import { z } from 'zod';
-import { contest, type Session } from '../harness/contest.ts';
-import { APP, connected } from './parts/application.ts';
-import { briefSessionOf, type Start } from './parts/load.ts';
-import { type Context, startRestateWith } from './parts/restate.ts';
-import { startNode, temporaryFolder, unwrap } from './parts/skein.ts';
-import { next, type Order, requestsOf, type Workload, writeWorkflows } from './parts/workloads.ts';
-
-const PLAIN: Workload = { types: 1, rows: 0, validates: false };
-const loadApp = (): Promise<typeof import('../../app.ts')> => import(APP);
-
-const embedded =
-  (workload: Workload): Start =>
-  async (cleanup) => {
-    const folder = temporaryFolder(cleanup);
-    const [workflows, key] = [join(folder, 'workflows'), crypto.randomUUID().repeat(2)];
-    writeWorkflows(workflows, workload);
-    const http = { port: 0, ownKey: key };
-    const node = await startNode({ dataDir: join(folder, 'data'), tools: { next }, http });
-    cleanup.defer(() => node.close());
-    cleanup.use(await (await loadApp()).connect({ url: node.httpUrl ?? '', key, workflows }));
-    const request = requestsOf(workload);
-    return async () => {
-      const [skill, input] = request();
-      return unwrap(
-        await node.execute({ target: { kind: 'skill', skill }, input: input as never }),
-      );
-    };
-  };
-
-const overHttp =
-  (workload: Workload): Start =>
-  async (cleanup) => {
-    const workflows = join(temporaryFolder(cleanup), 'workflows');
-    writeWorkflows(workflows, workload);
-    const options = { ...(await connected(cleanup, {})), workflows, tools: { next } };
-    const app = cleanup.use(await (await loadApp()).connect(options));
-    const request = requestsOf(workload);
-    return async () => (await app.start(...request())).result();
-  };
-
-const restate =
-  (workload: Workload): Start =>
-  async (cleanup) => {
-    const schema = z.object({ calls: z.number() });
-    const handler = async (ctx: Context, given: Order) => {
-      if (workload.validates) schema.parse(given);
-      let order = given;
-      for (let call = 0; call < 3; call++) order = await ctx.run('next', () => next(order));
-      return order.calls % 4 === 3 && { greeting: `Hello, ${order.name}!` };
-    };
-    const names = Array.from({ length: workload.types }, (_, type) => `type${type}`);
-    const call = await startRestateWith(cleanup, names, handler);
-    const request = requestsOf(workload);
-    return () => call(...request());
-  };
-
-function sessionOf(name: string, differences: Partial<Workload>, skein = embedded): Session {
-  const workload = { ...PLAIN, ...differences };
-  return briefSessionOf({ Skein: skein(workload), Restate: restate(workload) }, name);
-}
+import { contest } from '../harness/contest.ts';
+import { connected } from './parts/application.ts';
+import { overHttp, workloadSession } from './parts/workload-sessions.ts';
 
 await contest(import.meta.filename, [
-  sessionOf('one workflow type', {}),
-  sessionOf('a value of 500 rows', { rows: 500 }),
-  sessionOf('a value of 5,000 rows', { rows: 5_000 }),
-  sessionOf('the workflow imports zod', { validates: true }),
-  sessionOf('30 types in one deployment', { types: 30 }),
-  sessionOf('by HTTP with connected tools', {}, overHttp),
+  workloadSession('one workflow type', {}),
+  workloadSession('a value of 500 rows', { rows: 500 }),
+  workloadSession('a value of 5,000 rows', { rows: 5_000 }),
+  workloadSession('the workflow imports zod', { validates: true }),
+  workloadSession('30 types in one deployment', { types: 30 }),
+  workloadSession('by HTTP with connected tools', {}, overHttp(connected)),
 ]);

@@ -1,11 +1,6 @@
-/**
- * Starts Restate with its defaults, and one process for its service. In a cluster of three, a write
- * must reach two nodes, as it must in Skein's.
- */
-import { spawn } from 'node:child_process';
-import { freePort } from '../../../tests/support/ports.ts';
+/** Starts Restate with its defaults, and one process for its service. */
 import { until } from '../../../tests/support/until.ts';
-import { serverEnvironment, serverFile } from '../../runs/parts/restate.ts';
+import { spawnServers } from '../../runs/parts/restate.ts';
 import { Connection, type Post } from './connection.ts';
 import type { Counter, Deployment } from './load.ts';
 import { Processes } from './processes.ts';
@@ -35,21 +30,7 @@ export async function startRestate(count: number): Promise<Deployment> {
 
 async function deploy(count: number, processes: Processes): Promise<Counter> {
   const [, servicePort] = await processes.fork<number>('restate-service.ts');
-  const nodes: { ingress: number; admin: number; own: number }[] = [];
-  while (nodes.length < count)
-    nodes.push({ ingress: await freePort(), admin: await freePort(), own: await freePort() });
-  for (const [index, { ingress, admin, own }] of nodes.entries()) {
-    const clustered = count > 1 && {
-      RESTATE_AUTO_PROVISION: String(index === 0),
-      RESTATE_DEFAULT_REPLICATION: '2',
-      RESTATE_METADATA_CLIENT__ADDRESSES: JSON.stringify(
-        nodes.map((each) => `http://${at(each.own)}`),
-      ),
-    };
-    const env = { ...serverEnvironment({ ingress, admin, own }), ...clustered };
-    const args = ['--base-dir', processes.folder, '--node-name', `n${index + 1}`];
-    processes.add(spawn(serverFile(), args, { stdio: 'ignore', env }));
-  }
+  const nodes = await spawnServers(count, processes);
   const counter: Counter = {
     name: 'Restate',
     ports: nodes.map(({ ingress }) => ingress),

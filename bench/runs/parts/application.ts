@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { ConnectOptions } from '../../../app.ts';
+import { startNatsCluster } from '../../../tests/support/nats-cluster.ts';
 import { installPacked } from '../../harness/packed.ts';
 import { temporaryFolder } from './skein.ts';
 
@@ -44,16 +45,27 @@ export const embedded: Prepare = async (cleanup, files) => ({
   node: { log: { level: 'error', format: 'json' } },
 });
 
-export const connected: Prepare = async (cleanup, files) => {
-  const { dataDir, workflows } = project(cleanup, files);
-  const key = await outputOf(CLI, 'keys', 'create', 'bench', '--tools', '*', '--data', dataDir);
-  const port = await freePort();
-  const args = [CLI, 'up', '--data', dataDir, '--http-port', String(port)];
-  const node = spawn(process.execPath, args, { stdio: 'ignore' });
-  const exited = once(node, 'exit');
-  cleanup.defer(async () => {
-    node.kill('SIGINT');
-    await exited;
-  });
-  return { url: `http://127.0.0.1:${port}`, key, workflows };
+const connectedTo =
+  (args: readonly string[]): Prepare =>
+  async (cleanup, files) => {
+    const { dataDir, workflows } = project(cleanup, files);
+    const key = await outputOf(CLI, 'keys', 'create', 'bench', '--tools', '*', '--data', dataDir);
+    const port = await freePort();
+    const up = [CLI, 'up', '--data', dataDir, '--http-port', String(port), ...args];
+    const node = spawn(process.execPath, up, { stdio: 'ignore' });
+    const exited = once(node, 'exit');
+    cleanup.defer(async () => {
+      node.kill('SIGINT');
+      await exited;
+    });
+    return { url: `http://127.0.0.1:${port}`, key, workflows };
+  };
+
+export const connected: Prepare = connectedTo([]);
+
+/** A group of three nodes keeps three copies of its data, on three NATS servers. */
+export const connectedToCluster: Prepare = async (cleanup, files) => {
+  const nats = cleanup.adopt(await startNatsCluster(), (each) => each.close());
+  await nats.ready();
+  return connectedTo(['--nodes', '3', '--nats', nats.urls.join()])(cleanup, files);
 };

@@ -65,18 +65,16 @@ export async function startRestate(cleanup: AsyncDisposableStack): Promise<Run> 
   return () => call('greeter', { name: 'you' });
 }
 
-/** Returns a function that calls the handler through one of the services. */
+/** Returns a function that calls the handler through one of the services, on the first of `count` servers. */
 export async function startRestateWith(
   cleanup: AsyncDisposableStack,
   names: readonly string[],
   handler: Handler,
+  count = 1,
 ): Promise<(name: string, input: object) => Promise<unknown>> {
   const uri = `http://${at(await serve(names, handler))}`;
-  const [ingress, admin, own] = [await freePort(), await freePort(), await freePort()];
-  const env = serverEnvironment({ ingress, admin, own });
   const processes = cleanup.adopt(new Processes(), (each) => each.end());
-  const args = ['--base-dir', processes.folder, '--node-name', 'bench'];
-  processes.add(spawn(serverFile(), args, { stdio: 'ignore', env }));
+  const [{ ingress, admin }] = (await spawnServers(count, processes)) as [ServerPorts];
   const answers = (port: number, path: string, body: object) => () =>
     post(port, path, body).catch(() => false);
   await until('Restate has the service', answers(admin, '/deployments', { uri }), READY_MS);
@@ -85,12 +83,33 @@ export async function startRestateWith(
   return (name, input) => post(ingress, `/${name}/run`, input);
 }
 
+export type ServerPorts = Readonly<Record<'ingress' | 'admin' | 'own', number>>;
+
+/** In a cluster of three, a write must reach two nodes, as it must in Skein's. */
+export async function spawnServers(
+  count: number,
+  processes: Processes,
+): Promise<readonly ServerPorts[]> {
+  const nodes: ServerPorts[] = [];
+  while (nodes.length < count)
+    nodes.push({ ingress: await freePort(), admin: await freePort(), own: await freePort() });
+  for (const [index, ports] of nodes.entries()) {
+    const clustered = count > 1 && {
+      RESTATE_AUTO_PROVISION: String(index === 0),
+      RESTATE_DEFAULT_REPLICATION: '2',
+      RESTATE_METADATA_CLIENT__ADDRESSES: JSON.stringify(
+        nodes.map((each) => `http://${at(each.own)}`),
+      ),
+    };
+    const env = { ...serverEnvironment(ports), ...clustered };
+    const args = ['--base-dir', processes.folder, '--node-name', `n${index + 1}`];
+    processes.add(spawn(serverFile(), args, { stdio: 'ignore', env }));
+  }
+  return nodes;
+}
+
 /** Keeps a server on loopback, and turns its telemetry off. */
-export const serverEnvironment = ({
-  ingress,
-  admin,
-  own,
-}: Readonly<Record<'ingress' | 'admin' | 'own', number>>): NodeJS.ProcessEnv => ({
+const serverEnvironment = ({ ingress, admin, own }: ServerPorts): NodeJS.ProcessEnv => ({
   ...process.env,
   DO_NOT_TRACK: '1',
   RESTATE_DISABLE_TELEMETRY: 'true',
@@ -102,7 +121,7 @@ export const serverEnvironment = ({
   RESTATE_BIND_ADDRESS: at(own),
 });
 
-export const serverFile = (): string => {
+const serverFile = (): string => {
   const require = createRequire(import.meta.url);
   const launcher = require.resolve('@restatedev/restate-server/package.json');
   const own = createRequire(launcher);
