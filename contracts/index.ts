@@ -115,6 +115,7 @@ export {
 export { assertNever, invariant } from './invariant.ts';
 export type { KeyValueSpaces } from './journal.ts';
 export {
+  APPROVAL_STREAM,
   type AppendReceipt,
   AUDIT_STREAM,
   AUDIT_TRIMMED,

@@ -171,6 +171,9 @@ export interface KeyValueSpaces {
 /** The journal stream that holds a node's audit log. */
 export const AUDIT_STREAM = 'audit';
 
+/** The journal stream of a node's approvals. */
+export const APPROVAL_STREAM = 'approvals';
+
 /** The streams whose oldest events may be deleted. In any other, a missing start is damage. */
 const TRIMMABLE_STREAMS = [AUDIT_STREAM, 'approvals', 'node-log'] as const;
 

@@ -85,7 +85,8 @@ export const realNode: NodePorts = {
   openStores: (dataDir, recovers, onProgress) =>
     openStores(dataDir, realPorts, recovers, { onProgress, defers: true }),
   openRegistry,
-  openCluster,
+  // Reading `openCluster` here would make the bundle load the cluster code in every node.
+  openCluster: (...args) => openCluster(...args),
   threads: realThreads,
   machine: readMachine,
   keepAlive,

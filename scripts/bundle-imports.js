@@ -8,6 +8,9 @@ import { join } from 'node:path';
 const LAZY_BUILTINS =
   /^node:(child_process|crypto|dns|fs\/promises|https?|inspector|module|net|os|readline|sqlite|stream|tls|util|v8|vm|zlib)(\/|$)/;
 
+/** Packages outside the bundle whose CommonJS build is one file, and so loads faster than their modules. */
+const REQUIRED_PACKAGES = ['msgpackr'];
+
 /** Each group becomes one file. Packages that share classes must be in the same group. */
 const LAZY_PACKAGES = {
   cel: ['@marcbachmann/cel-js'],
@@ -63,10 +66,14 @@ export const lazyImports = {
     onResolve({ filter: /^[a-z@]/ }, ({ kind, path, importer, namespace }) => {
       if (path === 'lazy-namespace') return { path, namespace: 'lazy-helper' };
       if (namespace === 'lazy') return { path, external: true };
+      // These are for resource detectors that Skein does not use, and an import of `process` opens the standard streams.
+      if (importer.includes('/@opentelemetry/resources/') && /^(crypto|os|process)$/.test(path))
+        return { path, namespace: 'lazy' };
       const isSource = namespace === 'late' || importer.endsWith('.ts');
       if (kind !== 'import-statement' || !isSource) return undefined;
-      if (groupOf(path) === undefined && (namespace === 'late' || !LAZY_BUILTINS.test(path)))
-        return undefined;
+      const isRequired =
+        namespace !== 'late' && (LAZY_BUILTINS.test(path) || REQUIRED_PACKAGES.includes(path));
+      if (groupOf(path) === undefined && !isRequired) return undefined;
       // Each importer gets its own copy, because a shared one would become a chunk of its own.
       const suffix = `?${importer.split('/').slice(-2).join('/')}`;
       return { path, suffix, namespace: 'lazy' };

@@ -89,7 +89,14 @@ const ownUrls = {
       const own = relative(ROOT, path).replace(/\.ts$/, '.js');
       const contents = text
         .replace("(import.meta.url)('./compiler.ts')", "(import.meta.url)('./compiler.js')")
+        // The default export is an object with every builder, which the bundler cannot prune.
+        .replace(/^import Type(, \{[^}]*\})? from 'typebox';/m, "import * as Type from 'typebox';")
         .replace(/await import\(\s*'([a-z@][^']*)',?\s*\)/g, "(await import('late:$1')).all")
+        // As an entry point, a folder's index would read every export, and so load its deferred files.
+        .replace(
+          /await import\('[./]+\/(cluster|ops|runs|runtime|store|transport)\/index\.ts'\)/g,
+          "(await import('late:./$1/index.ts')).all",
+        )
         .replaceAll('import.meta.url', `$fileUrl('${own}')`);
       return { contents, loader: 'ts' };
     });
@@ -103,10 +110,11 @@ const ownUrls = {
 export async function bundleInto(dist, more = []) {
   const { build, stop } = await import('esbuild');
   const { lazyBuiltins, lazyImports, lazyPackageBuilds } = await import('./bundle-imports.js');
+  const { DEFERRED_ENTRIES, deferredSources } = await import('./bundle-deferred.js');
   const { writeOutput } = await import('./bundle-output.js');
   const main = await build({
     absWorkingDir: ROOT,
-    entryPoints: [...ENTRIES, ...more],
+    entryPoints: [...ENTRIES, ...more, ...DEFERRED_ENTRIES],
     outdir: dist,
     outbase: ROOT,
     bundle: true,
@@ -116,7 +124,7 @@ export async function bundleInto(dist, more = []) {
     target: 'node24',
     chunkNames: 'chunks/[name]-[hash]',
     external: EXTERNAL_PACKAGES,
-    plugins: [lazyImports, ownUrls],
+    plugins: [deferredSources(ROOT), lazyImports, ownUrls],
     keepNames: true,
     write: false,
     metafile: true,

@@ -96,7 +96,7 @@ export { AuditRetention } from './node-log/audit-retention.ts';
 export { streamHead } from './node-log/batches.ts';
 export type { NodeRecords } from './node-log/log-cache.ts';
 export { NodeLog, type NodeLogParts } from './node-log/node-log.ts';
-export { APPROVAL_STREAM, BILL_DAYS } from './node-log/node-streams.ts';
+export { BILL_DAYS } from './node-log/node-streams.ts';
 export { openJetStreamObjects } from './objects/jetstream-objects.ts';
 export { blobStoreObjects, memoryObjects, type Objects } from './objects/objects.ts';
 export { Compactor } from './sqlite/compactor.ts';

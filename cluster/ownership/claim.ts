@@ -51,3 +51,12 @@ export function handOverAtMs(
 ): number {
   return preferredSinceMs + handOverAfterMs * 2 ** Math.min(failedHandovers, DOUBLINGS_MAX);
 }
+
+/** Returns only the delays that are set, so that the result can be spread over the defaults. */
+export const claimDelaysOf = ({
+  patienceMs,
+  handOverAfterMs,
+}: Partial<ClaimDelays>): Partial<ClaimDelays> => ({
+  ...(patienceMs === undefined ? {} : { patienceMs }),
+  ...(handOverAfterMs === undefined ? {} : { handOverAfterMs }),
+});

@@ -21,7 +21,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { type Activate, Activation, type ActivationContext } from './activation.ts';
-import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from './claim.ts';
+import { type ClaimDelays, claimDelaysOf, DEFAULT_CLAIM_DELAYS } from './claim.ts';
 import { acceptTerms, type LeaseRecord, type LeaseTerms } from './lease-terms.ts';
 import { type LeaseStatus, LeaseWatch } from './lease-watch.ts';
 import { type Candidate, type PlacementRules, place } from './placement.ts';
@@ -229,11 +229,6 @@ export class Ownership {
     return `${LEASE_PREFIX}${this.#options.kind}.${encodeKey(key)}`;
   }
 }
-
-export const claimDelaysOf = ({ patienceMs, handOverAfterMs }: Partial<ClaimDelays>) => ({
-  ...(patienceMs === undefined ? {} : { patienceMs }),
-  ...(handOverAfterMs === undefined ? {} : { handOverAfterMs }),
-});
 
 const refuse = (argument: string, found: string, expected: string): Result<never> =>
   failure('ARGUMENT_INVALID', { argument, found: JSON.stringify(found.slice(0, 60)), expected });

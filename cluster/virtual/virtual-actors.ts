@@ -26,9 +26,8 @@ import {
   type ProtocolOf,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { type ClaimDelays, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
+import { type ClaimDelays, claimDelaysOf, DEFAULT_CLAIM_DELAYS } from '../ownership/claim.ts';
 import { acceptTerms, type LeaseTerms } from '../ownership/lease-terms.ts';
-import { claimDelaysOf } from '../ownership/ownership.ts';
 import { type Candidate, checkRequiredLabels } from '../ownership/placement.ts';
 import { ActivationBudget } from './activations.ts';
 import { type ActorQueries, actorQueries } from './actor-queries.ts';

@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import {
+  APPROVAL_STREAM,
   canonicalJson,
   failure,
   type Journal,
@@ -14,7 +15,6 @@ import {
   type Result,
   success,
 } from '../../contracts/index.ts';
-import { APPROVAL_STREAM } from '../../store/index.ts';
 import {
   type Approval,
   type ApprovalEvent,

@@ -4,6 +4,7 @@
  * are then accounted for by a record of their own.
  */
 import {
+  APPROVAL_STREAM,
   AUDIT_STREAM,
   AUDIT_TRIMMED,
   type AuditTrim,
@@ -17,7 +18,7 @@ import type { AuditArchive } from './audit-archive.ts';
 import { trimLogs } from './log-trimmer.ts';
 import { hasRecords, listNodes, unregisterNode } from './node-directory.ts';
 import type { NodeLog } from './node-log.ts';
-import { APPROVAL_STREAM, closedAtMs } from './node-streams.ts';
+import { closedAtMs } from './node-streams.ts';
 
 /** What audit retention depends on. */
 export interface AuditRetentionParts {

@@ -4,6 +4,7 @@
  * acknowledges a record, or acts on it, first waits for `confirm`.
  */
 import {
+  APPROVAL_STREAM,
   type Clock,
   type ClusterLogs,
   failure,
@@ -25,7 +26,7 @@ import { caught, LogCache, type NodeRecords } from './log-cache.ts';
 import { LogShipper } from './log-shipper.ts';
 import { auditTail } from './log-tail.ts';
 import { listNodes } from './node-directory.ts';
-import { APPROVAL_STREAM, CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
+import { CHECKPOINT_STREAM, kindOf } from './node-streams.ts';
 
 type Connection = Pick<ClusterLogs, 'nodes' | 'isConnected' | 'close'>;
 

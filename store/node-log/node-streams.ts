@@ -1,5 +1,5 @@
 /** The journal streams that belong to a node rather than to a run, and are replicated in its log. */
-import { AUDIT_STREAM, type RecordedEvent } from '../../contracts/index.ts';
+import { APPROVAL_STREAM, AUDIT_STREAM, type RecordedEvent } from '../../contracts/index.ts';
 
 /**
  * - `records`: independent facts. They may always be written, and two histories can be merged.
@@ -7,9 +7,6 @@ import { AUDIT_STREAM, type RecordedEvent } from '../../contracts/index.ts';
  * - `immutable`: written once, and identified by its name.
  */
 export type StreamKind = 'records' | 'state' | 'immutable';
-
-/** The journal stream of a node's approvals. */
-export const APPROVAL_STREAM = 'approvals';
 
 /** The retention of bills, in days. */
 export const BILL_DAYS = 45;
