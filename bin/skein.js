@@ -10,6 +10,7 @@ import { cachePath, ensureFolder } from './cache-folder.js';
 import { loadsLibrary, runsSandboxes, SANDBOX_VERSIONS } from './node-versions.js';
 
 const QUIET_FLAG = '--disable-warning=ExperimentalWarning';
+const CHUNK = /^\.[./]*\/(chunks\/)?chunk-[A-Z\d]{8}\.js$/;
 const launcher = fileURLToPath(import.meta.url);
 const root = dirname(dirname(launcher));
 
@@ -17,6 +18,7 @@ refuseUndecodedArguments();
 if (!runsSandboxes(process.versions.node)) await switchNode();
 enableCompileCache();
 hideExperimentalWarnings();
+resolveChunksDirectly();
 const { main } = await import(await mainFile());
 await main(process.argv.slice(2));
 
@@ -83,6 +85,21 @@ function enableCompileCache() {
     process.env.NODE_COMPILE_CACHE = cache;
   }
   module.enableCompileCache();
+}
+
+/**
+ * The chunks of the bundle import each other several hundred times, and for each import Node would examine the file system.
+ * @returns {void}
+ */
+function resolveChunksDirectly() {
+  const rootUrl = new URL('..', import.meta.url).href;
+  module.registerHooks?.({
+    resolve: (specifier, context, next) => {
+      const { parentURL = '' } = context;
+      if (!CHUNK.test(specifier) || !parentURL.startsWith(rootUrl)) return next(specifier, context);
+      return { url: new URL(specifier, parentURL).href, format: 'module', shortCircuit: true };
+    },
+  });
 }
 
 /**

@@ -15,7 +15,7 @@
  */
 
 import { fileURLToPath } from 'node:url';
-import { gte } from 'semver';
+import gte from 'semver/functions/gte.js';
 import type { ProcessSpec } from '../../contracts/index.ts';
 import { moduleBeside } from '../../host/index.ts';
 import { dataLimitBytes } from '../hosts/host-limits.ts';

@@ -19,7 +19,7 @@ const TOKEN = new RegExp(
     String.raw`(?<url>https?://[^\s"<>]*[^\s"<>.,;:!?)])`,
     String.raw`(?<number>(?:(?<!${LETTER})-)?\d+(?:[.,]\d+)*)(?<unit>${LETTER}*)`,
     // A hyphen or an apostrophe does not split a capitalized name, such as O'Brien.
-    String.raw`(?<word>\p{Lu}${LETTER}*(?:['’-]\p{Lu}${LETTER}*)*|${LETTER}+)`,
+    String.raw`(?<word>\p{Lu}${LETTER}*(?:['\u2019-]\p{Lu}${LETTER}*)*|${LETTER}+)`,
     String.raw`[;\n]`,
   ].join('|'),
   'gu',
