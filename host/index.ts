@@ -42,6 +42,7 @@ export {
   RESOLVED_BY_PROXY,
   realHttpClient,
 } from './http-client.ts';
+export { trimHeapWhenIdle } from './idle-heap.ts';
 export { keepAlive } from './keep-alive.ts';
 export { makeFolder } from './make-folder.ts';
 export { outlivingParent } from './outlive-parent.ts';

@@ -6,6 +6,7 @@ import type { FramePort, Ports, Streams } from '../contracts/index.ts';
 import { realClock } from './clock.ts';
 import { listenForFaults } from './faults/active.ts';
 import { framePort } from './frame-port.ts';
+import { trimHeapWhenIdle } from './idle-heap.ts';
 import { realRandom } from './random.ts';
 import { ringPort } from './ring-port.ts';
 import { realStreams } from './streams.ts';
@@ -37,6 +38,7 @@ const HEARTBEAT_MS = 250;
 export default async function runThread(task: ThreadTask): Promise<void> {
   const heartbeat = setInterval(() => Atomics.add(task.beats, 0, 1), HEARTBEAT_MS);
   heartbeat.unref();
+  const stopTrimming = trimHeapWhenIdle();
   listenForFaults(task.name);
   const control = framePort(task.control);
   const module = (await import(task.main)) as { readonly default: ThreadMain };
@@ -50,5 +52,6 @@ export default async function runThread(task: ThreadTask): Promise<void> {
     });
   } finally {
     clearInterval(heartbeat);
+    stopTrimming();
   }
 }

@@ -20,6 +20,7 @@ import {
   realPorts,
   SUPERVISOR_FILE,
   signalProcess,
+  trimHeapWhenIdle,
 } from '../../host/index.ts';
 import { VERSION } from '../../host/package-file.ts';
 import {
@@ -269,7 +270,9 @@ async function serve(
         `Adopted ${group.takenOver.join(', ')}, still running with their old settings. To apply the new ones: skein redeploy`,
       );
     const stopMonitors = startFeatureMonitors(options.data);
+    const stopTrimming = trimHeapWhenIdle();
     await interrupted;
+    stopTrimming();
     stopMonitors();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);
   await gateway?.close();

@@ -108,9 +108,12 @@ export interface RunningGroup {
 
 const LOG_LEVEL = 'warn';
 
+/** glibc would otherwise keep free memory for each of a node's threads. */
+const ALLOCATOR_ENV = { MALLOC_ARENA_MAX: '2' };
+
 /** The environment variables that nodes inherit. All other configuration is passed as flags. */
 const INHERITED_ENV = [
-  /^(PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+)$/,
+  /^(PATH|HOME|TMPDIR|LANG|LC_\w+|TZ|XDG_\w+|MALLOC_ARENA_MAX)$/,
   /^(SKEIN_SECRET_\w+|SKEIN_HIDDEN_PROGRAMS|OTEL_\w+)$/,
   /^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|REGION)$/,
   /^(SSL_CERT_\w+|NODE_EXTRA_CA_CERTS|NODE_USE_SYSTEM_CA)$/,
@@ -385,7 +388,7 @@ function launchSpec(dataDir: string, settings: Settings): ProcessSpec {
       dataDir,
       ...args,
     ],
-    env: { ...(Object.fromEntries(inherited) as Record<string, string>), ...env },
+    env: { ...ALLOCATOR_ENV, ...(Object.fromEntries(inherited) as Record<string, string>), ...env },
   };
 }
 

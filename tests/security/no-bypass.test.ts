@@ -57,6 +57,7 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'chaos/test-kit/workflows/vm-sandbox.ts':
         'an author’s own workflow in the author’s own test; no node loads it',
       'host/profile.ts': 'takes a CPU profile of a thread for an operator',
+      'host/idle-heap.ts': 'requests a garbage collection of its own thread, and opens no port',
       'host/debugger.ts': 'attaches the user’s debugger to a command',
     },
   },
