@@ -305,8 +305,8 @@ export async function queryGroup(group: NodesOfGroup, call: Call): Promise<Resul
  */
 async function fromCluster(group: NodesOfGroup, call: Call): Promise<Result<unknown> | undefined> {
   const { isHere: _, ...body } = Object(call.body);
-  for (const client of clientsOf(group)) {
-    const answer = await client.post(call.path, body);
+  for (const client of clientsOf(group, call)) {
+    const answer = await forward({ ...call, body })(client);
     if (answer.ok || !NOT_SERVING.has(answer.error.code)) return answer;
   }
   return undefined;
