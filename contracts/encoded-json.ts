@@ -43,3 +43,14 @@ export function keepEncoded(value: Json, text?: string): EncodedJson {
   if (typeof value === 'object' && value !== null) kept.set(value, encoded);
   return encoded;
 }
+
+/** Returns the JSON of an object with `key` as its last field, whose kept encoding it reuses. */
+export function jsonEndingWith<Key extends string>(
+  record: Readonly<Record<NoInfer<Key>, Json>>,
+  key: Key,
+): string {
+  const { [key]: value, ...others } = record;
+  if (value === undefined) return JSON.stringify(others);
+  const head = JSON.stringify({ ...others, [key]: 0 }).slice(0, -'0}'.length);
+  return `${head}${encodedJsonOf(value).text}}`;
+}

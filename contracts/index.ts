@@ -62,7 +62,7 @@ export {
   type ToolAccess,
 } from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
-export { EncodedJson, encodedJsonOf, keepEncoded } from './encoded-json.ts';
+export { EncodedJson, encodedJsonOf, jsonEndingWith, keepEncoded } from './encoded-json.ts';
 export {
   ERASURE_STATES,
   type ErasureRemainder,
@@ -219,7 +219,13 @@ export {
   whyFailed,
 } from './outcome.ts';
 export { parseForm, refuseUndecodable } from './parse-form.ts';
-export { INVALID_JSON, jsonArgumentError, parseForeignJson, parseJson } from './parse-json.ts';
+export {
+  INVALID_JSON,
+  jsonArgumentError,
+  parseForeignJson,
+  parseJson,
+  parseLeniently,
+} from './parse-json.ts';
 export { estimateBytes, type PlainCopy, plainCopy } from './plain-copy.ts';
 export type { Budget, Plan, Retry, Step, StepPlace, Verify } from './plan.ts';
 export type {

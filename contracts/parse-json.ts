@@ -5,6 +5,7 @@
 import { inexactNumber, isExactNumber, parseKeepingDigits } from './exact-number.ts';
 import { foreignMarkup } from './foreign-markup.ts';
 import type { Json } from './outcome.ts';
+import { plainJsonText } from './plain-json.ts';
 import { characterAt, pointerTo, positionAt, type TextPosition } from './text-position.ts';
 
 /** The first problem of a JSON text. */
@@ -22,10 +23,10 @@ export type ParsedJson =
 
 /** Parses JSON in linear time, and rejects a text whose value would differ from what it says. */
 export function parseJson(text: string): ParsedJson {
-  const value = text.length <= SHORT_LENGTH ? parseIfUnchanged(text) : undefined;
-  if (value !== undefined) return { ok: true, value };
-  const error = new Scanner(text).firstError();
-  return error ? { ok: false, error } : { ok: true, value: JSON.parse(text) as Json };
+  const value = parseLeniently(text);
+  // Most clients send what `JSON.stringify` would write. Such a text needs no scan, because it has lost nothing.
+  const error = plainJsonText(value) === text ? undefined : new Scanner(text).firstError();
+  return error ? { ok: false, error } : { ok: true, value: value as Json };
 }
 
 /** Matches every escape, and captures that of half a surrogate pair. */
@@ -46,14 +47,10 @@ export function parseForeignJson(given: string): ParsedJson {
   }
 }
 
-/** A text of this length is too shallow to overflow the stack of `JSON.stringify`. */
-const SHORT_LENGTH = 1_024;
-
-/** Most clients send what `JSON.stringify` would write. Such a text needs no scan, because it has lost nothing. */
-function parseIfUnchanged(text: string): Json | undefined {
+/** Returns what `JSON.parse` does, or undefined for a text that is not JSON. */
+export function parseLeniently(text: string): unknown {
   try {
-    const value: Json = JSON.parse(text);
-    return JSON.stringify(value) === text ? value : undefined;
+    return JSON.parse(text);
   } catch {
     return undefined;
   }

@@ -4,7 +4,7 @@
  */
 
 /** Deeper values and cycles take the slow path. */
-const DEPTH_MAX = 60;
+export const DEPTH_MAX = 60;
 
 /**
  * Returns the text of a value that `JSON.stringify` writes without loss, apart from undefined fields.

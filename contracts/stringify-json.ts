@@ -2,6 +2,7 @@
  * Writes a caller's value as JSON. `JSON.stringify` alone turns NaN into null and a Map into `{}`,
  * and drops functions. Browsers load this module as part of the client.
  */
+import { plainJsonText } from './plain-json.ts';
 import { pointerTo } from './text-position.ts';
 
 /** The text of a value, or the part of it that JSON cannot represent. */
@@ -15,6 +16,8 @@ export type StringifiedJson =
  * rejects those that would lose their class.
  */
 export function stringifyJson(value: object, { isExact = false } = {}): StringifiedJson {
+  const plain = plainJsonText(value);
+  if (plain !== undefined) return { ok: true, text: plain };
   /** The objects that enclose the current value, and the key of each in its parent. */
   const parents: object[] = [];
   const keys: string[] = [];

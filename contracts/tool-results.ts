@@ -2,6 +2,7 @@
  * The JSON form of a tool's result. A tool has had its effect by the time it returns, so class
  * instances become plain data instead of failing the call. docs/guides/workflows.md states the rule.
  */
+import { encodeLikelyPlain } from './encode-plain.ts';
 import type { Json } from './outcome.ts';
 import { encodeValue, UnsupportedValueError } from './rich-values.ts';
 
@@ -18,7 +19,7 @@ const LAZY_METHODS = ['then', 'pipe', 'arrayBuffer', 'next', Symbol.asyncIterato
  */
 export function encodeToolResult(value: unknown): Json {
   try {
-    return encodeValue(value);
+    return encodeLikelyPlain(value);
   } catch {
     return encodeValue(new DataCopier().copy(value));
   }

@@ -1,5 +1,6 @@
 /** Converts the values and errors that an application exchanges with its workflows. */
-import { decodeValue, encodeValue, UnsupportedValueError } from '../../contracts/rich-values.ts';
+import { encodeLikelyPlain } from '../../contracts/encode-plain.ts';
+import { decodeValue, UnsupportedValueError } from '../../contracts/rich-values.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 
 export { decodeValue };
@@ -7,7 +8,7 @@ export { decodeValue };
 /** Returns the JSON form of a value, or undefined for none. Throws VALUE_UNSUPPORTED. */
 export function encodeArgument(name: string, value: unknown): unknown {
   try {
-    return value === undefined ? undefined : encodeValue(value);
+    return value === undefined ? undefined : encodeLikelyPlain(value);
   } catch (thrown) {
     if (!(thrown instanceof UnsupportedValueError)) throw thrown;
     const detail = `in the ${name}, ${thrown.message}; pass plain data instead`;

@@ -12,6 +12,8 @@ import {
   DEFAULT_TENANT,
   failure,
   isRunId,
+  type Json,
+  keepEncoded,
   type Log,
   newCorrelationId,
   plainCopy,
@@ -111,6 +113,7 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
   // The journal would refuse a lone surrogate too, but could not name the argument.
   const input = checkedJson(request.input ?? null, 'input');
   if (!input.ok) return input;
+  keepEncoded(request.input as Json, input.value);
   if ((request.key ?? request.idempotencyKey) !== undefined && request.runId !== undefined) {
     const problem = {
       found: 'a runId as well',

@@ -3,6 +3,8 @@
 import {
   failure,
   type Json,
+  jsonEndingWith,
+  keepEncoded,
   type RecordedEvent,
   type Result,
   type RunId,
@@ -161,7 +163,6 @@ export function storeDefinition(
   );
   const definition = {
     plan,
-    input,
     terms,
     folder,
     ...(workDir !== folder && { workDir }),
@@ -169,7 +170,9 @@ export function storeDefinition(
     ...(workflow && { workflow }),
     ...(callerTrace && { callerTrace }),
     ...(awaitedBy?.length && { awaitedBy }),
+    input,
   };
+  keepEncoded(definition as unknown as Json, jsonEndingWith(definition, 'input'));
   return {
     definition: log.store(definition as unknown as Json),
     // Small packages are stored inline in the definition.

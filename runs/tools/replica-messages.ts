@@ -10,6 +10,7 @@ import {
   failure,
   jsonArgumentError,
   parseJson,
+  parseLeniently,
   type ReplicaHello,
   type Result,
   type SkeinError,
@@ -146,14 +147,6 @@ function storableJson(text: string, argument: string): Result<unknown> {
   if (!parsed.ok) return failure('ARGUMENT_INVALID', jsonArgumentError(argument, parsed.error));
   const checked = checkedJson(parsed.value, argument);
   return checked.ok ? parsed : checked;
-}
-
-function parseLeniently(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns the message that tells a replica why its connection ends. */

@@ -18,9 +18,9 @@ import {
   type EmittedItems,
   EVENT_ID_LABEL,
   EVENT_LABEL,
-  encodedJsonOf,
   failure,
   type Json,
+  jsonEndingWith,
   LIMITS,
   type Result,
   type SkeinError,
@@ -268,10 +268,11 @@ export class WorkflowInstance {
     return sortsKeys(this.#history.behaviour) ? canonicalJson(value) : JSON.stringify(value);
   }
 
-  /** Reuses the text of a result, which was encoded when it arrived. */
-  #jsonOfInput(input: WorkflowInput): string {
-    if (input.kind !== 'result' || sortsKeys(this.#history.behaviour)) return this.#jsonOf(input);
-    return `{"kind":"result","seq":${input.seq},"value":${encodedJsonOf(input.value).text}}`;
+  /** Reuses the text of the run's input or of a result, which was encoded when it arrived. */
+  #jsonOfInput(given: WorkflowInput): string {
+    if (sortsKeys(this.#history.behaviour)) return this.#jsonOf(given);
+    if (given.kind === 'result') return jsonEndingWith(given, 'value');
+    return given.kind === 'start' ? jsonEndingWith(given, 'input') : this.#jsonOf(given);
   }
 
   async #inputFor(cause: InputRecord['cause']): Promise<Result<WorkflowInput>> {

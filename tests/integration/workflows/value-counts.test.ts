@@ -37,5 +37,5 @@ it('each further call parses its input once, encodes it and its result once, and
   const [one, two] = [await countsOf(1), await countsOf(2)];
   const further = Object.fromEntries(Object.keys(one).map((name) => [name, two[name] - one[name]]));
   expect(further).toEqual({ encodings: 2, escapings: 0, parses: 1, activations: 1 });
-  expect(one).toEqual({ encodings: 5, escapings: 0, parses: 1, activations: 2 });
+  expect(one).toEqual({ encodings: 3, escapings: 0, parses: 1, activations: 2 });
 });
