@@ -134,16 +134,14 @@ export class Lane {
   }
 
   async #drain(): Promise<void> {
-    for (let batch = this.#nextBatch(); batch.length > 0; batch = this.#nextBatch()) {
-      this.#isBusy = true;
-      if (batch.length >= CROWDED_ACTIVATIONS) this.#crowdedUntilMs = this.#nowMs + CROWDED_MS;
-      this.#settle(batch, await this.#execute(batch));
-      // Runs with unfinished work get to submit their next activations.
-      const mayContinue = batch.some(
-        ({ activation }) => activation.isReplay || activation.inputs.length > 1,
-      );
-      if (mayContinue && this.#queue.length > 0)
+    this.#isBusy = true;
+    while (this.#queue.length > 0) {
+      // The runs that advance in this turn of the event loop share a batch, as do those with unfinished work.
+      if (this.sessions > 1)
         await new Promise<void>((resolve) => this.#options.system.timers.immediate(resolve));
+      const batch = this.#nextBatch();
+      if (batch.length >= CROWDED_ACTIVATIONS) this.#crowdedUntilMs = this.#nowMs + CROWDED_MS;
+      if (batch.length > 0) this.#settle(batch, await this.#execute(batch));
     }
     this.#isBusy = false;
   }

@@ -36,7 +36,6 @@ export interface BatchEnd extends RunEnd {
   readonly isBroken: boolean;
 }
 
-const IDLE_MS = 2;
 const OWN = '';
 
 export class WorkflowInstances {
@@ -74,7 +73,8 @@ export class WorkflowInstances {
     const json = limit ? batch.jsonAtLimit(limit) : batch.json();
     if (!limit) {
       this.#isBusy = false;
-      if (!this.#spare) timers.after(IDLE_MS, () => this.#prepareSpare(program));
+      // The node now commits the commands, so this process would otherwise be idle.
+      if (!this.#spare) timers.immediate(() => this.#prepareSpare(program));
     }
     if (json !== undefined)
       return endWith({ kind: 'value', value: null }, json, limit !== undefined);

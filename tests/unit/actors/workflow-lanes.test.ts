@@ -5,6 +5,8 @@ import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { failure, NO_USAGE, success } from '../../../contracts/index.ts';
 import { runRequest } from '../../support/sandbox.ts';
 
+const timers = { immediate: setImmediate };
+
 /** Returns the number of lanes that the last wave of runs used. */
 async function lanesUsed({ runs, cores, slots = 8, isIdle = false, bundleShare = 0 }) {
   const lanes = new Set();
@@ -14,7 +16,7 @@ async function lanesUsed({ runs, cores, slots = 8, isIdle = false, bundleShare =
     return { kind: 'answered', value: { result: success(reports), usage: NO_USAGE } };
   };
   const sandbox = new WorkflowLanes(
-    { clock: simulatedTime().clock, ask },
+    { clock: simulatedTime().clock, timers, ask },
     {},
     { cores, hosts: slots },
   );
@@ -60,7 +62,10 @@ function lanesWith(execute, usage = NO_USAGE) {
     for (const each of inputs) laneOfInput.set(each, lane);
     return { kind: 'answered', value: { result: execute(inputs), usage } };
   };
-  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask, tell: () => {} }, {});
+  const sandbox = new WorkflowLanes(
+    { clock: simulatedTime().clock, timers, ask, tell: () => {} },
+    {},
+  );
   const { skill, tenant, resources } = runRequest('source');
   const open = () => {
     const session = sandbox.open({ skill, tenant, contract: { resources, grants: {} } });
@@ -82,6 +87,13 @@ const asNamed = (inputs) => {
     }),
   );
 };
+
+it('the runs that advance in one turn of the event loop share a batch', async () => {
+  const batches = [];
+  const { open } = lanesWith((inputs) => batches.push(inputs) && asNamed(inputs));
+  await Promise.all([open(), open(), open()].map((run, at) => run(0, `run ${at}`)));
+  expect(batches).toEqual([['run 0', 'run 1', 'run 2']]);
+});
 
 it('only the run that exceeds the CPU limit fails, and the others stay in their lane', async () => {
   const { open, occupy, laneOfInput } = lanesWith(asNamed);
@@ -156,7 +168,7 @@ async function deployedCalls(lengths, options = {}) {
     calls.push(call);
     return { kind: 'answered', value: { result: success([DONE]), usage: NO_USAGE } };
   };
-  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, ask }, {}, options);
+  const sandbox = new WorkflowLanes({ clock: simulatedTime().clock, timers, ask }, {}, options);
   const { skill, tenant, resources } = runRequest('source');
   const contract = { resources: { ...resources, memoryMiB: 96 }, grants: {} };
   const deployment = { name: 'shop', version: '1', workflows: ['a', 'b'] };
