@@ -6,7 +6,7 @@
  * A message's *position* is where the server has it, and is never below its *sequence*. Both have the
  * same order, and they are equal for everything written since. Functions throw the errors of the NATS client.
  */
-import type { JetStreamManager, MsgRequest, StoredMsg } from '@nats-io/jetstream';
+import type { JetStreamClient, JetStreamManager, MsgRequest, StoredMsg } from '@nats-io/jetstream';
 import { type ConditionalWrite, type WriteOutcome, writeIfLast } from './conditional-write.ts';
 
 /** The header that holds the sequence of a restored message. */
@@ -31,6 +31,7 @@ export class SequencedStream {
   readonly #positions = new Map<string, number>();
   /** The highest position of a renumbered message that was read. */
   #renumberedUpTo = 0;
+  #js: JetStreamClient | undefined;
 
   constructor(jsm: JetStreamManager, stream: string) {
     this.#jsm = jsm;
@@ -56,7 +57,8 @@ export class SequencedStream {
 
   /** Writes as `writeIfLast` does. */
   async write(write: ConditionalWrite): Promise<WriteOutcome> {
-    const js = this.#jsm.jetstream();
+    this.#js ??= this.#jsm.jetstream();
+    const js = this.#js;
     const outcome = await writeIfLast(js, write);
     if (outcome.isStored || write.expected === 0 || outcome.current < write.expected)
       return outcome;

@@ -7,7 +7,7 @@ import type { LinkedRow, StoredRow } from './chain-verifier.ts';
 import type { EventStore } from './event-store.ts';
 
 const KEEP_MS = 3_000;
-const CHARACTERS_MAX = 4 * 1024 * 1024;
+const CHARACTERS_MAX = 8 * 1024 * 1024;
 
 type Rows = Pick<EventStore, 'rowAt' | 'rowsAfter'>;
 
@@ -32,8 +32,8 @@ export class RecentRows implements Rows {
   add(sequence: number, event: string, hash: string, previousHash: string): void {
     this.#rows.push({ sequence, event, hash, previousHash, isFromMemory: true });
     this.#characters += event.length;
-    if (this.#characters > CHARACTERS_MAX) this.#dropOlderHalf();
-    this.#expiry ??= this.#timers.after(KEEP_MS, () => this.clear());
+    if (this.#characters > CHARACTERS_MAX) this.#dropOldest(Math.ceil(this.#rows.length / 4));
+    this.#expiry ??= this.#expireLater(sequence);
   }
 
   readonly rowAt = (sequence: number): LinkedRow | undefined =>
@@ -57,9 +57,17 @@ export class RecentRows implements Rows {
     return first ? sequence - first.sequence : -1;
   }
 
-  #dropOlderHalf(): void {
-    for (const { event } of this.#rows.splice(0, Math.ceil(this.#rows.length / 2)))
-      this.#characters -= event.length;
+  /** Later rows stay for another period, so that a follower which polls finds all that it has not read. */
+  #expireLater(upTo: number): TimerHandle {
+    return this.#timers.after(KEEP_MS, () => {
+      this.#dropOldest(this.#placeOf(upTo) + 1);
+      const last = this.#rows.at(-1);
+      this.#expiry = last && this.#expireLater(last.sequence);
+    });
+  }
+
+  #dropOldest(count: number): void {
+    for (const { event } of this.#rows.splice(0, count)) this.#characters -= event.length;
   }
 }
 

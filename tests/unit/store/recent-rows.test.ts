@@ -21,11 +21,18 @@ it('serves the rows that it has, and leaves earlier ones to the storage', () => 
   expect([rows.rowAt(4), rows.rowAt(8)]).toEqual(['stored', 'stored']);
 });
 
-it('drops the older rows when it is full, and all of them after a while', () => {
+it('drops the older rows when it is full', () => {
+  const { add, after } = open();
+  add(1, 5, 'x'.repeat(2 * 1024 * 1024));
+  expect([after(1), after(2)]).toEqual([['stored'], [3, 4, 5]]);
+});
+
+it('keeps each row for at least one period, and needs no timer once it is empty', () => {
   const { add, after, expiries } = open();
-  add(1, 5, 'x'.repeat(1024 * 1024));
-  expect([after(2), after(3)]).toEqual([['stored'], [4, 5]]);
-  expect(expiries).toHaveLength(1);
+  add(1, 3);
   expiries[0]();
-  expect(after(3)).toEqual(['stored']);
+  expect([after(0), after(1)]).toEqual([['stored'], [2, 3]]);
+  expiries[1]();
+  expect(after(2)).toEqual(['stored']);
+  expect(expiries).toHaveLength(2);
 });
