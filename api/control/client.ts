@@ -33,6 +33,7 @@ import {
   type DirectLink,
   folderProblem,
   isDisconnection,
+  isUnknownRoute,
   type RedeployLine,
   type RunLine,
   SUPERVISE_PATH,
@@ -53,6 +54,11 @@ export interface RunAnswer {
 export type ControlRun = Omit<ExecuteRequest, 'target'> & {
   readonly target: Exclude<ExecuteRequest['target'], { readonly kind: 'plan-text' }>;
 };
+
+interface LinesOptions extends SendOptions {
+  /** The request shares the connection of `postFrequent`. */
+  readonly isFrequent?: boolean | undefined;
+}
 
 /**
  * A process that misses this liveness timeout counts as hung. The probe keeps requests from being
@@ -157,19 +163,22 @@ export class ControlClient {
     if (this.#direct) return this.#direct.request(path, body) as Promise<Result<T>>;
     const alive = await this.#alive();
     if (!alive.ok) return alive;
-    if (this.#remote || this.#standIn !== undefined) return this.post(path, body);
+    const channel = await this.#currentChannel();
+    if (!channel?.isOpen) return this.post(path, body);
+    const answer = await channel.post(path, body);
+    if (answer) return answer as Result<T>;
+    return ACTOR_MESSAGES.has(`POST ${path}`) ? this.#lost() : this.#unreachable(CLOSED_EARLY);
+  }
+
+  async #currentChannel(): Promise<Channel | undefined> {
+    if (this.#remote || this.#standIn !== undefined) return undefined;
     if (this.#channel?.path !== this.#socket.path)
       this.#channel = { path: this.#socket.path, opened: this.#openChannel() };
     const current = this.#channel;
     const channel = await current.opened;
-    if (!channel?.isOpen) {
-      // The process has restarted, or is of a release that has no channels.
-      if (this.#channel === current) this.#channel = undefined;
-      return this.post(path, body);
-    }
-    const answer = await channel.post(path, body);
-    if (answer) return answer as Result<T>;
-    return ACTOR_MESSAGES.has(`POST ${path}`) ? this.#lost() : this.#unreachable(CLOSED_EARLY);
+    // The process has restarted, or is of a release that has no channels.
+    if (!channel?.isOpen && this.#channel === current) this.#channel = undefined;
+    return channel;
   }
 
   async #openChannel(): Promise<Channel | undefined> {
@@ -226,8 +235,9 @@ export class ControlClient {
     run: ControlRun,
     onEvent: (event: RunEvent) => void,
     signal?: AbortSignal,
+    { isFrequent }: Pick<LinesOptions, 'isFrequent'> = {},
   ): Promise<Result<RunAnswer>> {
-    return this.#runLines('/v1/runs', run, onEvent, { wanted: run.runId, signal });
+    return this.#runLines('/v1/runs', run, onEvent, { wanted: run.runId, signal, isFrequent });
   }
 
   /**
@@ -259,10 +269,7 @@ export class ControlClient {
     path: string,
     body: object,
     onEvent: (event: RunEvent) => void,
-    {
-      wanted,
-      signal,
-    }: { readonly wanted?: RunId | undefined; readonly signal?: AbortSignal | undefined },
+    { wanted, ...options }: LinesOptions & { readonly wanted?: RunId | undefined },
   ): Promise<Result<RunAnswer>> {
     let answer: RunAnswer | undefined;
     let isSent = false;
@@ -276,7 +283,7 @@ export class ControlClient {
       }
     };
     const sent = await this.lines<RunLine>(path, body, take, {
-      signal,
+      ...options,
       // If the node dies now, it may have started the run without reporting it.
       onSent: () => {
         runId ??= wanted;
@@ -357,9 +364,11 @@ export class ControlClient {
     path: string,
     body: object,
     take: (line: T) => void,
-    options: SendOptions = {},
+    options: LinesOptions = {},
   ): Promise<Result<void>> {
     if (this.#direct) return this.#directLines(this.#direct, path, body, take, options);
+    const streamed = options.isFrequent && (await this.#channelLines(path, body, take, options));
+    if (streamed) return streamed;
     let rest = '';
     let refused: SkeinError | undefined;
     const read = (text: string): void => {
@@ -377,6 +386,25 @@ export class ControlClient {
     if (!sent.ok) return sent;
     read(rest);
     return refused ? { ok: false, error: refused } : success(undefined);
+  }
+
+  /** Returns undefined if the request has not been served, because no channel carries lines. */
+  async #channelLines<T>(
+    path: string,
+    body: object,
+    take: (line: T) => void,
+    { signal, onSent }: SendOptions,
+  ): Promise<Result<void> | undefined> {
+    const alive = await this.#alive();
+    if (!alive.ok) return alive;
+    const channel = await this.#currentChannel();
+    if (!channel?.isOpen || signal?.aborted) return undefined;
+    onSent?.();
+    const last = await channel.stream(path, body, (line) => take(line as T), signal);
+    if (!last) return this.#unreachable(signal?.aborted ? ABORTED : CLOSED_EARLY);
+    if (!last.ok) return isUnknownRoute(last.error) ? undefined : last;
+    take(last.value as T);
+    return success(undefined);
   }
 
   #directLines<T>(

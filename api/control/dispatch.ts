@@ -32,7 +32,7 @@ export const dispatchTo =
     return (await answer(route, call)) ?? unknownRoute(method, path);
   };
 
-export const answererOf =
+const answererOf =
   (node: SkeinNode): Answerer =>
   (route, call) =>
     route.node?.(node, call);

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import {
   assertNever,
   failure,
+  isRunId,
   type Ports,
   type Result,
   type SkeinError,
@@ -52,6 +53,7 @@ import {
 import type { GroupNode } from '../../supervisor/index.ts';
 import { type LogLine, runIn, type SpanRecord, withGaps } from '../../telemetry/index.ts';
 import { ControlClient } from './client.ts';
+import { lastingClients, ownsRun } from './group-clients.ts';
 import type { GroupRuns } from './group-runs.ts';
 
 /** One node's state and current activity. */
@@ -102,23 +104,20 @@ const forward =
     return body === undefined ? client.get(path) : client.post(path, body as object);
   };
 
-/** The clients for frequent requests, by the node's data directory. Each keeps its channel. */
-const lastingClients = new Map<string, ControlClient>();
-
-function lastingClient(dataDir: string): ControlClient {
-  const client = lastingClients.get(dataDir) ?? new ControlClient(dataDir);
-  lastingClients.set(dataDir, client);
-  return client;
-}
+const lastingClient = lastingClients();
 
 const SERVING_STATES = ['ready', 'draining', 'drained'];
 const isServing = ({ state }: Pick<GroupNode, 'state'>): boolean => SERVING_STATES.includes(state);
 
-const clientsOf = ({ operator }: NodesOfGroup, call?: Call): readonly ControlClient[] =>
-  operator
-    .nodes()
-    .filter(isServing)
-    .map(({ dataDir }) => (call?.isFrequent ? lastingClient(dataDir) : new ControlClient(dataDir)));
+/** A frequent request about one run goes to its owner first. */
+function clientsOf({ operator }: NodesOfGroup, call?: Call): readonly ControlClient[] {
+  const nodes = operator.nodes().filter(isServing);
+  if (!call?.isFrequent) return nodes.map(({ dataDir }) => new ControlClient(dataDir));
+  const { body } = call;
+  const run = typeof body === 'object' && body && 'run' in body ? body.run : undefined;
+  if (isRunId(run)) nodes.sort((a, b) => Number(ownsRun(b, run)) - Number(ownsRun(a, run)));
+  return nodes.map(({ dataDir }) => lastingClient(dataDir));
+}
 
 const noNode = () => failure('NODE_AWAY', { reason: 'no node in the group is ready' });
 

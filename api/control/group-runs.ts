@@ -5,7 +5,7 @@
  * resumes in its next incarnation and the client still receives every event.
  */
 
-import { partitionOf, runIdInPartition } from '../../cluster/index.ts';
+import { runIdInPartition } from '../../cluster/index.ts';
 import {
   failure,
   generatedKey,
@@ -24,7 +24,8 @@ import type { GroupOperator } from '../../ops/index.ts';
 import { isTransient, type RunEvent } from '../../runs/index.ts';
 import { isOwnOrder } from '../../sandbox/index.ts';
 import type { GroupNode } from '../../supervisor/index.ts';
-import { ControlClient, type ControlRun, type RunAnswer } from './client.ts';
+import type { ControlClient, ControlRun, RunAnswer } from './client.ts';
+import { lastingClients, ownsRun } from './group-clients.ts';
 
 /** How long a run waits for a ready node. This is longer than a node takes to be replaced. */
 const ASSIGN_TIMEOUT_MS = 30_000;
@@ -63,8 +64,7 @@ export class GroupRuns {
   constructor(
     group: Pick<GroupOperator, 'nodes' | 'onChange'>,
     ports: Pick<Ports, 'clock' | 'timers' | 'random'>,
-    clientOf: (dataDir: string) => Pick<ControlClient, 'run' | 'follow'> = (dataDir) =>
-      new ControlClient(dataDir),
+    clientOf: (dataDir: string) => Pick<ControlClient, 'run' | 'follow'> = lastingClients(),
   ) {
     this.#group = group;
     this.#ports = ports;
@@ -166,13 +166,11 @@ export class GroupRuns {
     }
   }
 
-  /** Returns the node that owns a run's partition. Any other node would forward the request to it. */
   #ownerOf(runId: RunId | undefined, skipped: ReadonlySet<string>): GroupNode | undefined {
     if (runId === undefined) return undefined;
-    return this.#group.nodes().find(({ state, name, facts }) => {
-      const { count = 1, owned = [] } = facts?.partitions ?? {};
-      return state === 'ready' && !skipped.has(name) && owned.includes(partitionOf(runId, count));
-    });
+    return this.#group
+      .nodes()
+      .find((node) => node.state === 'ready' && !skipped.has(node.name) && ownsRun(node, runId));
   }
 
   /** Returns a new run ID in one of a node's partitions, so that the run executes there. */
@@ -221,7 +219,7 @@ export class GroupRuns {
     const client = this.#clientOf(dataDir);
     const answer = await this.#unlessUnresponsive(
       { name, mayLeave: () => runId !== undefined },
-      (emit) => client.run(request, emit, signal),
+      (emit) => client.run(request, emit, signal, { isFrequent: true }),
       onNodeEvent,
     );
     this.#count(name, -1);

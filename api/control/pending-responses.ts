@@ -4,23 +4,21 @@
  */
 import type { ServerResponse } from 'node:http';
 
-export class PendingResponses {
-  readonly #waiting = new Set<ServerResponse>();
-  #onIdle: (() => void)[] = [];
+/** Resolves when a response has been handed to the operating system, or its connection has closed. */
+export const whenSent = (response: ServerResponse): Promise<void> =>
+  new Promise((resolve) => response.once('finish', resolve).once('close', resolve));
 
-  /** Tracks a response until it is handed to the operating system or its connection closes. */
-  add(response: ServerResponse): void {
-    this.#waiting.add(response);
-    const onSent = (): void => {
-      if (!this.#waiting.delete(response) || this.#waiting.size > 0) return;
-      for (const notify of this.#onIdle.splice(0)) notify();
-    };
-    response.once('finish', onSent);
-    response.once('close', onSent);
+export class PendingResponses {
+  readonly #waiting = new Set<Promise<void>>();
+
+  add(sent: Promise<void>): void {
+    this.#waiting.add(sent);
+    void sent.then(() => this.#waiting.delete(sent));
   }
 
   /** Resolves when no response is pending. */
   async allSent(): Promise<void> {
-    if (this.#waiting.size > 0) await new Promise<void>((resolve) => this.#onIdle.push(resolve));
+    // The loop also visits the responses that are added meanwhile.
+    for (const sent of this.#waiting) await sent;
   }
 }

@@ -62,6 +62,9 @@ export interface DirectLink {
 export const copyAsJson = <T>(value: T): T =>
   value === undefined ? value : JSON.parse(JSON.stringify(value));
 
+/** Shared, because `abort()` without a reason captures a stack trace each time. */
+export const DISCONNECTED: Error = new Error('the client disconnected');
+
 export const isDisconnection = ({ code }: SkeinError): boolean =>
   code === 'NODE_UNREACHABLE' || code === 'API_UNREACHABLE';
 

@@ -130,7 +130,7 @@ export async function startThrough(
   if (answer && (answer.ok || !isUnknownRoute(answer.error))) return answer;
   const starter: RunStarter = {
     query: (query) => node.postFrequent('/v1/queries', query),
-    run: (run, onEvent, signal) => node.run(run, onEvent, signal),
+    run: (run, onEvent, signal) => node.run(run, onEvent, signal, { isFrequent: !options.onEvent }),
   };
   return startWith(starter, request, options);
 }
@@ -146,6 +146,7 @@ async function send(node: ControlClient, request: RunStart): Promise<Result<Star
   };
   const sent = await node.lines(RUN_STARTS_PATH, request, (line) => Object.assign(heard, line), {
     onSent,
+    isFrequent: true,
   });
   const { runId = heard.running, leftMs, report } = heard;
   if (runId)

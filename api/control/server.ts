@@ -7,11 +7,17 @@ import { realPorts, withWorkingDir } from '../../host/index.ts';
 import type { GroupOperator } from '../../ops/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
 import type { ChannelHandler } from './channel.ts';
-import { type Answerer, answererOf, dispatchTo, streamReceiversOf } from './dispatch.ts';
+import { type Answerer, dispatchTo, streamReceiversOf } from './dispatch.ts';
 import type { Call } from './group-queries.ts';
 import { GroupRuns } from './group-runs.ts';
-import { PendingResponses } from './pending-responses.ts';
-import { controlSocket, RUN_STARTS_PATH, unknownRoute, WORKING_DIR_HEADER } from './protocol.ts';
+import { PendingResponses, whenSent } from './pending-responses.ts';
+import {
+  controlSocket,
+  DISCONNECTED,
+  RUN_STARTS_PATH,
+  unknownRoute,
+  WORKING_DIR_HEADER,
+} from './protocol.ts';
 import { pathParameters, type Route, routeOf } from './routes.ts';
 import {
   type ControlServer,
@@ -64,16 +70,16 @@ async function serveNode(
       return serve(request, response, route, () =>
         failure('NODE_RUNNING', { dataDir, pid: process.pid }),
       );
-    // A drain does not wait for followers, because they can get the remaining events from another
-    // node.
-    if (isSingleRun || (route?.isLines && !route.path.endsWith('/follow'))) pending.add(response);
+    if (isSingleRun || (route && holdsDrain(route))) pending.add(whenSent(response));
     return serve(request, response, route, (call) => route?.node?.(node, call));
   };
+  const answerFrequent: Answerer = (route, call) =>
+    isSingleRun && route.isLines ? undefined : route.node?.(node, call);
   const listening = await listenForControl(
     dataDir,
     answer,
     nextSupervisor,
-    channelHandler(answererOf(node)),
+    channelHandler(answerFrequent, pending),
     streamReceiversOf(node),
   );
   if (!listening.ok) return listening;
@@ -107,14 +113,19 @@ export function startGroupServer(
   return listenForControl(dataDir, answer, undefined, onChannelRequest);
 }
 
-/** A channel carries no lines. */
-function channelHandler(answer: Answerer): ChannelHandler {
-  const dispatch = dispatchTo((route, call) => (route.isLines ? undefined : answer(route, call)));
-  return (path, body, signal) => dispatch(path, body, { signal, isFrequent: true });
-}
+/** A drain does not wait for followers, because they can get the remaining events from another node. */
+const holdsDrain = ({ isLines, path }: Route): boolean => isLines && !path.endsWith('/follow');
 
-/** Shared, because `abort()` without a reason captures a stack trace each time. */
-const DISCONNECTED = new Error('the client disconnected');
+const channelHandler =
+  (answer: Answerer, pending?: PendingResponses): ChannelHandler =>
+  (path, body, signal, lines) => {
+    const dispatch = dispatchTo((route, call) => {
+      if (route.isLines && !lines) return undefined;
+      if (lines && holdsDrain(route)) pending?.add(lines.sent);
+      return answer(route, call);
+    });
+    return dispatch(path, body, { signal, write: lines?.write, isFrequent: true });
+  };
 
 const pathOf = ({ url }: IncomingMessage): string => new URL(url ?? '/', 'http://skein').pathname;
 

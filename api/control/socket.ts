@@ -25,6 +25,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { makeFolder, streamOver } from '../../host/index.ts';
+import { batchedStreamOver } from './batch-writes.ts';
 import { type ChannelHandler, serveChannel } from './channel.ts';
 import { Multiplexer } from './multiplexer.ts';
 import {
@@ -90,7 +91,7 @@ export async function listenForControl(
       return (socket) => {
         // The sockets of an HTTP server stay half open when the other side closes.
         socket.once('end', () => socket.destroy());
-        onStream(streamOver(socket), new URLSearchParams(query));
+        onStream(batchedStreamOver(socket), new URLSearchParams(query));
       };
     const attach = route === SUPERVISE_PATH ? nextSupervisor() : undefined;
     return attach && ((socket) => attach(streamOver(socket)));

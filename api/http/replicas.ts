@@ -15,6 +15,7 @@ import {
   TOOL_PROTOCOL,
 } from '../../contracts/index.ts';
 import { type ConnectedReplica, readLines, refusalOfReplica } from '../../runs/index.ts';
+import { batchWrites } from '../control/batch-writes.ts';
 import type { ControlClient } from '../control/client.ts';
 import { REPLICA_STREAM_PATH } from '../control/protocol.ts';
 import { type Caller, hasRole } from './api-keys.ts';
@@ -129,10 +130,4 @@ function relay(replica: WebSocket, socket: Duplex, hub: Duplex): void {
     batchWrites(socket);
     replica.send(line);
   });
-}
-
-/** Sends what is written during this callback in one system call. */
-function batchWrites(stream: Duplex): void {
-  stream.cork();
-  process.nextTick(() => stream.uncork());
 }

@@ -85,7 +85,7 @@ export class StreamReader {
 
   async #awaitEnd(poll: StreamPoll): Promise<Result<StreamPage>> {
     const named = await this.#named(poll);
-    const newest = named.ok ? await this.#newest(named.value) : named;
+    const newest = named.ok && named.value.outcome ? await this.#newest(named.value) : named;
     if (!newest.ok) return newest;
     const tail = newest.value;
     if (poll.waitMs > 0 && !tail.outcome) await this.#changeOf(tail, poll);

@@ -9,6 +9,7 @@ import { listenForControl, sendResult } from '../../../api/control/socket.ts';
 import { askPermitted } from '../../../api/http/auth.ts';
 import { ControlClient } from '../../../api/index.ts';
 import { DEFAULT_TENANT, failure, success, valueIn } from '../../../contracts/index.ts';
+import { currentWorkingDir, withWorkingDir } from '../../../host/index.ts';
 import { codeIn } from '../../conformance/journal-suite.ts';
 
 function dataDirectory(): string {
@@ -69,6 +70,57 @@ it('reports an unanswered actor message as lost, and reaches the next process', 
   await listen(dataDir, async () => success('by channel'));
   expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by HTTP'));
   expect(await client.postFrequent('/v1/actors', {})).toEqual(success('by channel'));
+});
+
+it('carries the lines and the result of a request, in the working directory of its sender', async () => {
+  const dataDir = dataDirectory();
+  await listen(dataDir, async (_path, body, _signal, { write }) => {
+    write(body);
+    return success({ folder: currentWorkingDir() });
+  });
+  const client = new ControlClient(dataDir);
+  const linesIn = async (folder) => {
+    const lines = [];
+    const ask = () =>
+      client.lines('/any', { of: folder }, (line) => lines.push(line), { isFrequent: true });
+    valueIn(await withWorkingDir(folder, ask));
+    return lines;
+  };
+  expect(await Promise.all(['/a', '/b'].map(linesIn))).toEqual([
+    [{ of: '/a' }, { folder: '/a' }],
+    [{ of: '/b' }, { folder: '/b' }],
+  ]);
+});
+
+it('ends only the stream that its client aborts, and names the run of one that is cut off', async () => {
+  const dataDir = dataDirectory();
+  const served = new Map();
+  const server = await listen(dataDir, (_path, { input: runId }, signal, { write, sent }) => {
+    served.set(runId, { signal, sent });
+    write({ event: { type: 'run.started', runId } });
+    return new Promise(() => undefined);
+  });
+  const client = new ControlClient(dataDir);
+  const left = new AbortController();
+  const kept = client.run({ input: 'kept' }, () => undefined, undefined, { isFrequent: true });
+  await client.run({ input: 'left' }, () => left.abort(), left.signal, { isFrequent: true });
+  await served.get('left').sent;
+  expect(['kept', 'left'].map((run) => served.get(run).signal.aborted)).toEqual([false, true]);
+  await server.close();
+  expect(await kept).toMatchObject({
+    error: { code: 'RUN_INTERRUPTED', details: { runId: 'kept' } },
+  });
+  await served.get('kept').sent;
+});
+
+it('asks for lines by HTTP if the channel of an earlier release refuses them', async () => {
+  const dataDir = dataDirectory();
+  await listen(dataDir, async (path) => unknownRoute('POST', path));
+  const lines = [];
+  await new ControlClient(dataDir).lines('/v1/runs', {}, (line) => lines.push(line), {
+    isFrequent: true,
+  });
+  expect(lines).toEqual([{ value: 'by HTTP' }]);
 });
 
 it('uses HTTP with a process that serves no channel', async () => {
