@@ -130,6 +130,14 @@ export { nameIn, ofPeer, serves, skillsIn } from './plan/remote-steps.ts';
 export { analysePlan } from './plan/static-analysis.ts';
 export { deliverFromActor } from './requests/actor-requests.ts';
 export type { RunDeliveries } from './requests/delivery.ts';
+export {
+  callRunOperation,
+  RUN_OPERATIONS,
+  type RunAction,
+  type RunActionAnswer,
+  type RunActionBody,
+  type RunOperation,
+} from './requests/run-operations.ts';
 export type { Schedule, Schedules, ScheduleView } from './schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './schedules.ts';
 export { followStream } from './streams/follow-stream.ts';

@@ -13,6 +13,7 @@ import {
 } from '../contracts/index.ts';
 import type { ActorSystem } from '../kernel/index.ts';
 import { refusedCode } from '../runs/code/index.ts';
+import { RUN_OPERATIONS } from '../runs/index.ts';
 import type { SkeinNode } from './skein-node.ts';
 
 /** The names of the methods of `Api` that may return `Refusal`. */
@@ -55,9 +56,8 @@ export class CloseGuard {
     this.#guard(node, ['promote', 'invite'], (): Result<never> => this.#failure);
     this.#guardAsync(node, ['register', 'publish', 'remove', 'yank', 'query']);
     this.#guardAsync(node, ['backUp', 'profile', 'drain']);
-    this.#guardAsync(node.runs, ['follow', 'query', 'durability', 'signal', 'cancel', 'pause']);
-    this.#guardAsync(node.runs, ['resume', 'goOn', 'retry', 'fork', 'upgrade', 'update']);
-    this.#guardAsync(node.runs, ['findCallback', 'completeCallback']);
+    const runMethods = Object.values(RUN_OPERATIONS).map(({ method }) => method);
+    this.#guardAsync(node.runs, ['follow', 'resume', 'completeCallback', ...runMethods]);
     this.#guardAsync(node.approvals, ['list', 'show', 'vote']);
     this.#guardAsync(node.schedules, ['list', 'pause', 'resume', 'trigger', 'steer']);
     this.#guardAsync(node.actors, ['ask', 'register']);

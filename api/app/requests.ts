@@ -21,6 +21,7 @@ export interface AppRequest {
   /** Makes the request a POST. */
   readonly body?: object;
   readonly idempotencyKey?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   /** How long a healthy node may hold the request before it answers. */
   readonly holdMs?: number;
   /** The request is repeated until this aborts, and not only for the app's `timeoutMs`. */
@@ -78,7 +79,7 @@ export class Requests {
   async #repeat(request: AppRequest): Promise<unknown> {
     const { path, holdMs = 0, until } = request;
     const body = request.body && requestBody(request.body);
-    const headers = keyHeader(request.idempotencyKey);
+    const headers = { ...request.headers, ...keyHeader(request.idempotencyKey) };
     const calledMs = until ? Number.POSITIVE_INFINITY : performance.now();
     let deadlineMs = calledMs + this.timeoutMs;
     const leftMs = (): number => deadlineMs - performance.now();

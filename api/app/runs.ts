@@ -2,6 +2,7 @@
 
 import { CALLER_ID_RULE, isCallerId } from '../../contracts/caller-id.ts';
 import { invalidArgument } from '../client/http-error.ts';
+import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import type { RunView } from '../http/run-views.ts';
 import { activeTrace } from './caller-trace.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
@@ -55,12 +56,13 @@ export class AppRuns {
       trace: activeTrace(),
     };
     const idempotencyKey = id === undefined ? newIdempotencyKey() : undefined;
-    const send = async (): Promise<RunView> => {
+    const send = async (): Promise<Pick<RunView, 'id'>> => {
       const deployment = await this.#publication?.deployment();
       return this.#requests.send({
         path: '/v1/runs',
         body: { ...body, deployment },
         idempotencyKey,
+        headers: { prefer: MINIMAL_ANSWER },
       });
     };
     const run = await send().catch(async (thrown: unknown) => {

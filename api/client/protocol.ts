@@ -33,3 +33,6 @@ export type SubscriptionMessage =
 
 /** Names the tenant for which an admin key acts. */
 export const TENANT_HEADER = 'skein-tenant';
+
+/** The value of the header `Prefer` with which a client asks only for the ID of what it has created. */
+export const MINIMAL_ANSWER = 'return=minimal';

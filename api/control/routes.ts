@@ -12,7 +12,6 @@ import {
   failure,
   findMember,
   isRunId,
-  type Json,
   LIMITS,
   type Result,
   type RunId,
@@ -32,8 +31,9 @@ import {
 import { realTimers } from '../../host/index.ts';
 import {
   CodeTargetSchema,
-  type ForkRun,
-  type RetryRun,
+  callRunOperation,
+  RUN_OPERATIONS,
+  type RunOperation,
   StreamPollSchema,
 } from '../../runs/index.ts';
 import {
@@ -172,35 +172,9 @@ const Start = closed({
     withReport: Type.Boolean(),
   }),
 });
-const By = closed({ by: text(HALT_TEXT_MAX) });
 const Cancel = closed({
-  ...By.properties,
+  ...RUN_OPERATIONS.cancel.args,
   graceful: Type.Optional(closed({ tenant: viewer.tenant, idempotencyKey: text(255) })),
-});
-const Signal = closed({
-  name: text(200),
-  by: text(HALT_TEXT_MAX),
-  value: Type.Optional(Type.Unknown()),
-  idempotencyKey,
-});
-const Update = closed({ ...Signal.properties, timeoutMs: Type.Optional(Type.Integer()) });
-const WorkflowQuery = closed({ name: text(200), input: Type.Optional(Type.Unknown()) });
-const Retry = closed({
-  budget: PlanSchema.properties.budget,
-  by: text(HALT_TEXT_MAX),
-  output: Type.Optional(Type.Unknown()),
-  skills: Type.Optional(Type.Boolean()),
-  idempotencyKey,
-  isRepeatOnly: Type.Optional(Type.Boolean()),
-});
-const Fork = closed({
-  by: text(HALT_TEXT_MAX),
-  from: Type.Optional(Type.String({ maxLength: 200 })),
-  input: Type.Optional(Type.Unknown()),
-  skills: Type.Optional(Type.Boolean()),
-  target: Type.Optional(Type.Object({ kind: Type.String() })),
-  mayRepeat: Type.Optional(Type.Boolean()),
-  idempotencyKey,
 });
 const ScheduleAction = Type.Union([
   ...(['run', 'pause', 'resume'] as const).map((options) => Type.Literal(options)),
@@ -284,6 +258,18 @@ const Halt = closed({
   idempotencyKey,
   ...haltFields,
 });
+
+/** Defines the route of an operation on one run. A read without arguments is a GET. */
+function runRoute(action: string, operation: RunOperation): Route {
+  const { args, options, access } = operation;
+  const path = `/v1/runs/:id/${action}`;
+  const handlers: Handlers<Readonly<Record<string, unknown>> | undefined> = {
+    node: ({ runs }, { name, body }) => callRunOperation(runs, operation, name, body),
+    group: owningNode,
+  };
+  if (access === 'read' && !args) return get(path, handlers);
+  return post(path, closed({ ...args, ...options }), handlers);
+}
 
 /** Defines a route that addresses one named node. */
 const nodeRoute = <S extends TSchema>(
@@ -379,48 +365,9 @@ export const ROUTES: readonly Route[] = [
         : runs.cancel(name, by),
     group: owningNode,
   }),
-  post('/v1/runs/:id/signal', Signal, {
-    node: ({ runs }, { name, body: { name: signal, ...sent } }) =>
-      runs.signal(name, signal, sent as { by: string }),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/update', Update, {
-    node: ({ runs }, { name, body: { name: update, ...sent } }) =>
-      runs.update(name, update, sent as { by: string }),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/callback', closed({ token: text(200) }), {
-    node: ({ runs }, { name, body }) => runs.findCallback(name, body.token),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/query', WorkflowQuery, {
-    node: ({ runs }, { name, body }) => runs.query(name, body.name, body.input as Json),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/upgrade', By, {
-    node: ({ runs }, { name, body }) => runs.upgrade(name, body),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/pause', By, {
-    node: ({ runs }, { name, body }) => runs.pause(name, body.by),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/resume', closed({}), {
-    node: ({ runs }, { name }) => runs.resume(name),
-    group: owningNode,
-  }),
-  get('/v1/runs/:id/durability', {
-    node: ({ runs }, { name }) => runs.durability(name),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/retry', Retry, {
-    node: ({ runs }, { name, body }) => runs.retry(name, body as RetryRun),
-    group: owningNode,
-  }),
-  post('/v1/runs/:id/fork', Fork, {
-    node: ({ runs }, { name, body }) => runs.fork(name, body as ForkRun),
-    group: owningNode,
-  }),
+  ...Object.entries(RUN_OPERATIONS)
+    .filter(([action]) => action !== 'cancel')
+    .map(([action, operation]) => runRoute(action, operation)),
   get('/v1/alerts', {
     node: async ({ alerts }) => success(await alerts.list()),
     group: alertsOfGroup,

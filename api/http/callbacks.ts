@@ -18,6 +18,7 @@ import {
   type RunControl,
 } from '../../runs/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { actOnRun } from '../control/run-actions.ts';
 import { callbackHeaders, readCallbackBody } from './callback-body.ts';
 import { sendConfirmation, sendProblemPage, sendThanks } from './callback-pages.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
@@ -49,8 +50,8 @@ export class CallbackRoutes {
   constructor(node: ControlClient, limits: RequestLimits) {
     this.#limits = limits;
     this.#runs = {
-      findCallback: (run, token) => node.post(`/v1/runs/${run}/callback`, { token }),
-      signal: (run, name, sent) => node.post(`/v1/runs/${run}/signal`, { name, ...sent }),
+      findCallback: (run, token) => actOnRun(node, 'callback', run, { token }),
+      signal: (run, name, sent) => actOnRun(node, 'signal', run, { name, ...sent }),
     };
   }
 

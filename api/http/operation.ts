@@ -32,6 +32,8 @@ export interface ApiRequest<Query = unknown, Body = unknown> extends Session {
   readonly query: Query;
   readonly body: Body;
   readonly idempotencyKey: string | undefined;
+  /** The request has the header `Prefer: return=minimal` of RFC 7240. */
+  readonly prefersMinimal?: boolean | undefined;
   readonly tokens: ActorTokens;
   readonly tenants: GatewayTenants;
   /**
@@ -72,6 +74,8 @@ export interface Operation {
   readonly isCostly?: true;
   /** The operation is performed once for each `Idempotency-Key`. */
   readonly takesIdempotencyKey?: true;
+  /** With `Prefer: return=minimal`, the response has only `id`. */
+  readonly hasMinimalAnswer?: true;
   /** The operation accepts tokens, from any origin. Its handler must check their scope. */
   readonly takesToken?: true;
   /** Marks a POST that changes nothing and so needs no policy check. */

@@ -22,8 +22,9 @@ import {
   StartSignalSchema,
 } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
-import { type Forked, forkIdForKey, type RunReport, readPlan } from '../../runs/index.ts';
+import { forkIdForKey, RUN_OPERATIONS, type RunReport, readPlan } from '../../runs/index.ts';
 import type { Forecast } from '../../runtime/index.ts';
+import { actOnRun } from '../control/run-actions.ts';
 import { ACTOR_ACCESS_OPERATIONS } from './actor-access.ts';
 import { ACTOR_INSPECTION_OPERATIONS } from './actor-inspection.ts';
 import { ADMIN_OPERATIONS } from './admin.ts';
@@ -54,6 +55,7 @@ import {
   nameOf,
   refuseUnlisted,
   startAndReport,
+  startRun,
   targetFor,
   tenantRun,
   WaitSchema,
@@ -110,27 +112,10 @@ const CreateRun = Type.Object(
   },
   closed,
 );
-const Fork = Type.Object(
-  {
-    from: Type.Optional(
-      Type.String({
-        maxLength: 200,
-        description:
-          'A step, or `STEP/CALL` within a step that has tools. Defaults to the step that failed.',
-      }),
-    ),
-    input: Type.Optional(
-      Type.Unknown({ description: 'Fields that override the input of the original run.' }),
-    ),
-    skills: Type.Optional(
-      Type.Boolean({
-        description: 'Uses the current versions of the skills instead of the original ones.',
-      }),
-    ),
-    mayRepeat: Type.Optional(
-      Type.Boolean({ description: 'Allows external side effects to be repeated.' }),
-    ),
-  },
+/** A client cannot set `target`, which could name the node's files. */
+const Fork = Type.Pick(
+  Type.Object(RUN_OPERATIONS.fork.options),
+  ['from', 'input', 'skills', 'mayRepeat'],
   closed,
 );
 const Cancel = Type.Object(
@@ -214,7 +199,7 @@ async function retryWithinQuotas(
 
 /** Defines an action on a run, or on its latest continuation. The response is the state afterwards. */
 const runAction = <B extends TSchema>(
-  action: string,
+  action: 'cancel' | 'pause' | 'resume' | 'retry' | 'signal' | 'upgrade',
   summary: string,
   body: B,
   orderOf: (request: ApiRequest<unknown, Static<B>>) => object = () => ({}),
@@ -236,8 +221,7 @@ const runAction = <B extends TSchema>(
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
       const order = action === 'resume' ? {} : { by: nameOf(caller), ...orderOf(request) };
-      const post = (more = {}) =>
-        node.post<unknown>(`/v1/runs/${runId}/${action}`, { ...order, ...more });
+      const post = (more = {}) => actOnRun(node, action, runId, { ...order, ...more });
       const done = await (action === 'retry'
         ? retryWithinQuotas(request, found.value, post)
         : post());
@@ -261,6 +245,7 @@ const OPERATIONS: readonly Operation[] = [
     summary: 'Starts a run of a plan, or of a registered workflow or skill.',
     query: WaitSchema,
     body: CreateRun,
+    hasMinimalAnswer: true,
     takesIdempotencyKey: true,
     answer: RunSchema,
     maxBodyBytes: INPUT_BYTES,
@@ -272,6 +257,10 @@ const OPERATIONS: readonly Operation[] = [
         idempotencyKey: body.id ?? given.idempotencyKey,
         callerTrace: readTraceHeaders(trace) ?? given.callerTrace,
       };
+      if (given.prefersMinimal) {
+        const started = await startRun(request);
+        return started.ok ? success({ id: started.value }) : started;
+      }
       const report = await startAndReport(request);
       return report.ok ? success(viewOf(report.value)) : report;
     },
@@ -367,7 +356,7 @@ const OPERATIONS: readonly Operation[] = [
       const key = idempotencyKey ?? generatedKey(realPorts.random);
       const forkId = forkIdForKey(runId, key);
       const order = { by: nameOf(caller), ...body, idempotencyKey: key };
-      const post = () => node.post<Forked>(`/v1/runs/${runId}/fork`, order);
+      const post = () => actOnRun(node, 'fork', runId, order);
       // A repeat starts nothing, so the tenant's quotas do not apply.
       const isRepeat = idempotencyKey !== undefined && (await tenantRun(request, forkId)).ok;
       const forked = await (isRepeat ? post() : withinQuotas(request, found.value, post));
@@ -405,13 +394,7 @@ const OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     summary: "Reads a workflow's state through one of its queries, without changing the run.",
-    body: Type.Object(
-      {
-        name: Type.String({ minLength: 1, maxLength: 200, examples: ['progress'] }),
-        input: Type.Optional(anyJson),
-      },
-      closed,
-    ),
+    body: Type.Object(RUN_OPERATIONS.query.args, closed),
     answer: Type.Object({ value: anyJson }, closed),
     maxBodyBytes: SIGNAL_BYTES,
     isReadOnly: true,
@@ -419,8 +402,7 @@ const OPERATIONS: readonly Operation[] = [
     handle: async (request) => {
       const found = await latestRun(request, request.name);
       if (!found.ok) return found;
-      const path = `/v1/runs/${found.value.run.runId}/query`;
-      const answer = await request.node.post<unknown>(path, request.body);
+      const answer = await actOnRun(request.node, 'query', found.value.run.runId, request.body);
       return answer.ok ? success({ value: answer.value ?? null }) : answer;
     },
   }),
@@ -441,7 +423,7 @@ const OPERATIONS: readonly Operation[] = [
     summary: "Calls a handler of a workflow, and responds with the handler's result or error.",
     body: Type.Object(
       {
-        name: Type.String({ minLength: 1, maxLength: 200, examples: ['add'] }),
+        ...RUN_OPERATIONS.update.args,
         value: Type.Optional(anyJson),
         timeoutMs: Type.Optional(
           Type.Integer({
@@ -464,7 +446,7 @@ const OPERATIONS: readonly Operation[] = [
       const permitted = await request.permit(runId);
       if (!permitted.ok) return permitted;
       const order = { by: nameOf(caller), ...body, idempotencyKey };
-      const reply = await node.post<unknown>(`/v1/runs/${runId}/update`, order);
+      const reply = await actOnRun(node, 'update', runId, order);
       return reply.ok
         ? success({ value: reply.value ?? null })
         : withRepeatAdvice(request, reply, runId);

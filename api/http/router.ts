@@ -151,7 +151,7 @@ export function createRouter(options: RouterOptions): Router {
     { id }: Operation,
     session: Session,
     name: string,
-    { query, body, idempotencyKey }: Validated,
+    { query, body, idempotencyKey, prefersMinimal }: Validated,
     onPolicyCheck: () => void = () => undefined,
   ): ApiRequest {
     const { caller, signal, callerTrace } = session;
@@ -165,6 +165,7 @@ export function createRouter(options: RouterOptions): Router {
       query,
       body,
       idempotencyKey,
+      prefersMinimal,
       name,
       tokens,
       tenants,

@@ -21,6 +21,7 @@ import {
   type TypeCheckMode,
 } from '../../runs/code/index.ts';
 import type { RunReport } from '../../runs/index.ts';
+import { actOnRun } from '../control/run-actions.ts';
 import type { Session } from './operation.ts';
 import { detailOf, RunSchema, viewOf } from './run-views.ts';
 import { mayCall, refuseGrants } from './tenant-runs.ts';
@@ -121,7 +122,7 @@ export async function codeViewOf(
 ): Promise<Result<CodeRunView>> {
   const { id, state, correlationId, waitsFor, error } = viewOf(report);
   const view = { id, state, correlationId, waitsFor, error, logs: [] };
-  const queryLogs = () => node.post<unknown>(`/v1/runs/${id}/query`, { name: CODE_LOGS_QUERY });
+  const queryLogs = () => actOnRun(node, 'query', id, { name: CODE_LOGS_QUERY });
   if (state !== 'succeeded' && state !== 'failed')
     return success(withLogs ? { ...view, logs: [...logsInAnswer(await queryLogs())] } : view);
   // A report has only the message of an error, and the position and the logs are in its details.

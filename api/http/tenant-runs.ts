@@ -34,6 +34,7 @@ import {
 import type { ApiCall, Tenant } from '../../runtime/index.ts';
 import type { ControlClient, ControlRun } from '../control/client.ts';
 import { nodeNames, renameNodes } from '../control/members.ts';
+import { actOnRun } from '../control/run-actions.ts';
 import {
   type RunStart,
   type StartedRun,
@@ -334,7 +335,7 @@ export async function runToEnd(
   const { caller, node, signal, waitMs } = args;
   const started = await startRun({ ...args, query: { waitMs }, idempotencyKey: undefined });
   if (!started.ok) return started;
-  if (signal.aborted) await node.post(`/v1/runs/${started.value}/cancel`, { by: nameOf(caller) });
+  if (signal.aborted) await actOnRun(node, 'cancel', started.value, { by: nameOf(caller) });
   const found = await tenantRun(args, started.value);
   return found.ok ? found : runContinues({}, started.value, found.error);
 }

@@ -10,11 +10,12 @@ import {
   refuseUndecodable,
   success,
 } from '../../contracts/index.ts';
+import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import { type BodyLimit, readChecked } from '../control/socket.ts';
 import { refuseTooComplex } from './limits.ts';
 import type { ApiRequest, Operation } from './operation.ts';
 
-export type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey'>;
+export type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey' | 'prefersMinimal'>;
 type Check = ReturnType<typeof checker>;
 
 export const acceptAny: Check = (value) => ({ ok: true, value });
@@ -35,7 +36,9 @@ export function validatorFor(
     const query = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key') ?? readQuery(request);
     if (!query.ok) return query;
     const body = await readBoundedBody(request, operation.method, checkBody, bound);
-    return body.ok ? success({ query: query.value, body: body.value, idempotencyKey }) : body;
+    if (!body.ok) return body;
+    const prefersMinimal = request.headers.prefer?.includes(MINIMAL_ANSWER);
+    return success({ query: query.value, body: body.value, idempotencyKey, prefersMinimal });
   };
 }
 

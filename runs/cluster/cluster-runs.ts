@@ -30,6 +30,7 @@ import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { runIdOf } from '../history/run-table.ts';
 import type { Delivered, Delivery, RunDeliveries } from '../requests/delivery.ts';
+import { accessOf } from '../requests/run-operations.ts';
 import type { ReadStream, StreamPage } from '../streams/stream-page.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import { completeUpdate, isUnanswered, unanswered } from '../workflow/updates.ts';
@@ -37,7 +38,7 @@ import type { ClusterRules, RuleScope } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRuns } from './forwarded-run.ts';
 import { mergeLines, newestRuns, type RunQuery, sumCounts } from './merge-results.ts';
-import { type ControlOperation, isReadOnly, type OwnedRuns, takesNewCode } from './owned-runs.ts';
+import { type ControlOperation, type OwnedRuns, takesNewCode } from './owned-runs.ts';
 import { isResult, isUnknownMethod, type PeerCalls } from './peer-calls.ts';
 import type { MethodName } from './peer-methods.ts';
 import {
@@ -375,9 +376,8 @@ export class ClusterRuns implements RunControl {
       send: takesNewCode(operation, args)
         ? (owner) => offers.during(owner, () => send(owner))
         : send,
-      isRepeatable:
-        isKeyed || operation === 'signal' || operation === 'update' || isReadOnly(operation),
-      isWriting: () => !isReadOnly(operation),
+      isRepeatable: isKeyed || accessOf(operation) !== 'change',
+      isWriting: () => accessOf(operation) !== 'read',
     });
     // A run that waits for space records nothing else, so the request times out.
     const full = !result.ok && UNAVAILABLE.has(result.error.code) ? fullStorage() : undefined;

@@ -24,6 +24,7 @@ import type { NewRun } from '../engine/run-placement.ts';
 import type { ErasureStep, RunEraser } from '../erasure/run-eraser.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import type { Delivered, Delivery } from '../requests/delivery.ts';
+import { accessOf, type RunMethod } from '../requests/run-operations.ts';
 import type { StreamPage, StreamPoll } from '../streams/stream-page.ts';
 import { isHistoryOf, packageKeyOf } from './catalog-row.ts';
 import type { RunQuery } from './merge-results.ts';
@@ -31,16 +32,8 @@ import type { PartitionedJournal } from './partitioned-journal.ts';
 import type { RunCatalog } from './run-catalog.ts';
 import { clusterUnavailable, type PartialAnswer } from './run-router.ts';
 
-/**
- * A control operation on one run. Its first argument is the run ID. Nodes send `resume` as `goOn`,
- * which is the name that earlier releases accept.
- */
-export type ControlOperation =
-  | Exclude<keyof RunControl, 'follow' | 'resume' | 'completeCallback'>
-  | 'invite';
-
-export const isReadOnly = (operation: ControlOperation): boolean =>
-  operation === 'durability' || operation === 'query' || operation === 'findCallback';
+/** A control operation on one run. Its first argument is the run ID. Only nodes send `invite`. */
+export type ControlOperation = RunMethod | 'invite';
 
 /** Returns whether an operation moves a run to the deployed code. */
 export const takesNewCode = (operation: ControlOperation, [how]: readonly unknown[]): boolean =>
@@ -154,7 +147,9 @@ export class OwnedRuns {
     const steer = this.#parts.control[operation] as (
       ...args: readonly unknown[]
     ) => Promise<Result<unknown>>;
-    return this.#guard(run, isReadOnly(operation) ? 'read' : 'change', () => steer(run, ...args));
+    return this.#guard(run, accessOf(operation) === 'read' ? 'read' : 'change', () =>
+      steer(run, ...args),
+    );
   }
 
   deliver(delivery: Delivery): Promise<Result<Delivered>> {

@@ -9,13 +9,9 @@ import {
   type NodeId,
   type Result,
 } from '../../contracts/index.ts';
-import {
-  BudgetSchema,
-  CodeBudgetSchema,
-  PlanSchema,
-  TraceHeadersSchema,
-} from '../../contracts/schemas.ts';
+import { BudgetSchema, CodeBudgetSchema, TraceHeadersSchema } from '../../contracts/schemas.ts';
 import { LogLineSchema } from '../../telemetry/index.ts';
+import { RUN_OPERATIONS, type RunOperation } from '../requests/run-operations.ts';
 import { StreamPollSchema } from '../streams/stream-page.ts';
 import { TOOL_REQUESTS } from '../tools/peer-messages.ts';
 import type { ControlOperation } from './owned-runs.ts';
@@ -33,7 +29,6 @@ const tenant = Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' });
 const count = Type.Integer({ minimum: 0 });
 const range = { sinceMs: Type.Optional(Type.Number()), untilMs: Type.Optional(Type.Number()) };
 const events = Type.Array(Type.Object({ type: text, body: Type.Unknown() }));
-const budget = PlanSchema.properties.budget;
 const flag = Type.Optional(Type.Boolean());
 const hash = Type.String({ pattern: '^[0-9a-f]{64}$' });
 
@@ -145,32 +140,21 @@ const ForwardedRunSchema = Type.Object({
 const steering = (operation: ControlOperation, ...args: TSchema[]) =>
   Type.Object({ operation: Type.Literal(operation), run, args: Type.Tuple(args) });
 
+/** The library passes on texts that the control socket would refuse, such as an empty `by`. */
+function lenient(schema: TSchema): TSchema {
+  if (!Type.IsString(schema)) return schema;
+  return Type.IsOptional(schema) ? some : text;
+}
+
+function steeringOf({ method, args = {}, options }: RunOperation): TSchema {
+  const fields = Object.entries(options ?? {}).map(([name, schema]) => [name, lenient(schema)]);
+  const last = options ? [Type.Object(Object.fromEntries(fields))] : [];
+  return steering(method, ...Object.values(args).map(lenient), ...last);
+}
+
 const SteeringSchema = Type.Union([
-  steering('cancel', text),
-  steering('pause', text),
-  steering('goOn'),
-  steering('durability'),
-  steering('query', text, Type.Unknown()),
-  steering('findCallback', text),
   steering('invite', text),
-  steering('upgrade', Type.Object({ by: text })),
-  steering('signal', text, Type.Object({ by: text, idempotencyKey: some })),
-  steering('update', text, Type.Object({ by: text, idempotencyKey: text, timeoutMs: count })),
-  steering(
-    'retry',
-    Type.Object({ by: text, skills: flag, budget, idempotencyKey: some, isRepeatOnly: flag }),
-  ),
-  steering(
-    'fork',
-    Type.Object({
-      by: text,
-      from: some,
-      skills: flag,
-      mayRepeat: flag,
-      idempotencyKey: some,
-      target: Type.Optional(Type.Object({ kind: text })),
-    }),
-  ),
+  ...Object.values(RUN_OPERATIONS).map(steeringOf),
 ]);
 
 const envelope = {

@@ -65,9 +65,19 @@ function suite(use) {
     expect(await signal(failing, 'end')).toEqual({ code: 'RUN_CONFLICT' });
   });
 
+  it('upgrades, pauses and resumes an open run, but neither retries nor forks it', async () => {
+    const { start, signal, pause, resume, upgrade, retry, fork, result } = use();
+    const run = await start('cart', 1);
+    for (const refused of [retry, fork])
+      expect(await refused(run)).toEqual({ code: 'RUN_CONFLICT' });
+    for (const accepted of [upgrade, pause, resume]) expect(await accepted(run)).toBeNull();
+    await signal(run, 'end');
+    expect(await result(run)).toEqual([1]);
+  });
+
   it('knows neither a missing workflow nor a missing run', async () => {
     expect(await use().start('basket', 1)).toEqual({ code: 'SKILL_NOT_FOUND' });
-    for (const operation of ['result', 'signal', 'update', 'query', 'cancel'])
+    for (const operation of Object.keys(use()).filter((name) => name !== 'start'))
       expect(await use()[operation]('run-0123456789abcdef', 'items'), operation).toEqual({
         code: 'RUN_NOT_FOUND',
       });

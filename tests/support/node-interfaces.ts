@@ -2,6 +2,8 @@
 import type { ControlClient } from '../../api/index.ts';
 
 const plain = (result) => (result.ok ? (result.value ?? null) : { code: result.error.code });
+/** Drops an answer that HTTP gives in another form. */
+const refusalIn = (answer) => (Object.keys(answer).join() === 'code' ? answer : null);
 const by = 'ada';
 
 /** Resolves to the run's ID, or to the code with which its start has failed. */
@@ -28,6 +30,11 @@ export const library = (node, owner = node) => ({
     plain(await node.runs.update(run, name, { by, value, idempotencyKey })),
   query: async (run, name) => plain(await node.runs.query(run, name)),
   cancel: async (run) => plain(await node.runs.cancel(run, by)),
+  pause: async (run) => plain(await node.runs.pause(run, by)),
+  resume: async (run) => plain(await node.runs.resume(run)),
+  retry: async (run) => plain(await node.runs.retry(run, { by })),
+  upgrade: async (run) => refusalIn(plain(await node.runs.upgrade(run, { by }))),
+  fork: async (run) => refusalIn(plain(await node.runs.fork(run, { by }))),
 });
 
 export function control(client: ControlClient) {
@@ -44,6 +51,11 @@ export function control(client: ControlClient) {
       post(run, 'update', { name, value, by, idempotencyKey }),
     query: (run, name) => post(run, 'query', { name }),
     cancel: (run) => post(run, 'cancel', { by }),
+    pause: (run) => post(run, 'pause', { by }),
+    resume: (run) => post(run, 'resume', {}),
+    retry: (run) => post(run, 'retry', { by }),
+    upgrade: (run) => post(run, 'upgrade', { by }).then(refusalIn),
+    fork: (run) => post(run, 'fork', { by }).then(refusalIn),
   };
 }
 
@@ -72,6 +84,11 @@ export function http(url: string, key: string) {
     signal: (run, name, value, key) => send(nothing, `/${run}/signal`, { name, value }, key),
     update: (run, name, given, key) => send(value, `/${run}/update`, { name, value: given }, key),
     query: (run, name) => send(value, `/${run}/query`, { name }),
-    cancel: (run) => send(nothing, `/${run}/cancel`, {}),
+    ...Object.fromEntries(
+      ['cancel', 'pause', 'resume', 'retry', 'upgrade', 'fork'].map((action) => [
+        action,
+        (run) => send(nothing, `/${run}/${action}`, {}),
+      ]),
+    ),
   };
 }

@@ -1,5 +1,7 @@
 /** Describes an entry of the table of operations. */
+
 import { checker } from '../../../contracts/index.ts';
+import { MINIMAL_ANSWER } from '../../client/protocol.ts';
 import type { Operation } from '../operation.ts';
 import {
   type Content,
@@ -56,7 +58,14 @@ export function describeOperation(operation: Operation): DescribedRoute {
   };
 }
 
-function parametersOf({ path, query, answer, takesIdempotencyKey }: Operation) {
+const PREFER_PARAMETER = {
+  name: 'Prefer',
+  in: 'header',
+  description: 'With this header, the response has only `id`, and the node reads no event history.',
+  schema: { const: MINIMAL_ANSWER },
+};
+
+function parametersOf({ path, query, answer, takesIdempotencyKey, hasMinimalAnswer }: Operation) {
   const required: readonly string[] = query?.required ?? [];
   return [
     ...(path.includes('{id}') ? [textParameter('id', 'path')] : []),
@@ -69,6 +78,7 @@ function parametersOf({ path, query, answer, takesIdempotencyKey }: Operation) {
     ...(takesIdempotencyKey
       ? [{ name: 'Idempotency-Key', in: 'header', schema: { type: 'string', maxLength: 255 } }]
       : []),
+    ...(hasMinimalAnswer ? [PREFER_PARAMETER] : []),
     ...(answer === null
       ? [{ name: 'Last-Event-ID', in: 'header', schema: { type: 'integer', minimum: 0 } }]
       : []),

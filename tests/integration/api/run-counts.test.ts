@@ -67,6 +67,22 @@ it('takes one request to authorise, start and report on a run, and one for its r
   ]);
 });
 
+it('answers only with the ID, and makes no report, if the client prefers that', async () => {
+  const start = async () => {
+    const response = await fetch(`${gateway.url}/v1/runs`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${key}`, prefer: 'return=minimal' },
+      body: JSON.stringify({ skill: 'count', input: 2 }),
+    });
+    return response.json();
+  };
+  using query = vi.spyOn(node, 'query');
+  const answer = await start();
+  expect(Object.keys(answer)).toEqual(['id']);
+  expect(query.mock.calls.map(([{ kind }]) => kind)).toEqual(['permit']);
+  expect(await http(gateway.url, key).result(answer.id)).toBe(2);
+});
+
 it('commits twice for a run, and twice for each call', async () => {
   const commitsOf = async (input) => {
     const { run } = StatementSync.prototype;
