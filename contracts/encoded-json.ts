@@ -44,6 +44,11 @@ export function keepEncoded(value: Json, text?: string): EncodedJson {
   return encoded;
 }
 
+/** Frees the encoding of a value that lives longer than that is needed. */
+export function dropEncoded(value: Json): void {
+  if (typeof value === 'object' && value !== null) kept.delete(value);
+}
+
 /** Returns the JSON of an object with `key` as its last field, whose kept encoding it reuses. */
 export function jsonEndingWith<Key extends string>(
   record: Readonly<Record<NoInfer<Key>, Json>>,

@@ -62,7 +62,13 @@ export {
   type ToolAccess,
 } from './deployment.ts';
 export type { EffectsFile, LlmModel, NotifyChannel } from './effects-file.ts';
-export { EncodedJson, encodedJsonOf, jsonEndingWith, keepEncoded } from './encoded-json.ts';
+export {
+  dropEncoded,
+  EncodedJson,
+  encodedJsonOf,
+  jsonEndingWith,
+  keepEncoded,
+} from './encoded-json.ts';
 export {
   ERASURE_STATES,
   type ErasureRemainder,

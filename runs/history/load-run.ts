@@ -1,6 +1,7 @@
 /** Loads a run from the journal: the state needed to resume it, or its outcome. */
 
 import {
+  dropEncoded,
   failure,
   type Json,
   jsonEndingWith,
@@ -173,6 +174,8 @@ export function storeDefinition(
     input,
   };
   keepEncoded(definition as unknown as Json, jsonEndingWith(definition, 'input'));
+  // Only the code of a workflow needs the text again, and no limit counts its memory.
+  if (!workflow) dropEncoded(input);
   return {
     definition: log.store(definition as unknown as Json),
     // Small packages are stored inline in the definition.

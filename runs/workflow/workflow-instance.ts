@@ -15,6 +15,7 @@ import {
 import {
   type Activation,
   canonicalJson,
+  dropEncoded,
   type EmittedItems,
   EVENT_ID_LABEL,
   EVENT_LABEL,
@@ -272,7 +273,10 @@ export class WorkflowInstance {
   #jsonOfInput(given: WorkflowInput): string {
     if (sortsKeys(this.#history.behaviour)) return this.#jsonOf(given);
     if (given.kind === 'result') return jsonEndingWith(given, 'value');
-    return given.kind === 'start' ? jsonEndingWith(given, 'input') : this.#jsonOf(given);
+    if (given.kind !== 'start') return this.#jsonOf(given);
+    const json = jsonEndingWith(given, 'input');
+    dropEncoded(given.input);
+    return json;
   }
 
   async #inputFor(cause: InputRecord['cause']): Promise<Result<WorkflowInput>> {

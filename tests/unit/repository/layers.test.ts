@@ -37,6 +37,7 @@ const DIRECT_IMPORTS = new Set([
   'api/app/requests.ts > host/async-context.ts',
   'api/app/runs.ts > contracts/caller-id.ts',
   'api/app/triggers.ts > contracts/triggers.ts',
+  'api/app/values.ts > contracts/encode-plain.ts',
   'api/app/values.ts > contracts/rich-values.ts',
   'actors/workflow/tool-definitions.ts > contracts/nearest.ts',
   'api/app/tools/execute-tool.ts > actors/workflow/tool-input.ts',
