@@ -12,7 +12,7 @@ import type { BuildOptions, BuildResult, Plugin } from 'esbuild';
 import { indirectGlobalsIn } from './indirect-globals.ts';
 
 /** The globals, grouped by the file in `platform/` that defines them. Those that libraries use while they load come first. */
-const GLOBALS: Readonly<Record<string, readonly string[]>> = {
+export const GLOBALS: Readonly<Record<string, readonly string[]>> = {
   'dom-exception': ['DOMException'],
   language: [
     'navigator',

@@ -3,7 +3,6 @@
  * one, so a name identifies its statement without an analysis of scopes.
  */
 import type { AnyNode, Program } from 'acorn';
-import { childrenOf } from '../../contracts/syntax-tree.ts';
 import { topLevelNames } from './scopes.ts';
 
 /** Who has written a file. The platform's functions and promises are not tracked. */
@@ -90,14 +89,4 @@ export function isVariable(node: AnyNode, parent: AnyNode): boolean {
   if ('key' in parent) return parent.key !== node || Reflect.get(parent, 'computed') === true;
   if (parent.type === 'ExportSpecifier') return parent.local === node;
   return !('label' in parent) && parent.type !== 'MetaProperty';
-}
-
-/** Returns whether the function that a statement declares reads its receiver. */
-export function usesReceiver(statement: AnyNode): boolean {
-  const isOwnScope = (node: AnyNode): boolean => /^(Function|Class)/.test(node.type);
-  const reads = (node: AnyNode): boolean =>
-    node.type === 'ThisExpression' ||
-    childrenOf(node).some((each) => !isOwnScope(each) && reads(each));
-  const declared = initOf(statement) ?? statement;
-  return declared.type.startsWith('Function') && reads(declared);
 }

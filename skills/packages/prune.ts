@@ -15,9 +15,9 @@ import {
   isVariable,
   originOfFile,
   type Statement,
-  usesReceiver,
 } from './bundle-statements.ts';
 import { isPure } from './pure-statements.ts';
+import { passesReceiver, Receivers } from './receivers.ts';
 
 export interface Pruning {
   /** The statements to remove. Each has its lines to itself. */
@@ -38,20 +38,27 @@ export function pruningOf(program: Program, text: string): Pruning {
 class Pruner {
   readonly #bundle: BundleStatements;
   readonly #text: string;
+  readonly #receivers: Receivers;
   readonly #live = new Set<Statement>();
   readonly #unused = new Set<AnyNode>();
   readonly #replacements = new Map<AnyNode, string>();
+  /** The initializers that complete a shared chunk, by its file. */
+  readonly #entries = new Map<string, string>();
   #isOpaque = false;
 
   constructor(bundle: BundleStatements, text: string) {
     this.#bundle = bundle;
     this.#text = text;
+    this.#receivers = new Receivers(bundle);
   }
 
   /** Returns undefined if the code can reach variables in a way that cannot be rewritten. */
   prune(): Pruning | undefined {
     const { all } = this.#bundle;
-    for (const node of this.#eagerGlobals()) this.#unused.add(node);
+    for (const node of this.#statementsOf(this.#bundle.initializers.get(GLOBALS_FILE))) {
+      this.#unused.add(node);
+      this.#noteEntry(calledBy(node));
+    }
     const started = new Set<string>();
     for (const statement of all)
       if (!this.#isRepeatedStart(statement, started) && !this.#isRemovable(statement))
@@ -62,17 +69,26 @@ class Pruner {
     return this.#isOpaque ? undefined : { unused: this.#unused, replacements: this.#replacements };
   }
 
-  /** Returns the statements with which the file of the globals evaluates the platform modules. */
-  #eagerGlobals(): readonly AnyNode[] {
-    const { initializers, byName } = this.#bundle;
-    const [wrapper] = byName.get(initializers.get(GLOBALS_FILE) ?? '') ?? [];
+  /** Returns the expression statements of a file's initializer. */
+  #statementsOf(initializer = ''): readonly AnyNode[] {
+    const [wrapper] = this.#bundle.byName.get(initializer) ?? [];
     const statementsIn = (node: AnyNode): readonly AnyNode[] =>
       node.type === 'ExpressionStatement' ? [node] : childrenOf(node).flatMap(statementsIn);
     return wrapper ? statementsIn(wrapper.node) : [];
   }
 
+  /** A module that the platform also requires is in a shared chunk, which evaluates it only when its entry calls for that. */
+  #noteEntry(entry = ''): void {
+    const { initializers, byName } = this.#bundle;
+    const calls = this.#statementsOf(entry).map(calledBy);
+    if (calls.includes(undefined)) return;
+    const last = calls.at(-1) ?? '';
+    const [{ file = '' } = {}] = byName.get(last) ?? [];
+    if (initializers.get(file) !== last) this.#entries.set(file, entry);
+  }
+
   #isRepeatedStart({ node }: Statement, started: Set<string>): boolean {
-    const callee = node.type === 'ExpressionStatement' ? calleeOf(node.expression) : undefined;
+    const callee = calledBy(node);
     const [{ file = '' } = {}] = this.#bundle.byName.get(callee ?? '') ?? [];
     if (callee === undefined || this.#bundle.initializers.get(file) !== callee) return false;
     const isRepeated = started.has(callee);
@@ -110,8 +126,7 @@ class Pruner {
   #mayStandFor(name: string, node: AnyNode, parent: AnyNode): boolean {
     if (node.type === 'Identifier') return isVariable(node, parent);
     if (node.loc?.start.line !== node.loc?.end.line || isWritten(node, parent)) return false;
-    const isCalled = parent.type === 'CallExpression' && parent.callee === node;
-    return !(isCalled && this.#bundle.byName.get(name)?.some((each) => usesReceiver(each.node)));
+    return !passesReceiver(node, parent) || this.#receivers.isIgnoredBy(name);
   }
 
   #use(name: string, node: AnyNode, parent: AnyNode, owner: Statement): void {
@@ -131,8 +146,9 @@ class Pruner {
   /** Returns the function that `user` must call before it reads a variable of the platform. */
   #initializerFor(name: string, file: string, user: string): string | undefined {
     const { initializers, byName } = this.#bundle;
-    const initializer = initializers.get(file);
-    if (originOfFile(file) !== 'platform' || file === user || name === initializer)
+    const initializer = this.#entries.get(file) ?? initializers.get(file);
+    const isOwn = file === user || initializer === initializers.get(user);
+    if (originOfFile(file) !== 'platform' || isOwn || name === initializers.get(file))
       return undefined;
     // A platform module starts its own imports, and only its globals are late.
     const [own] =
@@ -141,6 +157,9 @@ class Pruner {
     return head?.includes(`\n    ${initializer}();\n`) ? undefined : initializer;
   }
 }
+
+const calledBy = (statement: AnyNode): string | undefined =>
+  statement.type === 'ExpressionStatement' ? calleeOf(statement.expression) : undefined;
 
 const isWritten = (node: AnyNode, parent: AnyNode): boolean =>
   /^(Update|ArrayPattern|RestElement)/.test(parent.type) ||

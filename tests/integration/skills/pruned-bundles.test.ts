@@ -1,8 +1,10 @@
 /** A bundle loses the library code that nothing uses, and behaves as before. */
+import { Script } from 'node:vm';
 import { expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
-import { withoutMap } from '../../../sandbox/index.ts';
+import { scriptOf, withoutMap } from '../../../sandbox/index.ts';
 import { sourceOf } from '../../../sandbox/run/source-positions.ts';
+import { GLOBALS } from '../../../skills/platform.ts';
 import { projectOf, resultOf } from '../../support/built-project.ts';
 
 /** `lib` is a namespace that its package re-exports, which esbuild keeps whole. */
@@ -56,6 +58,19 @@ it.each([
   expect(await resultOf(skillPackage)).toEqual(expected);
 });
 
+it('a namespace stays the receiver of every function that may read it', async () => {
+  const { skillPackage } = await built(
+    'export default () => [lib.alias(), lib.wrapped(), lib.tag`a`, lib.replaced(), (lib?.tag)()];',
+    `export const base = 1;
+    export function tag() { return this.base; }
+    const wrap = (inner) => function () { return inner.call(this); };
+    export const alias = tag, wrapped = wrap(tag);
+    export let replaced = () => 0;
+    ({ replaced } = { replaced: tag });`,
+  );
+  expect(await resultOf(skillPackage)).toEqual([1, 1, 1, 1, 1]);
+});
+
 it('evaluates a platform module when the code first uses it', async () => {
   const { skillPackage, text } = await built(
     `export default () => lib.convert('é');`,
@@ -70,4 +85,16 @@ it('evaluates a platform module when the code first uses it', async () => {
   );
   expect(await resultOf(skillPackage)).toEqual(['é', '/%C3%A9', 2]);
   expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
+});
+
+it('has each global ready if it is the first that the code reads', async () => {
+  const names = Object.values(GLOBALS).flat();
+  const readers = names.map((name) => `${name}: () => ${name}`);
+  const { text } = await built(
+    `export default (name) => ({ ${readers} })[name]() !== undefined && lib.isLazy;`,
+    'const root = globalThis; export const isLazy = root.unknown ? root.fetch : true;',
+  );
+  expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
+  const script = new Script(scriptOf({ source: text, entry: 'skill' }).text);
+  for (const name of names) expect((await script.runInNewContext()())(name), name).toBe(true);
 });

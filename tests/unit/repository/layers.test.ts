@@ -23,9 +23,9 @@ const DIRECT_IMPORTS = new Set([
   'skills/deployments/source-definitions.ts > contracts/syntax-tree.ts',
   'skills/deployments/source-imports.ts > contracts/syntax-tree.ts',
   'skills/packages/rewrite-thread.ts > contracts/syntax-tree.ts',
-  'skills/packages/bundle-statements.ts > contracts/syntax-tree.ts',
   'skills/packages/prune.ts > contracts/syntax-tree.ts',
   'skills/packages/pure-statements.ts > contracts/syntax-tree.ts',
+  'skills/packages/receivers.ts > contracts/syntax-tree.ts',
   // The test kit's index leaves out the workflow engine, which most tests do not need.
   'cli/runs/debug-workflow.ts > chaos/test-kit/workflows/vm-sandbox.ts',
   // Every worker thread loads this file, and needs nothing else of store/.
