@@ -44,6 +44,7 @@ export class HostWatchdog {
   #addedMs = 0;
   #ranMs = 0;
   #wasStopped = false;
+  #wasStarved = false;
   #isStopped = false;
 
   constructor(options: HostWatchdogOptions) {
@@ -119,10 +120,14 @@ export class HostWatchdog {
       // process that barely ran.
       const isStarved = wasDelayed || (after.isRunnable === true && ranMs < WINDOW_MS / 2);
       if (this.#ranMs > resources.cpuMs) return this.#end('cpu');
-      const isWaiting = this.#phase === 'withCallsMs' && ranMs <= WINDOW_MS / 2;
+      const isComputing = ranMs > WINDOW_MS / 2;
+      const isWaiting = this.#phase === 'withCallsMs' && !isComputing;
+      // A host that has a CPU again may have used little of its time so far.
+      const isCatchingUp = this.#wasStarved && isComputing;
+      this.#wasStarved ||= isStarved;
       // If this thread was itself delayed, the host may be waiting for it, so the sample is
       // repeated.
-      const isConclusive = !isStarved && tookMs < 2 * WINDOW_MS;
+      const isConclusive = !isStarved && !isCatchingUp && tookMs < 2 * WINDOW_MS;
       if (isConclusive) return this.#end(isWaiting ? 'wall' : 'cpu');
       this.#sample();
     });

@@ -56,6 +56,19 @@ it('a host that is starved of CPU is killed only once it has used its CPU time',
   expect(ended).toHaveLength(1);
 });
 
+it('a starved host that gets a whole CPU again may still use its CPU time', async () => {
+  const { time, ended, kinds, share } = world({});
+  share.isRunnable = true;
+  await time.advance(5_000);
+  share.onLook = () => {
+    share.ran = 1 - 5_000 / time.clock.monotonicMs();
+  };
+  await time.advance(390);
+  expect(ended).toEqual([]);
+  await time.advance(70);
+  expect(kinds).toEqual(['cpu']);
+});
+
 it('a host in one unbroken run-queue wait also counts as starved', async () => {
   const { time, ended, kinds, share } = world({});
   share.isRunnable = true;
