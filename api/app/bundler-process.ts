@@ -25,6 +25,8 @@ Promise.withResolvers ??= () => {
 Map.groupBy ??= (all, keyOf) =>
   [...all].reduce((map, each) => map.set(keyOf(each), [...(map.get(keyOf(each)) ?? []), each]), new Map());`;
 const STDERR_MAX = 2_000;
+/** A build shows its progress once it has taken this long. */
+const QUIET_MS = 5_000;
 
 const buildError = (code: string, detail: string): SkeinHttpError =>
   new SkeinHttpError({ code, status: 422, detail, retryable: false });
@@ -76,7 +78,13 @@ export class BundlerProcess {
   }
 
   async #ask<T>(message: string): Promise<T> {
-    const answered = new Promise<Result<T>>((resolve) => this.#child.once('message', resolve));
+    const quietUntilMs = performance.now() + QUIET_MS;
+    const answered = new Promise<Result<T>>((resolve) => {
+      this.#child.removeAllListeners('message').on('message', (reply: string | Result<T>) => {
+        if (typeof reply !== 'string') resolve(reply);
+        else if (performance.now() > quietUntilMs) process.stderr.write(`skein: ${reply}\n`);
+      });
+    });
     this.#child.send(message, () => undefined);
     const answer = await Promise.race([answered, this.#ended]);
     if (typeof answer === 'string')

@@ -89,7 +89,7 @@ async function packDeployment(
   { out, json }: GlobalOptions & { readonly out?: string },
 ): Promise<number> {
   const scanned = await scanDeployment(folder);
-  const built = scanned.ok ? await scanned.value.build() : scanned;
+  const built = scanned.ok ? await scanned.value.build({ onProgress: printNote }) : scanned;
   if (!built.ok) return reportError(built.error, json);
   // A mistake in a definition fails the build, and not only the start of the application.
   const code = await readUpload(built.value, new DefinitionSandbox());

@@ -1,6 +1,6 @@
 /**
  * The process in which an application bundles its folder. It answers the first message, a path, with the
- * folder's version, and the second with the whole deployment.
+ * folder's version, and the second with the whole deployment. Lines of progress precede that as strings.
  */
 import { success } from '../../contracts/index.ts';
 import { scanDeployment } from './build.ts';
@@ -10,6 +10,7 @@ process.once('message', async (folder: string) => {
   const scanned = await scanDeployment(folder);
   if (!scanned.ok) return void process.send?.(scanned);
   const { build, ...id } = scanned.value;
-  process.once('message', async () => process.send?.(await build()));
+  const onProgress = (line: string): void => void process.send?.(line);
+  process.once('message', async () => process.send?.(await build({ onProgress })));
   process.send?.(success(id));
 });

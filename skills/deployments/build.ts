@@ -7,6 +7,7 @@ import {
   type Failure,
   failure,
   LIMITS,
+  limitConcurrency,
   type Result,
   resultOf,
   type SkillManifest,
@@ -29,10 +30,20 @@ const MANIFESTS: Readonly<Record<DefinitionKind, SkillManifest>> = {
   actor: { ...REPORTER, input: false, actor: { messages: {} } },
 };
 
+interface BuildOptions {
+  readonly sites?: readonly DefinitionSite[];
+  /** Receives a line after every tenth file. A file that imports a library takes about a second. */
+  readonly onProgress?: (line: string) => void;
+}
+
+const FILES_PER_REPORT = 10;
+/** A bundle is several times as large until it has been pruned. */
+const FILES_AT_ONCE = 6;
+
 /** A folder whose version is known, which takes one build. */
 export interface ScannedFolder extends DeploymentVersion {
   /** Builds each file. Fails with SKILL_BUILD_FAILED. */
-  readonly build: (sites?: readonly DefinitionSite[]) => Promise<Result<BuiltDeployment>>;
+  readonly build: (options?: BuildOptions) => Promise<Result<BuiltDeployment>>;
 }
 
 export const noDefinitions = (file: string, position?: SourcePosition): Failure =>
@@ -56,11 +67,18 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
   const reporter = await bundle(names[0], REPORTER, await reporterModules(names));
   if (!reporter.ok) return reporter;
   const id = { name: await defaultNameOf(folder), version: versionOf(reporter.value.source) };
-  const build: ScannedFolder['build'] = (sites) =>
+  const build: ScannedFolder['build'] = ({ sites, onProgress } = {}) =>
     resultOf(async () => {
+      const inTurn = limitConcurrency(FILES_AT_ONCE);
+      let done = 0;
       const building = found.value.map(async (each) => {
-        const built = await bundle(each.file, MANIFESTS[each.kind], { entry: entryOf(each) });
-        return { ...each, source: valueIn(built).source };
+        const generated = { entry: entryOf(each) };
+        const { source } = valueIn(
+          await inTurn(() => bundle(each.file, MANIFESTS[each.kind], generated)),
+        );
+        if (++done % FILES_PER_REPORT === 0)
+          onProgress?.(`bundled ${done} of ${found.value.length} files of ${id.name}`);
+        return { ...each, source };
       });
       const bundles = {
         reporter: reporter.value.source,

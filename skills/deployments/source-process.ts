@@ -39,7 +39,7 @@ async function build({ files, packages, project }: SourceJob): Promise<BuiltDepl
   await writeFile('package.json', JSON.stringify({ dependencies }));
   for (const [file, text] of Object.entries(files))
     await writeFile(withParent(resolve(FOLDER, file)), text);
-  return valueIn(await valueIn(await scanDeployment(FOLDER)).build(sites));
+  return valueIn(await valueIn(await scanDeployment(FOLDER)).build({ sites }));
 }
 
 const pipe = new Socket({ fd: 3 });

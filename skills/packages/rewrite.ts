@@ -3,6 +3,7 @@
  * see what each async function awaits, and thins a large source map.
  * The parser runs on a worker thread, because a bundle may be large and untrusted.
  */
+import { limitConcurrency } from '../../contracts/index.ts';
 import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
 import { mayHaveRenamed } from './original-names.ts';
 import type { MappedModule, RewriteTask } from './rewrite-thread.ts';
@@ -16,6 +17,8 @@ const IDLE_MS = 10_000;
 
 /** Idle threads do not keep the process alive, so the pool is never closed. */
 let threads: TaskPool<RewriteTask, MappedModule> | undefined;
+/** The wait behind the other files of a deployment must not count against a timeout. */
+const whenThreadIsFree = limitConcurrency(THREADS_MAX);
 
 /** Rejects if the module cannot be parsed in time. */
 export async function rewritten(
@@ -26,6 +29,10 @@ export async function rewritten(
   const prunes = bundle.isSandboxed && NAMESPACES_OR_WRAPPERS.test(bundle.text);
   const task = { ...bundle, thinsMap, prunes };
   if (!task.isWorkflow && !thinsMap && !prunes && !mayHaveRenamed(task.text)) return bundle;
+  return whenThreadIsFree(() => onThread(task, timeoutMs));
+}
+
+async function onThread(task: RewriteTask, timeoutMs: number): Promise<MappedModule> {
   threads ??= taskPool(THREAD_URL, THREADS_MAX, { idleMs: IDLE_MS });
   const late = new AbortController();
   const timer = realTimers.after(timeoutMs, () => late.abort());
