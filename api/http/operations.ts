@@ -257,7 +257,8 @@ const OPERATIONS: readonly Operation[] = [
         idempotencyKey: body.id ?? given.idempotencyKey,
         callerTrace: readTraceHeaders(trace) ?? given.callerTrace,
       };
-      if (given.prefersMinimal) {
+      // A client that waits needs to know how the run has ended.
+      if (given.prefersMinimal && !given.query.waitMs) {
         const started = await startRun(request);
         return started.ok ? success({ id: started.value }) : started;
       }

@@ -37,7 +37,10 @@ export function validatorFor(
     if (!query.ok) return query;
     const body = await readBoundedBody(request, operation.method, checkBody, bound);
     if (!body.ok) return body;
-    const prefersMinimal = request.headers.prefer?.includes(MINIMAL_ANSWER);
+    const prefersMinimal = request.headers.prefer
+      ?.toString()
+      .replaceAll('"', '')
+      .includes(MINIMAL_ANSWER);
     return success({ query: query.value, body: body.value, idempotencyKey, prefersMinimal });
   };
 }

@@ -61,7 +61,8 @@ export function describeOperation(operation: Operation): DescribedRoute {
 const PREFER_PARAMETER = {
   name: 'Prefer',
   in: 'header',
-  description: 'With this header, the response has only `id`, and the node reads no event history.',
+  description:
+    'With this header and no `waitMs`, the response has only `id`, and the node reads no event history.',
   schema: { const: MINIMAL_ANSWER },
 };
 
