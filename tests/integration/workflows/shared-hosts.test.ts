@@ -1,6 +1,6 @@
 /** Many workflows, tenants and runs on the sandbox hosts of one real node. */
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { valueIn } from '../../../contracts/index.ts';
+import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../start.ts';
 import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
@@ -25,8 +25,10 @@ async function open(options = {}) {
 
 async function runScripts(node, tenants: number) {
   const code = 'return tools.next(await tools.next(input));';
+  // Each call reserves its memory limit, and on a slow machine all of them overlap.
+  const inTurn = limitConcurrency(20);
   const outcomes = await times(tenants, (at) =>
-    node.runCode(code, { tools, input: at, tenant: `t${at}` }),
+    inTurn(() => node.runCode(code, { tools, input: at, tenant: `t${at}` })),
   );
   expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => at + 2));
 }
