@@ -7,7 +7,7 @@
  * - If anything requires a platform module, esbuild evaluates all of those that the bundle mentions at its
  *   start. Here each is evaluated when the code first reads one of its variables.
  */
-import type { AnyNode, Program } from 'acorn';
+import type { AnyNode, ForInStatement, Program } from 'acorn';
 import { childrenOf } from '../../contracts/syntax-tree.ts';
 import {
   BundleStatements,
@@ -117,10 +117,18 @@ class Pruner {
   #visit(node: AnyNode, parent: AnyNode, owner: Statement): void {
     if (this.#unused.has(node)) return;
     if (calleeOf(node) === 'eval') this.#isOpaque = true;
+    if (node.type === 'ForInStatement') this.#guardExports(node, owner);
     const name = this.#variableOf(node);
     if (name !== undefined && this.#mayStandFor(name, node, parent))
       return this.#use(name, node, parent, owner);
     for (const child of childrenOf(node)) this.#visit(child, node, owner);
+  }
+
+  /** A module that starts late must not export what the code has added to `Object.prototype` by then. */
+  #guardExports({ right, body }: ForInStatement, { file }: Statement): void {
+    if (right.type !== 'Identifier' || (file !== '' && originOfFile(file) !== 'platform')) return;
+    if (this.#text.slice(body.start, body.end).includes(`{ get: ${right.name}[`))
+      this.#replacements.set(right, `{ __proto__: null, ...${right.name} }`);
   }
 
   #mayStandFor(name: string, node: AnyNode, parent: AnyNode): boolean {

@@ -15,6 +15,7 @@ const PURE_CALL = '/* @__PURE__ */ ';
 export function isPure(node: AnyNode, facts: PurityFacts): boolean {
   const arePure = (nodes: readonly AnyNode[]): boolean =>
     nodes.every((each) => isPure(each, facts));
+  if (!convertedOperands(node).every(isPrimitive)) return false;
   switch (node.type) {
     case 'Identifier':
     case 'PrivateIdentifier':
@@ -57,3 +58,14 @@ export function isPure(node: AnyNode, facts: PurityFacts): boolean {
       return namespaceOf(node) !== undefined;
   }
 }
+
+/** Returns the operands whose methods, such as `toString`, an expression calls if they are objects. */
+function convertedOperands(node: AnyNode): readonly AnyNode[] {
+  if (node.type === 'TemplateLiteral') return node.expressions;
+  if (node.type === 'BinaryExpression')
+    return /^[=!]==$/.test(node.operator) ? [] : childrenOf(node);
+  if (node.type === 'UnaryExpression') return /^[-+~]$/.test(node.operator) ? [node.argument] : [];
+  return 'key' in node && 'computed' in node && node.computed ? [node.key] : [];
+}
+
+const isPrimitive = ({ type }: AnyNode): boolean => /Literal$|^(Unary|Binary)/.test(type);

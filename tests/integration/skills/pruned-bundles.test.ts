@@ -31,9 +31,14 @@ it('drops unused definitions, and keeps effects and source positions', async () 
     export const call = note('call');
     export const argument = /* @__PURE__ */ String(note('argument'));
     export class Eager { static field = note('static'); }
-    export const { destructured } = { get destructured() { return note('getter'); } };`,
+    export const { destructured } = { get destructured() { return note('getter'); } };
+    const id = { [Symbol.toPrimitive]: (hint) => note(hint) };
+    export const text = \`\${id}\`;
+    export const number = -id;
+    export const sum = id + 1;
+    export const keyed = { [id]: 1 };`,
   );
-  const effects = ['call', 'argument', 'static', 'getter'];
+  const effects = ['call', 'argument', 'static', 'getter', 'string', 'number', 'default', 'string'];
   expect(await resultOf(skillPackage)).toEqual(['used', 'deep', effects]);
   expect(text).not.toContain('UNUSED');
   const lines = text.split('\n');
@@ -87,11 +92,14 @@ it('evaluates a platform module when the code first uses it', async () => {
   expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
 });
 
-it('has each global ready if it is the first that the code reads', async () => {
+it('has each global ready if it is the first that the code reads, even with an extended prototype', async () => {
   const names = Object.values(GLOBALS).flat();
   const readers = names.map((name) => `${name}: () => ${name}`);
   const { text } = await built(
-    `export default (name) => ({ ${readers} })[name]() !== undefined && lib.isLazy;`,
+    `export default (name) => {
+      Object.prototype.extra = 1;
+      return ({ ${readers} })[name]() !== undefined && lib.isLazy;
+    };`,
     'const root = globalThis; export const isLazy = root.unknown ? root.fetch : true;',
   );
   expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
