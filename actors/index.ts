@@ -139,7 +139,7 @@ export {
 export { verifierActor } from './verification/verifier-actor.ts';
 export { VERIFIER_WORKER, verifierWorker } from './verification/verifier-worker.ts';
 export { activationCall, reportsIn, type WorkflowProgram } from './workflow/activation-call.ts';
-export { batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
+export { activationBytes, batchBytesOf, bytesInBatch } from './workflow/batch-size.ts';
 export { HeartbeatWatch } from './workflow/heartbeat-watch.ts';
 export {
   LocalCalls,

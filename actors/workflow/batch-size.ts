@@ -11,6 +11,10 @@ const FRAMING_BYTES = 40;
 export const bytesInBatch = ([, json]: Activation['inputs'][number]): number =>
   textBytesOf(json) + FRAMING_BYTES;
 
+/** Returns the size of an activation's inputs and query within a batch. */
+export const activationBytes = ({ inputs, query }: Pick<Activation, 'inputs' | 'query'>): number =>
+  inputs.reduce((sum, input) => sum + bytesInBatch(input), query ? textBytesOf(query) : 0);
+
 /**
  * Returns the size at which a batch is full. A batch is the input of one sandbox call, so it stays
  * well within `inputBytes`, which then limits only a single input.

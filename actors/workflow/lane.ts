@@ -9,7 +9,7 @@ import { ATTEMPT_MS, executionOf } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import { activationCall, reportsIn, type WorkflowProgram } from './activation-call.ts';
 import { BatchMembers } from './batch-members.ts';
-import { batchBytesOf, bytesInBatch } from './batch-size.ts';
+import { activationBytes, batchBytesOf } from './batch-size.ts';
 import type { Member } from './deployment-group.ts';
 
 /** A `shared` lane batches its runs, an `alone` lane executes them one by one, and an `exclusive` lane has one. */
@@ -153,9 +153,9 @@ export class Lane {
     const batch: Queued[] = [];
     let bytes = 0;
     for (let next = this.#queue[0]; next && batch.length < lengthMax; next = this.#queue[0]) {
-      const { instance, inputs, isReplay } = next.activation;
+      const { instance, isReplay } = next.activation;
       if (this.#sessions.has(instance)) {
-        for (const input of inputs) bytes += bytesInBatch(input);
+        bytes += activationBytes(next.activation);
         const fits =
           bytes <= batchBytesOf(program.contract) && isReplay === batch[0]?.activation.isReplay;
         if (batch.length > 0 && !fits) break;

@@ -35,6 +35,7 @@ import {
 import { standInFor, unknownPeer, withPeers } from '../plan/remote-steps.ts';
 import { analysePlan } from '../plan/static-analysis.ts';
 import { withSubPlans } from '../plan/sub-plans.ts';
+import { oversizedInput } from '../workflow/call-results.ts';
 import {
   codeKeyOf,
   codeOf,
@@ -138,7 +139,7 @@ export type Prepared = Pick<
 
 /**
  * Validates a request and resolves its plan and skills. Fails with PLAN_INVALID, INPUT_INVALID,
- * REFERENCE_UNRESOLVED, DELEGATION_FAILED, or an error of `findSkills`.
+ * REFERENCE_UNRESOLVED, DELEGATION_FAILED, SKILL_INPUT_TOO_LARGE, or an error of `findSkills`.
  */
 export async function prepare(
   request: ExecuteRequest,
@@ -182,8 +183,11 @@ export async function prepare(
   const terms = { grants: given, ceilings, ...(origin ? { origin } : {}) } as const;
   const workDir = [...skills.value.keys()].some(isFolder) ? process.cwd() : undefined;
   const prepared = { plan, input, folder, workDir, skills: skills.value, terms };
-  const { name = '', workflow } = (target.kind === 'skill' && codeOf(prepared)?.manifest) || {};
-  if (!workflow) return success(prepared);
+  const manifest = target.kind === 'skill' ? codeOf(prepared)?.manifest : undefined;
+  if (!manifest?.workflow) return success(prepared);
+  const oversized = oversizedInput(input, manifest, terms);
+  if (oversized) return oversized;
+  const { name, workflow } = manifest;
   const own = workflowPlan(name, codeKeyOf(prepared), { ...workflow, labels });
   return success({ ...prepared, plan: own, workflow: name });
 }

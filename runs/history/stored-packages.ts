@@ -56,7 +56,7 @@ export class StoredPackages {
       this.#loading.delete(stored.hash),
     );
     if (!loaded.ok) return loaded;
-    const skill = loaded.value as unknown as SkillPackage;
+    const skill = this.#withSharedSource(loaded.value as unknown as SkillPackage);
     keepNewest(this.#outlines, stored.hash, { ...skill, source: '' }, OUTLINES_MAX);
     this.#whole.set(stored.hash, skill);
     this.#sourcesLength += skill.source.length;
@@ -66,5 +66,11 @@ export class StoredPackages {
       this.#whole.delete(hash);
     }
     return success(skill);
+  }
+
+  /** The workflows of one file have equal sources, of which one copy is enough. */
+  #withSharedSource(skill: SkillPackage): SkillPackage {
+    const sibling = this.#whole.values().find(({ source }) => source === skill.source);
+    return sibling ? { ...skill, source: sibling.source } : skill;
   }
 }

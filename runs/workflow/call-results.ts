@@ -1,16 +1,19 @@
-/** Prepares the result of a call for the workflow's code, within the size that its sandbox takes. */
-import { bytesInBatch } from '../../actors/index.ts';
+/** Prepares the result of a call for the workflow's code, and keeps it and the run's input within the size that the sandbox takes. */
+import { bytesInBatch, type ContractTerms, contractOf, resourcesOf } from '../../actors/index.ts';
 import {
   encodedJsonOf,
+  type Failure,
   failure,
   type Json,
   keepEncoded,
   LIMITS,
   type Result,
   type SkeinError,
+  type SkillManifest,
   trimmedValue,
   VALUE_TAG,
 } from '../../contracts/index.ts';
+import { encodedBytesOf } from '../../sandbox/index.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
 
 /** The size of an activation without its input. */
@@ -36,6 +39,23 @@ function escaped(json: Json): Json {
   return VALUE_TAG in json
     ? { [VALUE_TAG]: 'Object', value: entries }
     : Object.fromEntries(entries);
+}
+
+/** Fails with SKILL_INPUT_TOO_LARGE if the sandbox could never take a run's input. */
+export function oversizedInput(
+  input: Json,
+  manifest: SkillManifest,
+  terms: ContractTerms,
+): Failure | undefined {
+  const { inputBytes } = resourcesOf(manifest, terms.ceilings);
+  const used = encodedJsonOf(input).bytes;
+  if (used <= inputBytes) return undefined;
+  const contract = contractOf(manifest, terms);
+  const limit = inputBytes + (contract.ok ? encodedBytesOf(contract.value.grants.http) : 0);
+  if (used <= limit) return undefined;
+  const { error } = failure('SKILL_INPUT_TOO_LARGE', { limit, used, unit: 'bytes' });
+  const message = `the input of workflow ${manifest.name} has ${used} bytes, which exceeds the limit of ${limit} (limits.inputBytes)`;
+  return { ok: false, error: { ...error, message } };
 }
 
 /** Turns an output of more than `limit` bytes into SKILL_INPUT_TOO_LARGE, and shortens such an error. */

@@ -47,6 +47,8 @@ import { recordItems } from './workflow-items.ts';
 /** A replay takes time, so a run with this many inputs stays in memory for a moment after each. */
 const LINGER_INPUTS = 32;
 const LINGER_MS_PER_INPUT = 2;
+/** This much data takes as long to replay as a further input. */
+const BYTES_PER_INPUT = 4_096;
 /** How often an activation is tried in one incarnation of the run. */
 const ACTIVATION_TRIES = 6;
 const ACTIVATION_RETRY_MS = 100;
@@ -391,9 +393,9 @@ export class WorkflowDriver implements RunDriver {
     this.#awaited = status.signals;
     // Operators see the awaited signals at once. A resumed run must replay to learn what is cancelled.
     if (status.signals.length > 0 && unwanted.length === 0) this.suspend();
-    const { length } = this.#history.inputs;
-    const lingerMs = Math.min(SUSPEND_MIN_MS, length * LINGER_MS_PER_INPUT);
-    if (length >= LINGER_INPUTS) this.#lingersUntilMs = run.system.clock.monotonicMs() + lingerMs;
+    const inputs = this.#history.inputs.length + Math.floor(this.#instance.bytes / BYTES_PER_INPUT);
+    const lingerMs = Math.min(SUSPEND_MIN_MS, inputs * LINGER_MS_PER_INPUT);
+    if (inputs >= LINGER_INPUTS) this.#lingersUntilMs = run.system.clock.monotonicMs() + lingerMs;
   }
 
   #recordMarkers({ patches: passed = [], warnings = [] }: Progress['status']): void {

@@ -5,6 +5,7 @@
  */
 
 import {
+  activationBytes,
   batchBytesOf,
   bytesInBatch,
   type ContractTerms,
@@ -114,6 +115,11 @@ export class WorkflowInstance {
     this.#handled = this.#history.activated;
   }
 
+  /** The size of the inputs that a replay would load again. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /**
    * Gives the code the first `length` inputs, and then a query if there is one. Fails with
    * WORKFLOW_DIVERGED, WORKFLOW_LIMIT_EXCEEDED, an error of the sandbox or an error of the journal.
@@ -163,7 +169,12 @@ export class WorkflowInstance {
       const session = this.#open();
       if (!session.ok) return session;
       const next = this.#nextActivation();
-      const isLast = next.from + next.inputs.length === this.#inputs.length;
+      // A query that does not fit beside the last inputs follows them alone.
+      const fits =
+        query === undefined ||
+        next.inputs.length === 0 ||
+        activationBytes({ ...next, query }) <= this.#batchBytes;
+      const isLast = fits && next.from + next.inputs.length === this.#inputs.length;
       const asked = isLast && query !== undefined ? { query } : {};
       const report = await session.value.activate(
         { ...next, ...asked, ...emits, recorded },

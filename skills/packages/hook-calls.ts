@@ -1,5 +1,5 @@
 /** Decides which calls of the workflow runtime are inserted around a node inside a function. */
-import type { AnyNode, Function as FunctionNode } from 'acorn';
+import type { AnyNode, Function as FunctionNode, NewExpression } from 'acorn';
 import { HOOKS } from '../workflow-runtime/async-functions.ts';
 
 /** Inserts text at an offset, in the place of `removed` characters. */
@@ -67,12 +67,13 @@ const isCallback = (node: AnyNode, parent: AnyNode): boolean =>
     ? parent.callee !== node && methodOf(parent) !== 'then'
     : parent.type === 'ArrayExpression' || isWaitedFor(node, parent));
 
+const isNewPromise = (node: AnyNode): node is NewExpression =>
+  node.type === 'NewExpression' &&
+  node.callee.type === 'Identifier' &&
+  node.callee.name === 'Promise';
+
 const isExecutor = (node: AnyNode, parent: AnyNode): boolean =>
-  parent.type === 'NewExpression' &&
-  parent.callee.type === 'Identifier' &&
-  parent.callee.name === 'Promise' &&
-  parent.arguments[0] === node &&
-  node.type !== 'SpreadElement';
+  isNewPromise(parent) && parent.arguments[0] === node && node.type !== 'SpreadElement';
 
 /** An async function enters its scope again wherever it can continue after a wait. */
 function resumptionsAt(node: AnyNode, parent: AnyNode): readonly Wrapper[] {
@@ -94,7 +95,8 @@ const isAsyncLoop = (node: AnyNode): boolean =>
 /** Returns the hook for an expression whose promises the code cannot await later. */
 function dropHookOf(place: Place): string | undefined {
   const { node, parent } = place;
-  if (isCall(node) && isIgnored(place)) return methodOf(node) === 'map' ? 'dropAll' : 'drop';
+  if ((isCall(node) || isNewPromise(node)) && isIgnored(place))
+    return methodOf(node) === 'map' ? 'dropAll' : 'drop';
   if (parent.type !== 'CallExpression' || parent.callee === node) return undefined;
   const method = methodOf(parent) ?? '';
   const isResultIgnored =

@@ -1,7 +1,7 @@
 /** Changes the built-in objects of a workflow's context, so that the tasks learn of every subscription. */
 import { intercept, type Method, replace } from './built-ins.ts';
 import { isResolver, watchedExecutor } from './own-promises.ts';
-import { isQuiet, peek, quietly, type Role, Task } from './tasks.ts';
+import { isQuiet, noteSubscription, peek, quietly, type Role, Task } from './tasks.ts';
 
 const EMPTY_FUNCTION = /^[\w$ ]*\(\)\s*(?:=>\s*)?(?:\{\s*\}|void 0|null)$/;
 const sourceOf = Function.prototype.toString;
@@ -11,7 +11,7 @@ export function installPromiseHooks(): void {
   if (isInstalled) return;
   isInstalled = true;
   // `await` calls no method of a native promise, but it reads this property.
-  intercept(Promise.prototype, 'constructor', (promise) => void Task.of(promise)?.subscribe());
+  intercept(Promise.prototype, 'constructor', noteSubscription);
   replace(Promise.prototype, 'then', () => then);
   replace(Promise.prototype, 'finally', trackedFinally);
   replace(Promise, 'resolve', trackedResolve);

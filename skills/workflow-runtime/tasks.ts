@@ -15,11 +15,14 @@ export type Role = 'source' | 'function' | 'callback' | 'guard' | 'resolver';
 /** Is told that a promise which had no subscriber has been rejected. It may still get one. */
 type FailureListener = (task: Task, reason: unknown) => void;
 
+const NativePromise = Promise;
 const nativeThen = Promise.prototype.then;
 const withResolvers = Promise.withResolvers.bind(Promise);
 const tasks = new WeakMap<object, Task>();
 /** The promises without a subscriber that are not watched yet. */
 const unwatched = new Map<Task, Promise<unknown>>();
+/** The promises without a task that may have a subscriber. */
+const subscribed = new WeakSet<object>();
 let onFailure: FailureListener | undefined;
 let isWatchingAll = false;
 let quietDepth = 0;
@@ -143,8 +146,17 @@ export function pending<T = unknown>(): Pending<T> {
 export const rejected = (reason: unknown): Promise<never> =>
   new Task().returns(Promise.reject(reason));
 
+/** Records that the language or a method may be subscribing to a promise. */
+export function noteSubscription(promise: unknown): void {
+  if (tasks.has(promise as object)) Task.of(promise)?.subscribe();
+  else if (promise instanceof NativePromise) subscribed.add(promise);
+}
+
 /** Passes on a value that the code ignores. */
 export function drop<Value>(value: Value): Value {
+  // The results of `new Promise` and `Promise.reject` have no task yet.
+  if (value instanceof NativePromise && !tasks.has(value) && !subscribed.has(value))
+    new Task().returns(value);
   const task = tasks.get(value as object);
   if (task) task.isDropped = true;
   return value;

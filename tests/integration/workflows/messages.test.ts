@@ -100,6 +100,21 @@ describe('an update', () => {
     if (next === 'stale') return ctx.continueAsNew({ ...input, total });
     return next === 'continue' ? ctx.continueAsNew(() => ({ ...input, total })) : total;`);
 
+  const store = code("ctx.on('keep', (text) => text.length); await ctx.until(() => false);");
+  it('does not cause a replay of large values that came just before it', async () => {
+    const run = await start(store);
+    const suspensions = async () =>
+      (await run.engine.must(readRun(run.engine.journal, run.runId))).filter(
+        ({ type }) => type === 'run.parked',
+      ).length;
+    valueIn(await run.update('keep', 'x'.repeat(500_000)));
+    const before = await suspensions();
+    for (const text of ['a', 'b']) valueIn(await run.update('keep', text));
+    expect(await suspensions()).toBe(before);
+    await run.pass(2_100);
+    expect(await suspensions()).toBe(before + 1);
+  });
+
   it('gets a reply, a refusal or an error, none of which ends the run', async () => {
     const run = await start(counter);
     expect(await run.update('add', '5')).toEqual({ ok: true, value: 5 });
@@ -402,6 +417,9 @@ describe('a background function that throws', () => {
         '[1].forEach(boom);',
         '[1].map(boom);',
         'setTimeout(boom);',
+        "ctx.on('go', () => { Promise.reject(new Error('boom')); });",
+        "new Promise((_, reject) => ctx.on('go', () => reject(new Error('boom'))));",
+        '(() => new Promise((done, reject) => boom().then(done, reject)))();',
         "ctx.on('go', () => { throw new Error('boom'); });",
       ].map(beside),
     ),
@@ -417,6 +435,16 @@ describe('a background function that throws', () => {
     const run = await start(kept);
     await run.signal('go');
     expect(await run.warnings()).toEqual([expect.stringContaining('Error: boom')]);
+    await run.pass(2_000);
+    expect((await run.outcome()).value).toBe('handled');
+  });
+
+  const shared = code(`let made;
+    const once = () => (made ??= new Promise((done, reject) => boom().then(done, reject)));
+    ${beside("const handled = once().catch(() => 'handled'); once();")} return handled;`);
+  it('does not fail the run if another caller handles the same promise', async () => {
+    const run = await start(shared);
+    await run.signal('go');
     await run.pass(2_000);
     expect((await run.outcome()).value).toBe('handled');
   });

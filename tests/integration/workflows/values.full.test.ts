@@ -74,6 +74,27 @@ describe('the limit on an input applies to each value, and not to those that tra
     expect(await outcome).toMatchObject({ value: largest });
   });
 
+  it('for the queries of runs with large inputs', async () => {
+    const file = files.make(
+      "ctx.query('sum', (text) => text.length + input.length); await ctx.signal('go');",
+    );
+    const input = 'x'.repeat(2e6);
+    const started = await Promise.all([1, 2].map(() => startWorkflow(node, file, { input })));
+    for (const { runId } of started) await untilState(node, runId, 'waiting');
+    const sums = started.map(({ runId }) => node.runs.query(runId, 'sum', 'q'.repeat(1.3e6)));
+    expect((await Promise.all(sums)).map(valueIn)).toEqual([3.3e6, 3.3e6]);
+  });
+
+  it('and refuses a larger start without using its idempotency key', async () => {
+    const start = (length) =>
+      run('return input.length;', { input: 'x'.repeat(length), idempotencyKey: 'large' });
+    expect((await start(3e6)).error).toMatchObject({
+      code: 'SKILL_INPUT_TOO_LARGE',
+      message: expect.stringContaining('limits.inputBytes'),
+    });
+    expect(await start(1)).toMatchObject({ value: 1 });
+  });
+
   it('for many runs of one workflow', async () => {
     const file = files.make('return input.length;');
     const input = 'x'.repeat(900_000);
