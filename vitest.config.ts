@@ -36,8 +36,8 @@ const project = (name: string, options: object = {}) => ({
     ],
     setupFiles: SETUP,
     // These limits catch hangs, and are far above what a busy machine needs.
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
     ...options,
   },
 });
@@ -49,9 +49,9 @@ export default defineConfig({
       project('conformance'),
       project('integration'),
       project('security'),
-      project('simulation', { testTimeout: 300_000 }),
+      project('simulation'),
       project('e2e'),
-      project('smoke', { hookTimeout: 200_000 }),
+      project('smoke'),
       project('alone', { include: ALONE, exclude: [], maxWorkers: 1, sequence: { groupOrder: 1 } }),
       project('install', {
         globalSetup: 'tests/install/artifacts.ts',

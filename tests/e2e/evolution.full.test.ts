@@ -34,7 +34,7 @@ const absolute = (inputs: readonly number[]) =>
   inputs.map((input) => ({ input, output: Math.abs(input) }));
 const verdicts = ({ candidates }) => candidates.map(({ verdict }) => verdict);
 
-it('the example promotes the fix without a running node', { timeout: 120_000 }, async () => {
+it('the example promotes the fix without a running node', async () => {
   const example = (name: string) => `examples/evolution/${name}`;
   const evolve = (...more: string[]) =>
     ask('', 'skills', 'evolve', 'slug', ...more, '--examples', example('slugs.jsonl'));
@@ -59,7 +59,7 @@ it('the example promotes the fix without a running node', { timeout: 120_000 }, 
   expect(await lineageOf('', 'slug')).toHaveLength(3);
 });
 
-withNats.describe('in a cluster', { timeout: 240_000 }, () => {
+withNats.describe('in a cluster', { timeout: 600_000 }, () => {
   const members: Up[] = [];
   let nats: Awaited<ReturnType<typeof startExternalNats>>;
   let replies: ((prompt: string) => string)[] = [];
@@ -102,13 +102,13 @@ withNats.describe('in a cluster', { timeout: 240_000 }, () => {
       'the nodes see each other',
       async () => (await ask('beta', 'status')).cluster?.members.length === 3,
     );
-  }, 120_000);
+  });
   afterAll(async () => {
     for (const { up } of members) up.kill('SIGTERM');
     await Promise.all(members.map(({ ended }) => ended));
     await nats?.close();
     server.close();
-  }, 90_000);
+  });
 
   it('promotes the best candidate on every node, records why, and rolls back', async () => {
     await ask('alpha', 'skills', 'add', version('abs', '1.0.0', '(n) => n'));

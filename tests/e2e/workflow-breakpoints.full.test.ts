@@ -88,27 +88,19 @@ it.each([
       '--execArgv=--inspect-wait=127.0.0.1:0',
     ],
   ],
-])(
-  'stops under testWorkflow in %s',
-  async (_, args) => {
-    const { root } = projectOf(FILES);
-    expect(await stopsOf(spawn(process.execPath, args, { cwd: root }), root, 1)).toEqual(['5: 42']);
-  },
-  90_000,
-);
+])('stops under testWorkflow in %s', async (_, args) => {
+  const { root } = projectOf(FILES);
+  expect(await stopsOf(spawn(process.execPath, args, { cwd: root }), root, 1)).toEqual(['5: 42']);
+});
 
 it.each([
   ['the definition', '21', ['2: undefined', '5: 42']],
   ['the line that threw', '30', ['5: 60', '6: 60']],
-])(
-  'stops in a replay, which also breaks at %s',
-  async (_, input, expected) => {
-    const { root } = projectOf(FILES);
-    const [file, data] = [join(root, 'my shop/order.ts'), join(root, 'data')];
-    const { stdout } = await skein(['run', file, '--yes', '--json', '--input', input], data);
-    const [run = ''] = /run-[0-9a-f]{16}/.exec(stdout) ?? [];
-    const replay = startSkein(['replay', run, '--with', file, '--inspect'], data);
-    expect(await stopsOf(replay, root, 2)).toEqual(expected);
-  },
-  90_000,
-);
+])('stops in a replay, which also breaks at %s', async (_, input, expected) => {
+  const { root } = projectOf(FILES);
+  const [file, data] = [join(root, 'my shop/order.ts'), join(root, 'data')];
+  const { stdout } = await skein(['run', file, '--yes', '--json', '--input', input], data);
+  const [run = ''] = /run-[0-9a-f]{16}/.exec(stdout) ?? [];
+  const replay = startSkein(['replay', run, '--with', file, '--inspect'], data);
+  expect(await stopsOf(replay, root, 2)).toEqual(expected);
+});

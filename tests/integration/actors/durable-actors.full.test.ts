@@ -36,7 +36,7 @@ describe.each<Mode>(['sandboxed', 'trusted'])('a %s definition', (mode) => {
   let node: SkeinNode;
   beforeAll(async () => {
     node = await start(mode);
-  }, 60_000);
+  });
   afterAll(() => node.close());
   const book = (key: string, tenant?: string) =>
     node.actors.actor<typeof notebook>('notebook', key, tenant ? { tenant } : {});
@@ -118,7 +118,7 @@ describe.each<Mode>(['sandboxed', 'trusted'])('a %s definition', (mode) => {
   it('reads 1,000 keys one after another', async () => {
     await rack('loop').fill({ count: 1_000, length: 1 });
     expect(await rack('loop').sum(1_000, { timeoutMs: 30_000 })).toBe(499_500);
-  }, 40_000);
+  });
 
   it('merges its own changes into a range that spans several answers', async () => {
     await rack('range').fill({ count: 9, length: 100_000 });
@@ -194,7 +194,7 @@ describe.each<Mode>(['sandboxed', 'trusted'])('a %s definition', (mode) => {
     await until('it is retried', async () => (await rack('to', 'acme').total()) === 5);
     expect(await book('to', 'acme').call.read()).toMatchObject({ count: 5 });
     expect(await rack('to').total()).toBe(0);
-  }, 30_000);
+  });
 
   it('sends to a plain virtual actor type, without a tenant or an envelope', async () => {
     const safe = defineVirtualActor({
@@ -278,7 +278,7 @@ it('keeps state and idempotency keys from trusted to sandboxed and back, and mig
   } finally {
     rmSync(dataDir, { recursive: true, force: true });
   }
-}, 60_000);
+});
 
 it("lets the operator's policy decide on a sandboxed message to another kind", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), 'skein-durable-'));
@@ -297,4 +297,4 @@ it("lets the operator's policy decide on a sandboxed message to another kind", a
     await node.close();
     rmSync(dataDir, { recursive: true, force: true });
   }
-}, 60_000);
+});

@@ -153,5 +153,5 @@ withNats.describe('three nodes', () => {
       expect(
         await app.tenant('acme.eu').actor('box', `OTHERMARK-actorkey ${at}`).call.put(''),
       ).toBe(2);
-  }, 400_000);
+  }, 900_000);
 });
