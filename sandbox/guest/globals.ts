@@ -20,8 +20,8 @@ for (const name of ['SharedArrayBuffer', 'Atomics', 'WebAssembly', 'WeakRef', 'F
 
 let nowMs = 0;
 let limitTouched = false;
-const hide = (object, key, value) =>
-  defineProperty(object, key, { __proto__: null, value, writable: true, enumerable: false, configurable: true });
+const hidden = { __proto__: null, value: undefined, writable: true, enumerable: false, configurable: true };
+const hide = (object, key, value) => { hidden.value = value; return defineProperty(object, key, hidden); };
 
 const RealDate = Date;
 const dateToString = RealDate.prototype.toString;

@@ -1,5 +1,6 @@
 /** Checks the arguments of the functions of `ctx`. */
 import type { CallOptions, Duration, WaitOptions } from '../../workflow.ts';
+import type { IssueOptions } from './commands.ts';
 
 const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
@@ -52,7 +53,8 @@ export function signalOf(signal: AbortSignal | null | undefined): AbortSignal | 
 }
 
 /** The engine checks the other options of a call. */
-export function callOptionsOf<T extends CallOptions>(options: T | undefined) {
+export function callOptionsOf<T extends CallOptions>(options: T | undefined): IssueOptions {
+  if (options === undefined) return {};
   const { timeout, signal, ...rest } = optionsObject(options);
   const timeoutMs = timeout === undefined ? undefined : millisecondsOf(timeout);
   const { heartbeatTimeout, retry } = rest as CallOptions;

@@ -31,13 +31,6 @@ import { peek } from './tasks.ts';
 
 const CALLBACK_TIMEOUT = '7d';
 const READS_CLOCK = /\bDate\.now\(|\bnew Date\(\)/;
-const HOST_CALLS = {
-  http: ['request'],
-  kv: ['get', 'entry', 'set', 'delete'],
-  llm: ['complete', 'embed'],
-  memory: ['remember', 'recall', 'forget'],
-  notify: ['send'],
-};
 
 export function contextOf(
   run: Operations,
@@ -47,9 +40,33 @@ export function contextOf(
     event,
   }: Pick<WorkflowContext, 'runId' | 'event'> & { readonly parentRunId?: string },
 ): WorkflowContext {
+  const hostCall =
+    (name: string) =>
+    (...args: unknown[]) => {
+      while (args.length > 0 && args.at(-1) === undefined) args.pop();
+      return run.issue('host', name, args);
+    };
+  const line = (level: string) => (message: unknown, fields?: unknown) =>
+    run.host.log(level, message, fields);
+  // In a fresh context, V8 builds a literal several times faster than an object with spread parts.
   const ctx = {
-    ...capabilitiesOf(run),
-    ...runsOf(run),
+    http: { request: hostCall('http.request') },
+    kv: {
+      get: hostCall('kv.get'),
+      entry: hostCall('kv.entry'),
+      set: hostCall('kv.set'),
+      delete: hostCall('kv.delete'),
+    },
+    llm: { complete: hostCall('llm.complete'), embed: hostCall('llm.embed') },
+    memory: {
+      remember: hostCall('memory.remember'),
+      recall: hostCall('memory.recall'),
+      forget: hostCall('memory.forget'),
+    },
+    notify: { send: hostCall('notify.send') },
+    log: { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') },
+    runs: runsOf(run),
+    setLabels: (labels: unknown) => run.issue('labels', 'setLabels', labels),
     runId,
     parentRunId,
     event,
@@ -183,28 +200,6 @@ function callbackOf(run: Operations, { url, signal, expiresAtMs }: CallbackTicke
     return arrival.then((answer) => (answer ? { body: null, query: {}, ...answer } : undefined));
   };
   return { url, expiresAt: new Date(expiresAtMs), wait };
-}
-
-function capabilitiesOf({ issue, host }: Operations): object {
-  const capabilities: Record<string, Record<string, unknown>> = {};
-  for (const [capability, names] of Object.entries(HOST_CALLS)) {
-    const methods: Record<string, unknown> = {};
-    for (const name of names)
-      methods[name] = (...args: unknown[]) => {
-        while (args.length > 0 && args.at(-1) === undefined) args.pop();
-        return issue('host', `${capability}.${name}`, args);
-      };
-    capabilities[capability] = methods;
-  }
-  const line = (level: string) => (message: unknown, fields?: unknown) =>
-    host.log(level, message, fields);
-  const log = {
-    debug: line('debug'),
-    info: line('info'),
-    warn: line('warn'),
-    error: line('error'),
-  };
-  return { ...capabilities, log };
 }
 
 /** The proxy has no `then`, so that it can be returned from an async function. */

@@ -121,8 +121,11 @@ export class Instance implements WorkflowGuest, Operations {
   readonly status = (query?: string): string => {
     const signals = [...this.mailbox.awaited, ...this.handlers.names];
     const isStuck = !this.#ending && this.commands.open.size === 0 && signals.length === 0;
+    const { cancelling, aborted, leftBehind } = this.commands.unwanted;
     const status: WorkflowStatus = {
-      ...this.commands.unwanted,
+      cancelling,
+      aborted,
+      leftBehind,
       signals,
       unread: this.mailbox.unread,
       warnings: [...this.#warnings, ...this.mailbox.warnings].slice(-WARNINGS_MAX),

@@ -1,4 +1,4 @@
-/** Builds `ctx.runs` and `ctx.setLabels`. The node validates their arguments. */
+/** Builds `ctx.runs`. The node validates the arguments. */
 import type { Operations } from './operations.ts';
 
 /** The node marks only its own outages as retryable, and a repeated request takes effect once. */
@@ -20,18 +20,15 @@ export function runsOf(run: Pick<Operations, 'issue' | 'commands'>) {
   const send = (action: string, request: object) =>
     run.issue('runs', `runs.${action}`, request, PERSISTENT);
   return {
-    runs: {
-      start: (workflow: unknown, input: unknown, options: unknown) =>
-        send('start', {
-          workflow: nameOf(workflow),
-          isSibling: isObject(workflow),
-          input,
-          options,
-        }),
-      signal: (to: unknown, name: unknown, value: unknown) =>
-        send('signal', { run: addressOf(to), name, value }),
-      cancel: (to: unknown) => send('cancel', { run: addressOf(to) }),
-    },
-    setLabels: (labels: unknown) => run.issue('labels', 'setLabels', labels),
+    start: (workflow: unknown, input: unknown, options: unknown) =>
+      send('start', {
+        workflow: nameOf(workflow),
+        isSibling: isObject(workflow),
+        input,
+        options,
+      }),
+    signal: (to: unknown, name: unknown, value: unknown) =>
+      send('signal', { run: addressOf(to), name, value }),
+    cancel: (to: unknown) => send('cancel', { run: addressOf(to) }),
   };
 }
