@@ -10,7 +10,8 @@ import {
   success,
   unknownOption,
 } from '../../contracts/index.ts';
-import { type Candidate, candidatesOf, chooseSkill } from './rules/choose-skill.ts';
+import { type Candidate, candidatesOf } from './rules/candidates.ts';
+import { chooseSkill } from './rules/choose-skill.ts';
 import { beforeNegation, type Clause, clausesOf, splitAt, textOf } from './rules/clauses.ts';
 import { type Instruction, planSteps } from './rules/plan-steps.ts';
 

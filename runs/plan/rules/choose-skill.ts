@@ -1,63 +1,43 @@
 /** Chooses the skill whose manifest best matches the words of a clause. */
-import { compare } from 'semver';
-import type { SkillManifest } from '../../../contracts/index.ts';
+import { type Candidate, weightOf } from './candidates.ts';
+import { valuesOf } from './clause-values.ts';
 import type { Clause } from './clauses.ts';
-import { fieldsOf } from './fields.ts';
-import { stemOf, stemsIn, termFor } from './words.ts';
+import { inputFieldsOf } from './fields.ts';
+import { stemsIn } from './words.ts';
 
-const NAME_WEIGHT = 3;
-/** A description starts with the verb for what its skill does, so that word counts more than the rest. */
-const VERB_WEIGHT = 2;
-const DESCRIPTION_WEIGHT = 1;
-const REQUIRED_FIELD_WEIGHT = 1;
-/** A skill that has the goal's own word wins over one that has a synonym in the same place. */
-const SYNONYM_FACTOR = 0.75;
+/** Reading a clause's values takes time for each skill, so only this many of a tie are compared. */
+const TIED_MAX = 10;
 
-/** A skill, and the weight of each stem in its manifest. */
-export interface Candidate {
-  readonly skill: SkillManifest;
-  readonly weights: ReadonlyMap<string, number>;
-}
-
-/** Returns the candidates in the order that breaks ties: by name, and then the highest version first. */
-export const candidatesOf = (skills: readonly SkillManifest[]): readonly Candidate[] =>
-  skills
-    .toSorted((a, b) =>
-      a.name === b.name ? compare(b.version, a.version) : a.name < b.name ? -1 : 1,
-    )
-    .map((skill) => ({ skill, weights: weightsOf(skill) }));
-
-function weightsOf({ name, description, input }: SkillManifest): ReadonlyMap<string, number> {
-  const described = stemsIn(description);
-  const required = fieldsOf(input).filter(({ isRequired }) => isRequired);
-  const weights = new Map<string, number>();
-  for (const { name: field } of required) weights.set(stemOf(field), REQUIRED_FIELD_WEIGHT);
-  for (const stem of described) weights.set(stem, DESCRIPTION_WEIGHT);
-  for (const stem of described.slice(0, 1)) weights.set(stem, VERB_WEIGHT);
-  for (const stem of new Set(stemsIn(name)))
-    weights.set(stem, NAME_WEIGHT + (weights.has(stem) ? DESCRIPTION_WEIGHT : 0));
-  return weights;
-}
-
-/** Returns how much a stem speaks for a candidate, or 0 if its manifest has nothing like it. */
-export function weightOf(stem: string, { weights }: Candidate): number {
-  const ofSynonym = weights.get(termFor(stem) ?? stem) ?? 0;
-  return Math.max(weights.get(stem) ?? 0, SYNONYM_FACTOR * ofSynonym);
-}
-
-/** Returns the candidate with the highest score, or undefined if no word matches any. */
+/**
+ * Returns the candidate with the highest score, or undefined if no word matches any. Of several, it
+ * returns the one whose fields the clause fills best.
+ */
 export function chooseSkill(
   clause: Clause,
   candidates: readonly Candidate[],
 ): Candidate | undefined {
   const stems = new Set(clause.flatMap(({ kind, text }) => (kind === 'word' ? stemsIn(text) : [])));
   const hasUrl = clause.some(({ kind }) => kind === 'url');
-  let best: { readonly candidate: Candidate; readonly score: number } | undefined;
-  for (const candidate of candidates) {
+  const tied = bestOf(candidates, (candidate) => {
     const ofWords = [...stems].reduce((sum, stem) => sum + weightOf(stem, candidate), 0);
     // A URL decides between skills that the words match, but does not choose one by itself.
-    const score = ofWords > 0 && hasUrl ? ofWords + weightOf('url', candidate) : ofWords;
-    if (score > (best?.score ?? 0)) best = { candidate, score };
-  }
-  return best?.candidate;
+    return ofWords > 0 && hasUrl ? ofWords + weightOf('url', candidate) : ofWords;
+  });
+  if (tied.length < 2) return tied[0];
+  return bestOf(tied.slice(0, TIED_MAX), (candidate) => fitOf(clause, candidate))[0] ?? tied[0];
+}
+
+/** Counts the values that a skill takes from a clause, and half a value less if it requires others. */
+function fitOf(clause: Clause, candidate: Candidate): number {
+  const { values } = valuesOf(clause, candidate, new Set());
+  const fields = inputFieldsOf(candidate.skill.input);
+  const lacksOne = fields.some(({ name, isRequired }) => isRequired && !values.has(name));
+  return values.size - (lacksOne ? 0.5 : 0);
+}
+
+/** Returns those with the highest score above 0, in their order. */
+function bestOf<T>(all: readonly T[], scoreOf: (each: T) => number): readonly T[] {
+  const scores = all.map(scoreOf);
+  const best = scores.reduce((most, score) => Math.max(most, score), 0);
+  return best > 0 ? all.filter((_, at) => scores[at] === best) : [];
 }

@@ -1,6 +1,7 @@
 /** Assigns the URLs, names, quoted texts and numbers of a clause to the input fields of its skill. */
-import { type Candidate, weightOf } from './choose-skill.ts';
+import { type Candidate, weightOf } from './candidates.ts';
 import type { Clause, Token, TokenKind } from './clauses.ts';
+import { isDuration, shortDurations, takesDuration } from './durations.ts';
 import { type Field, holdsContent, inputFieldsOf, mayAccept } from './fields.ts';
 import { isFiller, stemOf } from './words.ts';
 
@@ -32,7 +33,8 @@ export function valuesOf(
     isFiller(word) ||
     weightOf(stemOf(word), candidate) > 0 ||
     fields.some(({ name }) => stemOf(name) === stemOf(word));
-  const { found, unknownWords } = readClause(clause, isKnown);
+  const written = fields.some(takesDuration) ? shortDurations(clause) : clause;
+  const { found, unknownWords } = readClause(written, isKnown);
   const values = new Map<string, string | number>();
   const assign = (value: Value, suits: (field: Field, value: Value) => boolean): boolean => {
     const field = fields.find(
@@ -40,6 +42,7 @@ export function valuesOf(
         !given.has(each.name) &&
         !values.has(each.name) &&
         mayAccept(each.schema, [typeOf(value)]) &&
+        (isDuration(value.text) || !takesDuration(each)) &&
         suits(each, value),
     );
     if (field) values.set(field.name, value.kind === 'number' ? Number(value.text) : value.text);
@@ -93,9 +96,10 @@ const isLabelled = ({ name }: Field, { kind, labels }: Value): boolean =>
   labels.includes(stemOf(name)) && (kind === 'amount' || !isFiller(name));
 
 function isUsualFor(field: Field, { kind }: Value): boolean {
+  if (kind === 'amount') return takesDuration(field);
   if (kind === 'url') return holdsUrl(field);
   if (!field.isRequired || holdsUrl(field)) return false;
-  return kind === 'quoted' ? holdsContent(field) : kind !== 'amount' && !holdsContent(field);
+  return kind === 'quoted' ? holdsContent(field) : !holdsContent(field);
 }
 
 const isPossibleFor = (field: Field, { kind }: Value): boolean =>

@@ -1,7 +1,7 @@
 /** Builds the steps of a sequential plan, and the default input that holds the values of its goal. */
 import type { Json, SkillManifest, Step } from '../../../contracts/index.ts';
 import { dependenciesOf } from '../plan-graph.ts';
-import type { Candidate } from './choose-skill.ts';
+import type { Candidate } from './candidates.ts';
 import { valuesOf } from './clause-values.ts';
 import type { Clause } from './clauses.ts';
 import { fitsWhole, pathOf, pathsInto } from './connect-steps.ts';

@@ -34,6 +34,21 @@ async function warningsOf(goal: string, skills: readonly SkillManifest[]) {
 
 describe('the rule-based planner', () => {
   it.each([
+    ['wait for 2s', 'sleep', { for: '2s' }],
+    ['wait 2s', 'sleep', { for: '2s' }],
+    ['sleep 500ms', 'sleep', { for: '500ms' }],
+    ['wait for 3 minutes', 'sleep', { for: '3m' }],
+    ['wait for "go"', 'signal', { name: 'go' }],
+    ['wait for the signal "go" within 1 hour', 'signal', { name: 'go', within: '1h' }],
+  ])('gives "%s" to the skill whose fields it fills', async (goal, name, input) => {
+    expect(valueIn(planFor({ goal }, builtIns))).toMatchObject({
+      steps: [{ skill: expect.stringMatching(`^${name}@`) }],
+      input,
+    });
+    expect(await warningsOf(goal, builtIns)).toEqual([]);
+  });
+
+  it.each([
     ['square root of 16', 'number', 16],
     ['square root of "x ${y}"', 'string', 'x ${y}'],
   ])('gives the value in %s to a skill that takes a single %s', (goal, type, value) => {
