@@ -44,6 +44,8 @@ export {
   type ModelCost,
   maxCompletionCost,
   maxEmbeddingCost,
+  mergePrices,
+  type Prices,
 } from './effects/metered-effects.ts';
 export { answerReads, type ReadableStorage } from './effects/storage-reads.ts';
 export {

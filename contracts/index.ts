@@ -211,6 +211,7 @@ export {
   withDetails,
 } from './outages.ts';
 export {
+  type AttemptUsage,
   addUsage,
   type Failure,
   type Json,

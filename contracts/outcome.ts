@@ -49,6 +49,17 @@ export interface Usage {
   readonly logBytes: number;
 }
 
+/** The usage of one attempt of a call. */
+export interface AttemptUsage extends Usage {
+  /**
+   * The price per million tokens at which each model was charged, or null if it changed meanwhile. A model
+   * without a price is not listed.
+   */
+  readonly prices?: Readonly<
+    Record<string, { readonly input: number; readonly output: number } | null>
+  >;
+}
+
 /** The usage of work that never started. */
 export const NO_USAGE: Usage = {
   wallMs: 0,

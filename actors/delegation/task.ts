@@ -29,6 +29,18 @@ import {
 import { ActorRef } from '../../kernel/index.ts';
 import type { Execution, ExecutionRequest } from '../execution.ts';
 
+const perMillion = Type.Number({ minimum: 0 });
+const modelPrice = Type.Object({ input: perMillion, output: perMillion }, closed);
+const AttemptUsageSchema = Type.Object(
+  {
+    ...UsageSchema.properties,
+    prices: Type.Optional(
+      Type.Record(Type.String(), Type.Union([modelPrice, Type.Null()]), { maxProperties: 1_000 }),
+    ),
+  },
+  closed,
+);
+
 /** Identifies one exact version of a skill across nodes. */
 export interface SkillName {
   readonly name: string;
@@ -183,7 +195,7 @@ const checkExecution = checker(
         Type.Object({ ok: Type.Literal(true), value: Type.Unknown() }, closed),
         Type.Object({ ok: Type.Literal(false), error: ErrorSchema }, closed),
       ]),
-      usage: UsageSchema,
+      usage: AttemptUsageSchema,
       tape: TapeSchema,
       outputHash: Type.Optional(hash),
       limitTouched: Type.Boolean(),

@@ -2,7 +2,7 @@
  * Charges a skill's HTTP requests and model calls to its run's budget. Each reserves its cost
  * before it incurs it.
  */
-import type { Json, Result, SkeinError } from '../../contracts/index.ts';
+import type { AttemptUsage, Json, Result, SkeinError } from '../../contracts/index.ts';
 import type { HttpClient, HttpReply } from '../../host/index.ts';
 import type { ActorRef, Detached } from '../../kernel/index.ts';
 import type {
@@ -72,6 +72,21 @@ export function metered(
 interface Counted {
   tokens: number;
   cost?: number;
+  prices?: Prices;
+}
+
+/** The prices at which an attempt was charged. */
+export type Prices = NonNullable<AttemptUsage['prices']>;
+
+/** A model that has two different prices gets null. */
+export function mergePrices(earlier: Prices = {}, later: Prices = {}): Prices {
+  const merged = new Map(Object.entries(earlier));
+  for (const [model, price] of Object.entries(later)) {
+    const before = merged.has(model) ? merged.get(model) : price;
+    const isSame = before?.input === price?.input && before?.output === price?.output;
+    merged.set(model, isSame ? price : null);
+  }
+  return Object.fromEntries(merged);
 }
 
 /** The cost of a model call in tokens and money. */
@@ -176,7 +191,7 @@ async function complete(
     short && maxTokens < 1
       ? { ok: false, error: short }
       : await llm.complete({ ...request, maxTokens });
-  const used = count(answer, { price, most: { tokens, cost } }, counted);
+  const used = count(request.model, answer, { price, most: { tokens, cost } }, counted);
   budget?.release({ tokens, cost }, used);
   return answer;
 }
@@ -193,15 +208,18 @@ async function embed(
   if (taken?.ok === false) return taken;
   const { short, ...held } = { ...wanted, ...taken?.value };
   const answer: Result<Json> = short ? { ok: false, error: short } : await llm.embed(request);
-  const used = count(answer, { price, most: wanted }, counted);
+  const used = count(request.model, answer, { price, most: wanted }, counted);
   budget?.release(held, used);
   return answer;
 }
 
-function count(answer: Result<Json>, terms: CostTerms, counted: Counted): ModelCost {
+function count(model: string, answer: Result<Json>, terms: CostTerms, counted: Counted): ModelCost {
   const used = actualCostOf(answer, terms);
   counted.tokens += used.tokens;
-  if (used.cost > 0) counted.cost = (counted.cost ?? 0) + used.cost;
+  if (used.cost > 0) {
+    counted.cost = (counted.cost ?? 0) + used.cost;
+    counted.prices = mergePrices(counted.prices, { [model]: terms.price });
+  }
   return used;
 }
 

@@ -5,16 +5,18 @@
 import { ApiKeys } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { SkeinNode } from '../../runtime/index.ts';
+import type { EffectSettings, SkeinNode } from '../../runtime/index.ts';
 import { freePort, startGatewayProcess } from '../gateway/gateway-process.ts';
 import { showTrace } from '../observe/trace.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import { startLocalNode } from '../shared/local-node.ts';
 import { green, printJson, printLine, reportError } from '../shared/output.ts';
+import { usageText } from '../shared/usage-text.ts';
 import { clusterDemo } from './cluster-demo.ts';
 import type { DemoOptions } from './demo-options.ts';
 import { startPriceFeed } from './price-feed.ts';
-import { pricePlan } from './price-plan.ts';
+import { commentedPlan } from './price-plan.ts';
+import { SAMPLE_MODEL, SAMPLE_PRICE, startSampleModel } from './sample-model.ts';
 
 const HTTP_PORT = 7_420;
 const DAY_MS = 86_400_000;
@@ -22,10 +24,16 @@ const DEMO = 'demo';
 
 export async function demoCommand(options: DemoOptions): Promise<number> {
   if (options.nodes > 1) return clusterDemo(options);
+  const model = await startSampleModel();
+  return nodeDemo(options, model.effects).finally(model.close);
+}
+
+async function nodeDemo(options: DemoOptions, effects: EffectSettings): Promise<number> {
   const print = options.json ? () => undefined : printLine;
   const started = await startLocalNode({
     dataDir: options.data,
     settings: {},
+    effects,
     endsByInterrupt: !options.once,
     onPhase: ({ name, elapsedMs }) => print(`${green('up')} ${name} (${Math.round(elapsedMs)} ms)`),
   });
@@ -87,11 +95,18 @@ async function showPrices(
       .map(({ manifest }) => manifest.name)
       .join(', ')}`,
   );
-  print(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.\n`);
+  print(`The price feed at ${feed.url} hangs once, returns 503 once, then returns sample data.`);
+  const { input, output } = SAMPLE_PRICE;
+  print(
+    `The model "${SAMPLE_MODEL}" is scripted, at a made-up price of ${input} per million input tokens and ${output} for output.\n`,
+  );
   const onEvent = options.json
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);
-  const outcome = await node.execute({ target: { kind: 'plan', plan: pricePlan(feed) } }, onEvent);
+  const outcome = await node.execute(
+    { target: { kind: 'plan', plan: commentedPlan(feed, SAMPLE_MODEL) } },
+    onEvent,
+  );
   await feed.close();
   const spans = await node.trace(outcome.correlationId, 'asked');
   if (options.json) printJson({ ...outcome, feedRequests: feed.requests(), spans });
@@ -100,6 +115,7 @@ async function showPrices(
     printLine(JSON.stringify(outcome.ok ? outcome.value : outcome.error, null, 2));
     printLine();
     showTrace(spans);
+    printLine(`\nThe run used ${usageText(outcome)}.`);
   }
   return outcome.ok ? 0 : 1;
 }

@@ -1,5 +1,5 @@
 /** The demo's plan: fetch with retries, transform, and require two of three executions to agree. */
-export const pricePlan = (feed: { readonly host: string; readonly url: string }) => ({
+const pricePlan = (feed: { readonly host: string; readonly url: string }) => ({
   plan: 'price report',
   grants: { http: { hosts: [feed.host], methods: ['GET'], privateAddresses: true } },
   input: { url: feed.url },
@@ -33,6 +33,19 @@ export const pricePlan = (feed: { readonly host: string; readonly url: string })
     meanOfLast7DaysUsd: '${steps.summary}',
   },
 });
+
+/** The variant for one node: a language model comments on the result. */
+export const commentedPlan = (feed: Parameters<typeof pricePlan>[0], model: string) => {
+  const { steps, output, grants, ...plan } = pricePlan(feed);
+  const prompt =
+    'Compare the price ${steps.latest.priceUsd} with its weekly mean ${steps.summary}.';
+  return {
+    ...plan,
+    grants: { ...grants, llm: { models: [model] } },
+    steps: [...steps, { id: 'comment', skill: 'ask_model', input: { model, prompt } }],
+    output: { ...output, comment: '${steps.comment.text}' },
+  };
+};
 
 /**
  * The cluster variant: worker nodes fetch and compute, then post the result to the report service.

@@ -14,6 +14,7 @@ import {
 import { loadPlanning } from '../../features.ts';
 import { readInput } from '../shared/input.ts';
 import { printNote } from '../shared/output.ts';
+import { modelUsageText } from '../shared/usage-text.ts';
 import { confirmProfile } from './plan-consent.ts';
 import type { RunOptions } from './run.ts';
 
@@ -50,10 +51,9 @@ async function profileOf({
 }
 
 /** Prints what planning has spent, if it needed a run. */
-export function printPlanning({ runs, usage: { tokens, cost } }: PlanningReport): void {
+export function printPlanning({ runs, usage }: PlanningReport): void {
   if (runs.length === 0) return;
-  const money = cost ? `, cost ${Number(cost.toPrecision(3))}` : '';
-  printNote(`Planning used ${counted(runs.length, 'run')}, ${counted(tokens, 'token')}${money}.`);
+  printNote(`Planning used ${counted(runs.length, 'run')}, ${modelUsageText(usage)}.`);
 }
 
 /** Returns the code, or the plan as YAML. */

@@ -18,6 +18,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
+import { formatCost } from '../shared/usage-text.ts';
 import { labelOf, textOf } from './replay-text.ts';
 
 const SHOWN_MAX = 20;
@@ -109,12 +110,14 @@ export class Tally {
 }
 
 const chargeText = ({ tokens, cost }: { tokens: number; cost: number }): string =>
-  `${counted(tokens, 'token')}${cost > 0 ? `, which cost ${Number(cost.toPrecision(4))}` : ''}`;
+  `${counted(tokens, 'token')}${cost > 0 ? `, which cost ${formatCost(cost)}` : ''}`;
 
 /** Returns the recorded and the replayed side of a decision that differs. */
 function decisionTexts({ retry, cost }: Replayed): readonly [string, string] | undefined {
-  if (cost?.isSame === false)
-    return [`${cost.recorded.tokens} tokens were charged`, `${cost.replayed.tokens} tokens`];
+  if (cost?.isSame === false) {
+    const replayed = { tokens: cost.replayed.tokens ?? 0, cost: cost.replayed.cost ?? 0 };
+    return [`charged ${chargeText(cost.recorded)}`, chargeText(replayed)];
+  }
   if (retry?.isSame !== false) return undefined;
   const text = (delaysMs: readonly number[] | null): string =>
     delaysMs ? `a retry after ${delaysMs.map(formatDuration).join(' to ')}` : 'no retry';

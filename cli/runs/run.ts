@@ -33,7 +33,6 @@ import { RULES } from '../shared/flags.ts';
 import { readInput } from '../shared/input.ts';
 import {
   bold,
-  formatDuration,
   type GlobalOptions,
   printJson,
   printNote,
@@ -43,6 +42,7 @@ import {
 } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
+import { modelUsageText, usageText } from '../shared/usage-text.ts';
 import { userName } from '../shared/user-name.ts';
 import { progressPrinter } from './progress.ts';
 
@@ -441,6 +441,8 @@ export async function showAnswer(
     const spans = answer.spans ?? (await traceFrom(options.data, outcome.correlationId));
     printJson({ ...outcome, spans });
   }
+  if (!outcome.ok && outcome.usage.tokens > 0 && !options.json && !options.quiet)
+    printNote(`The run used ${modelUsageText(outcome.usage)}.`);
   if (!outcome.ok)
     return options.json
       ? ERROR_TABLE[outcome.error.code].exitCode
@@ -461,11 +463,8 @@ export async function showAnswer(
   if (options.json) return 0;
   if (options.out === undefined) printValue(text);
   if (options.quiet) return 0;
-  const { attempts, elapsedMs, usage, correlationId } = outcome;
-  const tries = counted(attempts, 'attempt');
-  const trace = `; for timing details: skein trace ${correlationId}`;
   printNote(
-    `${bold('ok')} ${tries}, ${formatDuration(elapsedMs)}, cpu ${formatDuration(usage.cpuMs)}${trace}`,
+    `${bold('ok')} ${usageText(outcome)}; for timing details: skein trace ${outcome.correlationId}`,
   );
   return 0;
 }

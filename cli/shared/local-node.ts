@@ -27,7 +27,7 @@ import { printNote } from './output.ts';
 import { onStopSignal, type StopSignal } from './stop-signals.ts';
 
 export interface LocalNodeOptions
-  extends Pick<NodeOptions, 'dataDir' | 'log' | 'onPhase' | 'resumesRuns'> {
+  extends Pick<NodeOptions, 'dataDir' | 'effects' | 'log' | 'onPhase' | 'resumesRuns'> {
   /** The settings from flags and the environment. */
   readonly settings: Settings;
   /** The node joins a cluster. By default it is standalone. */
@@ -110,6 +110,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     NODE_FEATURES,
     {
       ...configured.value,
+      ...(options.effects && { effects: { ...configured.value.effects, ...options.effects } }),
       dataDir,
       cluster,
       log,

@@ -2,8 +2,15 @@
  * What the engine decided and charged for each attempt, and the same worked out again from a replay.
  * Receipts cover the whole of an exported recording, so these facts are not part of one.
  */
-import { actualCostOf, FREE } from '../../actors/index.ts';
+import {
+  actualCostOf,
+  FREE,
+  type ModelCost,
+  mergePrices,
+  type Prices,
+} from '../../actors/index.ts';
 import type {
+  AttemptUsage,
   Json,
   RecordedEvent,
   Result,
@@ -31,7 +38,7 @@ export interface AttemptDecisions {
     readonly excused: number;
   };
   /** Absent if the attempt resumed from a checkpoint, because what it had spent by then is unknown. */
-  readonly charged?: { readonly tokens: number; readonly cost: number };
+  readonly charged?: ModelCost & { readonly prices?: Prices };
 }
 
 /** A recorded decision, and the one that a replay leads to. */
@@ -43,13 +50,13 @@ export interface DecisionComparison {
     readonly replayed: readonly [number, number] | null;
   };
   /**
-   * The tokens that were charged and their price, and the tokens that the responses report. `isSame`
-   * and those tokens are null if a response reports none.
+   * The tokens that were charged and their cost, and the same from the responses and the recorded prices.
+   * `isSame` and those tokens are null if a response reports none. That cost is absent without the prices.
    */
   readonly cost?: {
     readonly isSame: boolean | null;
     readonly recorded: { readonly tokens: number; readonly cost: number };
-    readonly replayed: { readonly tokens: number | null };
+    readonly replayed: { readonly tokens: number | null; readonly cost?: number };
   };
 }
 
@@ -62,7 +69,7 @@ export function decisionsIn(
   let all: AttemptDecisions[] = [];
   let record: RunRecord | undefined;
   /** What each call has spent before it was held for approval, or null if that is unknown. */
-  const earlier = new Map<string, { tokens: number; cost: number } | null>();
+  const earlier = new Map<string, AttemptDecisions['charged'] | null>();
   for (const { type, body, atMs } of events) {
     const event = { type, ...(body as object) } as RunEvent;
     if (event.type === 'run.started') {
@@ -74,12 +81,18 @@ export function decisionsIn(
     if (event.type === 'attempt.recovered') earlier.set(`${event.step}/${event.call}`, null);
     const isEnd = event.type === 'attempt.failed' || event.type === 'attempt.succeeded';
     if (isEnd || event.type === 'step.waiting') {
-      const { step, call, usage } = event;
+      const { step, call } = event;
+      const usage: AttemptUsage = event.usage;
       const key = `${step}/${call}`;
-      const before = earlier.has(key) ? earlier.get(key) : { tokens: 0, cost: 0 };
+      const before: AttemptDecisions['charged'] | null = earlier.has(key)
+        ? earlier.get(key)
+        : { tokens: 0, cost: 0 };
       const charged = before && {
         tokens: before.tokens + usage.tokens,
         cost: before.cost + (usage.cost ?? 0),
+        ...((before.prices || usage.prices) && {
+          prices: mergePrices(before.prices, usage.prices),
+        }),
       };
       earlier.set(key, charged ?? null);
       if (isEnd) {
@@ -122,14 +135,7 @@ export function compareDecisions(
   },
 ): DecisionComparison {
   const { skill, result, effects } = replay;
-  const counted = tokensIn(effects);
-  const tokens = Number.isNaN(counted) ? null : counted;
-  const isMetered = charged && (tokens ?? 0) + charged.tokens > 0;
-  const cost = isMetered && {
-    isSame: tokens === null ? null : tokens === charged.tokens,
-    recorded: charged,
-    replayed: { tokens },
-  };
+  const cost = charged && compareCost(charged, effects);
   if (!retry || result.ok) return cost ? { cost } : {};
   const call = { step: { retry: retry.policy }, skill, attempt };
   const [least, most] = [0, 1].map((jitter) =>
@@ -141,11 +147,34 @@ export function compareDecisions(
   return { retry: { isSame, recorded: then, replayed: now }, ...(cost && { cost }) };
 }
 
-/** Returns NaN if a request has no response, in which case it was charged the most that it could cost. */
-function tokensIn(effects: readonly TapedEffect[]): number {
-  const terms = { price: FREE, most: { tokens: Number.NaN, cost: 0 } };
-  return effects
-    .filter(({ name }) => name.startsWith('llm.'))
-    .map(({ answer }) => (answer ? actualCostOf(answer, terms) : terms.most))
-    .reduce((sum, { tokens }) => sum + tokens, 0);
+/** Returns undefined for an attempt that has used no model. */
+function compareCost(
+  { prices, ...recorded }: NonNullable<AttemptDecisions['charged']>,
+  effects: readonly TapedEffect[],
+): DecisionComparison['cost'] {
+  const { tokens, cost } = chargeFor(effects, new Map(Object.entries(prices ?? {})));
+  if ((tokens || 0) + recorded.tokens === 0) return undefined;
+  if (Number.isNaN(tokens)) return { isSame: null, recorded, replayed: { tokens: null } };
+  const hasPrices = prices !== undefined && !Object.values(prices).includes(null);
+  // Concurrent calls were added up in another order.
+  const isSameCost = !hasPrices || Math.abs(cost - recorded.cost) <= 1e-9 * recorded.cost;
+  const replayed = { tokens, ...(hasPrices && { cost }) };
+  return { isSame: tokens === recorded.tokens && isSameCost, recorded, replayed };
+}
+
+/** The tokens are NaN if a request has no response, in which case it was charged the most that it could cost. */
+function chargeFor(
+  effects: readonly TapedEffect[],
+  prices: ReadonlyMap<string, Prices[string]>,
+): ModelCost {
+  const most = { tokens: Number.NaN, cost: 0 };
+  const total = { tokens: 0, cost: 0 };
+  for (const { name, args, answer } of effects) {
+    if (!name.startsWith('llm.')) continue;
+    const price = prices.get(Object(args[0]).model) ?? FREE;
+    const { tokens, cost } = answer ? actualCostOf(answer, { price, most }) : most;
+    total.tokens += tokens;
+    total.cost += cost;
+  }
+  return total;
 }

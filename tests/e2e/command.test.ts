@@ -22,8 +22,9 @@ describe('skein demo --once', () => {
       expect(outcome).toMatchObject({
         ok: true,
         feedRequests: 3,
-        value: { symbol: 'BTC', latestUsd: 67642.32 },
+        value: { symbol: 'BTC', latestUsd: 67642.32, comment: expect.stringContaining('mean') },
       });
+      expect(outcome.usage.cost).toBeGreaterThan(0);
       expect(outcome.correlationId).toMatch(/^[0-9a-f]{32}$/);
       expect(
         outcome.spans.every((span: { traceId: string }) => span.traceId === outcome.correlationId),

@@ -112,7 +112,15 @@ it('reports a delay or a charge that the history does not justify', {
   const replay = new Replay({ ...recording, decisions }, sandbox);
   const replayed = await Promise.all(recording.calls.map((call) => replay.repeat(call)));
   replay.close();
+  const overcharged = [{ ...third, charged: { ...third.charged, cost: 0.006 } }];
+  const priced = new Replay({ ...recording, decisions: overcharged }, sandbox);
+  const repriced = await priced.repeat(recording.calls[2]);
+  priced.close();
   await sandbox.close();
+  expect(repriced).toMatchObject({
+    verdict: 'different',
+    cost: { recorded: { tokens: 40, cost: 0.006 }, replayed: { tokens: 40, cost: 0.005 } },
+  });
   expect(replayed).toMatchObject([
     { verdict: 'different', retry: { recorded: 16, replayed: [10, 15] } },
     { verdict: 'different', retry: { replayed: [20, 30] }, cost: { replayed: { tokens: 40 } } },
