@@ -17,6 +17,7 @@ import {
   wrap,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
+import { formatCost } from '../shared/usage-text.ts';
 import { requestedCapabilities } from '../skills/consent.ts';
 import { findManifest } from '../skills/describe.ts';
 import { type DrawnStep, drawTo } from './picture.ts';
@@ -91,7 +92,7 @@ function show(forecast: Forecast): void {
   const from =
     runs === 0
       ? 'no successful runs to estimate from'
-      : `estimates from ${runs === 1 ? 'its last run' : `its last ${runs} runs`}`;
+      : `estimates from ${runs === 1 ? 'its last run' : `its last ${runs} runs`}, scaled to this input`;
   printLine(`${bold(printable(plan))}: dry run; ${from}`);
   for (const step of steps) showStep(step);
   printLine();
@@ -175,4 +176,6 @@ const between = ([least, most]: Span, figure: keyof typeof UNITS): string => {
 const formatAmount = (value: number, figure: keyof typeof UNITS): string =>
   figure === 'wallMs' || figure === 'cpuMs'
     ? formatDuration(value)
-    : String(figure === 'cost' ? Number(value.toPrecision(4)) : Math.round(value));
+    : figure === 'cost'
+      ? formatCost(value)
+      : String(Math.round(value));

@@ -117,9 +117,15 @@ export interface StepRecord {
   readonly called: Map<number, CallRecord>;
   /** What the step has used since its budget was last renewed. */
   spent: Spent;
+  /** What it had used before that. */
+  usedBefore?: Usage;
   state: 'running' | 'succeeded' | 'failed';
   endedAtMs?: number;
 }
+
+/** Returns all that a step has used. */
+export const usageOfStep = ({ spent, usedBefore }: StepRecord): Usage =>
+  usedBefore ? addUsage(usedBefore, spent.usage) : spent.usage;
 
 /** The state of a run, derived from its events. */
 export interface RunRecord {
@@ -557,7 +563,10 @@ function startCompensation(
 function renewBudget(record: RunRecord): void {
   const { attempts, usage, workedMs } = record;
   record.baseline = { attempts, usage, workedMs };
-  for (const step of record.steps.values()) step.spent = NOTHING_SPENT;
+  for (const step of record.steps.values()) {
+    step.usedBefore = usageOfStep(step);
+    step.spent = NOTHING_SPENT;
+  }
 }
 
 /**

@@ -21,7 +21,7 @@ import type { Wait } from '../engine/waits.ts';
 import { applyNotes } from './call-report.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
-import { type RunRecord, waitsIn } from './run-record.ts';
+import { type RunRecord, usageOfStep, waitsIn } from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RunTable } from './run-table.ts';
 import { reportStep, type StepReport, versionOf } from './step-report.ts';
@@ -181,7 +181,11 @@ async function reportPlan(
   const { record } = loaded.past;
   const inputs = new CallInputs(loaded);
   return {
-    steps: inputs.steps.map((step) => reportStep(step, loaded.definition, record)),
+    steps: inputs.steps.map((step) => {
+      const report = reportStep(step, loaded.definition, record);
+      const started = record.steps.get(step.id);
+      return started ? { ...report, used: usageOfStep(started) } : report;
+    }),
     failed: await failedIn(loaded, inputs),
     waits: record.outcome || record.undoing ? [] : waitsIn(record),
     signals: [...record.signals].flatMap(([name, values]) => (values.length > 0 ? name : [])),

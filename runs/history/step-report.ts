@@ -1,6 +1,6 @@
 /** The report of one step, of a plan or of workflow code. */
 
-import type { CallSite, Plan, RunId } from '../../contracts/index.ts';
+import type { CallSite, Plan, RunId, Usage } from '../../contracts/index.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { dependenciesOf } from '../plan/plan-graph.ts';
 import { type CallReport, reportCall } from './call-report.ts';
@@ -31,6 +31,8 @@ export interface StepReport extends CallReport {
   readonly rules: readonly string[];
   /** The steps that this step depends on. */
   readonly needs: readonly string[];
+  /** For a step of a plan that has started: what all its attempts have used. */
+  readonly used?: Usage;
   /** For a step of workflow code: what executes it. */
   readonly via?: CommandRoute;
   /** For a step of workflow code: the place in the code that issued it. */

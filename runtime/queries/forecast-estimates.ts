@@ -16,12 +16,18 @@ import {
   type RunSummary,
   type RunTotals,
 } from '../../runs/index.ts';
+import {
+  type CountedSteps,
+  type Projection,
+  project,
+  RESOURCES,
+  type Resource,
+  slowestChain,
+} from './forecast-projection.ts';
+import { exactly, type Scaled } from './forecast-scaling.ts';
 
 /** A range from a minimum to a maximum. */
 export type Span = readonly [number, number];
-
-const RESOURCES = ['wallMs', 'cpuMs', 'attempts', 'egressBytes', 'tokens', 'cost'] as const;
-type Resource = (typeof RESOURCES)[number];
 
 /** The values that half of the runs, and 95% of them, do not exceed. */
 export interface Percentiles {
@@ -68,14 +74,7 @@ interface History {
   readonly totals: RunTotals | undefined;
 }
 
-/** The steps of the plan, in its order, and then those that it may run besides. */
-type CountedSteps = readonly {
-  readonly step: string;
-  readonly needs: readonly string[];
-  readonly when: string | null;
-  readonly calls: number | null;
-}[];
-type Definition = Pick<RunDefinition, 'plan' | 'skills' | 'terms'>;
+type Definition = Pick<RunDefinition, 'plan' | 'input' | 'workflow' | 'skills' | 'terms'>;
 
 /** With this many samples, the next run falls between their minimum and maximum 95% of the time. */
 const RUNS = 39;
@@ -109,9 +108,17 @@ export async function historyOf(
   return buckets.ok ? success({ sample, totals: buckets.value[0] }) : buckets;
 }
 
-export function estimate(history: History, steps: CountedSteps, run: Definition): Estimates {
-  const { sample } = history;
-  const expected = sample.length > 0 ? fromHistory(history, steps) : fromLimits(steps, run);
+export function estimate(
+  { sample, totals }: History,
+  steps: CountedSteps,
+  run: Definition,
+  projection: Projection = project(sample, steps, run),
+): Estimates {
+  const used = RESOURCES.map((name) => [name, projection.totals[name]] as const).filter(
+    ([, values]) => values.some(({ most }) => most > 0),
+  );
+  const times = hasMoreRuns(totals) && keepsTimes(sample, projection) ? totals : undefined;
+  const expected = sample.length > 0 ? fromHistory(used, times, steps) : fromLimits(steps, run);
   const stated = statedCostOf(steps, run);
   // What a manifest states is no lower bound, and measurements replace it.
   const { wallMs = 0, tokens = 0 } = (sample.length === 0 && stated) || {};
@@ -119,30 +126,31 @@ export function estimate(history: History, steps: CountedSteps, run: Definition)
   return {
     runs: sample.length,
     expected,
-    ...(sample.length > 0 && { percentiles: percentilesOf(history) }),
+    ...(sample.length > 0 && { percentiles: percentilesOf(used, times) }),
     ...(stated && { stated }),
     short: budgetShortfalls(run.plan.budget ?? {}, spans),
   };
 }
 
-export function spanOf(values: readonly number[]): Span | null {
+export function spanOf(values: readonly Scaled[]): Span | null {
   if (values.length === 0) return null;
-  // A small sample gets a wider range.
-  const margin = values.length < RUNS ? 2 : 1;
-  return [Math.min(...values) / margin, Math.max(...values) * margin];
+  // A small sample gets a wider range, up to a factor of 2.
+  const margin = 1 + Math.max(0, RUNS - values.length) / (RUNS - 1);
+  return [
+    Math.min(...values.map(({ least }) => least)) / margin,
+    Math.max(...values.map(({ most }) => most)) * margin,
+  ];
 }
 
-/** Returns the values of each resource that some run has used. */
-function measured(sample: readonly RunReport[]): readonly (readonly [Resource, number[]])[] {
-  const figures = sample.map(({ run, used, attempts }) => ({
-    ...used,
-    wallMs: run.elapsedMs ?? 0,
-    attempts,
-    cost: used.cost ?? 0,
-  }));
-  const all = RESOURCES.map((name) => [name, figures.map((each) => each[name])] as const);
-  return all.filter(([, values]) => values.some((value) => value > 0));
-}
+/** The values of each resource that some run would use. */
+type Used = readonly (readonly [Resource, readonly Scaled[]])[];
+
+/** The histogram knows no inputs, so it serves only if the new input would have changed the times by little. */
+const keepsTimes = (sample: History['sample'], { totals }: Projection): boolean =>
+  totals.wallMs.every(({ least, most }, at) => {
+    const elapsedMs = sample[at]?.run.elapsedMs ?? 0;
+    return least >= 0.9 * elapsedMs && most <= 1.1 * elapsedMs;
+  });
 
 const knownCalls = (steps: CountedSteps): number =>
   steps.reduce((sum, { calls }) => sum + (calls ?? 0), 0);
@@ -153,13 +161,17 @@ const hasMoreRuns = (totals: RunTotals | undefined): totals is RunTotals =>
 const middleTimes = (totals: RunTotals): readonly number[] =>
   [2.5, 97.5].flatMap((percent) => percentileOf(totals, percent) ?? []);
 
-function fromHistory({ sample, totals }: History, steps: CountedSteps): Estimates['expected'] {
+function fromHistory(
+  used: Used,
+  times: RunTotals | undefined,
+  steps: CountedSteps,
+): Estimates['expected'] {
   const least = knownCalls(steps);
-  const spans = measured(sample).map(([name, values]) => {
+  const spans = used.map(([name, values]) => {
     // The range of the time must also hold the percentiles, which come from more runs.
-    const more = name === 'wallMs' && hasMoreRuns(totals) ? middleTimes(totals) : [];
+    const more = name === 'wallMs' && times ? middleTimes(times).map(exactly) : [];
     const [from, to] = spanOf([...values, ...more]) as Span;
-    const calls: Span = [Math.max(least, Math.ceil(from)), Math.max(least, to)];
+    const calls: Span = [Math.max(least, Math.ceil(from)), Math.max(least, Math.ceil(to))];
     return [name, name === 'attempts' ? calls : [from, to]];
   });
   return Object.fromEntries(spans);
@@ -186,46 +198,47 @@ function fromLimits(
  * The next run exceeds the value of rank `r` among `n` with probability `1 - r / (n + 1)`. So the rank
  * of a percentile is taken among `n + 1` runs, and 19 are needed for the 95th.
  */
-function percentilesBy(runs: number, valueAt: (rank: number) => number): Percentiles {
+function percentilesBy(
+  runs: number,
+  valueAt: (rank: number, bound: keyof Scaled) => number,
+): Percentiles {
   const rank = Math.ceil((95 * (runs + 1)) / 100);
-  return { p50: valueAt(Math.ceil(runs / 2)), p95: rank > runs ? null : valueAt(rank), runs };
+  const p95 = rank > runs ? null : valueAt(rank, 'most');
+  return { p50: valueAt(Math.ceil(runs / 2), 'likely'), p95, runs };
 }
 
-function percentilesOf({ sample, totals }: History): Estimates['percentiles'] {
-  const all = measured(sample).map(([name, values]) => {
-    const sorted = values.toSorted((a, b) => a - b);
-    return [name, percentilesBy(sorted.length, (rank) => sorted[rank - 1] as number)];
+function percentilesOf(used: Used, times: RunTotals | undefined): Estimates['percentiles'] {
+  const all = used.map(([name, values]) => {
+    const valueAt = (rank: number, bound: keyof Scaled): number =>
+      values.map((value) => value[bound]).sort((a, b) => a - b)[rank - 1] as number;
+    return [name, percentilesBy(values.length, valueAt)];
   });
-  if (!hasMoreRuns(totals)) return Object.fromEntries(all);
-  const runs = totals.states.succeeded ?? 0;
+  if (!times) return Object.fromEntries(all);
+  const runs = times.states.succeeded ?? 0;
   // Half a rank less keeps rounding errors from selecting the next run.
-  const timeAt = (rank: number) => percentileOf(totals, (100 * (rank - 0.5)) / runs) ?? 0;
+  const timeAt = (rank: number) => percentileOf(times, (100 * (rank - 0.5)) / runs) ?? 0;
   return { ...Object.fromEntries(all), wallMs: percentilesBy(runs, timeAt) };
 }
 
 /** A step with a condition counts as if it ran, and retries do not count. */
 function statedCostOf(steps: CountedSteps, { plan, skills }: Definition): StatedCost | undefined {
   const rows = plan.steps.map((step, at) => {
-    const { needs = [], calls = null } = steps[at] ?? {};
+    const { calls = null } = steps[at] ?? {};
     const { cost } = (skills.get(step.skill) as SkillPackage).manifest;
     const count = calls ?? (step.forEach || step.tools ? null : 1);
     const waves = Math.ceil((count ?? 0) / (step.forEach?.inFlight ?? LIMITS.fanOutInFlight));
-    return { id: step.id, needs, cost, count, ms: waves * (cost?.wallMs ?? 0) };
+    return { id: step.id, cost, count, ms: waves * (cost?.wallMs ?? 0) };
   });
   if (rows.every(({ cost }) => cost === undefined)) return undefined;
-  const byId = new Map(rows.map((row) => [row.id, row]));
-  const ends = new Map<string, number>();
-  const endOf = (id: string): number => {
-    const { needs = [], ms = 0 } = byId.get(id) ?? {};
-    if (!ends.has(id)) ends.set(id, Math.max(0, ...needs.map(endOf)) + ms);
-    return ends.get(id) as number;
-  };
   const sumOf = (name: 'amount' | 'tokens'): number =>
     rows.reduce((sum, { cost, count }) => sum + (cost?.[name] ?? 0) * (count ?? 0), 0);
   const totals = {
     amount: sumOf('amount'),
     tokens: sumOf('tokens'),
-    wallMs: Math.max(...rows.map(({ id }) => endOf(id))),
+    wallMs: slowestChain(
+      rows.map(({ ms }) => ms),
+      steps,
+    ),
   };
   return {
     ...Object.fromEntries(Object.entries(totals).filter(([, total]) => total > 0)),

@@ -37,6 +37,7 @@ import {
   type Span,
   spanOf,
 } from './forecast-estimates.ts';
+import { project } from './forecast-projection.ts';
 
 /** The forecast of one step. */
 export interface ForecastStep {
@@ -94,49 +95,53 @@ export async function forecast(
   );
   const paths = [...skills.keys()].filter((key) => !named.has(key));
   const called = paths.map((skill) => ({ id: skill, skill, when: "the workflow's code calls it" }));
-  const steps = [...plan.steps, ...undos, ...called].map((step: Step): ForecastStep => {
-    const skill = skills.get(step.skill) as SkillPackage;
-    const isUpToCode = prepared.value.workflow !== undefined || paths.includes(step.id);
-    const calls = isUpToCode ? success(null) : callsOf(step, prepared.value.input);
-    const fails: readonly ForecastCall[] = calls.ok
-      ? []
-      : [{ call: 'itself', verdict: 'denied', why: [calls.error.message] }];
-    const times = past.value.sample.flatMap(
-      ({ steps: all }) => all.find((each) => each.step === step.id)?.elapsedMs ?? [],
-    );
-    return {
-      step: step.id,
-      skill: skill.peer ? step.skill : `${skill.manifest.name}@${skill.manifest.version}`,
-      needs: dependenciesOf(step),
-      when: step.when ?? null,
-      calls: calls.ok ? calls.value : null,
-      elapsedMs: spanOf(times),
-      ...quoted(step, skill, prepared.value, parts.options),
-      asks: [
-        ...fails,
-        ...decisionsFor(
-          skill,
-          prepared.value,
-          { rules: parts.rules, tenant: request.tenant },
-          step.input,
-        ),
-        ...toolsOf(step).flatMap((tool) => {
-          const used = skills.get(tool.skill) as SkillPackage;
-          const { name } = used.manifest;
-          const who = { rules: parts.rules, tenant: request.tenant };
-          const asks = decisionsFor(used, prepared.value, who, tool.input);
-          return asks.map(({ call, ...said }) => ({
-            ...said,
-            call: call === 'run' ? `use ${name}` : `${name}: ${call}`,
-          }));
-        }),
-      ],
-    };
-  });
+  const counts = new CallCounts(plan, prepared.value.input);
+  const planned = [...plan.steps, ...undos, ...called].map(
+    (step: Step): Omit<ForecastStep, 'elapsedMs'> => {
+      const skill = skills.get(step.skill) as SkillPackage;
+      const isUpToCode = prepared.value.workflow !== undefined || paths.includes(step.id);
+      const calls = isUpToCode ? success(null) : counts.of(step);
+      const fails: readonly ForecastCall[] = calls.ok
+        ? []
+        : [{ call: 'itself', verdict: 'denied', why: [calls.error.message] }];
+      return {
+        step: step.id,
+        skill: skill.peer ? step.skill : `${skill.manifest.name}@${skill.manifest.version}`,
+        needs: dependenciesOf(step),
+        when: step.when ?? null,
+        calls: calls.ok ? calls.value : null,
+        ...quoted(step, skill, prepared.value, parts.options),
+        asks: [
+          ...fails,
+          ...decisionsFor(
+            skill,
+            prepared.value,
+            { rules: parts.rules, tenant: request.tenant },
+            step.input,
+          ),
+          ...toolsOf(step).flatMap((tool) => {
+            const used = skills.get(tool.skill) as SkillPackage;
+            const { name } = used.manifest;
+            const who = { rules: parts.rules, tenant: request.tenant };
+            const asks = decisionsFor(used, prepared.value, who, tool.input);
+            return asks.map(({ call, ...said }) => ({
+              ...said,
+              call: call === 'run' ? `use ${name}` : `${name}: ${call}`,
+            }));
+          }),
+        ],
+      };
+    },
+  );
+  const projection = project(past.value.sample, planned, prepared.value);
+  const steps = planned.map((step) => ({
+    ...step,
+    elapsedMs: spanOf(projection.stepTimes.get(step.step) ?? []),
+  }));
   return success({
     plan: plan.plan,
     steps,
-    ...estimate(past.value, steps, prepared.value),
+    ...estimate(past.value, steps, prepared.value, projection),
     ...(workflows.length > 0 && { unknown: workflows.map(unknownAbout) }),
     risks: risksOf(plan),
   });
@@ -183,17 +188,30 @@ function risksOf({ steps, output }: Plan): Forecast['risks'] {
   );
 }
 
-/**
- * Counts a step's calls from the run's input, or returns null when other steps decide. Fails as the
- * step would.
- */
-function callsOf(step: Step, input: Json): Result<number | null> {
-  // The number of tool calls cannot be known in advance.
-  if (step.tools) return success(null);
-  if (dependenciesOf({ ...step, input: null, needs: [] }).length > 0 || step.id.includes(':'))
-    return success(null);
-  const items = itemsOf(step, { input, steps: {} });
-  if (!items.ok) return items;
-  if (items.value?.length === 0) return success(0);
-  return success(readsFiles(step) ? null : (items.value?.length ?? 1));
+/** Counts the calls of a plan's steps from the run's input. */
+class CallCounts {
+  readonly #steps: ReadonlyMap<string, Step>;
+  readonly #input: Json;
+
+  constructor({ steps }: Plan, input: Json) {
+    this.#steps = new Map(steps.map((step) => [`\${steps.${step.id}}`, step]));
+    this.#input = input;
+  }
+
+  /** Returns null when other steps decide. Fails as the step would. */
+  of(step: Step): Result<number | null> {
+    // The number of tool calls cannot be known in advance.
+    if (step.tools || step.id.includes(':')) return success(null);
+    // A fan-out has one output for each call.
+    const source = this.#steps.get(step.forEach?.items as string);
+    if (source?.forEach && source.when === undefined && step.when === undefined) {
+      const calls = this.of(source);
+      return calls.ok ? calls : success(null);
+    }
+    if (dependenciesOf({ ...step, input: null, needs: [] }).length > 0) return success(null);
+    const items = itemsOf(step, { input: this.#input, steps: {} });
+    if (!items.ok) return items;
+    if (items.value?.length === 0) return success(0);
+    return success(readsFiles(step) ? null : (items.value?.length ?? 1));
+  }
 }
