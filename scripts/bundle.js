@@ -18,6 +18,7 @@ const ENTRIES = [
   'testing.ts',
   'workflow.ts',
   'cli/main.ts',
+  'cli/cluster/startup-checks-process.ts',
   'host/thread-entry.ts',
   'contracts/compiler.ts',
   'supervisor/thread-main.ts',

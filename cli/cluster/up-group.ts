@@ -50,6 +50,7 @@ import { onStopSignal } from '../shared/stop-signals.ts';
 import { printTable } from '../shared/table.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
+import { startChecks } from './startup-checks.ts';
 import type { UpOptions } from './up-options.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
@@ -271,7 +272,9 @@ async function serve(
       );
     const stopMonitors = startFeatureMonitors(options.data);
     const stopTrimming = trimHeapWhenIdle();
+    const stopChecks = startChecks(options, timeline);
     await interrupted;
+    stopChecks();
     stopTrimming();
     stopMonitors();
   } else if (down[0]?.error) code = reportError(down[0].error, options.json);

@@ -22,6 +22,7 @@ import { asJson } from '../shared/report.ts';
 import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
+import { startChecks } from './startup-checks.ts';
 import { upGroupCommand } from './up-group.ts';
 import type { UpOptions } from './up-options.ts';
 
@@ -146,7 +147,9 @@ export async function upCommand(given: UpOptions): Promise<number> {
     printLine(`Node ${node.id} is ready, with data in ${options.data}. Press Ctrl-C to stop.`);
   }
   const stopMonitors = startFeatureMonitors(options.data);
+  const stopChecks = startChecks(options, timeline);
   await node.ended;
+  stopChecks();
   stopMonitors();
   await gateway?.close();
   await control.value.close();

@@ -20,6 +20,7 @@ export class Timeline {
   readonly #timed: ReturnType<typeof timed>;
   readonly #options: GlobalOptions;
   readonly #phases: Phase[] = [];
+  #reported: OperatorReport | undefined;
 
   constructor(command: string, options: GlobalOptions) {
     this.#timed = timed(command);
@@ -55,8 +56,15 @@ export class Timeline {
 
   /** Writes the report and returns its path. A write failure is only a warning. */
   async report(outcome: OperatorReport['outcome'], facts: Json): Promise<string | undefined> {
-    const report = { ...this.#timed.finish(true, [], facts), outcome, phases: this.#phases };
+    this.#reported = { ...this.#timed.finish(true, [], facts), outcome, phases: this.#phases };
+    return this.reportAgain();
+  }
+
+  /** Rewrites the report with the phases that have been recorded since. */
+  async reportAgain(): Promise<string | undefined> {
+    const report = this.#reported;
     // If the command failed, its error matters more than a missing report.
-    return (await saveReport(this.#options.data, report, true, outcome === 'failed'))?.md;
+    const isQuiet = report?.outcome === 'failed';
+    return report && (await saveReport(this.#options.data, report, true, isQuiet))?.md;
   }
 }

@@ -3,6 +3,7 @@ import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings, oneValue, timeSince, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
+import { DEAD_LETTERS_MAX } from './check-report.ts';
 import type { DiagnoseOptions } from './diagnose.ts';
 import type { DoctorCommandOptions } from './doctor.ts';
 import type { DrillOptions } from './drill.ts';
@@ -31,7 +32,7 @@ function addChecks(program: CliCommand): void {
     .option('-f, --file <cluster.yaml>', 'also validate this cluster file')
     .addOption(
       new Option('--dead-letters <n>', 'maximum number of dead letters to tolerate')
-        .default(100)
+        .default(DEAD_LETTERS_MAX)
         .argParser(wholeNumber(0, 1_000_000_000)),
     )
     .handle(async (options: ValidateOptions) =>
