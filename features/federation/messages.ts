@@ -141,3 +141,6 @@ export function bodiesOf({ secret }: Envelope, random: Random) {
     },
   };
 }
+
+/** The well-known path of an A2A agent card. */
+export const CARD_PATH = '/.well-known/agent-card.json';

@@ -10,6 +10,7 @@ import { dialNats, withoutPassword } from '../../transport/index.ts';
 import { newEnvelope } from './envelope.ts';
 import {
   bodiesOf,
+  CARD_PATH,
   checkAnswer,
   PEER_BODY_BYTES,
   PEER_PATH,
@@ -95,11 +96,34 @@ const unsent = (silence: string): NoReply => ({ silence, isFinal: true, isUnsent
 const tooLarge = (bytes: number): NoReply =>
   unsent(`the message exceeds this transport's limit of ${Math.floor((bytes * 3) / 4)} bytes`);
 
-async function byHttp(
-  request: OutgoingRequest,
-  { http }: PeerClientPorts,
+const byHttp = (request: OutgoingRequest, ports: PeerClientPorts): Promise<TransportResult> =>
+  sendHttp(request, ports, {
+    method: 'POST',
+    path: PEER_PATH,
+    headers: { authorization: `Skein-Peer ${request.head}`, 'content-type': 'application/json' },
+    body: `"${request.body}"`,
+  });
+
+/** Requests the public agent card of the cluster at an HTTP address. */
+export const fetchCard = (
+  url: URL,
+  ports: Pick<PeerClientPorts, 'http'>,
+): Promise<TransportResult> =>
+  sendHttp(
+    { url, caFile: undefined, timeoutMs: REPLY_TIMEOUT_MS, left: new AbortController().signal },
+    ports,
+    { method: 'GET', path: CARD_PATH, headers: { accept: 'application/json' } },
+  );
+
+async function sendHttp(
+  request: Pick<OutgoingRequest, 'url' | 'caFile' | 'timeoutMs' | 'left'>,
+  { http }: Pick<PeerClientPorts, 'http'>,
+  {
+    path,
+    ...message
+  }: Pick<Parameters<HttpClient['send']>[0], 'method' | 'path' | 'headers' | 'body'>,
 ): Promise<TransportResult> {
-  const { url, head, body, caFile, timeoutMs, left: signal } = request;
+  const { url, caFile, timeoutMs, left: signal } = request;
   const [hostname, secure] = [url.hostname.replace(/^\[|\]$/g, ''), url.protocol === 'https:'];
   let silence = 'the host name has no address';
   for (const address of await http.resolve(hostname, url)) {
@@ -108,14 +132,12 @@ async function byHttp(
       hostname,
       secure,
       port: Number(url.port || (secure ? 443 : 80)),
-      method: 'POST',
       hostHeader: url.host,
       timeoutMs,
       signal,
       maxBytes: PEER_BODY_BYTES,
-      path: `${url.pathname.replace(/(\/v1\/peer)?\/?$/, '')}${PEER_PATH}`,
-      headers: { authorization: `Skein-Peer ${head}`, 'content-type': 'application/json' },
-      body: `"${body}"`,
+      path: `${url.pathname.replace(/(\/v1\/peer)?\/?$/, '')}${path}`,
+      ...message,
       ...(caFile === undefined ? {} : { ca: readFileSync(caFile, 'utf8') }),
     });
     if (reply.kind === 'answered') return reply;

@@ -22,11 +22,11 @@ export function addCommands(program: CliCommand): void {
     );
   peers
     .add('add', 'Add a peer cluster')
-    .example('skein peers add partner PEER_KEY --url https://partner.example.com')
+    .example('skein peers add partner --url https://partner.example.com')
     .argument('<name>', 'name to use in plans: lower-case letters, digits and -')
-    .argument('<key>', "the peer's public key, as shown by its skein peers")
+    .argument('[key]', "the peer's public key (default: read from its signed card at --url)")
     .option('--url <url>', "the peer's HTTP or NATS URL (default: only accept work from it)")
-    .handle(async (options: AddPeerOptions, name: string, key: string) =>
+    .handle(async (options: AddPeerOptions, name: string, key: string | undefined) =>
       (await commands()).addPeerCommand([name, key], options),
     );
 }

@@ -33,6 +33,7 @@ import { writeFileDurably } from '../../../store/index.ts';
 import { silentLog } from '../../../telemetry/index.ts';
 import { newSeed, withoutPassword } from '../../../transport/index.ts';
 import { type PeerKey, peerKeyOf } from '../envelope.ts';
+import { cardAt, offersIn, type PeerCard } from '../peer-card.ts';
 import { askPeer } from '../peer-client.ts';
 import {
   type Federation,
@@ -58,7 +59,7 @@ export async function peersCommand({ data, json }: GlobalOptions): Promise<numbe
     row('offers', offers.join(', ') || 'nothing');
     if (gateway !== undefined) row('gateway', withoutPassword(gateway));
     for (const peer of seen) show(peer);
-    if (peers.length === 0) printNote('No peers. To add one: skein peers add NAME KEY --url URL');
+    if (peers.length === 0) printNote('No peers. To add one: skein peers add NAME --url URL');
   }
   return seen.some(({ problem }) => problem !== null) ? 1 : 0;
 }
@@ -74,8 +75,7 @@ async function probe(federation: Federation, peer: Peer) {
   const answer = await askPeer(federation, peer, { wish: 'card' }, ports);
   if ('silence' in answer) return { ...known, problem: answer.silence };
   if (!answer.ok) return { ...known, problem: answer.message };
-  const { skills } = Object(answer.value) as { readonly skills?: unknown };
-  const offers = (Array.isArray(skills) ? skills : []).map((skill) => String(Object(skill).id));
+  const offers = offersIn(answer.value);
   return { ...known, offers, answerMs: clock.monotonicMs() - sinceMs, problem: null };
 }
 
@@ -130,22 +130,50 @@ export interface AddPeerOptions extends GlobalOptions {
 }
 
 export async function addPeerCommand(
-  [name, key]: readonly [string, string],
+  [name, given]: readonly [string, string | undefined],
   { data, json, url }: AddPeerOptions,
 ): Promise<number> {
   const read = federationIn(data);
   if (!read.ok) return reportError(read.error, json);
+  const before = read.value.peers.find((each) => each.name === name)?.key;
+  const found: Result<Pick<PeerCard, 'key'> & Partial<PeerCard>> =
+    given === undefined ? await cardOfPeer(url, before) : success({ key: given });
+  if (!found.ok) return reportError(found.error, json);
+  const { key, offers } = found.value;
   const changed = change(data, read.value.key, [
     [['peers', name, 'key'], key],
     [['peers', name, 'url'], url],
   ]);
   if (!changed.ok) return reportChangeError(changed.error, json);
-  const before = read.value.peers.find((each) => each.name === name)?.key ?? key;
-  if (before !== key)
+  if (before !== undefined && before !== key)
     printNote(`Replaced the key of ${name}. The old key is no longer trusted: ${before}`);
-  if (json) printJson({ name, key });
-  else printLine(`Added peer ${name}. To check that it is reachable: skein peers`);
+  if (offers && URL.parse(url ?? '')?.protocol === 'http:')
+    printNote(
+      'warning: the card came without TLS. Compare its key with what `skein peers` shows there.',
+    );
+  if (json) printJson({ name, key, offers });
+  else if (!offers) printLine(`Added peer ${name}. To check that it is reachable: skein peers`);
+  else {
+    printLine(`Added peer ${name} from its signed card.`);
+    row('key', key);
+    row('offers', offers.join(', ') || 'nothing');
+    printNote(`It accepts work once it has run: skein peers add NAME ${read.value.key.text}`);
+  }
   return 0;
+}
+
+/** A card never replaces a key, because whoever holds the address could then pose as the peer. */
+async function cardOfPeer(
+  url: string | undefined,
+  known: string | undefined,
+): Promise<Result<PeerCard>> {
+  const card = await cardAt(url, { http: realHttpClient });
+  if (!card.ok || known === undefined || card.value.key === known) return card;
+  return failure('ARGUMENT_INVALID', {
+    argument: '--url',
+    found: `a card with the key ${card.value.key}`,
+    expected: `the known key ${known}; to replace it, pass the new one as KEY`,
+  });
 }
 
 const INVALID_ARGUMENT = 'invalid argument';

@@ -6,9 +6,6 @@ import Type, { type Static } from 'typebox';
 import { canonicalJson, type SkillManifest } from '../../../contracts/index.ts';
 import type { Federation } from '../peers-file.ts';
 
-/** The well-known path of an A2A agent card. */
-export const CARD_PATH = '/.well-known/agent-card.json';
-
 const text = Type.String();
 const texts = Type.Array(text);
 

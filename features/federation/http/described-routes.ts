@@ -6,8 +6,8 @@ import {
   PROBLEM_RESPONSES,
   TENANT_PROBLEM_RESPONSES,
 } from '../../../api/http/index.ts';
-import { PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
-import { CARD_PATH, CardSchema } from './agent-card.ts';
+import { CARD_PATH, PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
+import { CardSchema } from './agent-card.ts';
 
 const sealed = (description: string) =>
   jsonContent(Type.String({ contentEncoding: 'base64', maxLength: PEER_BODY_BYTES, description }));

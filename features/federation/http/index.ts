@@ -2,8 +2,7 @@
 import { TLSSocket } from 'node:tls';
 import type { HttpExtension, PublicExchange } from '../../../api/http/index.ts';
 import { KeyedMutex, type Result, success } from '../../../contracts/index.ts';
-import { PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
-import { CARD_PATH } from './agent-card.ts';
+import { CARD_PATH, PEER_BODY_BYTES, PEER_PATH } from '../messages.ts';
 import { FEDERATION_ROUTES, PEER_SECURITY } from './described-routes.ts';
 import { PeerGateway } from './peer-gateway.ts';
 
