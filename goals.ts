@@ -4,7 +4,9 @@ import {
   type GoalOutcome,
   type PlannedGoal,
   type Planner,
+  type StructuredOutcome,
   success,
+  type TenantId,
 } from './contracts/index.ts';
 import { loadPlanning } from './features.ts';
 import type { ExecuteRequest } from './runs/index.ts';
@@ -42,7 +44,7 @@ export async function runGoal(node: GoalNode, options: GoalOptions): Promise<Goa
   const prepared = await prepareGoal(hostOf(node), options);
   if (!prepared.ok) return prepared;
   const { proposal, request } = prepared.value;
-  const run = withoutLogs(await node.execute(request), proposal);
+  const run = withoutLogs(await executeUntil(node, request, options.signal), proposal);
   const result = run.ok ? success(run.value) : { ok: run.ok, error: run.error };
   return { ...result, planning: prepared.planning, proposal, run };
 }
@@ -66,6 +68,28 @@ function hostOf(node: GoalNode) {
     timers: node.system.timers,
     skills,
     query: node.query,
-    execute: async (request: ExecuteRequest) => success(await node.execute(request)),
+    callable: (tenant: TenantId) => node.query({ kind: 'skills', tenant }),
+    execute: async (request: ExecuteRequest, signal?: AbortSignal) =>
+      success(await executeUntil(node, request, signal)),
   };
+}
+
+/** Executes a run, and cancels it when the signal is aborted. */
+async function executeUntil(
+  node: GoalNode,
+  request: ExecuteRequest,
+  signal: AbortSignal | undefined,
+): Promise<StructuredOutcome> {
+  if (!signal) return node.execute(request);
+  let runId: string | undefined;
+  // Cancelling fails only for a run that has ended meanwhile, or whose node is stopping.
+  const cancel = (): void => void (runId && node.runs.cancel(runId, 'an abort signal'));
+  signal.addEventListener('abort', cancel);
+  return node
+    .execute(request, (event) => {
+      if (event.type !== 'run.started' || runId) return;
+      runId = event.runId;
+      if (signal.aborted) cancel();
+    })
+    .finally(() => signal.removeEventListener('abort', cancel));
 }

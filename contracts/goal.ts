@@ -12,6 +12,8 @@ export interface GoalOptions extends Goal {
   readonly planners?: Readonly<Record<string, Planner>> | undefined;
   /** The tenant that owns the runs, and whose history the planner is shown. Default: the default tenant. */
   readonly tenant?: TenantId | undefined;
+  /** Aborting it ends planning with RUN_CANCELLED, and cancels the run that is under way. */
+  readonly signal?: AbortSignal | undefined;
   /** Labels for the run of the goal and for those of its planning. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }

@@ -62,6 +62,8 @@ export interface PlanningContext {
   readonly askModel: (messages: readonly PlannerMessage[]) => Promise<Result<string>>;
   /** Applies the checks that the final proposal must pass, so that a planner can repair a draft. */
   readonly validate: (proposal: Proposal) => Promise<Result<Proposal>>;
+  /** Aborted when planning has ended, so that a planner can stop its own requests. */
+  readonly signal?: AbortSignal;
 }
 
 /**

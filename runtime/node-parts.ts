@@ -364,6 +364,7 @@ export class NodeParts {
       nodeLog: opened.nodeLog,
       keyValue: opened.values,
       rules,
+      tenants: this.services.effects.tenants,
       node: this.#node,
       runs: this.index,
       simulated: {

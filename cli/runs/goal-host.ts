@@ -1,9 +1,17 @@
 /** Lets planning use the running node, or else the data directory and temporary nodes. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { ControlRun } from '../../api/control/client.ts';
-import { type Result, type SkillManifest, success } from '../../contracts/index.ts';
+import {
+  DEFAULT_TENANT,
+  type Result,
+  type SkillManifest,
+  success,
+  type TenantId,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { JournalQuery, RegistryReport } from '../../runtime/index.ts';
-import { askJournals, retryWhileBusy } from '../shared/ask-node.ts';
+import { askJournals, askNode, retryWhileBusy } from '../shared/ask-node.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { clientOf } from '../shared/running.ts';
 import { findManifest } from '../skills/describe.ts';
@@ -15,6 +23,7 @@ export const goalHostOf = (options: RunOptions) => ({
   clock: realPorts.clock,
   timers: realPorts.timers,
   skills: () => currentSkills(options.data),
+  callable: (tenant: TenantId) => callableSkills(options.data, tenant),
   query: <Q extends JournalQuery>(query: Q) => askJournals(options.data, query),
   execute: async (request: ControlRun) => {
     const answer = await retryWhileBusy(options.data, () =>
@@ -23,6 +32,20 @@ export const goalHostOf = (options: RunOptions) => ({
     return answer.ok ? success(answer.value.outcome) : answer;
   },
 });
+
+/** Starts a temporary node only if the tenant may have limits. A remote API lists only what its caller may call. */
+async function callableSkills(
+  dataDir: string,
+  tenant: TenantId,
+): Promise<Result<readonly string[] | undefined>> {
+  if (remoteOf()) return success(undefined);
+  const request = { path: '/v1/queries', body: { kind: 'skills', tenant }, isReadOnly: true };
+  const running = await clientOf(dataDir).post<readonly string[]>(request.path, request.body);
+  if (running.ok || running.error.code !== 'NODE_UNREACHABLE') return running;
+  const { TENANTS_FILE } = await import('../../runtime/index.ts');
+  const mayHaveLimits = tenant !== DEFAULT_TENANT || existsSync(join(dataDir, TENANTS_FILE));
+  return mayHaveLimits ? askNode(dataDir, request) : success(undefined);
+}
 
 async function currentSkills(dataDir: string): Promise<Result<readonly SkillManifest[]>> {
   const listed = await clientOf(dataDir).get<readonly SkillManifest[]>('/v1/skills');

@@ -43,6 +43,7 @@ export async function askPlanner(planning: Planning): Promise<Result<Proposal>> 
   const context: PlanningContext = {
     askModel: (messages) => askModel(messages, planning),
     validate: (proposal) => validateProposal(proposal, terms),
+    signal: runs.ended,
   };
   const proposed = await resultOf(planner, structuredClone(request.value), context);
   return proposed.ok ? context.validate(proposed.value) : proposed;

@@ -4,6 +4,7 @@ import type {
   Result,
   SkillManifest,
   StructuredOutcome,
+  TenantId,
   Timers,
 } from '../../contracts/index.ts';
 import type { ExecuteRequest } from '../../runs/index.ts';
@@ -20,6 +21,8 @@ export interface GoalHost {
   /** Returns the version of each skill that its bare name resolves to. */
   readonly skills: () => Promise<Result<readonly SkillManifest[]>>;
   readonly query: <Q extends JournalQuery>(query: Q) => Promise<Result<QueryAnswers[Q['kind']]>>;
-  /** Fails only if the node cannot be asked. */
-  readonly execute: (request: GoalRun) => Promise<Result<StructuredOutcome>>;
+  /** Returns the skills that a tenant may call, as `name@version`, or undefined if it may call all. */
+  readonly callable?: (tenant: TenantId) => Promise<Result<readonly string[] | undefined>>;
+  /** Fails only if the node cannot be asked. Aborting `signal` cancels the run. */
+  readonly execute: (request: GoalRun, signal?: AbortSignal) => Promise<Result<StructuredOutcome>>;
 }

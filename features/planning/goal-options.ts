@@ -35,7 +35,13 @@ const check = checker(
 
 /** Returns a copy, which a planner cannot change. Fails with ARGUMENT_INVALID. */
 export function readGoal(given: GoalOptions): Result<ValidGoal> {
-  const { planners = {}, ...data } = Object(given) as GoalOptions;
+  const { planners = {}, signal, ...data } = Object(given) as GoalOptions;
+  if (signal !== undefined && !(signal instanceof AbortSignal))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'signal',
+      found: preview(signal),
+      expected: 'an AbortSignal',
+    });
   const copied = plainCopy(data);
   const checked = copied.ok ? check(copied.value) : copied;
   if (!checked.ok) {
@@ -56,5 +62,5 @@ export function readGoal(given: GoalOptions): Result<ValidGoal> {
     names,
   );
   if (!profile.ok) return failure('ARGUMENT_INVALID', { argument: 'profile', ...profile.mismatch });
-  return success({ ...options, profile: profile.value, planners });
+  return success({ ...options, profile: profile.value, planners, signal });
 }

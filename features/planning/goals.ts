@@ -1,6 +1,7 @@
 /** Planning: turns a goal into a plan or code with the planner that an agent profile selects. */
 import {
   type AgentProfile,
+  DEFAULT_TENANT,
   failure,
   type GoalOptions,
   NO_USAGE,
@@ -40,6 +41,7 @@ interface Proposed {
 
 /** Ends a planner that hangs, if the profile has no `wallMs`. It leaves a slow model time for repairs. */
 const PLANNING_MS = 3_600_000;
+const ABORTED = failure('RUN_CANCELLED', { reason: 'planning was aborted' });
 const NOTHING_SPENT: PlanningReport = { runs: [], attempts: 0, usage: NO_USAGE, elapsedMs: 0 };
 
 /** Plans a goal for a later run, which has the whole budget. */
@@ -85,9 +87,19 @@ async function propose(
   if (!all.ok) return { ...all, planning: NOTHING_SPENT };
   const unknown = unknownSkill(goal.profile, all.value);
   if (unknown) return { ...unknown, planning: NOTHING_SPENT };
-  const skills = all.value.filter((skill) => isOffered(skill, goal.profile));
+  const callable = (await host.callable?.(goal.tenant ?? DEFAULT_TENANT)) ?? success(undefined);
+  if (!callable.ok) return { ...callable, planning: NOTHING_SPENT };
+  if (goal.signal?.aborted) return { ...ABORTED, planning: NOTHING_SPENT };
+  const versions = callable.value && new Set(callable.value);
+  const skills = all.value.filter(
+    (skill) =>
+      isOffered(skill, goal.profile) && (versions?.has(`${skill.name}@${skill.version}`) ?? true),
+  );
   const runs = new PlanningRuns(host, goal);
-  const asked = askPlanner({ host, runs, goal, skills, purpose });
+  const asked = new Promise<Result<Proposal>>((resolve, reject) => {
+    goal.signal?.addEventListener('abort', () => resolve(ABORTED), { signal: runs.ended });
+    askPlanner({ host, runs, goal, skills, purpose }).then(resolve, reject);
+  });
   const { wallMs = PLANNING_MS } = goal.profile.budget ?? {};
   const answer = await within(host.timers, wallMs, asked);
   const proposal = answer === 'late' ? exhausted('wallMs', wallMs) : answer;

@@ -40,7 +40,9 @@ export class PlanningRuns {
   #usage = NO_USAGE;
   #attempts = 0;
   #last: Promise<unknown> = Promise.resolve();
-  #isClosed = false;
+  readonly #closed = new AbortController();
+  /** Aborted once planning is over, for whatever reason. */
+  readonly ended: AbortSignal = this.#closed.signal;
 
   constructor(host: GoalHost, options: GoalOptions) {
     this.#host = host;
@@ -57,7 +59,7 @@ export class PlanningRuns {
 
   /** Refuses further calls, and waits for one that the planner has left running. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.#closed.abort();
     await this.#last;
   }
 
@@ -82,18 +84,24 @@ export class PlanningRuns {
   }
 
   async #execute({ skill, input, grants, limits }: PlanningCall): Promise<Result<unknown>> {
-    if (this.#isClosed) return failure('RUN_CANCELLED', { reason: 'planning has ended' });
+    if (this.ended.aborted) return failure('RUN_CANCELLED', { reason: 'planning has ended' });
     const budget = this.left();
     if (!budget.ok) return budget;
     const steps = [{ id: 'call', skill, input: '${input}', retry: { attempts: 3 } }];
-    const { tenant, labels } = this.#options;
-    const executed = await this.#host.execute({
-      target: { kind: 'plan', plan: { plan: PLANNING_PLAN, grants, budget: budget.value, steps } },
-      input: input as Json,
-      ...(limits && { profile: limits }),
-      ...(tenant !== undefined && { tenant }),
-      ...(labels && { labels }),
-    });
+    const { tenant, labels, signal } = this.#options;
+    const executed = await this.#host.execute(
+      {
+        target: {
+          kind: 'plan',
+          plan: { plan: PLANNING_PLAN, grants, budget: budget.value, steps },
+        },
+        input: input as Json,
+        ...(limits && { profile: limits }),
+        ...(tenant !== undefined && { tenant }),
+        ...(labels && { labels }),
+      },
+      signal,
+    );
     if (!executed.ok) return executed;
     const outcome = executed.value;
     this.#runs.push(outcome.runId);

@@ -23,6 +23,7 @@ import {
 import { type Pause, readAudit, summariseAudit } from '../../sandbox/index.ts';
 import type { JournalReader } from '../../store/index.ts';
 import { LOG_FOLDER, readLogs } from '../../telemetry/index.ts';
+import type { TenantLimits } from '../config/tenants-file.ts';
 import type { FeatureHost } from '../features/feature-host.ts';
 import { type ExplainParts, explain } from '../policy/explain.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
@@ -38,6 +39,7 @@ export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly keyValue: KeyValue;
   readonly policy: ResourceLimits | undefined;
   readonly rules: NodePolicy;
+  readonly tenants: Pick<TenantLimits, 'ceilingOf' | 'offersOf'>;
   readonly node: ExplainParts['node'] & Pick<SkeinNode, 'id' | 'skills' | 'memories'>;
   readonly runs: RunTable;
   readonly simulated: ForecastParts;
@@ -119,7 +121,7 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
     case 'audit-summary':
       return auditOf(parts).summary(query);
     case 'skills':
-      return success(allowedSkills(parts, query.profile));
+      return success(allowedSkills(parts, query));
     case 'memories': {
       const { skill, tenant = DEFAULT_TENANT, prefix = '', limit = 100 } = query;
       return parts.keyValue.list(`skill/${tenant}/${skill}`, { prefix, limit });
@@ -172,13 +174,18 @@ async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>>
 const auditOf = ({ node, journal, nodeLog, runs }: QueryParts): ClusterAudit =>
   new ClusterAudit({ node: node.id, journal, nodeLog, pause: () => runs.pause() });
 
-const allowedSkills = ({ node, policy }: QueryParts, profile: ResourceLimits | undefined) =>
-  node
+function allowedSkills(
+  { node, policy, tenants }: QueryParts,
+  { profile, tenant }: Extract<Query, { readonly kind: 'skills' }>,
+): readonly string[] {
+  const ofTenant =
+    tenant === undefined ? [] : [tenants.ceilingOf(tenant).skills, tenants.offersOf(tenant)?.tools];
+  const lists = [policy?.skills, profile?.skills, ...ofTenant];
+  return node
     .skills()
-    .filter(({ manifest }) =>
-      [policy, profile].every((each) => each?.skills?.includes(manifest.name) ?? true),
-    )
+    .filter(({ manifest }) => lists.every((names) => names?.includes(manifest.name) ?? true))
     .map(({ manifest }) => `${manifest.name}@${manifest.version}`);
+}
 
 async function lastOutcome(
   plan: string | undefined,

@@ -89,8 +89,8 @@ export type Query =
     } & ClusterScope)
   /** Returns the newest `limit` log lines, oldest first. `of: [runId]` selects those of a run. */
   | ({ readonly kind: 'logs' } & LogFilter & ClusterScope)
-  /** Lists the skills that may be called under a resource profile and the node's limits. */
-  | { readonly kind: 'skills'; readonly profile?: ResourceLimits }
+  /** Lists the skills that may be called under a resource profile, a tenant's limits and those of the node. */
+  | { readonly kind: 'skills'; readonly profile?: ResourceLimits; readonly tenant?: TenantId }
   /** Returns the outcome of the last finished run, of one plan or of any. */
   | { readonly kind: 'last-outcome'; readonly plan?: string }
   /** Lists a skill's key-value entries in key order. `limit` is 1 to 1,000, default 100. */

@@ -230,6 +230,71 @@ describe('a planner', () => {
     });
   });
 
+  it('that hangs is ended by the signal, and is told', async () => {
+    const abort = new AbortController();
+    let ended: AbortSignal | undefined;
+    const planner = (_request, { signal }) => {
+      ended = signal;
+      abort.abort();
+      return new Promise(() => undefined);
+    };
+    const cancelled = { error: { code: 'RUN_CANCELLED' } };
+    expect(await runWith(planner, {}, { signal: abort.signal })).toMatchObject(cancelled);
+    expect(ended?.aborted).toBe(true);
+    const late = await planGoal(node, { goal: 'greet Ada', signal: abort.signal });
+    expect(late).toMatchObject(cancelled);
+  });
+
+  it('has its call of a model cancelled by the signal', async () => {
+    const abort = new AbortController();
+    says = () => {
+      abort.abort();
+      return { fault: 'silent' } as never;
+    };
+    const profile = { name: 'test', planner: BY_MODEL };
+    const planned = await planGoal(node, { goal: 'greet Ada', profile, signal: abort.signal });
+    expect(planned).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+    const [run] = planned.planning.runs;
+    expect(valueIn(await node.query({ kind: 'run', run })).run.code).toBe('RUN_CANCELLED');
+  });
+
+  it('has its run cancelled by a signal that is aborted while the run starts', async () => {
+    const abort = new AbortController();
+    const execute = (...args) => {
+      abort.abort();
+      return node.execute(...args);
+    };
+    const { skills, describe, query, system, runs } = node;
+    const host = { skills, describe, query, system, runs, execute };
+    expect(await runGoal(host, { goal: 'sleep 1d', signal: abort.signal })).toMatchObject({
+      run: { error: { code: 'RUN_CANCELLED' } },
+    });
+  });
+
+  it('is offered only the skills that its tenant may call', async () => {
+    const dataDir = mkdtempSync(join(tmpdir(), 'skein-goals-'));
+    const tenants = {
+      east: { skills: ['hello', 'sleep'] },
+      west: { offers: { tools: ['sleep'] } },
+    };
+    writeFileSync(join(dataDir, 'tenants.yaml'), JSON.stringify({ tenants }));
+    const limited = valueIn(await startNode({ dataDir, threads: 1 }));
+    onTestFinished(() => limited.close().then(() => rmSync(dataDir, { recursive: true })));
+    const offeredTo = async (tenant: string) => {
+      let names: readonly string[] = [];
+      const plan = ({ skills }) => {
+        names = skills.map(({ name }) => name).toSorted();
+        return proposing(planOf([greet('a')]))();
+      };
+      const profile = { name: 'test', planner: 'own' };
+      await planGoal(limited, { goal: 'x', tenant, profile, planners: { own: { plan } } });
+      return names;
+    };
+    expect(await offeredTo('east')).toEqual(['hello', 'sleep']);
+    expect(await offeredTo('west')).toEqual(['sleep']);
+    expect(await offeredTo('north')).toContain('http_call');
+  });
+
   it('cannot overspend with concurrent calls of its model', async () => {
     says = () => 'Hi';
     const before = model.asked.length;
