@@ -110,6 +110,24 @@ export interface RunSearch {
   readonly withoutCancelled?: true | undefined;
 }
 
+/** An untrusted machine that executes calls for the cluster. Amounts are whole units, as decimal strings. */
+export interface WorkerView {
+  /** The worker's ID. */
+  readonly node: string;
+  /** `worker/` and the name of its API key. */
+  readonly operator: string;
+  /** The tenant whose calls it gets. */
+  readonly tenant: string;
+  /** The number of calls that it runs at once. */
+  readonly slots: number;
+  /** What the running nodes owe it. */
+  readonly earned?: string;
+  /** Its collateral. */
+  readonly stake?: string;
+  /** The skills, as `NAME@VERSION`, about which it has an open dispute. */
+  readonly wrongIn?: readonly string[];
+}
+
 /** A registered skill. */
 export interface SkillView {
   readonly name: string;
@@ -127,6 +145,8 @@ export interface SkillView {
       readonly examples: number;
       readonly correct: number;
       readonly correctBefore: number;
+      /** If workers scored the version: how many of its outputs each operator's workers confirmed. */
+      readonly operators?: Readonly<Record<string, number>>;
     };
   }[];
   /** The names of the capabilities that the skill requests. */
@@ -588,6 +608,10 @@ export class SkeinClient {
   /** Lists the nodes with their activity and readiness. Requires the operator role. */
   async nodes(): Promise<readonly NodeView[]> {
     return (await this.#request<{ nodes: readonly NodeView[] }>('/v1/nodes')).nodes;
+  }
+  /** Lists the connected workers with their earnings. Requires the operator role. */
+  async workers(): Promise<readonly WorkerView[]> {
+    return (await this.#request<{ workers: readonly WorkerView[] }>('/v1/workers')).workers;
   }
   /**
    * Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.

@@ -40,6 +40,8 @@ export interface CallOptions {
     readonly replicas?: number;
     readonly quorum?: number;
     readonly confidence?: number;
+    /** With `place: { worker: true }`: the number of operators whose workers must agree. */
+    readonly operators?: number;
   };
   /** The nodes that may execute a skill, as in a plan. */
   readonly place?: {

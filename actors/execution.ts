@@ -94,6 +94,8 @@ export interface Invocation extends ExecutionRequest {
   readonly replica?: number;
   /** The required probability of detecting a wrong result from another node. */
   readonly confidence?: number;
+  /** The number of operators whose workers execute the call and are expected to agree. */
+  readonly operators?: number;
   /** The nodes that may run the call. Default: this node, while it has capacity. */
   readonly place?: StepPlace;
   /** Calls of one skill and tenant with the same lane go to one sandbox host, which keeps state for them. */

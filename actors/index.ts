@@ -21,15 +21,17 @@ export type {
   SignedResult,
   SpotCheckResult,
   Verifiers,
+  WorkerAccount,
   WorkerIdentity,
 } from './delegation/guard.ts';
 export { WORKER_OPERATOR } from './delegation/guard.ts';
 export { NodeLossWatcher } from './delegation/node-loss-watcher.ts';
 export { hasLabels } from './delegation/placement.ts';
-export { confidenceOf, costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
+export { checksOf, costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
 export type { JobTerms, SignedTask, SkillName, Task } from './delegation/task.ts';
 export { QuestionSchema, SignedTaskSchema, skillNameOf } from './delegation/task.ts';
 export {
+  answerMsOf,
   refusalByWorkers,
   type WorkerCall,
   type WorkerDelegation,

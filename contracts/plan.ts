@@ -79,6 +79,9 @@ export const VerifySchema = Type.Object(
           'Alternative to replicas and quorum: the probability that a wrong result from another node is caught before it is used.',
       }),
     ),
+    operators: executions(
+      'Alternative for a step on workers: the number of operators whose workers each execute the call. The node decides if they do not all agree.',
+    ),
   },
   { ...closed, description: 'Executes each call several times, and compares the results.' },
 );
@@ -311,6 +314,6 @@ export type StepPlace = Static<typeof StepPlaceSchema>;
 /** A retry policy: the number of attempts and the backoff between them. */
 export type Retry = Static<typeof RetrySchema>;
 /** A verification policy: how many times a step is executed, and how many results must agree. */
-export type Verify = Required<Omit<Static<typeof VerifySchema>, 'confidence'>>;
+export type Verify = Required<Pick<Static<typeof VerifySchema>, 'replicas' | 'quorum'>>;
 /** Limits on the resources that a run may spend. */
 export type Budget = Static<typeof BudgetSchema>;

@@ -215,6 +215,7 @@ function taskOf(invocation: Invocation, kv: ActorRef): Task {
     purse: _____,
     replica: _replica,
     confidence: _confidence,
+    operators: _operators,
     // A spot check would blame the other node for a result that depends on module variables.
     mayReuseContext: _mayReuseContext,
     ...request

@@ -60,6 +60,14 @@ export interface WorkerIdentity {
   readonly network: string;
 }
 
+/** A worker's standing in one node's ledger. Amounts are whole units, as decimal strings. */
+export interface WorkerAccount {
+  readonly earned: string;
+  readonly stake: string;
+  /** The skills, as `NAME@VERSION`, about which it has an open dispute. */
+  readonly wrongIn: readonly string[];
+}
+
 /** The prefix of the operator names of workers. No member's operator has it. */
 export const WORKER_OPERATOR = 'worker/';
 
@@ -72,6 +80,8 @@ export interface DelegationGuard {
   open(node: NodeId, invocation: Invocation): Promise<Result<GuardedJob | undefined>>;
   /** Lets a worker be given jobs, although it is on no member list. */
   introduce(worker: WorkerIdentity): void;
+  /** Returns the accounts of workers, in the same order. Fails as the journal does. */
+  accountsOf(workers: readonly NodeId[]): Promise<Result<readonly WorkerAccount[]>>;
   /** Handles a warning from another node that `suspect` has returned a wrong result. */
   warned(by: NodeId, suspect: unknown): void;
   /** Discards what is known about a node that has left or restarted. */

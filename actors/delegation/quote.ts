@@ -40,7 +40,8 @@ export function quoteOf(
     resources,
     place,
     confidence: asked = 0,
-  }: Pick<Invocation, 'skill' | 'resources' | 'confidence' | 'place'>,
+    operators,
+  }: Pick<Invocation, 'skill' | 'resources' | 'confidence' | 'operators' | 'place'>,
   terms: Terms,
 ): Quote {
   const usual = place?.worker ? WORKER_CONFIDENCE : 0;
@@ -48,7 +49,9 @@ export function quoteOf(
   const { name, sandbox } = skill.manifest;
   const byRisk = isOnce(skill) ? high : hasSideEffects(skill) ? medium : low;
   const confidence = isHeldHere(skill) && sandbox !== false ? Math.max(asked, byRisk) : 0;
-  const checks = checksFor(confidence, terms);
+  const checks = operators
+    ? { verifiers: operators - 1, auditRatio: 1 }
+    : checksFor(confidence, terms);
   const price = forSkill(terms.prices, name) ?? {};
   const most = costOf(price, resources.cpuMs);
   const held = most * BigInt(1 + checks.verifiers);
@@ -81,8 +84,15 @@ export const forSkill = <T>(settings: Readonly<Record<string, T>> | undefined, n
   settings?.[Object.hasOwn(settings, name) ? name : '*'];
 
 /**
- * Returns the confidence that a step requires. With replicas, a worker's wrong result would fail the
- * step, so it is always checked first.
+ * Returns the checks that a step requires of another node's results. With replicas, a worker's wrong
+ * result would fail the step, so it is always checked first.
  */
-export const confidenceOf = ({ place, verify }: Pick<Step, 'place' | 'verify'>) =>
-  place?.worker && verify?.replicas ? 1 : verify?.confidence;
+export function checksOf({
+  place,
+  verify = {},
+}: Pick<Step, 'place' | 'verify'>): Pick<Invocation, 'confidence' | 'operators'> {
+  const { replicas, operators, confidence } = verify;
+  if (operators) return { confidence: 1, operators };
+  if (place?.worker && replicas) return { confidence: 1 };
+  return confidence ? { confidence } : {};
+}

@@ -6,6 +6,7 @@ import {
   type Failure,
   failure,
   type NodeId,
+  type ResourceContract,
   type SkillPackage,
   type TraceContext,
 } from '../../contracts/index.ts';
@@ -37,6 +38,13 @@ export interface WorkerDelegations {
   readonly active: () => WorkerDelegation | undefined;
   readonly load: () => WorkerDelegation;
 }
+
+/** Allows for the network, and for the start of a sandbox host. */
+const ANSWER_GRACE_MS = 5_000;
+
+/** Returns the time within which a healthy worker answers a call that only computes. */
+export const answerMsOf = ({ cpuMs }: Pick<ResourceContract, 'cpuMs'>): number =>
+  cpuMs + ANSWER_GRACE_MS;
 
 /** Returns SKILL_REFUSED unless the skill only computes, which is all that a worker may do. */
 export function refusalByWorkers(skill: SkillPackage): Failure | undefined {

@@ -13,7 +13,17 @@ const PromotionSchema = Type.Object(
     why: Type.String(),
     score: Type.Optional(
       Type.Object(
-        { examples: Type.Integer(), correct: Type.Integer(), correctBefore: Type.Integer() },
+        {
+          examples: Type.Integer(),
+          correct: Type.Integer(),
+          correctBefore: Type.Integer(),
+          operators: Type.Optional(
+            Type.Record(Type.String(), Type.Integer(), {
+              description:
+                "If workers scored the version: how many of its outputs each operator's workers confirmed.",
+            }),
+          ),
+        },
         { ...closed, description: 'The results of this version and of the one that it replaced.' },
       ),
     ),

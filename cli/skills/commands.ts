@@ -209,6 +209,7 @@ function addPromotions(skills: CliCommand): void {
       'executions that must agree on each output (default: 3)',
       wholeNumber(2, LIMITS.verifyReplicas),
     )
+    .option('--workers', 'have workers of different operators do the executions, and pay them')
     .option('--dry-run', 'score the candidates without promoting')
     .option('--yes', 'grant the declared capabilities without asking')
     .handle(async (options: EvolveOptions, name: string, candidates: string[]) =>

@@ -15,13 +15,14 @@ type Row = ReturnType<typeof rowOf>;
 const LISTED = { json: 100, text: 3 };
 
 /** Returns what `--json` prints. */
-export function reportOf({ entrants, winner, modelUsage }: EvolutionResult) {
+export function reportOf({ entrants, winner, modelUsage, operators }: EvolutionResult) {
   const [current, ...candidates] = entrants.map(rowOf) as [Row, ...Row[]];
   return {
     examples: entrants[0]?.score?.marks.length ?? 0,
     current,
     candidates,
     winner: winner?.skill.contentHash ?? null,
+    ...(operators && { operators }),
     ...(modelUsage && { model: { tokens: modelUsage.tokens, cost: modelUsage.cost ?? null } }),
   };
 }
@@ -52,7 +53,7 @@ function rowOf({ skill, target, verdict, why, score, comparison }: Entrant) {
 }
 
 export function printEvolution(report: ReturnType<typeof reportOf>): void {
-  const { examples, current, candidates, winner, model } = report;
+  const { examples, current, candidates, winner, model, operators } = report;
   const all = [current, ...candidates];
   const cell = (value: number | null): string => (value === null ? '' : String(Math.round(value)));
   printTable(
@@ -73,6 +74,15 @@ export function printEvolution(report: ReturnType<typeof reportOf>): void {
     if (more > 0) printLine(`  … ${more} more`);
   }
   printLine();
+  if (operators) {
+    printTable(
+      operators.map(({ operator, confirmed, wrongIn }) =>
+        [operator, `${confirmed}`, wrongIn.join(', ')].map((text) => printable(text)),
+      ),
+      { header: ['operator', 'outputs confirmed', 'wrong results in'], right: [1] },
+    );
+    printLine();
+  }
   if (model)
     printLine(
       `The model used ${model.tokens} tokens${model.cost ? `, costing ${model.cost}` : ''}.`,

@@ -1,31 +1,25 @@
 /** `skein skills evolve`: scores candidates against examples, and promotes the best one. */
 
 import { existsSync } from 'node:fs';
-import { join, resolve, sep } from 'node:path';
+import { join, resolve } from 'node:path';
 import { compare, inc } from 'semver';
-import type { RunAnswer } from '../../api/control/client.ts';
-import { isInCluster } from '../../cluster/index.ts';
 import {
   errorOf,
   failure,
-  type Json,
-  type Plan,
   printable,
   type SkeinError,
   type SkillPackage,
   valueIn,
 } from '../../contracts/index.ts';
 import { loadEvolution } from '../../features.ts';
-import type { Receipt } from '../../runtime/index.ts';
 import { type Generation, PROMOTION_RECEIPTS_MAX } from '../../skills/index.ts';
-import { followAcrossRestarts } from '../runs/run.ts';
 import { type NodeClients, withNodes } from '../shared/each-node.ts';
 import { type GlobalOptions, printJson, printNote } from '../shared/output.ts';
 import { sendChange, shareChange } from '../shared/reach.ts';
-import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 import { grantsFor } from './consent.ts';
 import { findSkill } from './describe.ts';
+import { hostOf, note } from './evolution-host.ts';
 import { type EvolutionResult, printEvolution, reportOf } from './evolution-report.ts';
 import {
   countRefusal,
@@ -46,9 +40,13 @@ export interface EvolveOptions extends GlobalOptions {
   readonly seed?: number;
   readonly out?: string;
   readonly replicas?: number;
+  readonly workers?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
+
+const WORKERS_HINT =
+  'Workers of several operators are connected. With --workers they score the versions, and see their code and the inputs.';
 
 export const evolveCommand = (name: string, given: readonly string[], options: EvolveOptions) =>
   withNodes({ ...options, changes: true }, async (nodes) => {
@@ -58,7 +56,10 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     // A promotion by someone else during the scoring makes this parent stale, and ours is refused.
     const parent = lineageOf(name, data).at(-1);
     const wanted = await evolutionOptions(name, given, options);
-    const result = await (await loadEvolution()).evolve(host, wanted);
+    const { evolve, whyNotOnWorkers } = await loadEvolution();
+    const connected = options.workers ? [] : await host.workers().catch(() => []);
+    if (!whyNotOnWorkers(wanted.current.skill, connected)) printNote(WORKERS_HINT);
+    const result = await evolve(host, wanted);
     const report = { ...reportOf(result), skipped: wanted.skipped };
     if (!json) printEvolution(report);
     const { winner } = result;
@@ -77,9 +78,6 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     return winner ? 0 : 1;
   });
 
-/** Prints progress, with paths relative to the working directory. */
-const note = (line: string): void => printNote(printable(line.replace(` ${resolve()}${sep}`, ' ')));
-
 function checkArguments(name: string, options: EvolveOptions): void {
   const invalid = (argument: string, found: string, expected: string): never =>
     valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));
@@ -87,31 +85,6 @@ function checkArguments(name: string, options: EvolveOptions): void {
   const unused = (['rounds', 'seed', 'out'] as const).find((each) => options[each] !== undefined);
   if (unused && options.model === undefined)
     invalid(`--${unused}`, 'no --model', '--model as well');
-}
-
-/** Runs go through the group, if there is one, so that they survive the restart of a node. */
-async function hostOf([{ ask }]: NodeClients, data: string) {
-  const client = clientOf(data);
-  const isRunning = (await findRunning(data, client)) !== undefined;
-  if (!isRunning && isInCluster(data)) {
-    const reason = 'scoring needs the cluster; start it with `skein up`';
-    valueIn(failure('NODE_UNREACHABLE', { endpoint: data, reason }));
-  }
-  return {
-    execute: async (plan: Plan, input: Json) => {
-      const request = { target: { kind: 'plan', plan }, input } as const;
-      if (!isRunning) return (await ask<RunAnswer>('/v1/runs', request)).outcome;
-      const start: Parameters<typeof followAcrossRestarts>[1] = (on) => client.run(request, on);
-      return valueIn(await followAcrossRestarts(client, start, () => undefined)).outcome;
-    },
-    receipt: async (run: string) => {
-      const query = { kind: 'receipt', run };
-      return isRunning
-        ? valueIn(await client.post<Receipt>('/v1/queries', query))
-        : ask<Receipt>('/v1/queries', query);
-    },
-    note,
-  };
 }
 
 async function evolutionOptions(name: string, given: readonly string[], options: EvolveOptions) {
@@ -167,6 +140,7 @@ async function evolutionOptions(name: string, given: readonly string[], options:
     skipped,
     model: model === undefined ? undefined : { model, rounds, seed, out, version },
     replicas,
+    onWorkers: options.workers === true,
   };
 }
 
@@ -180,7 +154,7 @@ async function promote(
     await countRefusal(nodes);
     return valueIn(failure('PROMOTION_REFUSED', { skill: idOf(skill), reason }));
   };
-  const disputed = await whyDisputed(nodes, idOf(skill));
+  const disputed = await whyDisputed(nodes, skill.contentHash);
   if (disputed) await refuse(disputed);
   // This pins the current version, so that adding a higher one does not put it into use.
   const parent = current.parent ?? (await recordFirst(nodes, versionOf(current.skill)));

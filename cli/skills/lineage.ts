@@ -1,5 +1,6 @@
 /** Reads and extends the lineage of a skill. `skein skills lineage` and `rollback` are here too. */
 
+import { WORKER_OPERATOR } from '../../actors/index.ts';
 import { checkProof } from '../../bin/verify-receipt.mjs';
 import {
   canonicalJson,
@@ -31,15 +32,28 @@ export type Version = Pick<Promotion, 'name' | 'version' | 'contentHash'>;
 /** The fields of a dispute that a promotion reads. */
 interface Dispute {
   readonly id: string;
-  readonly skill: string;
+  /** The content hash. Candidates that are not registered may share a version number. */
+  readonly package: string;
   readonly isDismissed: boolean;
+  readonly operator?: string;
 }
 
-/** Returns why an open dispute blocks the promotion of `NAME@VERSION`. */
-export async function whyDisputed(nodes: NodeClients, named: string): Promise<string | undefined> {
+/**
+ * Returns why open disputes block the promotion of a package. They suggest that its results
+ * differ between machines. The workers of one operator cannot show that, because they may just lie.
+ */
+export async function whyDisputed(
+  nodes: NodeClients,
+  contentHash: string,
+): Promise<string | undefined> {
   const disputes = await Promise.all(nodes.map(({ ask }) => ask<Dispute[]>('disputes')));
-  const open = disputes.flat().find(({ skill, isDismissed }) => skill === named && !isDismissed);
-  return open && `${open.id} about one of its results is still open`;
+  const open = disputes.flat().filter((each) => each.package === contentHash && !each.isDismissed);
+  const ofMember = open.find(({ operator }) => !operator?.startsWith(WORKER_OPERATOR));
+  if (ofMember) return `${ofMember.id} about one of its results is still open`;
+  const operators = [...new Set(open.map(({ operator }) => operator))].sort();
+  return operators.length > 1
+    ? `the workers of ${operators.join(' and ')} got other results than the node; see \`skein dispute\``
+    : undefined;
 }
 
 /** The refusal is reported to the user even if the node cannot count it. */
@@ -102,12 +116,15 @@ export async function lineageCommand(name: string, { data, json }: GlobalOptions
 }
 
 function linesOf(evaluation: Evaluation): readonly string[] {
-  const { evaluator, examples, correct, correctBefore, replicas, proposal } = evaluation;
+  const { evaluator, examples, correct, correctBefore, replicas, operators, proposal } = evaluation;
   const score = `${correct} of ${examples} correct, up from ${correctBefore}; ${replicas} replicas; evaluator ${evaluator.slice(0, 12)}`;
-  if (!proposal) return [score];
+  const lines = [score];
+  const confirmed = Object.entries(operators ?? {}).map(([name, count]) => `${count} by ${name}`);
+  if (operators) lines.push(printable(`outputs confirmed: ${confirmed.join(', ')}`));
+  if (!proposal) return lines;
   const ancestors = proposal.ancestors.map((each) => each.slice(0, 12)).join(' < ');
   return [
-    score,
+    ...lines,
     printable(`written by ${proposal.model} from ${ancestors}; seed ${proposal.seed}`),
   ];
 }

@@ -63,7 +63,7 @@ export const promoteCommand = (named: string, options: PromoteOptions) =>
     if (!candidate) return valueIn(failure('SKILL_NOT_FOUND', { skill: named }));
     let last = lineageOf(name, data).at(-1);
     if (last?.said.contentHash === candidate.contentHash) return printPromotion(last, json);
-    const disputed = await whyDisputed(nodes, named);
+    const disputed = await whyDisputed(nodes, candidate.contentHash);
     if (disputed) await refuse(disputed);
     const inUse = last?.said ?? held.findLast((each) => each !== candidate);
     const { receipts = {}, comparison } = inUse ? await compare(inUse, candidate, nodes, data) : {};

@@ -3,7 +3,7 @@ import type { Result } from '../../contracts/index.ts';
 import type { DisputeFile } from './dispute-file.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import type { AnySeal } from './ledger/settlement.ts';
-import type { Dispute } from './ledger/tables.ts';
+import type { ListedDispute } from './ledger/tables.ts';
 
 /** The balance of one account in a node's ledger. */
 export interface Balance {
@@ -24,7 +24,7 @@ export interface AccountsReader {
   /** Returns the owner's signature over the ledger, with which others can verify an export. */
   seal(): Promise<Result<AnySeal>>;
   /** Lists the disputes over wrong results from other nodes, including dismissed ones. */
-  disputes(): Promise<Result<readonly Dispute[]>>;
+  disputes(): Promise<Result<readonly ListedDispute[]>>;
   /** Returns the evidence for a dispute. Fails with DISPUTE_NOT_FOUND or TAPE_MISSING. */
   disputeFile(id: string): Promise<Result<DisputeFile>>;
 }

@@ -20,6 +20,16 @@ export function delegationGuard(spotChecks: SpotChecks): DelegationGuard {
       return job.ok ? success(job.value && guarded(job.value)) : job;
     },
     introduce: (worker) => jobs.introduce(worker),
+    accountsOf: (workers) => {
+      const disputes = Map.groupBy(jobs.barred, ({ node }) => node);
+      return jobs.parts.ledger.read((state) =>
+        workers.map((worker) => ({
+          earned: `${state.balanceOf(`earned:${worker}`)}`,
+          stake: `${state.balanceOf(`stake:${worker}`)}`,
+          wrongIn: disputes.get(worker)?.map(({ skill }) => skill) ?? [],
+        })),
+      );
+    },
     warned: (by, suspect) => spotChecks.warned(by, suspect),
     forget: (node) => spotChecks.forget(node),
     status: () => ({ checked: spotChecks.checked, wrong: jobs.barred }),

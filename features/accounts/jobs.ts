@@ -48,7 +48,7 @@ import {
 import type { Ledger } from './ledger/ledger.ts';
 import type { Order } from './ledger/orders.ts';
 import { disputeIdOf, type Entry } from './ledger/postings.ts';
-import type { Dispute } from './ledger/tables.ts';
+import { type Dispute, disputesIn } from './ledger/tables.ts';
 import { questionHash } from './question-hash.ts';
 import { RateLimits } from './rate-limits.ts';
 
@@ -152,16 +152,13 @@ export class Jobs {
   /** Reloads the barred nodes from the ledger, and returns the active disputes. */
   async recall(): Promise<Result<readonly Dispute[]>> {
     const active = await this.parts.ledger.read(({ tables }) =>
-      tables.all('dispute').flatMap(([, dispute]) => {
-        const operator = tables.get('party', dispute.claim.node)?.operator;
-        return dispute.isDismissed ? [] : { dispute, operator };
-      }),
+      disputesIn(tables).filter(({ isDismissed }) => !isDismissed),
     );
     if (!active.ok) return active;
     this.#barred = new Map();
     this.#barredOperators = new Set();
-    for (const { dispute, operator } of active.value) this.#bar(dispute, operator);
-    return success(active.value.map(({ dispute }) => dispute));
+    for (const dispute of active.value) this.#bar(dispute, dispute.operator);
+    return active;
   }
 
   #bar(

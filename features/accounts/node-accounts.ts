@@ -24,7 +24,7 @@ import { Ledger } from './ledger/ledger.ts';
 import type { Order } from './ledger/orders.ts';
 import type { Entry } from './ledger/postings.ts';
 import { type Seal, sealOf } from './ledger/settlement.ts';
-import type { Dispute } from './ledger/tables.ts';
+import { type Dispute, disputesIn, type ListedDispute } from './ledger/tables.ts';
 import { Refusals } from './refusals.ts';
 import { ReplicatedAccounts } from './replicated-accounts.ts';
 import { revokePromotion } from './revoke-promotion.ts';
@@ -187,8 +187,8 @@ export class NodeAccounts {
   }
 
   /** Lists the disputes over wrong results from other nodes, including dismissed ones. */
-  disputes(): Promise<Result<readonly Dispute[]>> {
-    return this.ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute));
+  disputes(): Promise<Result<readonly ListedDispute[]>> {
+    return this.ledger.read(({ tables }) => disputesIn(tables));
   }
 
   /** Returns the steps of a run that used a wrong result, according to this ledger and those of `payers`. */

@@ -12,7 +12,7 @@ import type { AccountsReader, Balance } from './accounts-reader.ts';
 import { type DisputeFile, disputeFileOf } from './dispute-file.ts';
 import { LEDGER_STREAM, Ledger } from './ledger/ledger.ts';
 import { type AnySeal, replicatedSealOf } from './ledger/settlement.ts';
-import type { Dispute } from './ledger/tables.ts';
+import { disputesIn } from './ledger/tables.ts';
 
 export interface ReplicatedAccountsParts {
   readonly nodeLog: NodeLog | undefined;
@@ -73,8 +73,7 @@ export class ReplicatedAccounts {
           })),
         ),
       seal: () => sealFrom(ledger, records),
-      disputes: (): Promise<Result<readonly Dispute[]>> =>
-        ledger.read(({ tables }) => tables.all('dispute').map(([, dispute]) => dispute)),
+      disputes: () => ledger.read(({ tables }) => disputesIn(tables)),
       disputeFile: async (id): Promise<Result<DisputeFile>> => {
         const found = await ledger.read(({ tables }) => tables.get('dispute', id));
         if (!found.ok) return found;

@@ -87,7 +87,9 @@ export class SpotChecks {
     const isDue = isDoubtful(work) || system.random.next() < auditRatio;
     if (!isDue) return this.#accept(job, [work]);
     this.checked++;
-    const votes = isDoubtful(work) ? [] : await this.#votesOn(job, work, verifiers);
+    // Votes cannot save this node a check that is due anyway, so only a step can ask for them then.
+    const needsVotes = job.invocation.operators !== undefined || !isDoubtful(work);
+    const votes = needsVotes ? await this.#votesOn(job, work, verifiers) : [];
     const answers = [work, ...votes] as const;
     const isAgreed =
       votes.length === Math.max(1, job.quote.verifiers) &&
@@ -174,7 +176,7 @@ export class SpotChecks {
 
   /**
    * Collects votes from random verifiers. Every operator is equally likely, however many nodes it
-   * has. If there are too few operators, no verifier is asked.
+   * has. If there are too few operators, they are asked only for a step that wants their agreement.
    */
   async #votesOn(job: Job, { claim, question }: SignedAnswer, verifiers: Verifiers<SignedAnswer>) {
     const { system, operatorOf } = this.jobs.parts;
@@ -188,7 +190,8 @@ export class SpotChecks {
     const pick = <T>(all: T[]) => all.splice(Math.floor(system.random.next() * all.length), 1);
     const [left, drawn] = [[...byOperator.values()], [] as NodeId[]];
     while (drawn.length < quote.verifiers) {
-      if (drawn.length + left.length < quote.verifiers) return [];
+      if (drawn.length + left.length < quote.verifiers && !invocation.operators) return [];
+      if (left.length === 0) break;
       for (const node of pick(left).flatMap(pick)) {
         const isAble = await verifiers.holdsSkill(node);
         if (isAble && !(await this.jobs.refusalOf(node, invocation.skill))) drawn.push(node);

@@ -5,6 +5,7 @@
 import { hashOf } from '../../actors/index.ts';
 import { errorOf, failure, type Usage, valueIn } from '../../contracts/index.ts';
 import type { Evaluation, RegistryEntry } from '../../skills/index.ts';
+import { confirmationsIn, fewestAgreeing, whyNotAgreed, whyNotOnWorkers } from './agreement.ts';
 import { whyIneligible, whyNotScorable } from './candidates.ts';
 import type { Example } from './examples.ts';
 import type { EvolutionHost, GrantedVersion, Version } from './host.ts';
@@ -18,10 +19,13 @@ import {
   whyUnconfirmed,
 } from './selection.ts';
 
+import type { Verifiers } from './verified-calls.ts';
+
 export { skillFoldersAt } from './candidates.ts';
 export { examplesIn, readExamples } from './examples.ts';
+export { whyNotOnWorkers };
 
-export interface EvolutionOptions {
+export interface EvolutionOptions extends Verifiers {
   /** Candidates get the same grants. */
   readonly current: GrantedVersion;
   /** The registry's versions of the skill. */
@@ -30,7 +34,6 @@ export interface EvolutionOptions {
   readonly oracle: GrantedVersion | undefined;
   readonly candidates: readonly Version[];
   readonly model: (ModelOptions & { readonly rounds: number; readonly seed: number }) | undefined;
-  readonly replicas: number;
 }
 
 /** A version that took part. */
@@ -50,11 +53,21 @@ export interface Winner extends Version {
   readonly receipts: Readonly<Record<string, string>>;
 }
 
+export interface OperatorRecord {
+  readonly operator: string;
+  /** The number of outputs, including those of the retest. */
+  readonly confirmed: number;
+  /** The versions of the skill for which its workers have returned wrong results. */
+  readonly wrongIn: readonly string[];
+}
+
 export interface EvolutionResult {
   /** The current version, and then the candidates in the order of their scoring. */
   readonly entrants: readonly Entrant[];
   readonly winner: Winner | undefined;
   readonly modelUsage: Usage | undefined;
+  /** With workers: what each operator has confirmed, over all versions. */
+  readonly operators: readonly OperatorRecord[] | undefined;
 }
 
 type Scored = Entrant & { readonly score: Score };
@@ -63,6 +76,8 @@ type Scored = Entrant & { readonly score: Score };
 const DISQUALIFYING: ReadonlySet<string> = new Set([
   'VERIFICATION_DISAGREED',
   'VERIFICATION_UNAVAILABLE',
+  // All operators are barred from a version whose results differ between machines.
+  'DELEGATION_FAILED',
 ]);
 const NOTHING_SEEN: ReadonlySet<Example> = new Set();
 
@@ -74,12 +89,15 @@ export async function evolve(
   host: EvolutionHost,
   options: EvolutionOptions,
 ): Promise<EvolutionResult> {
-  const { current, oracle, examples, replicas } = options;
+  const { current, oracle, examples, replicas, onWorkers } = options;
   for (const { skill, target } of oracle ? [current, oracle] : [current]) {
     const reason = whyNotScorable(skill.manifest);
     if (reason !== undefined) valueIn(failure('EVALUATION_FAILED', { skill: target, reason }));
   }
-  const scorer = new Scorer(host, oracle, replicas);
+  const unplaceable = onWorkers && whyNotOnWorkers(current.skill, await host.workers());
+  if (unplaceable)
+    valueIn(failure('EVALUATION_FAILED', { skill: current.target, reason: unplaceable }));
+  const scorer = new Scorer(host, oracle, { replicas, onWorkers });
   host.note(`Scoring ${current.target}`);
   const score = certain(await scorer.score(current, examples), current);
   return new Evolution(host, options, scorer, score).run();
@@ -99,6 +117,7 @@ class Evolution {
   readonly #scorer: Scorer;
   readonly #current: Scored;
   readonly #entrants: Entrant[];
+  readonly #retests: Score[] = [];
 
   constructor(host: EvolutionHost, options: EvolutionOptions, scorer: Scorer, score: Score) {
     this.#host = host;
@@ -118,7 +137,20 @@ class Evolution {
       .filter(({ verdict }) => verdict === 'better')
       .sort((a, b) => correctIn(b.score.marks) - correctIn(a.score.marks));
     const winner = best && (await this.#confirm(best));
-    return { entrants: this.#entrants, winner, modelUsage };
+    const operators = this.#options.onWorkers ? await this.#operators() : undefined;
+    return { entrants: this.#entrants, winner, modelUsage, operators };
+  }
+
+  async #operators(): Promise<readonly OperatorRecord[]> {
+    const scores = [...this.#scored().map(({ score }) => score), ...this.#retests];
+    const confirmed = confirmationsIn(scores.flatMap(({ marks }) => marks));
+    const workers = Map.groupBy(await this.#host.workers(), ({ operator }) => operator);
+    const prefix = `${this.#current.skill.manifest.name}@`;
+    return [...new Set([...Object.keys(confirmed), ...workers.keys()])].sort().map((operator) => {
+      const disputed = new Set(workers.get(operator)?.flatMap(({ wrongIn = [] }) => wrongIn));
+      const wrongIn = [...disputed].filter((skill) => skill.startsWith(prefix)).sort();
+      return { operator, confirmed: confirmed[operator] ?? 0, wrongIn };
+    });
   }
 
   #scored(): Scored[] {
@@ -190,13 +222,15 @@ class Evolution {
   }
 
   async #confirm(best: Scored): Promise<Winner | undefined> {
-    const { current } = this.#options;
+    const { current, onWorkers } = this.#options;
     const { skill, target, why } = best;
     this.#host.note(`Retesting ${target}`);
     const trials = retestOf(best.comparison?.fixed ?? []);
     const before = certain(await this.#scorer.retest(current, trials), current);
     const after = await this.#scorer.retest({ skill, target, grants: current.grants }, trials);
-    const doubt = whyUnconfirmed(before.marks, after.marks);
+    this.#retests.push(before, after);
+    const unagreed = onWorkers ? whyNotAgreed(best.score.marks) : undefined;
+    const doubt = unagreed ?? whyUnconfirmed(before.marks, after.marks);
     if (doubt !== undefined) {
       const at = this.#entrants.indexOf(best);
       this.#entrants[at] = { ...best, verdict: 'unconfirmed', why: doubt };
@@ -208,14 +242,15 @@ class Evolution {
   }
 
   #evaluationOf({ score, ancestors }: Scored): Evaluation {
-    const { examples, oracle, model, replicas } = this.#options;
+    const { examples, oracle, model, replicas, onWorkers } = this.#options;
     const stated = examples.map(({ place: _, ...example }) => hashOf(example)).sort();
     return {
       evaluator: hashOf({ examples: stated, oracle: oracle?.skill.contentHash }),
       examples: examples.length,
       correct: correctIn(score.marks),
       correctBefore: correctIn(this.#current.score.marks),
-      replicas,
+      replicas: fewestAgreeing(score.marks, replicas),
+      ...(onWorkers && { operators: confirmationsIn(score.marks) }),
       ...(model &&
         ancestors && {
           proposal: { model: model.model, seed: model.seed, ancestors: [...ancestors] },

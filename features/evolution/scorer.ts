@@ -3,7 +3,7 @@ import { hashOf } from '../../actors/index.ts';
 import { type ErrorCode, failure, type Json, preview, valueIn } from '../../contracts/index.ts';
 import type { Example } from './examples.ts';
 import type { EvolutionHost, GrantedVersion } from './host.ts';
-import { type CallResult, callEach } from './verified-calls.ts';
+import { type CallResult, callEach, type Verifiers } from './verified-calls.ts';
 
 export interface Verdict {
   readonly isCorrect: boolean;
@@ -43,14 +43,14 @@ const OWN_FAILURES: ReadonlySet<ErrorCode> = new Set([
 export class Scorer {
   readonly #host: EvolutionHost;
   readonly #oracle: GrantedVersion | undefined;
-  readonly #replicas: number;
+  readonly #verifiers: Verifiers;
   /** Equal results get equal verdicts, even from an oracle that asks a model. */
   readonly #verdicts = new Map<string, Verdict>();
 
-  constructor(host: EvolutionHost, oracle: GrantedVersion | undefined, replicas: number) {
+  constructor(host: EvolutionHost, oracle: GrantedVersion | undefined, verifiers: Verifiers) {
     this.#host = host;
     this.#oracle = oracle;
-    this.#replicas = replicas;
+    this.#verifiers = verifiers;
   }
 
   /** @throws as `callEach` does, or EVALUATION_FAILED if the oracle returns no verdict */
@@ -69,7 +69,7 @@ export class Scorer {
     known: Map<string, Verdict> | undefined,
   ): Promise<Score> {
     const inputs = examples.map(({ input }) => input);
-    const calls = await callEach(this.#host, version, inputs, this.#replicas);
+    const calls = await callEach(this.#host, version, inputs, this.#verifiers);
     const cases = examples.map((example, at) => {
       const result = calls.results[at] as CallResult;
       const question = this.#oracle && questionOf(example, result);
@@ -79,7 +79,9 @@ export class Scorer {
     const open = cases.filter(({ verdict }) => verdict === undefined);
     const questions = open.map(({ question }) => question as Json);
     const oracle = this.#oracle;
-    const answers = oracle && (await callEach(this.#host, oracle, questions, this.#replicas));
+    // The oracle stays in the cluster, because it sees the expected outputs.
+    const inCluster = { ...this.#verifiers, onWorkers: false };
+    const answers = oracle && (await callEach(this.#host, oracle, questions, inCluster));
     for (const [at, each] of open.entries()) {
       each.verdict = verdictIn(answers?.results[at] as CallResult, oracle?.target ?? '');
       known?.set(hashOf(each.question), each.verdict);

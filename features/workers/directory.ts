@@ -5,15 +5,13 @@
 import { NodeLossWatcher } from '../../actors/index.ts';
 import { isGone, type MemberReport } from '../../cluster/index.ts';
 import { type NodeId, sleep, type TimerHandle } from '../../contracts/index.ts';
-import type { ActorSystem } from '../../kernel/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
+import { type ReadAccounts, statementsOf } from './earnings.ts';
 import type { HubAccess } from './hub.ts';
-import type { ConnectedWorker } from './protocol.ts';
-import { RemoteHub } from './remote-hub.ts';
+import type { ConnectedWorker, Statement } from './protocol.ts';
+import { type MemberParts, RemoteHub } from './remote-hub.ts';
 
-export interface DirectoryParts {
-  readonly system: ActorSystem;
-  readonly hub: HubAccess;
+export interface DirectoryParts extends MemberParts {
   readonly members: () => readonly MemberReport[];
 }
 
@@ -42,6 +40,16 @@ export class Directory {
   async list(): Promise<readonly ConnectedWorker[]> {
     const rosters = await Promise.all(this.#hubs().map((member) => this.hubOf(member).roster('')));
     return newestOf(rosters.flatMap((roster) => roster?.workers ?? []));
+  }
+
+  /** Asks every member what the workers have in its ledger. Returns statements in the same order. */
+  statementsOf(workers: readonly NodeId[]): Promise<readonly Statement[]> {
+    const { system, accounts } = this.#parts;
+    const ledgerOf = (member: NodeId): ReadAccounts =>
+      member === system.node
+        ? accounts
+        : (some) => new RemoteHub(system, member, this.#losses).accounts(some);
+    return statementsOf(workers, this.#hubs().map(ledgerOf));
   }
 
   /** Calls `onChange` with all workers whenever they change. Only the first call has an effect. */

@@ -12,7 +12,7 @@ import {
 } from '../../actors/index.ts';
 import { failure, LIMITS, type SkeinError } from '../../contracts/index.ts';
 import { recordPause } from '../../kernel/index.ts';
-import { checkedWork } from './checked-work.ts';
+import { CHOSE_EFFECTS, checkedWork, hasChosenEffects } from './checked-work.ts';
 import type { ConnectedWorker } from './protocol.ts';
 import type { Applicant } from './scheduler.ts';
 import { type Dispatch, type Setback, Slot, type SlotParts } from './slot.ts';
@@ -27,12 +27,14 @@ export interface DispatcherParts extends SlotParts {
   readonly count: (outcome: Outcome) => void;
 }
 
-/** After this many workers were lost during a call, the node executes it itself. */
+/** After this many workers have given a call no result, the node executes it itself. */
 const LOSSES_MAX = 3;
 /** One tenant may fill only half of the queue. */
 const CALLS_PER_TENANT_MAX = LIMITS.waitingCalls / 2;
 /** How long a worker is skipped after the terms have excluded it. */
 const REFUSED_MS = 10_000;
+
+const isConclusive = ({ result, limitTouched }: Execution): boolean => result.ok && !limitTouched;
 
 export class Dispatcher {
   readonly #parts: DispatcherParts;
@@ -46,13 +48,18 @@ export class Dispatcher {
 
   async execute(call: WorkerCall): Promise<Execution> {
     const { system } = this.#parts;
-    const { skill, tenant, place, task = '', timeLeftMs = ATTEMPT_MS } = call.invocation;
+    const { skill, tenant, place, operators, task = '', timeLeftMs = ATTEMPT_MS } = call.invocation;
     // A replica for `verify` is only worth something if this node can trust it.
     if (call.invocation.tape || call.invocation.resumes) return call.here();
     const open = this.#openByTenant.get(tenant) ?? 0;
     if (open >= CALLS_PER_TENANT_MAX || this.#calls.size >= LIMITS.waitingCalls)
       return this.#unplaced(call, 'too many calls already wait for workers');
-    const demand = { tenant, labels: place?.labels ?? {}, skill: skill.contentHash };
+    const demand = {
+      tenant,
+      labels: place?.labels ?? {},
+      skill: skill.contentHash,
+      needsAgreement: operators !== undefined,
+    };
     const nowMs = system.clock.monotonicMs();
     const [run = ''] = task.split('/');
     const untilMs = nowMs + timeLeftMs;
@@ -76,13 +83,14 @@ export class Dispatcher {
     this.#parts.scheduler.drop(isOver);
   }
 
-  async #place(call: Dispatch, applicant: Applicant): Promise<Execution> {
+  /** `setbacks` counts the workers that have had the call, and gave no usable result. */
+  async #place(call: Dispatch, applicant: Applicant, setbacks = 0): Promise<Execution> {
     const { system, scheduler, guard } = this.#parts;
     const { mayLeave } = applicant;
     const { invocation, demand } = call;
     const isWanted = (): boolean =>
       this.#calls.get(applicant) === true && system.clock.monotonicMs() < applicant.untilMs;
-    let losses = 0;
+    let losses = setbacks;
     while (isWanted()) {
       const isLast =
         losses === LOSSES_MAX || (losses > 0 && scheduler.available(demand).length === 0);
@@ -113,9 +121,14 @@ export class Dispatcher {
       const ended = await checkedWork(this.#parts, call, slot, job.value);
       this.#record(call, worker, ended);
       if (!('outcome' in ended)) return ended;
-      if (ended.outcome !== 'lost') return this.#takeOver(call, worker, ended);
       losses++;
       applicant.hopefulAtMs = system.clock.monotonicMs();
+      if (ended.outcome === 'lost') continue;
+      const own = await this.#takeOver(call, worker, ended);
+      if (!demand.needsAgreement || !isConclusive(own)) return own;
+      // The other operators replay this node's execution, so one worker cannot prevent their agreement.
+      const replay = { ...invocation, tape: own.tape };
+      return this.#place({ ...call, invocation: replay, here: async () => own }, applicant, losses);
     }
     const isForHere = isWanted() && (losses > 0 || !mayLeave());
     return isForHere ? call.here() : this.#unplaced(call, scheduler.explain(demand));
@@ -133,6 +146,7 @@ export class Dispatcher {
     if (!('outcome' in ended)) return scheduler.suspensionsOf(call.demand).succeeded(worker);
     // A failure may be the skill's own, which is known only after this node has tried.
     if (ended.outcome === 'failed') return;
+    scheduler.demote(worker, call.demand);
     const facts = { worker: worker.node, operator: worker.operator, task: call.invocation.task };
     system.log.warn('a worker gave no usable result', { ...facts, ...ended });
   }
@@ -141,8 +155,10 @@ export class Dispatcher {
   async #takeOver(call: Dispatch, worker: ConnectedWorker, setback: Setback): Promise<Execution> {
     const { system, scheduler } = this.#parts;
     const execution = await call.here();
-    if (!execution.result.ok || execution.limitTouched) return execution;
+    const isOfSkill = setback === CHOSE_EFFECTS && hasChosenEffects(execution, call.invocation);
+    if (isOfSkill || !isConclusive(execution)) return execution;
     const { outcome, reason } = setback;
+    scheduler.demote(worker, call.demand);
     scheduler.suspensionsOf(call.demand).failed(worker, reason);
     if (outcome === 'failed') {
       const facts = { worker: worker.node, operator: worker.operator, reason };

@@ -5,7 +5,8 @@
 import { type ByteStream, type NodeId, type TimerHandle, within } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { nodeIdOf } from '../../transport/index.ts';
-import type { Admission, ConnectedWorker, Hello, Origin } from './protocol.ts';
+import { StatementTimer } from './earnings.ts';
+import type { Admission, ConnectedWorker, Hello, Origin, Statement } from './protocol.ts';
 import { type Delivery, type OrderLimits, WorkerLink } from './worker-link.ts';
 
 /** The workers of one hub. `version` changes whenever they do. */
@@ -30,6 +31,20 @@ export type Admit = (
   own: readonly ConnectedWorker[],
 ) => Admission['refusal'];
 
+export interface HubParts {
+  readonly system: ActorSystem;
+  readonly refusalOf: Admit;
+  /** Returns a statement for each worker, in the same order. Never rejects. */
+  readonly statementsOf: (workers: readonly NodeId[]) => Promise<readonly Statement[]>;
+}
+
+interface Connection {
+  readonly worker: ConnectedWorker;
+  readonly link: WorkerLink;
+  /** A worker of an earlier release would close the connection on a statement. */
+  readonly wantsStatements: boolean;
+}
+
 interface Reservation {
   readonly link: WorkerLink;
   /** Frees the slot if its holder has died. It does not run during an order. */
@@ -51,16 +66,18 @@ export class Hub implements HubAccess {
   readonly #refusalOf: Admit;
   /** All connections, including those that are still in the handshake. */
   readonly #links = new Set<WorkerLink>();
-  readonly #workers = new Map<NodeId, { worker: ConnectedWorker; link: WorkerLink }>();
+  readonly #workers = new Map<NodeId, Connection>();
+  readonly #statements: StatementTimer;
   readonly #reservations = new Map<string, Reservation>();
   #version: string;
   #changed = Promise.withResolvers<void>();
   #announcement: TimerHandle | undefined;
 
-  constructor(system: ActorSystem, refusalOf: Admit) {
+  constructor({ system, refusalOf, statementsOf }: HubParts) {
     this.#system = system;
     this.#refusalOf = refusalOf;
     this.#version = this.#newName();
+    this.#statements = new StatementTimer(system.timers, () => this.#sendStatements(statementsOf));
   }
 
   get size(): number {
@@ -89,7 +106,7 @@ export class Hub implements HubAccess {
     const refuse = (reason: string, isFinal: boolean): undefined =>
       void link.refuse({ hub, refusal: { reason, isFinal } });
     if (typeof hello === 'string') return refuse(hello, true);
-    const { key, slots, labels, version } = hello;
+    const { key, slots, labels, version, wantsStatements = false } = hello;
     const node = nodeIdOf(Buffer.from(key, 'base64url'));
     // The earlier connection may be dead without this node having noticed yet.
     this.disconnect(node, 'the worker has connected again');
@@ -98,11 +115,20 @@ export class Hub implements HubAccess {
     const worker = { node, key, hub, ...origin, slots, labels, version, connectedAtMs };
     const refusal = this.#refusalOf(worker, this.#list());
     if (refusal) return refuse(refusal.reason, refusal.isFinal);
-    this.#workers.set(node, { worker, link });
+    this.#workers.set(node, { worker, link, wantsStatements });
     link.admit(hub, slots);
+    this.#statements.soon();
     this.#announce();
     log.info('worker connected', { worker: node, ...origin });
     return node;
+  }
+
+  /** Returns false if no worker wants one. */
+  async #sendStatements(statementsOf: HubParts['statementsOf']): Promise<boolean> {
+    const readers = [...this.#workers.values()].filter(({ wantsStatements }) => wantsStatements);
+    const statements = await statementsOf(readers.map(({ worker }) => worker.node));
+    for (const [at, statement] of statements.entries()) readers[at]?.link.sendStatement(statement);
+    return readers.length > 0;
   }
 
   #announce(): void {
@@ -143,6 +169,7 @@ export class Hub implements HubAccess {
     reservation.expiry.cancel();
     const delivery = await reservation.link.order(text, limits);
     reservation.expiry = this.#expire(ticket);
+    this.#statements.soon();
     return delivery;
   }
 
@@ -156,6 +183,7 @@ export class Hub implements HubAccess {
   close(): void {
     for (const link of this.#links) link.close('the node is stopping');
     this.#announcement?.cancel();
+    this.#statements.close();
     this.#changed.resolve();
   }
 

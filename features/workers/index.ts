@@ -17,6 +17,7 @@ import { counterOf, gaugeOf } from '../../telemetry/index.ts';
 import { identityOf, unseated } from './admission.ts';
 import { Directory } from './directory.ts';
 import { Dispatcher } from './dispatcher.ts';
+import type { ReadAccounts } from './earnings.ts';
 import { type Admit, Hub } from './hub.ts';
 import type { ConnectedWorker, Origin } from './protocol.ts';
 import { answerMember } from './remote-hub.ts';
@@ -27,7 +28,7 @@ import { WorkerClient, type WorkerOptions } from './worker/worker-client.ts';
 /** What `node.workers` is inside this feature. */
 export interface NodeWorkers extends WorkerDelegation, WorkersApi {
   /** Creates the worker that offers this node's sandbox to a cluster. It stops with the node. */
-  createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall'>): WorkerClient;
+  createWorker(options: WorkerOptions & Pick<ExecutorParts, 'onCall' | 'cheats'>): WorkerClient;
 }
 
 const NO_CLUSTER =
@@ -54,8 +55,17 @@ export const feature: FeatureModule = {
       const reason = unseated([...elsewhere, ...own, worker], cohorts.value).get(worker.node);
       return reason === undefined ? undefined : { reason, isFinal: true };
     };
-    const hub = new Hub(system, refusalOf);
-    const directory = new Directory({ system, hub, members: () => membership?.members() ?? [] });
+    const accounts: ReadAccounts = async (some) => {
+      const read = await delegationGuard().accountsOf(some);
+      return read.ok ? read.value : undefined;
+    };
+    const hub: Hub = new Hub({
+      system,
+      refusalOf,
+      statementsOf: (some) => directory.statementsOf(some),
+    });
+    const members = () => membership?.members() ?? [];
+    const directory = new Directory({ system, hub, accounts, members });
     const scheduler = new Scheduler(system);
     const calls = metrics && counterOf(metrics.meter, 'skein_worker_calls_total');
     const dispatcher = new Dispatcher({
@@ -86,9 +96,14 @@ export const feature: FeatureModule = {
       },
       giveUp: (run) => dispatcher.giveUp(run),
       memberGone: (member) => directory.memberGone(member),
-      answer: (member, request) => answerMember({ system, hub }, member, request),
+      answer: (member, request) => answerMember({ system, hub, accounts }, member, request),
       accept: (stream, origin) => hub.accept(stream, Object.fromEntries(origin) as Origin),
-      list: async () => (membership ? success(await directory.list()) : NO_LIST),
+      list: async () => {
+        if (!membership) return NO_LIST;
+        const all = await directory.list();
+        const statements = await directory.statementsOf(all.map((worker) => worker.node));
+        return success(all.map((worker, at) => ({ ...worker, ...statements[at] })));
+      },
       createWorker: (options) => workerOf(context, options),
     };
     const stop = (): void => {
@@ -112,7 +127,7 @@ function mayLeave(invocation: Invocation, context: FeatureContext): boolean {
 
 function workerOf(
   { node: { system }, key, pool, options, stopping, delegationGuard }: FeatureContext,
-  { onCall, ...own }: Parameters<NodeWorkers['createWorker']>[0],
+  { onCall, cheats, ...own }: Parameters<NodeWorkers['createWorker']>[0],
 ): WorkerClient {
   const executor = new Executor({
     invoke: async (invocation) => {
@@ -123,6 +138,7 @@ function workerOf(
     },
     sign: (keeper, task, execution) => delegationGuard().sign(keeper, task, execution),
     limits: options.policy,
+    cheats,
     // A call that the stop has interrupted has not failed.
     onCall: (execution) => stopping.aborted || onCall?.(execution),
   });

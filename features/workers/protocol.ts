@@ -6,6 +6,7 @@
  *     hub     admission   whether it is accepted
  *     hub     order       one call, numbered from 1
  *     worker  reply       under the same number
+ *     hub     statement   its earnings whenever they change, if its hello asked for that
  *
  * After the hello a worker can only reply. No message lets it ask the cluster for anything. Fields
  * that a side does not know are ignored, because workers upgrade at their own pace.
@@ -55,6 +56,7 @@ const HelloSchema = Type.Object({
   protocol: Type.Literal(PROTOCOL_VERSION),
   key: word,
   signature: word,
+  wantsStatements: Type.Optional(Type.Boolean()),
   ...abilities,
 });
 const AdmissionSchema = Type.Object({
@@ -65,6 +67,23 @@ const OrderSchema = Type.Object({
   ...SignedTaskSchema.properties,
   keeper: word,
   package: Type.Optional(Type.Object({ manifest: Type.Unknown(), source: Type.String() })),
+});
+
+const units = (description: string) => Type.String({ pattern: '^\\d{1,40}$', description });
+const account = {
+  earned: units('What the worker is owed, in whole units.'),
+  stake: units('Its collateral, in whole units.'),
+  wrongIn: Type.Array(word, {
+    description: 'The skills, as NAME@VERSION, about which it has an open dispute.',
+  }),
+};
+export const AccountSchema = Type.Object(account);
+/** The sum of a worker's accounts with all running members. */
+export const StatementSchema = Type.Object({
+  ...account,
+  unreadLedgers: Type.Integer({
+    description: 'The members that did not answer, and are left out.',
+  }),
 });
 
 /** A connected worker, as hubs describe it to the other members. */
@@ -85,7 +104,10 @@ export const WorkerSchema = Type.Object({
 export type Challenge = Static<typeof ChallengeSchema>;
 export type Hello = Static<typeof HelloSchema>;
 export type Admission = Static<typeof AdmissionSchema>;
+export type Statement = Static<typeof StatementSchema>;
 export type ConnectedWorker = Static<typeof WorkerSchema>;
+/** A node of an earlier release lists a worker without a statement. */
+export type ListedWorker = ConnectedWorker & Partial<Statement>;
 /** What the gateway knows about a connection. */
 export type Origin = Pick<ConnectedWorker, 'operator' | 'tenant' | 'address'>;
 
@@ -112,6 +134,7 @@ export function readerOf<T>(check: (value: unknown) => Checked<unknown>) {
 export const readChallenge = readerOf<Challenge>(checker(ChallengeSchema));
 export const readHello = readerOf<Hello>(checker(HelloSchema));
 export const readAdmission = readerOf<Admission>(checker(AdmissionSchema));
+export const readStatement = readerOf<Statement>(checker(StatementSchema));
 export const readOrder = readerOf<Order>(checker(OrderSchema));
 
 /** Returns what a worker signs to prove that it has its key. */

@@ -1,11 +1,12 @@
 /** Reaches the hub of another member, and serves this node's hub to the others. */
 import Type, { type Static } from 'typebox';
-import { delegateOf, type NodeLossWatcher } from '../../actors/index.ts';
+import { delegateOf, type NodeLossWatcher, type WorkerAccount } from '../../actors/index.ts';
 import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import { checker, fits, LIMITS, type NodeId } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import { ACCOUNTS_PER_REQUEST, type ReadAccounts } from './earnings.ts';
 import { type HubAccess, ROSTER_WAIT_MS, type Roster, SLOT_WAIT_MS } from './hub.ts';
-import { readerOf, WorkerSchema } from './protocol.ts';
+import { AccountSchema, readerOf, WorkerSchema } from './protocol.ts';
 import type { Delivery, OrderLimits } from './worker-link.ts';
 
 const name = Type.String({ maxLength: 100 });
@@ -13,6 +14,10 @@ const RequestSchema = Type.Union([
   Type.Object({ kind: Type.Literal('roster'), after: name }),
   Type.Object({ kind: Type.Literal('reserve'), worker: Type.Unsafe<NodeId>(name) }),
   Type.Object({ kind: Type.Literal('release'), ticket: name }),
+  Type.Object({
+    kind: Type.Literal('accounts'),
+    workers: Type.Array(Type.Unsafe<NodeId>(name), { maxItems: ACCOUNTS_PER_REQUEST }),
+  }),
   Type.Object({
     kind: Type.Literal('order'),
     ticket: name,
@@ -25,6 +30,7 @@ const isRequest = fits(RequestSchema);
 const readRoster = readerOf<Roster>(
   checker(Type.Object({ version: name, workers: Type.Array(WorkerSchema) })),
 );
+const readAccounts = readerOf<readonly WorkerAccount[]>(checker(Type.Array(AccountSchema)));
 
 /** Added to the time for which the hub may hold a request. */
 const NETWORK_MS = 5_000;
@@ -37,9 +43,16 @@ async function textOf(system: ActorSystem, sender: NodeId, carried: unknown): Pr
   return text.ok ? { text: text.value } : { lost: text.error.message };
 }
 
+export interface MemberParts {
+  readonly system: ActorSystem;
+  readonly hub: HubAccess;
+  /** Reads this node's own ledger. */
+  readonly accounts: ReadAccounts;
+}
+
 /** Returns null for a request that is malformed or cannot be met. */
 export async function answerMember(
-  { system, hub }: { readonly system: ActorSystem; readonly hub: HubAccess },
+  { system, hub, accounts }: MemberParts,
   member: NodeId,
   request: unknown,
 ): Promise<unknown> {
@@ -48,6 +61,8 @@ export async function answerMember(
   switch (request.kind) {
     case 'roster':
       return carry(JSON.stringify(await hub.roster(request.after)));
+    case 'accounts':
+      return carry(JSON.stringify((await accounts(request.workers)) ?? null));
     case 'reserve':
       return { text: (await hub.reserve(request.worker)) ?? '' };
     case 'release':
@@ -76,6 +91,12 @@ export class RemoteHub implements HubAccess {
     const reply = await this.#ask({ kind: 'roster', after }, after === '' ? 0 : ROSTER_WAIT_MS);
     const roster = 'text' in reply ? readRoster(reply.text) : undefined;
     return typeof roster === 'string' ? undefined : roster;
+  }
+
+  async accounts(workers: readonly NodeId[]): Promise<readonly WorkerAccount[] | undefined> {
+    const reply = await this.#ask({ kind: 'accounts', workers: [...workers] }, 0);
+    const accounts = 'text' in reply ? readAccounts(reply.text) : undefined;
+    return typeof accounts === 'string' ? undefined : accounts;
   }
 
   async reserve(worker: NodeId): Promise<string | undefined> {

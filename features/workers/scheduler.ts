@@ -3,6 +3,7 @@
  * free worker is equally likely to get a call, however many workers it connects.
  */
 import { keepNewest, type NodeId, type Ports, type TimerHandle } from '../../contracts/index.ts';
+import { Demotions } from './demotions.ts';
 import type { ConnectedWorker } from './protocol.ts';
 import { Suspensions } from './suspensions.ts';
 
@@ -12,6 +13,8 @@ export interface Demand {
   readonly labels: Readonly<Record<string, string>>;
   /** The content hash of the skill. */
   readonly skill: string;
+  /** The workers of several operators must agree on the result. */
+  readonly needsAgreement: boolean;
 }
 
 /** A call that needs a worker. */
@@ -45,6 +48,7 @@ export class Scheduler {
   readonly #inFlight = new Map<NodeId, number>();
   /** By the content hash of a skill. */
   readonly #suspensions = new Map<string, Suspensions>();
+  readonly #demotions = new Map<string, Demotions>();
   /** Calls with the same demand share a queue, so that each queue needs only one search. */
   readonly #queues = new Map<string, Waiter[]>();
   #ticker: TimerHandle | undefined;
@@ -65,8 +69,8 @@ export class Scheduler {
   /** Resolves with a worker, which must be released, or with undefined if the call has given up. */
   acquire(applicant: Applicant): Promise<ConnectedWorker | undefined> {
     const { promise, resolve: settle } = Promise.withResolvers<ConnectedWorker | undefined>();
-    const { tenant, labels, skill } = applicant.demand;
-    const key = JSON.stringify([tenant, labels, skill]);
+    const { tenant, labels, skill, needsAgreement } = applicant.demand;
+    const key = JSON.stringify([tenant, labels, skill, needsAgreement]);
     const queue = this.#queues.get(key) ?? [];
     const before = queue.findLastIndex((each) => each.applicant.sinceMs <= applicant.sinceMs);
     queue.splice(before + 1, 0, { applicant, settle });
@@ -79,6 +83,14 @@ export class Scheduler {
     const suspensions = this.#suspensions.get(skill) ?? new Suspensions(this.#ports);
     keepNewest(this.#suspensions, skill, suspensions, SKILLS_MAX);
     return suspensions;
+  }
+
+  /** Makes the worker's operator the last resort of calls that need agreement. Other calls ignore it. */
+  demote(worker: ConnectedWorker, { skill, needsAgreement }: Demand): void {
+    if (!needsAgreement) return;
+    const demotions = this.#demotions.get(skill) ?? new Demotions(this.#ports.clock);
+    keepNewest(this.#demotions, skill, demotions, SKILLS_MAX);
+    demotions.demote(worker);
   }
 
   take({ node }: ConnectedWorker): void {
@@ -175,7 +187,9 @@ export class Scheduler {
   /** Returns the suitable workers that are not suspended, whether busy or free. */
   available(demand: Demand): readonly ConnectedWorker[] {
     const [suspensions, nowMs] = [this.suspensionsOf(demand), this.#ports.clock.monotonicMs()];
-    return this.#suitable(demand).filter((worker) => !suspensions.has(worker, nowMs));
+    const able = this.#suitable(demand).filter((worker) => !suspensions.has(worker, nowMs));
+    const demotions = demand.needsAgreement ? this.#demotions.get(demand.skill) : undefined;
+    return demotions?.preferred(able) ?? able;
   }
 
   #loadOf({ node, slots }: ConnectedWorker): number {

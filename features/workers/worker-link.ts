@@ -9,6 +9,7 @@ import {
   HANDSHAKE_BYTES,
   type Hello,
   readHello,
+  type Statement,
   signedBytesOf,
 } from './protocol.ts';
 
@@ -31,6 +32,8 @@ export interface LinkEvents {
 const HANDSHAKE_MS = 30_000;
 /** A refused worker gets this long to read the reason. */
 const FAREWELL_MS = 1_000;
+/** A statement must fit into `HANDSHAKE_BYTES`. */
+const DISPUTED_SKILLS_MAX = 40;
 
 export class WorkerLink {
   readonly #ports: Pick<Ports, 'timers'>;
@@ -43,6 +46,7 @@ export class WorkerLink {
   #freeSlots = 0;
   #orders = 0;
   #closedFor: string | undefined;
+  #lastStatement = '';
 
   constructor(
     stream: ByteStream,
@@ -87,6 +91,14 @@ export class WorkerLink {
     this.#deadline = this.#ports.timers.after(FAREWELL_MS, () =>
       this.close(admission.refusal.reason),
     );
+  }
+
+  /** Does nothing if the worker already has this statement. */
+  sendStatement(statement: Statement): void {
+    const wrongIn = statement.wrongIn.slice(0, DISPUTED_SKILLS_MAX);
+    const text = JSON.stringify({ ...statement, wrongIn });
+    if (text !== this.#lastStatement) this.#messages.send(HANDSHAKE, text);
+    this.#lastStatement = text;
   }
 
   /** Takes a slot as soon as one is free. Returns false if none was free within `waitMs`. */

@@ -3,7 +3,7 @@
 import type { CallContract, Granted, OfAttempt, skillPoolActor } from '../../actors/index.ts';
 import {
   attemptMsOf,
-  confidenceOf,
+  checksOf,
   type Execution,
   executionOf,
   failedWith,
@@ -83,7 +83,6 @@ export const seedOf = (runId: string, { step, call, attempt }: OfAttempt): strin
 export const invocationOf = (made: Attempt): Invocation => {
   const { runId, tenant, step, skill, contract, call, attempt, input, startWallMs } = made;
   const { cpuMs } = made.short ?? contract.resources;
-  const confidence = confidenceOf(step);
   return {
     skill: made.executes ?? skill,
     ...(made.executes && { isDirect: true, fetch: made.fetch }),
@@ -98,7 +97,7 @@ export const invocationOf = (made: Attempt): Invocation => {
     ...(skill.manifest.reuseContext && !step.verify ? { mayReuseContext: true } : {}),
     ...(made.sortsKeys && { sortsKeys: true }),
     ...(step.place ? { place: step.place } : {}),
-    ...(confidence ? { confidence } : {}),
+    ...checksOf(step),
   };
 };
 

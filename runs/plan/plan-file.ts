@@ -27,6 +27,7 @@ import { toolsOf } from '../engine/tool-calls.ts';
 import { conditionProblem, referencesOf } from './conditions.ts';
 import { stepsBlockedByCycle } from './plan-graph.ts';
 import { referenceProblem, referencesIn, stepOf } from './references.ts';
+import { verifyMismatch } from './verify-settings.ts';
 
 const checkWhole = checker(PlanSchema);
 const checkStep = checker(StepSchema);
@@ -172,19 +173,8 @@ function stepProblem(step: Step, pointer: string, known: Known): Problem | undef
     const others = new Set([...known.ids].filter((id) => id !== step.id));
     return unknownStep(need, `${pointer}/needs/${at}`, others);
   }
-  const { replicas = 0, quorum = 0 } = step.verify ?? {};
-  const fields =
-    Object.keys(step.verify ?? {})
-      .sort()
-      .join(' and ') || 'nothing';
-  if (step.verify && fields !== 'confidence' && fields !== 'quorum and replicas') {
-    const expected = 'either confidence, or replicas and quorum';
-    return { pointer: `${pointer}/verify`, found: fields, expected };
-  }
-  if (quorum > replicas) {
-    const expected = `at most ${replicas}, the number of replicas`;
-    return { pointer: `${pointer}/verify/quorum`, found: String(quorum), expected };
-  }
+  const unverifiable = verifyMismatch(step);
+  if (unverifiable) return { ...unverifiable, pointer: `${pointer}${unverifiable.pointer}` };
   const misplaced = OF_ONE_SKILL.find((name) => step.tools && step[name] !== undefined);
   if (misplaced !== undefined) {
     const expected = `no ${misplaced} in a step with tools`;

@@ -22,6 +22,7 @@ import {
 } from '../../contracts/index.ts';
 import { StepSchema } from '../../contracts/schemas.ts';
 import { commandDigest, FetchHintSchema } from '../../sandbox/index.ts';
+import { verifyMismatch } from '../plan/verify-settings.ts';
 import { type Timing, TimingSchema, timingOf } from './call-options.ts';
 
 /** Something that a workflow's code asks for. */
@@ -232,20 +233,8 @@ export function optionsOf({ options, target }: Command, isChild: boolean): Resul
       found: 'no limit',
       expected: "attempts, a duration such as for: '3d', or both",
     });
-  const { replicas, quorum, confidence } = checked.value.verify ?? {};
-  const isPaired = replicas === undefined ? !quorum : (quorum ?? Infinity) <= replicas;
-  if (
-    checked.value.verify &&
-    !(isPaired && (replicas === undefined) !== (confidence === undefined))
-  ) {
-    const expected = 'replicas with a quorum of at most that many, or a confidence';
-    return failure('ARGUMENT_INVALID', {
-      argument,
-      pointer: '/verify',
-      found: 'other settings',
-      expected,
-    });
-  }
+  const unverifiable = verifyMismatch(checked.value);
+  if (unverifiable) return failure('ARGUMENT_INVALID', { argument, ...unverifiable });
   if (checked.value.place?.peer ?? checked.value.place?.plan) {
     const problem = { found: 'a peer cluster', expected: 'labels or elsewhere' };
     return failure('ARGUMENT_INVALID', { argument, pointer: '/place', ...problem });

@@ -61,7 +61,7 @@ export interface AccountsApi {
 export interface WorkersApi {
   /** Takes the connection of a worker whose API key a gateway has checked. */
   accept(stream: ByteStream, origin: URLSearchParams): void;
-  /** Lists the workers that are connected to any member. */
+  /** Lists the workers that are connected to any member, with their earnings. */
   list(): Promise<Result<readonly object[]>>;
 }
 

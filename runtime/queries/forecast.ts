@@ -2,7 +2,7 @@
  * Forecasts a run without executing it: its calls, their policy decisions, its duration, and
  * whether its budget suffices.
  */
-import { confidenceOf, contractOf, type Quote, quoteOf } from '../../actors/index.ts';
+import { checksOf, contractOf, type Quote, quoteOf } from '../../actors/index.ts';
 import {
   DEFAULT_TENANT,
   type Json,
@@ -158,7 +158,7 @@ function quoted(
 ): Pick<ForecastStep, 'quote'> {
   const contract = contractOf(skill.manifest, terms);
   if (!contract.ok || skill.peer) return {};
-  const call = { skill, ...contract.value, place, confidence: confidenceOf({ place, verify }) };
+  const call = { skill, ...contract.value, place, ...checksOf({ place, verify }) };
   const quote = quoteOf(call, delegationTermsOf(options));
   // Each replica is a paid call.
   const held = `${BigInt(quote.held) * BigInt(verify?.replicas ?? 1)}`;

@@ -51,7 +51,7 @@ export interface RegistryReport {
       readonly version: string;
       readonly atMs: number;
       readonly why: string;
-      readonly score?: Pick<Evaluation, 'examples' | 'correct' | 'correctBefore'>;
+      readonly score?: Pick<Evaluation, 'examples' | 'correct' | 'correctBefore' | 'operators'>;
     }[];
   }[];
 }
@@ -255,8 +255,9 @@ export class NodeSkills {
       const latest = all.value.slice(-REPORTED_PROMOTIONS).map(({ said }) => {
         const { version, atMs, why, evaluation } = said;
         if (!evaluation) return { version, atMs, why };
-        const { examples, correct, correctBefore } = evaluation;
-        return { version, atMs, why, score: { examples, correct, correctBefore } };
+        const { examples, correct, correctBefore, operators } = evaluation;
+        const score = { examples, correct, correctBefore, ...(operators && { operators }) };
+        return { version, atMs, why, score };
       });
       return { name, latest: latest.reverse() };
     });

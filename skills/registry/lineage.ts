@@ -32,6 +32,8 @@ const EvaluationSchema = Type.Object({
   correctBefore: count,
   /** The number of executions that agreed on each output. */
   replicas: count,
+  /** Set if workers scored the version: how many of its outputs each operator's workers confirmed. */
+  operators: Type.Optional(Type.Record(text, count)),
   /** Set if a model wrote the version. `ancestors` are content hashes, nearest first. */
   proposal: Type.Optional(
     Type.Object({ model: text, seed: count, ancestors: Type.Array(text, { maxItems: 1_000 }) }),

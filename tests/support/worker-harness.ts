@@ -58,6 +58,10 @@ export interface WorkerSetup {
   readonly hub?: string;
   /** Changes an execution before it is signed. */
   readonly tamper?: (execution: Execution, call: Invocation) => Execution | Promise<Execution>;
+  /** Falsifies every result, as `skein worker --cheat 100` does. */
+  readonly cheats?: boolean;
+  /** Asks for no statements, like a worker of an earlier release. */
+  readonly isOld?: boolean;
   /** Changes a reply after it was signed. */
   readonly rewrite?: (reply: string) => string;
 }
@@ -139,7 +143,12 @@ export async function workerHarness(
   const startWorker = (setup: WorkerSetup = {}) => {
     const { labels = {}, slots = 1, tamper = (own) => own, rewrite = (own) => own } = setup;
     const key = nodeKeyOf(random.bytes(32));
-    const seen = { orders: [] as string[], bills: [] as bigint[], errors: [] as string[] };
+    const seen = {
+      orders: [] as string[],
+      bills: [] as bigint[],
+      errors: [] as string[],
+      statements: [],
+    };
     const onBilled = ({ cost }) => seen.bills.push(BigInt(cost));
     const signer = new Jobs({ system, key, terms: {}, onBilled });
     const executor = new Executor({
@@ -148,6 +157,7 @@ export async function workerHarness(
         return tamper(executionOf(await asked, call), call);
       },
       sign: (keeper, task, execution) => signer.sign(keeper, task, execution),
+      cheats: () => setup.cheats === true,
     });
     const connected = Promise.withResolvers<void>();
     let pair: ReturnType<typeof dial>;
@@ -166,6 +176,7 @@ export async function workerHarness(
           return success(pair.near);
         },
         onConnected: () => connected.resolve(),
+        ...(!setup.isOld && { onStatement: (statement) => seen.statements.push(statement) }),
         onDisconnected: ({ message }) => seen.errors.push(message),
       },
     );

@@ -1,9 +1,10 @@
-/** The page that lists all nodes. */
+/** The page that lists all nodes, and the workers. */
 import type { SkeinClient } from 'skein/client';
 import { Alerts } from './alerts.tsx';
 import { StaleNotice } from './components.tsx';
 import { NodeCard } from './node-card.tsx';
 import { useQuery } from './session.ts';
+import { WorkersCard } from './workers-card.tsx';
 
 export function NodesPage({ client }: { client: SkeinClient }) {
   const nodes = useQuery(() => client.nodes(), 2_000, []);
@@ -16,6 +17,7 @@ export function NodesPage({ client }: { client: SkeinClient }) {
           <NodeCard key={node.name} client={client} node={node} />
         ))}
       </ul>
+      <WorkersCard client={client} />
     </>
   );
 }

@@ -180,6 +180,7 @@ function Promotions({ skill }: { skill: SkillView }) {
             <td title={at}>{ago(at)}</td>
             <td>
               {score && `${score.correct} of ${score.examples}, up from ${score.correctBefore}`}
+              {score?.operators && `, confirmed by ${Object.keys(score.operators).join(', ')}`}
             </td>
             <td>{why}</td>
           </tr>

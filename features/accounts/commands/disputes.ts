@@ -23,12 +23,12 @@ import { realPorts, realProcesses } from '../../../host/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
 
 import { type DisputeFile, readDispute, verifyDispute } from '../dispute-file.ts';
-import type { Dispute } from '../ledger/tables.ts';
+import type { ListedDispute } from '../ledger/tables.ts';
 
 /** Returns all disputes, oldest first, each with a client for the node that opened it. */
 export async function disputesOf(nodes: NodeClients) {
   const asked = nodes.map(async ({ ask }) =>
-    (await ask<Dispute[]>('disputes')).map((dispute) => ({ ...dispute, ask })),
+    (await ask<ListedDispute[]>('disputes')).map((dispute) => ({ ...dispute, ask })),
   );
   return (await Promise.all(asked)).flat().sort((a, b) => a.atMs - b.atMs);
 }
@@ -57,12 +57,15 @@ export const disputeCommand = (
     return 0;
   });
 
-function show({ id, atMs, claim, skill, task, charged, isLate, isDismissed }: Dispute): void {
+function show(dispute: ListedDispute): void {
+  const { id, atMs, claim, operator, skill, task, charged, isLate, isDismissed } = dispute;
   const units = charged.reduce((sum, { amount }) => sum + BigInt(amount), 0n);
   const did = claim.role === 'work' ? 'answered' : 'verified';
   const state = isDismissed ? 'dismissed' : `open, ${units} charged`;
   printLine(`${bold(id)}  ${shortTime(atMs)}  ${state}`);
-  printLine(`  ${claim.node} ${did} ${skill} wrongly`);
+  printLine(
+    `  ${claim.node} ${did} ${skill} wrongly${operator ? `; its operator is ${operator}` : ''}`,
+  );
   printLine(`  in ${task}, detected ${isLate ? 'after' : 'before'} the result was used`);
 }
 

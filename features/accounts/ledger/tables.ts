@@ -33,6 +33,15 @@ export interface Dispute extends Omit<OrderOf<'convict'>, 'kind'> {
   readonly isDismissed: boolean;
 }
 
+/** A dispute with the operator of the accused node. */
+export type ListedDispute = Dispute & { readonly operator?: string | undefined };
+
+export const disputesIn = (tables: Tables): readonly ListedDispute[] =>
+  tables.all('dispute').map(([, dispute]) => ({
+    ...dispute,
+    operator: tables.get('party', dispute.claim.node)?.operator,
+  }));
+
 export interface Rows {
   /** Stored under the empty key: the number of entries and the hash that covers them all. */
   readonly head: { readonly count: number; readonly hash: string };

@@ -18,12 +18,17 @@ export function addCommands(program: CliCommand): void {
       wholeNumber(1, 64),
     )
     .option('--label <key=value...>', 'label by which steps select workers', labels)
+    .option(
+      '--cheat <percent>',
+      "falsify this share of results, to test the cluster's spot checks",
+      wholeNumber(1, 100),
+    )
     .handle(async (options: WorkerCommandOptions, url: string) =>
       (await import('./worker.ts')).workerCommand(url, options),
     );
   addSettings(worker, 'policy', 'sandboxLevel', 'jitless', 'metricsPort');
   program
-    .add('workers', 'List the workers that are connected to the cluster')
+    .add('workers', 'List the connected workers and their earnings')
     .remote()
     .helpGroup(HELP_GROUPS.federation)
     .example('skein workers')

@@ -15,23 +15,25 @@ import { counted, failure, printable, type Settings, success } from '../../../co
 import { groupDirOf } from '../../../data-directory/index.ts';
 import { realPorts, VERSION } from '../../../host/index.ts';
 import type { NodeWorkers } from '../index.ts';
-import { SLOTS_MAX } from '../protocol.ts';
+import { SLOTS_MAX, type Statement } from '../protocol.ts';
 import { connectTo } from '../worker/connect.ts';
 
 export interface WorkerCommandOptions extends GlobalOptions, Settings {
   readonly keyFile?: string;
   readonly concurrency?: number;
   readonly label?: Readonly<Record<string, string>>;
+  /** The percentage of results to falsify. */
+  readonly cheat?: number;
 }
 
-/** Progress is printed at most this often, and only if there were calls. */
+/** Progress is printed at most this often, and only after calls or payments. */
 const PROGRESS_MS = 10_000;
 const ERROR_CHARACTERS = 300;
 const KEY_ADVICE =
   "Ask the cluster's operator for a key from `skein keys create NAME --role worker`.";
 
 export async function workerCommand(url: string, options: WorkerCommandOptions): Promise<number> {
-  const { data, json, keyFile, label: labels = {} } = options;
+  const { data, json, keyFile, label: labels = {}, cheat = 0 } = options;
   const { concurrency: slots = Math.min(availableParallelism(), SLOTS_MAX) } = options;
   const api = openRemote({ url, keyFile }, 'url');
   if (isInCluster(data) || groupDirOf(data) !== undefined) {
@@ -61,16 +63,19 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
     json ? printJson(event) : printLine(printable(line));
   const calls = { succeeded: 0, failed: 0 };
   let lastError: string | undefined;
+  let account: Statement | undefined;
   let isProgressDue = false;
-  const reportCalls = (): void => {
+  const reportProgress = (): void => {
     isProgressDue = false;
     const { succeeded, failed } = calls;
+    const done = `${counted(succeeded + failed, 'call')} so far, of which ${failed} failed.`;
     const why = lastError === undefined ? '' : ` Last error: ${lastError}`;
-    report(
-      { calls, lastError },
-      `${counted(succeeded + failed, 'call')} so far, of which ${failed} failed.${why}`,
-    );
+    report({ calls, lastError, account }, `${done}${account ? accountText(account) : ''}${why}`);
     lastError = undefined;
+  };
+  const scheduleProgress = (): void => {
+    if (!isProgressDue) realPorts.timers.after(PROGRESS_MS, reportProgress);
+    isProgressDue = true;
   };
   const worker = (node.workers as NodeWorkers).createWorker({
     slots,
@@ -90,17 +95,32 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
     onCall: ({ result }) => {
       calls[result.ok ? 'succeeded' : 'failed']++;
       if (!result.ok) lastError = result.error.message.slice(0, ERROR_CHARACTERS);
-      if (!isProgressDue) realPorts.timers.after(PROGRESS_MS, reportCalls);
-      isProgressDue = true;
+      scheduleProgress();
     },
+    onStatement: (statement) => {
+      const isFirst = account === undefined;
+      const isChanged = accountText(statement) !== (account ? accountText(account) : '');
+      account = statement;
+      if (isChanged && isFirst && !isProgressDue) reportProgress();
+      else if (isChanged) scheduleProgress();
+    },
+    cheats: () => realPorts.random.next() * 100 < cheat,
   });
   const ended = await worker.run();
   await node.close();
-  if (isProgressDue) reportCalls();
+  if (isProgressDue) reportProgress();
   if (ended.ok) return 0;
   return reportError(
     ended.error,
     json,
     ended.error.code === 'API_KEY_REFUSED' ? KEY_ADVICE : undefined,
   );
+}
+
+/** Returns nothing for a worker of a cluster that does not pay. Each sentence starts with a space. */
+function accountText({ earned, stake, wrongIn, unreadLedgers }: Statement): string {
+  const staked = stake === '0' ? '' : `, with a stake of ${stake}`;
+  const partial = unreadLedgers > 0 ? ` (${counted(unreadLedgers, 'ledger')} not read)` : '';
+  const money = earned === '0' && stake === '0' ? '' : ` Earned ${earned}${staked}${partial}.`;
+  return wrongIn.length > 0 ? `${money} Disputed results of ${wrongIn.join(', ')}.` : money;
 }

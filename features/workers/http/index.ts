@@ -8,8 +8,13 @@ import {
   PROBLEM_RESPONSES,
 } from '../../../api/http/index.ts';
 import { success } from '../../../contracts/index.ts';
-import { type ConnectedWorker, WORKER_PATH, WorkerSchema } from '../protocol.ts';
+import { type ListedWorker, StatementSchema, WORKER_PATH, WorkerSchema } from '../protocol.ts';
 import { WorkerGateway } from './worker-gateway.ts';
+
+const ListedSchema = Type.Object({
+  ...WorkerSchema.properties,
+  ...Type.Partial(StatementSchema).properties,
+});
 
 const LIST_WORKERS: Operation = operation('listWorkers', {
   method: 'GET',
@@ -17,10 +22,10 @@ const LIST_WORKERS: Operation = operation('listWorkers', {
   role: 'operator',
   status: 200,
   isCostly: true,
-  summary: 'Lists the workers that are connected to the cluster.',
-  answer: Type.Object({ workers: Type.Array(WorkerSchema) }),
+  summary: 'Lists the workers that are connected to the cluster, with their earnings.',
+  answer: Type.Object({ workers: Type.Array(ListedSchema) }),
   handle: async ({ node }) => {
-    const workers = await node.get<readonly ConnectedWorker[]>('/v1/workers');
+    const workers = await node.get<readonly ListedWorker[]>('/v1/workers');
     return workers.ok ? success({ workers: workers.value }) : workers;
   },
 });

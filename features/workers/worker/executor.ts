@@ -7,6 +7,7 @@ import {
   type DelegationGuard,
   type Execution,
   failedExecution,
+  hashOf,
   type Invocation,
   refusalByWorkers,
 } from '../../../actors/index.ts';
@@ -32,6 +33,8 @@ export interface ExecutorParts {
   readonly sign: DelegationGuard['sign'];
   /** The limits that the worker's operator has set. */
   readonly limits?: ResourceLimits | undefined;
+  /** Returns true for a call whose output is to be falsified, which tests the cluster's spot checks. */
+  readonly cheats?: (() => boolean) | undefined;
   /** Called after each call. */
   readonly onCall?: ((execution: Execution) => void) | undefined;
 }
@@ -57,7 +60,8 @@ export class Executor {
       return writeReply(failedExecution(refusal('the order', order), UNREAD, ''), null);
     const skill = order.package ? verifiedPackageOf(order) : this.#cached(order);
     if (!skill) return NEEDS_PACKAGE;
-    const execution = await this.#execute(order, skill);
+    const honest = await this.#execute(order, skill);
+    const execution = honest.result.ok && this.#parts.cheats?.() ? falsified(honest) : honest;
     this.#parts.onCall?.(execution);
     const reply = writeReply(execution, this.#parts.sign(order.keeper, order, execution));
     if (Buffer.byteLength(reply) <= replyBytesOf(order.request.resources)) return reply;
@@ -91,6 +95,12 @@ export class Executor {
 
 const refusal = (skill: string, reason: string): Failure =>
   failure('SKILL_REFUSED', { skill, reason });
+
+/** The new output is derived from the hash of the right one, so it always differs. */
+function falsified(execution: Execution): Execution {
+  const output = `not ${execution.outputHash?.slice(0, 8)}`;
+  return { ...execution, result: success(output), outputHash: hashOf(output) };
+}
 
 function verifiedPackageOf({
   skill: { name, contentHash },

@@ -19,6 +19,8 @@ import {
   PROTOCOL_VERSION,
   readAdmission,
   readChallenge,
+  readStatement,
+  type Statement,
   signedBytesOf,
 } from '../protocol.ts';
 
@@ -26,6 +28,8 @@ export interface WorkerOptions extends Pick<Hello, 'slots' | 'labels' | 'version
   /** Opens a connection to the cluster. The worker ends on a failure that is not retryable. */
   readonly connect: () => Promise<Result<ByteStream>>;
   readonly onConnected?: (hub: string) => void;
+  /** Called soon after connecting, and whenever the worker's earnings or stake have changed. */
+  readonly onStatement?: (statement: Statement) => void;
   /** Called before each wait for the next attempt. */
   readonly onDisconnected?: (error: SkeinError, retryInMs: number) => void;
 }
@@ -100,12 +104,12 @@ export class WorkerClient {
     };
     const messages: MessageStream = new MessageStream(stream.value, this.#parts.ports.timers, {
       limitOf: (id) => {
-        if (phase !== 'orders') return id === HANDSHAKE ? HANDSHAKE_BYTES : 0;
-        return id !== HANDSHAKE && active < this.#options.slots ? LIMITS.transferBytes : 0;
+        if (id === HANDSHAKE) return HANDSHAKE_BYTES;
+        return phase === 'orders' && active < this.#options.slots ? LIMITS.transferBytes : 0;
       },
       onMessage: (id, text) => {
         if (id !== HANDSHAKE) return void serve(id, text);
-        const failed = shakeHands(text);
+        const failed = phase === 'orders' ? this.#received(text) : shakeHands(text);
         if (!failed) return;
         end(failed);
         messages.close(failed.error.message);
@@ -119,7 +123,8 @@ export class WorkerClient {
 
   #greet(text: string, messages: MessageStream): Failure | undefined {
     const { key, ports } = this.#parts;
-    const { slots, labels, version } = this.#options;
+    const { slots, labels, version, onStatement } = this.#options;
+    const wantsStatements = onStatement !== undefined;
     const challenge = readChallenge(text);
     if (typeof challenge === 'string') return away(`the challenge is invalid (${challenge})`);
     const aheadMs = ports.clock.wallMs() - challenge.nowMs;
@@ -137,9 +142,15 @@ export class WorkerClient {
     } as const;
     messages.send(
       HANDSHAKE,
-      JSON.stringify({ ...identity, slots, labels, version } satisfies Hello),
+      JSON.stringify({ ...identity, slots, labels, version, wantsStatements } satisfies Hello),
     );
     return undefined;
+  }
+
+  #received(text: string): Failure | undefined {
+    const statement = readStatement(text);
+    if (typeof statement === 'string') return away(`a statement is invalid (${statement})`);
+    return void this.#options.onStatement?.(statement);
   }
 
   #admitted(text: string): Failure | undefined {
