@@ -14,8 +14,10 @@ export interface ProgramRun {
   readonly timeoutMs: number;
   /** The program is also killed if it prints nothing for this long. Default: `timeoutMs`. */
   readonly silentMs?: number;
-  /** Variables to add to this process's environment. */
-  readonly env?: Readonly<Record<string, string>>;
+  /** Variables to add to this process's environment. One that is undefined is removed. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
+  /** Receives the standard output and the standard error as they arrive. */
+  readonly onText?: (text: string) => void;
   /** Aborting kills the program and its descendants. */
   readonly signal?: AbortSignal;
 }
@@ -39,12 +41,13 @@ export function runProgram({
   silentMs = timeoutMs,
   env = {},
   signal,
+  onText,
 }: ProgramRun): Promise<ProgramEnd> {
   const { promise, resolve } = Promise.withResolvers<ProgramEnd>();
   // A separate process group allows its descendants to be killed with it.
   const child = spawn(file, [...args], {
     cwd,
-    stdio: ['ignore', 'pipe', 'ignore'],
+    stdio: ['ignore', 'pipe', onText ? 'pipe' : 'ignore'],
     detached: true,
     // Node's test runner sets this variable, and a nested test run would consider itself part of
     // the outer one.
@@ -63,8 +66,9 @@ export function runProgram({
     setTimeout(() => kill(`the program printed nothing for ${silentMs} ms`), silentMs);
   let silence = startSilenceTimer();
   signal?.addEventListener('abort', stop);
-  child.stdout.setEncoding('utf8');
-  child.stdout.on('data', (text: string) => {
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => onText?.(text));
+  child.stdout?.setEncoding('utf8').on('data', (text: string) => {
+    onText?.(text);
     clearTimeout(silence);
     silence = startSilenceTimer();
     if (output.length + text.length > OUTPUT_BYTES_MAX) kill('the program’s output exceeded 1 MiB');

@@ -15,5 +15,11 @@ export function addDemoCommand(program: CliCommand): void {
         .default(1)
         .argParser(wholeNumber(1, 16)),
     )
+    .addOption(
+      new Option(
+        '--network',
+        'show paid workers, a cheater, an evolving skill and a peer cluster, in a temporary folder',
+      ).conflicts('nodes'),
+    )
     .handle(async (options: DemoOptions) => (await import('./demo.ts')).demoCommand(options));
 }

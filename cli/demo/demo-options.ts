@@ -4,4 +4,5 @@ import type { GlobalOptions } from '../shared/output.ts';
 export interface DemoOptions extends GlobalOptions {
   readonly once: boolean;
   readonly nodes: number;
+  readonly network?: boolean;
 }

@@ -2,7 +2,6 @@
  * `skein demo` (`npm start`): starts a node, runs a plan against a flaky price feed, prints the
  * trace and keeps the node running.
  */
-import { ApiKeys } from '../../api/http/index.ts';
 import { startControlServer } from '../../api/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { EffectSettings, SkeinNode } from '../../runtime/index.ts';
@@ -13,22 +12,26 @@ import { startLocalNode } from '../shared/local-node.ts';
 import { green, printJson, printLine, reportError } from '../shared/output.ts';
 import { usageText } from '../shared/usage-text.ts';
 import { clusterDemo } from './cluster-demo.ts';
+import { consoleKeyOf, HTTP_PORT } from './console-access.ts';
 import type { DemoOptions } from './demo-options.ts';
 import { startPriceFeed } from './price-feed.ts';
 import { commentedPlan } from './price-plan.ts';
 import { SAMPLE_MODEL, SAMPLE_PRICE, startSampleModel } from './sample-model.ts';
-
-const HTTP_PORT = 7_420;
-const DAY_MS = 86_400_000;
-const DEMO = 'demo';
+import { SAMPLE_CHANNEL, startSampleWebhook } from './sample-webhook.ts';
 
 export async function demoCommand(options: DemoOptions): Promise<number> {
+  if (options.network) return (await import('./network/network-demo.ts')).networkDemo(options);
   if (options.nodes > 1) return clusterDemo(options);
-  const model = await startSampleModel();
-  return nodeDemo(options, model.effects).finally(model.close);
+  const [model, webhook] = [await startSampleModel(), await startSampleWebhook()];
+  const effects = { ...model.effects, notify: webhook.notify };
+  return nodeDemo(options, effects, webhook.received).finally(model.close).finally(webhook.close);
 }
 
-async function nodeDemo(options: DemoOptions, effects: EffectSettings): Promise<number> {
+async function nodeDemo(
+  options: DemoOptions,
+  effects: EffectSettings,
+  notifications: readonly string[],
+): Promise<number> {
   const print = options.json ? () => undefined : printLine;
   const started = await startLocalNode({
     dataDir: options.data,
@@ -44,7 +47,7 @@ async function nodeDemo(options: DemoOptions, effects: EffectSettings): Promise<
     await node.close();
     return reportError(control.error, options.json);
   }
-  const code = await showPrices(node, options, print);
+  const code = await showPrices(node, options, print, notifications);
   if (options.once) {
     await control.value.close();
     await node.close();
@@ -65,16 +68,8 @@ async function nodeDemo(options: DemoOptions, effects: EffectSettings): Promise<
   return code;
 }
 
-/**
- * Prints how to use the console and the API, with a key that expires after a day or when the demo
- * restarts.
- */
 function printAccess(dataDir: string, url: string, print: (text?: string) => void): void {
-  const keys = new ApiKeys(dataDir, realPorts);
-  keys.revoke(DEMO);
-  const expiresAtMs = realPorts.clock.wallMs() + DAY_MS;
-  // The user who started the demo gets full access.
-  const key = keys.create({ name: DEMO, tenant: 'default', role: 'operator', expiresAtMs });
+  const key = consoleKeyOf(dataDir);
   if (!key.ok) return;
   print(`\nOpen the console in a browser:\n\n  ${url}/#key=${key.value}`);
   print('\nOr call the HTTP API:\n');
@@ -87,6 +82,7 @@ async function showPrices(
   node: SkeinNode,
   options: DemoOptions,
   print: (text?: string) => void,
+  notifications: readonly string[],
 ): Promise<number> {
   const feed = await startPriceFeed();
   print(
@@ -104,18 +100,20 @@ async function showPrices(
     ? () => undefined
     : progressPrinter(realPorts.clock.monotonicMs, printLine);
   const outcome = await node.execute(
-    { target: { kind: 'plan', plan: commentedPlan(feed, SAMPLE_MODEL) } },
+    { target: { kind: 'plan', plan: commentedPlan(feed, SAMPLE_MODEL, SAMPLE_CHANNEL) } },
     onEvent,
   );
   await feed.close();
   const spans = await node.trace(outcome.correlationId, 'asked');
-  if (options.json) printJson({ ...outcome, feedRequests: feed.requests(), spans });
+  if (options.json) printJson({ ...outcome, feedRequests: feed.requests(), notifications, spans });
   else {
     printLine();
     printLine(JSON.stringify(outcome.ok ? outcome.value : outcome.error, null, 2));
     printLine();
     showTrace(spans);
-    printLine(`\nThe run used ${usageText(outcome)}.`);
+    printLine();
+    for (const text of notifications) printLine(`The sample webhook received: ${text}`);
+    printLine(`The run used ${usageText(outcome)}.`);
   }
   return outcome.ok ? 0 : 1;
 }

@@ -34,15 +34,27 @@ const pricePlan = (feed: { readonly host: string; readonly url: string }) => ({
   },
 });
 
-/** The variant for one node: a language model comments on the result. */
-export const commentedPlan = (feed: Parameters<typeof pricePlan>[0], model: string) => {
+/** The variant for one node: a language model comments on the result, and a channel is notified. */
+export const commentedPlan = (
+  feed: Parameters<typeof pricePlan>[0],
+  model: string,
+  channel: string,
+) => {
   const { steps, output, grants, ...plan } = pricePlan(feed);
   const prompt =
     'Compare the price ${steps.latest.priceUsd} with its weekly mean ${steps.summary}.';
   return {
     ...plan,
-    grants: { ...grants, llm: { models: [model] } },
-    steps: [...steps, { id: 'comment', skill: 'ask_model', input: { model, prompt } }],
+    grants: { ...grants, llm: { models: [model] }, notify: { channels: [channel] } },
+    steps: [
+      ...steps,
+      { id: 'comment', skill: 'ask_model', input: { model, prompt } },
+      {
+        id: 'notify',
+        skill: 'notify',
+        input: { channel, subject: 'Price report', text: '${steps.comment.text}' },
+      },
+    ],
     output: { ...output, comment: '${steps.comment.text}' },
   };
 };

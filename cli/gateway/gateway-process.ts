@@ -131,16 +131,18 @@ export async function startGatewayProcess(
   return { url: isOpen ? gatewayUrl(host, port) : undefined, close };
 }
 
+export const isListening = (host: string, port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = connect(port, host, () => resolve(true));
+    socket.once('error', () => resolve(false));
+    socket.once('connect', () => socket.destroy());
+  });
+
 /** Waits for the port to accept connections. Returns false on timeout. */
 async function waitForPort(host: string, port: number): Promise<boolean> {
   const { clock, timers } = realPorts;
   for (const untilMs = clock.monotonicMs() + OPEN_MS; clock.monotonicMs() < untilMs; ) {
-    const isThere = await new Promise<boolean>((resolve) => {
-      const socket = connect(port, host, () => resolve(true));
-      socket.once('error', () => resolve(false));
-      socket.once('connect', () => socket.destroy());
-    });
-    if (isThere) return true;
+    if (await isListening(host, port)) return true;
     await sleep(timers, POLL_MS);
   }
   return false;

@@ -22,6 +22,7 @@ describe('skein demo --once', () => {
       expect(outcome).toMatchObject({
         ok: true,
         feedRequests: 3,
+        notifications: [expect.stringContaining('mean')],
         value: { symbol: 'BTC', latestUsd: 67642.32, comment: expect.stringContaining('mean') },
       });
       expect(outcome.usage.cost).toBeGreaterThan(0);
