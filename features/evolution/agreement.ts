@@ -1,7 +1,7 @@
 /** The rules by which the workers of several operators confirm a version's outputs. */
 
-import { refusalByWorkers } from '../../actors/index.ts';
-import { counted, type SkillPackage } from '../../contracts/index.ts';
+import { hashOf, refusalByWorkers } from '../../actors/index.ts';
+import type { SkillPackage } from '../../contracts/index.ts';
 import type { ScoringWorker } from './host.ts';
 import type { Mark } from './scorer.ts';
 
@@ -33,10 +33,21 @@ export const fewestAgreeing = (marks: readonly Mark[], wanted: number): number =
   outputsIn(marks).reduce((fewest, { executions }) => Math.min(fewest, executions), wanted);
 
 /**
- * A worker's output counts only if the other sampled operators or the node got the same. An output
- * that no worker has confirmed comes from the node alone, which is not what the user asked for.
+ * Returns the marks whose outputs come from the node alone. A worker's output is never among them,
+ * because it counts only if the other sampled operators or the node got the same.
  */
-export function whyNotAgreed(marks: readonly Mark[]): string | undefined {
-  const alone = outputsIn(marks).filter(({ confirmedBy }) => confirmedBy.length === 0).length;
-  return alone === 0 ? undefined : `no worker confirmed ${counted(alone, 'output')}`;
+export const unconfirmedIn = (marks: readonly Mark[]): readonly Mark[] =>
+  marks.filter(({ result }) => !result.error && result.confirmedBy.length === 0);
+
+/** Takes the confirmations of repeated calls that have returned the same output. Verdicts stay as they are. */
+export function withConfirmations(
+  marks: readonly Mark[],
+  repeated: readonly Mark[],
+): readonly Mark[] {
+  const again = new Map(repeated.map(({ example, result }) => [example, result]));
+  return marks.map((mark) => {
+    const [first, second] = [mark.result, again.get(mark.example)];
+    if (first.error || !second || second.error) return mark;
+    return hashOf(first.output) === hashOf(second.output) ? { ...mark, result: second } : mark;
+  });
 }

@@ -3,9 +3,15 @@
  * promotion to its caller, which has an operator's rights.
  */
 import { hashOf } from '../../actors/index.ts';
-import { errorOf, failure, type Usage, valueIn } from '../../contracts/index.ts';
+import { counted, errorOf, failure, type Usage, valueIn } from '../../contracts/index.ts';
 import type { Evaluation, RegistryEntry } from '../../skills/index.ts';
-import { confirmationsIn, fewestAgreeing, whyNotAgreed, whyNotOnWorkers } from './agreement.ts';
+import {
+  confirmationsIn,
+  fewestAgreeing,
+  unconfirmedIn,
+  whyNotOnWorkers,
+  withConfirmations,
+} from './agreement.ts';
 import { whyIneligible, whyNotScorable } from './candidates.ts';
 import type { Example } from './examples.ts';
 import type { EvolutionHost, GrantedVersion, Version } from './host.ts';
@@ -229,16 +235,33 @@ class Evolution {
     const before = certain(await this.#scorer.retest(current, trials), current);
     const after = await this.#scorer.retest({ skill, target, grants: current.grants }, trials);
     this.#retests.push(before, after);
-    const unagreed = onWorkers ? whyNotAgreed(best.score.marks) : undefined;
-    const doubt = unagreed ?? whyUnconfirmed(before.marks, after.marks);
+    const score = onWorkers ? await this.#confirmedByWorkers(best) : best.score;
+    const alone = onWorkers ? unconfirmedIn(score.marks).length : 0;
+    const doubt =
+      alone > 0
+        ? `no worker confirmed ${counted(alone, 'output')}`
+        : whyUnconfirmed(before.marks, after.marks);
     if (doubt !== undefined) {
       const at = this.#entrants.indexOf(best);
       this.#entrants[at] = { ...best, verdict: 'unconfirmed', why: doubt };
       return undefined;
     }
-    const evidence = [after, before, best.score, this.#current.score];
-    const receipts = Object.assign({}, ...evidence.map((score) => score.receipts));
-    return { skill, target, why, evaluation: this.#evaluationOf(best), receipts };
+    const evidence = [after, before, score, this.#current.score];
+    const receipts = Object.assign({}, ...evidence.map((each) => each.receipts));
+    return { skill, target, why, evaluation: this.#evaluationOf({ ...best, score }), receipts };
+  }
+
+  /** Repeats the calls that the node has had to execute alone, such as while the workers were reconnecting. */
+  async #confirmedByWorkers({ skill, target, score }: Scored): Promise<Score> {
+    const examples = unconfirmedIn(score.marks).map(({ example }) => example);
+    if (examples.length === 0) return score;
+    const { grants } = this.#options.current;
+    const repeated = await this.#scorer.retest({ skill, target, grants }, examples);
+    this.#retests.push(repeated);
+    return {
+      marks: withConfirmations(score.marks, repeated.marks),
+      receipts: { ...score.receipts, ...repeated.receipts },
+    };
   }
 
   #evaluationOf({ score, ancestors }: Scored): Evaluation {

@@ -4,7 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
+import { whyDisputed } from '../../../cli/skills/lineage.ts';
 import { valueIn } from '../../../contracts/index.ts';
+import {
+  confirmationsIn,
+  fewestAgreeing,
+  unconfirmedIn,
+  whyNotOnWorkers,
+  withConfirmations,
+} from '../../../features/evolution/agreement.ts';
 import { whyIneligible } from '../../../features/evolution/candidates.ts';
 import { readExamples } from '../../../features/evolution/examples.ts';
 import {
@@ -140,5 +148,45 @@ describe('selection', () => {
         marksOf(() => true, trials),
       ),
     ).toBeUndefined();
+  });
+});
+
+describe('the agreement of workers', () => {
+  const examples = [0, 1, 2].map((input) => ({ place: '', input }));
+  const mark = (at: number, output: number, confirmedBy: string[]) => ({
+    example: examples[at],
+    isCorrect: true,
+    result: { cpuMs: 0, output, confirmedBy, executions: confirmedBy.length + 1 },
+  });
+
+  it('needs two operators and a skill that only computes', () => {
+    const skill = (capabilities) => packageOf({ ...manifestOf('a', '1.0.0'), capabilities }, 'a');
+    const workers = (...operators) => operators.map((operator) => ({ node: '', operator }));
+    expect(whyNotOnWorkers(skill({}), workers('a', 'b'))).toBeUndefined();
+    expect(whyNotOnWorkers(skill({}), workers('a', 'a'))).toContain('only a has any');
+    expect(whyNotOnWorkers(skill({ http: { hosts: ['x.test'] } }), workers('a', 'b'))).toContain(
+      'requests http',
+    );
+  });
+
+  it('takes the confirmation of a repeated call only for the same output', () => {
+    const marks = [mark(0, 0, ['a', 'b']), mark(1, 1, []), mark(2, 2, [])];
+    const merged = withConfirmations(marks, [mark(1, 1, ['b']), mark(2, 7, ['a', 'b'])]);
+    expect(unconfirmedIn(merged)).toEqual([marks[2]]);
+    expect(confirmationsIn(merged)).toEqual({ a: 1, b: 2 });
+    expect([fewestAgreeing(merged, 3), fewestAgreeing(merged.slice(0, 2), 3)]).toEqual([1, 2]);
+  });
+
+  it.each([
+    [['worker/eve', 'worker/eve'], undefined],
+    [['worker/eve', 'worker/mal'], expect.stringContaining('worker/eve and worker/mal')],
+    [['guest'], expect.stringContaining('is still open')],
+  ])('after disputes with %j, the refusal is %s', async (operators, refusal) => {
+    const disputes = [
+      ...operators.map((operator) => ({ id: 'd', package: 'this', operator, isDismissed: false })),
+      { package: 'other', operator: 'worker/zoe', isDismissed: false },
+      { package: 'this', operator: 'worker/zoe', isDismissed: true },
+    ];
+    expect(await whyDisputed([{ ask: async () => disputes }], 'this')).toEqual(refusal);
   });
 });

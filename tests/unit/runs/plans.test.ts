@@ -39,6 +39,11 @@ describe('a plan', () => {
       '/steps/0/input: found ${item}',
     ],
     [
+      'the agreement of operators without workers',
+      'plan: p\nsteps:\n  - {id: a, skill: s, verify: {operators: 2}}\n',
+      '/steps/0/verify/operators: found a call that goes to no worker',
+    ],
+    [
       'a quorum larger than the replicas',
       'plan: p\nsteps:\n  - {id: a, skill: s, verify: {replicas: 2, quorum: 3}}\n',
       '/steps/0/verify/quorum: found 3',
