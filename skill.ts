@@ -261,9 +261,9 @@ export interface Fact {
   readonly id: string;
   readonly text: string;
   readonly about?: string;
-  /** When the fact was stored, in milliseconds since the Unix epoch. */
+  /** When the fact was stated, in milliseconds since the Unix epoch. */
   readonly atMs: number;
-  /** The number of tokens that the fact takes in a prompt. */
+  /** The number of tokens that the fact takes in a prompt, without its date. */
   readonly tokens: number;
   /** Every recall returns a pinned fact. */
   readonly pinned?: boolean;
@@ -305,7 +305,7 @@ export type FoundPassage = {
   /** The ID of the document. */
   readonly id: string;
   readonly part: number;
-  /** In the mode `vector`, the cosine similarity. Otherwise it is derived from ranks, up to 1. */
+  /** In the mode `vector`, the cosine similarity. Otherwise it is up to 1, and comparable only within one search. */
   readonly score: number;
   /** The text of the passage. */
   readonly excerpt: string;
@@ -314,7 +314,7 @@ export type FoundPassage = {
 
 /** The facts that were recalled for a goal: the pinned ones, and then the most relevant first. */
 export interface Recalled {
-  /** The facts as prompt text, one per line. */
+  /** The facts as prompt text, one per line with its date. */
   readonly text: string;
   /** The tokens in `text` by OpenAI's tokenizer. Other models count slightly differently. */
   readonly tokens: number;
@@ -464,6 +464,8 @@ export interface SkillContext {
       readonly pinned?: boolean;
       /** From 0 to 1. A more important fact ranks higher. Default: as before, or 0.5. */
       readonly importance?: number;
+      /** When the fact was stated, in milliseconds since the Unix epoch. Default: now. */
+      readonly atMs?: number;
     }) => Promise<{ readonly id: string; readonly replaced: readonly Fact[] }>;
     /**
      * Returns the pinned facts, and those that are most relevant to `goal`, or the newest if there
@@ -472,6 +474,8 @@ export interface SkillContext {
     readonly recall: (wanted: {
       readonly agent: string;
       readonly goal?: string;
+      /** Default: `hybrid`. The other modes rank by one search alone. */
+      readonly mode?: 'hybrid' | 'vector' | 'keyword';
       /** The token limit of the result's `text`; default 1,000. */
       readonly maxTokens?: number;
       /** The maximum number of facts besides the pinned ones; default 20, at most 1,000. */

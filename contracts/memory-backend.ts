@@ -89,6 +89,26 @@ export interface MemoryBackend {
     text: string,
     filter: MemoryFilter,
   ): Promise<readonly MemoryEntry[]>;
+  /**
+   * Returns the same entries as `match`, with positive scores that are proportional to their
+   * relevance. A match of one word that no other entry has scores about 1. Without this method, the
+   * node estimates the scores from the order of `match`.
+   */
+  scoredMatch?(
+    collection: MemoryCollection,
+    text: string,
+    filter: MemoryFilter,
+  ): Promise<readonly { readonly entry: MemoryEntry; readonly score: number }[]>;
+  /**
+   * Returns a list for each of `ids` that exists: the entry with up to `distance` entries before and
+   * after it, in the order of `atMs` and then of revision. Without this method, a search does not
+   * find an entry by the words of its neighbours.
+   */
+  surrounding?(
+    collection: MemoryCollection,
+    ids: readonly string[],
+    distance: number,
+  ): Promise<readonly (readonly MemoryEntry[])[]>;
   /** Returns the entries with a vector from the same embedder, by descending cosine similarity. */
   nearest(
     collection: MemoryCollection,

@@ -9,6 +9,9 @@ const GOAL_LENGTH = 100_000;
 const agent = Type.String({ minLength: 1, maxLength: 64 });
 const text = Type.String({ pattern: '\\S', maxLength: LIMITS.memoryTextLength });
 const limit = Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000 }));
+const mode = Type.Optional(Type.Enum(['hybrid', 'vector', 'keyword']));
+/** The last millisecond of the year 9999. */
+const LATEST_MS = 253_402_300_799_999;
 const ids = Type.Array(Type.String({ minLength: 1, maxLength: 64 }), { maxItems: 100 });
 
 const isRemember = fits(
@@ -20,6 +23,7 @@ const isRemember = fits(
       replaces: Type.Optional(ids),
       pinned: Type.Optional(Type.Boolean()),
       importance: Type.Optional(Type.Number({ minimum: 0, maximum: 1 })),
+      atMs: Type.Optional(Type.Integer({ minimum: 0, maximum: LATEST_MS })),
     },
     closed,
   ),
@@ -29,6 +33,7 @@ const isRecall = fits(
     {
       agent,
       goal: Type.Optional(Type.String({ maxLength: GOAL_LENGTH })),
+      mode,
       maxTokens: Type.Optional(Type.Integer({ minimum: 1, maximum: 1_000_000 })),
       limit,
     },
@@ -85,7 +90,7 @@ const hasSearchFields = fits(
       agent,
       query: Type.Optional(Type.String({ minLength: 1, maxLength: GOAL_LENGTH })),
       vector,
-      mode: Type.Optional(Type.Enum(['hybrid', 'vector', 'keyword'])),
+      mode,
       where: metadata,
       limit,
     },
@@ -102,11 +107,12 @@ const isUnindex = fits(
 const CALLS = {
   remember: {
     isOne: isRemember,
-    shape: `{ agent, text, about?, replaces?, pinned?, importance? }, with a non-blank text of at most ${LIMITS.memoryTextLength} characters and an importance from 0 to 1`,
+    shape: `{ agent, text, about?, replaces?, pinned?, importance?, atMs? }, with a non-blank text of at most ${LIMITS.memoryTextLength} characters, an importance from 0 to 1, and a time in whole milliseconds since 1970`,
   },
   recall: {
     isOne: isRecall,
-    shape: '{ agent, goal?, maxTokens?, limit? }, with a limit of at most 1,000',
+    shape:
+      '{ agent, goal?, mode?, maxTokens?, limit? }, with the mode hybrid, vector or keyword, and a limit of at most 1,000',
   },
   forget: { isOne: isForget, shape: '{ agent, ids }, with at most 100 IDs' },
   index: {

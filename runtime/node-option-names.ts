@@ -156,6 +156,7 @@ export const QUERY_OPTIONS = knownOptions<Record<FieldOf<Query>, unknown>>({
   limit: true,
   longer: true,
   maxTokens: true,
+  mode: true,
   node: true,
   of: true,
   on: true,

@@ -57,6 +57,7 @@ export async function checkMemoryBackend(backend: MemoryBackend): Promise<void> 
   await checkIsolation(backend);
   await checkFilters(backend);
   await checkSearches(backend);
+  await checkOptionalMethods(backend);
   await checkChanges(backend, first);
 }
 
@@ -110,6 +111,29 @@ async function checkSearches(backend: MemoryBackend): Promise<void> {
   same('nearest ranks by cosine similarity', scores, ['tea 1.0', 'apple 0.6']);
   const north = await backend.nearest(MINE, { ...EAST, values: [0, 1, 0] }, { limit: 1 });
   same('nearest applies the limit', idsOf(north), ['apple']);
+}
+
+async function checkOptionalMethods(backend: MemoryBackend): Promise<void> {
+  if (backend.scoredMatch) {
+    const found = await backend.scoredMatch(MINE, 'green tea', {});
+    same('scoredMatch ranks like match', idsOf(found), ['tea', 'apple']);
+    const [best = 0, next = 0] = found.map(({ score }) => score);
+    same('scoredMatch gives positive, descending scores', best > next && next > 0, true);
+    const filtered = await backend.scoredMatch(MINE, 'green tea', { metadata: { year: '2027' } });
+    same('scoredMatch applies the filter', idsOf(filtered), ['apple']);
+  }
+  if (backend.surrounding) {
+    const middle = await backend.surrounding(MINE, ['soup', 'unknown'], 1);
+    same('surrounding orders by atMs', middle, [[APPLE, SOUP, TEA]]);
+    const first = await backend.surrounding(MINE, ['apple'], 1);
+    same('surrounding applies the distance', first, [[APPLE, SOUP]]);
+    for (const other of OTHERS)
+      same(
+        'surrounding stays in its collection',
+        await backend.surrounding(other, ['soup'], 1),
+        [],
+      );
+  }
 }
 
 async function checkChanges(backend: MemoryBackend, first: number): Promise<void> {

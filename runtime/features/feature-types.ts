@@ -34,6 +34,8 @@ export interface NewFact {
   readonly pinned?: boolean;
   /** From 0 to 1. A more important fact ranks higher. Default: as before, otherwise 0.5. */
   readonly importance?: number;
+  /** When the fact was stated, in milliseconds since the Unix epoch. Default: now. */
+  readonly atMs?: number;
 }
 
 /** A fact in an agent's memory. */
@@ -43,7 +45,7 @@ export type Fact = {
   /** The subject of the fact. A newer fact about the same subject replaces it. */
   readonly about?: string;
   readonly atMs: number;
-  /** The size of the fact in a prompt. */
+  /** The size of the fact in a prompt, without its date. */
   readonly tokens: number;
   readonly pinned?: boolean;
   readonly importance?: number;
@@ -62,6 +64,8 @@ export type IndexedDocument = {
 /** Selects the facts that are most relevant to a goal, or the newest when there is no goal. */
 export interface RecallQuery {
   readonly goal?: string;
+  /** Default: `hybrid`. The other modes rank by one search alone. */
+  readonly mode?: 'hybrid' | 'vector' | 'keyword';
   readonly maxTokens?: number;
   readonly limit?: number;
 }

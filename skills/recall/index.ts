@@ -3,6 +3,7 @@ import type { ContextOf, Recalled } from 'skein/skill';
 interface Input {
   agent: string;
   goal?: string;
+  mode?: 'hybrid' | 'vector' | 'keyword';
   maxTokens?: number;
   limit?: number;
 }

@@ -7,6 +7,7 @@ interface Input {
   replaces?: string[];
   pinned?: boolean;
   importance?: number;
+  atMs?: number;
   /** The model that decides which older facts the new one contradicts. */
   model?: string;
 }

@@ -51,6 +51,12 @@ const FAULTS: Record<string, (sound: MemoryBackend) => Partial<MemoryBackend>> =
   'ignores the filter of a search': ({ nearest }) => ({
     nearest: (collection, vector) => nearest(collection, vector, {}),
   }),
+  'scores all matches alike': ({ match }) => ({
+    scoredMatch: async (...asked) => (await match(...asked)).map((entry) => ({ entry, score: 1 })),
+  }),
+  'returns neighbours in the order of writing': ({ list }) => ({
+    surrounding: async (collection) => [(await list(collection, {})).map(({ entry }) => entry)],
+  }),
   'does not delete': () => ({ delete: async () => false }),
 };
 it.each(Object.entries(FAULTS))('a backend that %s fails', async (_, faultOf) => {

@@ -9,12 +9,15 @@ import {
   type MemoryEntry,
   type Result,
   success,
+  valueIn,
 } from '../../../contracts/index.ts';
 import type { Fact, NewFact, Recalled, RecallQuery } from '../../../runtime/index.ts';
 import { deleteEntries } from './deletion.ts';
 import type { EntryVectors } from './entry-vectors.ts';
 import { lineOf, packFacts } from './packing.ts';
-import { hybridSearch, rankFacts } from './ranking.ts';
+import { rankFacts } from './ranking.ts';
+import { entriesOf } from './scored.ts';
+import { hybridSearch, keywordSearch } from './search.ts';
 import { wholeText } from './words.ts';
 
 export interface FactParts {
@@ -29,7 +32,7 @@ const LIMIT = 20;
 
 /**
  * The arguments must be valid, and a method rejects if the backend does. While the embedder is
- * unavailable, facts are found by keyword only.
+ * unavailable, a hybrid search finds facts by keyword only.
  */
 export class Facts {
   readonly #parts: FactParts;
@@ -58,7 +61,7 @@ export class Facts {
       id,
       ...content,
       tokens,
-      atMs: Math.floor(clock.wallMs()),
+      atMs: fact.atMs ?? Math.floor(clock.wallMs()),
       ...(pinned ? { pinned } : {}),
       ...(importance === undefined ? {} : { importance }),
     };
@@ -75,13 +78,13 @@ export class Facts {
   }
 
   async recall(memory: MemoryCollection, wanted: RecallQuery): Promise<Result<Recalled>> {
-    const { goal = '', maxTokens = MAX_TOKENS, limit = LIMIT } = wanted;
+    const { goal = '', mode = 'hybrid', maxTokens = MAX_TOKENS, limit = LIMIT } = wanted;
     const listed = await this.#parts.backend.list(memory, { pinned: true });
     const pinned = listed.map(({ entry }) => factOf(entry));
     // This also bounds the search, whose cost grows with the number of pinned facts.
     const fitting = packFacts(pinned, maxTokens);
     if (!fitting.ok) return fitting;
-    const ranked = await this.#ranked(memory, goal, limit + pinned.length);
+    const ranked = await this.#ranked(memory, { goal, mode, limit: limit + pinned.length });
     const others = ranked.filter((entry) => !entry.pinned).slice(0, limit);
     return packFacts([...pinned, ...others.map(factOf)], maxTokens);
   }
@@ -96,13 +99,17 @@ export class Facts {
 
   async #ranked(
     memory: MemoryCollection,
-    goal: string,
-    limit: number,
+    { goal, mode, limit }: Required<Omit<RecallQuery, 'maxTokens'>>,
   ): Promise<readonly MemoryEntry[]> {
     const { backend, vectors } = this.#parts;
     if (goal === '' || (await backend.count(memory)) === 0) {
       const all = (await backend.list(memory, {})).map(({ entry }) => entry);
       return all.sort((a, b) => b.atMs - a.atMs || (a.id < b.id ? -1 : 1));
+    }
+    if (mode === 'keyword') return entriesOf(await keywordSearch(backend, memory, goal, { limit }));
+    if (mode === 'vector') {
+      const [vector] = valueIn(await vectors.of(memory, [goal]));
+      return vector ? entriesOf(await backend.nearest(memory, vector, { limit })) : [];
     }
     const vector = await vectors.ifAvailable(memory, goal);
     return rankFacts(await hybridSearch(backend, memory, { text: goal, vector }, { limit }), goal);

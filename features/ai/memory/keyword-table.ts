@@ -12,6 +12,15 @@ const MATCHES_MAX = 5_000;
 /** If the rare words find too little, this many of the common ones are added. Each can match every text. */
 const COMMON_WORDS_MAX = 3;
 
+/** FTS5 gives this weight to a word that at least half of the texts have. */
+const WEIGHT_MIN = 1e-6;
+
+export interface KeywordMatch {
+  readonly id: string;
+  /** The BM25 score, in units of the weight of a word that only one text has. */
+  readonly score: number;
+}
+
 /** Holds texts in memory, by ID. */
 export class KeywordTable {
   readonly #database = new DatabaseSync(':memory:');
@@ -40,7 +49,7 @@ export class KeywordTable {
       `SELECT count(*) AS matches FROM (SELECT 1 FROM entry WHERE entry MATCH ? LIMIT ${MATCHES_MAX + 1})`,
     );
     this.#match = database.prepare(
-      'SELECT rowid AS row FROM entry WHERE entry MATCH ? AND (? OR accepts(rowid)) ORDER BY bm25(entry), rowid DESC LIMIT ?',
+      'SELECT rowid AS row, -bm25(entry) AS score FROM entry WHERE entry MATCH ? AND (? OR accepts(rowid)) ORDER BY score DESC, rowid DESC LIMIT ?',
     );
   }
 
@@ -60,15 +69,16 @@ export class KeywordTable {
     this.#delete.run(row);
   }
 
-  /** Returns the IDs of the best matches first. */
-  match(query: string, limit: number, accepts?: (id: string) => boolean): readonly string[] {
+  /** Returns the best matches first. */
+  match(query: string, limit: number, accepts?: (id: string) => boolean): readonly KeywordMatch[] {
     const all = [...keywordsOf(query)].slice(0, WORDS_MAX).map((word) => `"${word}"`);
     const { rare, common } = this.#byFrequency(all);
     this.#accepts = accepts;
-    const search = (words: readonly string[]): readonly string[] =>
+    const unit = Math.max(WEIGHT_MIN, Math.log((this.#rows.size - 0.5) / 1.5));
+    const search = (words: readonly string[]): readonly KeywordMatch[] =>
       this.#match
         .all(words.join(' OR '), Number(!accepts), limit)
-        .map(({ row }) => this.#idOf(row));
+        .map(({ row, score }) => ({ id: this.#idOf(row), score: Number(score) / unit }));
     const found = rare.length > 0 ? search(rare) : [];
     // A filter may accept only texts that have nothing but the common words.
     const isTooLittle = rare.length === 0 || (accepts !== undefined && found.length < limit);

@@ -6,16 +6,24 @@ import type {
   StoredMemoryEntry,
 } from '../../../contracts/index.ts';
 import { KeywordTable } from './keyword-table.ts';
+import type { Scored } from './scored.ts';
 import { VectorTable } from './vector-table.ts';
 import { wholeText } from './words.ts';
 
 type Test = (stored: StoredMemoryEntry) => boolean;
+
+/** Each deletion shifts the timeline, so after this many in a row it is cheaper to build it again. */
+const TIMELINE_DELETIONS_MAX = 100;
 
 /** The entries are persisted elsewhere. The methods behave like those of `MemoryBackend`. */
 export class MemoryIndex {
   readonly #entries = new Map<string, StoredMemoryEntry>();
   readonly #keywords = new KeywordTable();
   readonly #vectors = new Map<string, VectorTable>();
+  /** The entries from oldest to newest. It is built on first use. */
+  #timeline: StoredMemoryEntry[] | undefined;
+  /** The deletions since the timeline was last read. */
+  #deletions = 0;
 
   get size(): number {
     return this.#entries.size;
@@ -29,6 +37,7 @@ export class MemoryIndex {
     const { entry, embedder } = stored;
     this.delete(entry.id);
     this.#entries.set(entry.id, stored);
+    this.#timeline?.splice(placeIn(this.#timeline, stored), 0, stored);
     this.#keywords.add(entry.id, wholeText(entry));
     if (!vector || embedder === undefined) return;
     const name = tableName({ embedder, values: vector });
@@ -38,7 +47,11 @@ export class MemoryIndex {
   }
 
   delete(id: string): void {
-    if (!this.#entries.delete(id)) return;
+    const stored = this.get(id);
+    if (!stored) return;
+    this.#entries.delete(id);
+    if (++this.#deletions > TIMELINE_DELETIONS_MAX) this.#timeline = undefined;
+    this.#timeline?.splice(placeIn(this.#timeline, stored), 1);
     this.#keywords.delete(id);
     for (const table of this.#vectors.values()) table.delete(id);
   }
@@ -56,15 +69,24 @@ export class MemoryIndex {
     return found;
   }
 
-  match(text: string, filter: MemoryFilter): readonly MemoryEntry[] {
-    const ids = this.#keywords.match(text, filter.limit ?? this.size, this.#accepts(filter));
-    return ids.map((id) => this.#stored(id).entry);
+  match(text: string, filter: MemoryFilter): readonly Scored[] {
+    const found = this.#keywords.match(text, filter.limit ?? this.size, this.#accepts(filter));
+    return found.map(({ id, score }) => ({ entry: this.#stored(id).entry, score }));
   }
 
-  nearest(
-    vector: MemoryVector,
-    filter: MemoryFilter,
-  ): readonly { readonly entry: MemoryEntry; readonly score: number }[] {
+  surrounding(ids: readonly string[], distance: number): readonly (readonly MemoryEntry[])[] {
+    this.#timeline ??= [...this.#entries.values()].sort(byAge);
+    this.#deletions = 0;
+    const timeline = this.#timeline;
+    return this.list({ ids }).map((stored) => {
+      const at = placeIn(timeline, stored);
+      return timeline
+        .slice(Math.max(0, at - distance), at + distance + 1)
+        .map(({ entry }) => entry);
+    });
+  }
+
+  nearest(vector: MemoryVector, filter: MemoryFilter): readonly Scored[] {
     const accepts = this.#accepts(filter) ?? (() => true);
     const table = this.#vectors.get(tableName(vector));
     const found = table?.nearest(vector.values, filter.limit ?? this.size, accepts) ?? [];
@@ -83,6 +105,20 @@ export class MemoryIndex {
     const test = testOf(filter);
     return test && ((id) => test(this.#stored(id)));
   }
+}
+
+const byAge = (one: StoredMemoryEntry, other: StoredMemoryEntry): number =>
+  one.entry.atMs - other.entry.atMs || one.revision - other.revision;
+
+/** Returns the number of entries in the timeline that are older than the given one. */
+function placeIn(timeline: readonly StoredMemoryEntry[], stored: StoredMemoryEntry): number {
+  let [low, high] = [0, timeline.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (byAge(timeline[middle] as StoredMemoryEntry, stored) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Stored vectors are padded like this. */

@@ -20,7 +20,8 @@ import type { IndexedDocument } from '../../../runtime/index.ts';
 import type { FoundPassage, Passage, PassageQuery } from '../../../skill.ts';
 import { deleteEntries } from './deletion.ts';
 import type { EntryVectors } from './entry-vectors.ts';
-import { hybridSearch, type Scored } from './ranking.ts';
+import type { Scored } from './scored.ts';
+import { hybridSearch, keywordSearch } from './search.ts';
 
 export interface PassageParts {
   readonly backend: MemoryBackend;
@@ -108,13 +109,14 @@ export class Passages {
     if (wanted.vector?.every((value) => value === 0)) return ZERO_VECTOR;
 
     const filter = { metadata: where, limit };
-    let vector = wanted.vector && mode !== 'keyword' ? supplied(wanted.vector) : undefined;
+    let vector = wanted.vector && supplied(wanted.vector);
     if (mode === 'vector') {
       vector ??= valueIn(await vectors.of(index, [query]))[0];
       return success((vector ? await backend.nearest(index, vector, filter) : []).map(foundOf));
     }
-    if (mode === 'hybrid' && expected === undefined)
-      vector = await vectors.ifAvailable(index, query);
+    if (mode === 'keyword')
+      return success((await keywordSearch(backend, index, query, filter)).map(foundOf));
+    if (expected === undefined) vector = await vectors.ifAvailable(index, query);
     const found = await hybridSearch(backend, index, { text: query, vector }, filter);
     return success(found.slice(0, limit).map(foundOf));
   }

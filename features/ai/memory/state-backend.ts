@@ -59,8 +59,14 @@ export class StateBackend implements MemoryBackend {
   readonly count: MemoryBackend['count'] = (collection) =>
     this.#withCopy(collection, ({ index }) => index.size);
 
-  readonly match: MemoryBackend['match'] = (collection, text, filter) =>
+  readonly match: MemoryBackend['match'] = async (collection, text, filter) =>
+    (await this.scoredMatch(collection, text, filter)).map(({ entry }) => entry);
+
+  readonly scoredMatch: Required<MemoryBackend>['scoredMatch'] = (collection, text, filter) =>
     this.#withCopy(collection, ({ index }) => index.match(text, filter));
+
+  readonly surrounding: Required<MemoryBackend>['surrounding'] = (collection, ids, distance) =>
+    this.#withCopy(collection, ({ index }) => index.surrounding(ids, distance));
 
   readonly nearest: MemoryBackend['nearest'] = (collection, vector, filter) =>
     this.#withCopy(collection, ({ index }) => index.nearest(vector, filter));

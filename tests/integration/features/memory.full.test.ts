@@ -1,11 +1,12 @@
 /** The quality of memory search on the whole fixtures: 60 dialogues, and 100 questions about 500 facts. */
 import { expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
-import { DEFAULT_TENANT, type MemoryBackend, success, valueIn } from '../../../contracts/index.ts';
+import { DEFAULT_TENANT, success, valueIn } from '../../../contracts/index.ts';
 import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
 import work from '../../../features/ai/memory/text-thread.ts';
 import { realPorts } from '../../../host/index.ts';
-import type { MemoriesApi } from '../../../runtime/index.ts';
+import type { MemoriesApi, RecallQuery } from '../../../runtime/index.ts';
+import talks from '../../fixtures/memory/conversations.json' with { type: 'json' };
 import dialogues from '../../fixtures/memory/dialogues.json' with { type: 'json' };
 import later from '../../fixtures/memory/held-out-questions.json' with { type: 'json' };
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
@@ -48,10 +49,10 @@ it('finds most relevant facts in the top ten for paraphrased questions, and hybr
   ]);
   const texts = new Map(facts.map(({ id, text }) => [id, text]));
   const random = seededRandom('ablation');
-  const recallOf = async (memories: MemoriesApi, set: typeof questions, limit: number) => {
+  const recallOf = async (memories: MemoriesApi, set: typeof questions, query: RecallQuery) => {
     let sum = 0;
     for (const { question: goal, facts: needed } of set) {
-      const given = valueIn(await memories.recall(owner, { goal, limit })).facts;
+      const given = valueIn(await memories.recall(owner, { goal, ...query })).facts;
       const found = needed.filter((id) => given.some(({ text }) => text === texts.get(id)));
       sum += found.length / needed.length;
     }
@@ -59,32 +60,35 @@ it('finds most relevant facts in the top ten for paraphrased questions, and hybr
   };
   const measure = async (
     name: string,
-    { without = {}, wallMs = () => 0, importance = () => 0.5 }: Ablation = {},
+    { mode = 'hybrid', wallMs = () => 0, importance = () => 0.5 }: Ablation = {},
   ) => {
-    const backend = Object.assign(stateBackend(), without);
+    const backend = stateBackend();
     const memories = memoriesOver(backend, embedder, { ...realPorts.clock, wallMs });
     for (const { text } of facts)
       valueIn(await memories.remember(owner, { text, importance: importance() }));
     const shares: number[] = [];
     for (const set of sets)
-      for (const limit of [10, 20]) shares.push(await recallOf(memories, set, limit));
+      for (const limit of [10, 1]) shares.push(await recallOf(memories, set, { mode, limit }));
     await backend.close();
     printRow(name, shares.map(percent));
-    return shares[0] ?? 0;
+    return shares;
   };
-  printRow('recall', ['100: top 10', '100: top 20', '50: top 10', '50: top 20']);
-  const both = await measure('hybrid');
-  const words = await measure('keyword only', { without: { nearest: async () => [] } });
-  const meaning = await measure('vector only', { without: { match: async () => [] } });
+  printRow('recall', ['100: top 10', '100: first', '50: top 10', '50: first']);
+  const hybrid = await measure('hybrid');
+  const keyword = await measure('keyword only', { mode: 'keyword' });
+  const [meaning = 1] = await measure('vector only', { mode: 'vector' });
   // The labels do not depend on age or importance, so these rows show what misleading ones cost.
-  const aged = await measure('random ages', { wallMs: () => random.next() * YEAR_MS });
-  const weighted = await measure('random importance', { importance: () => random.next() });
+  const [aged = 0] = await measure('random ages', { wallMs: () => random.next() * YEAR_MS });
+  const [weighted = 0] = await measure('random importance', { importance: () => random.next() });
+  const [both = 0] = hybrid;
+  const [words = 1] = keyword;
+  for (const [at, share] of keyword.entries()) expect(hybrid[at]).toBeGreaterThan(share);
   expect(Math.min(both, aged, weighted)).toBeGreaterThan(0.65);
   expect(both).toBeGreaterThan(Math.max(words, meaning) + 0.1);
 }, 480_000);
 
 interface Ablation {
-  readonly without?: Partial<MemoryBackend>;
+  readonly mode?: RecallQuery['mode'];
   readonly wallMs?: () => number;
   readonly importance?: () => number;
 }
@@ -92,12 +96,72 @@ interface Ablation {
 const printRow = (name: string, cells: readonly string[]) =>
   process.stdout.write(`${name.padEnd(18)}${cells.map((cell) => cell.padStart(13)).join('')}\n`);
 
+it('finds the evidence in a conversation more often than keywords alone, however it is stored', async () => {
+  const { sessions = [], questions = [] } =
+    talks.conversations.find(({ use }) => use === 'held out') ?? {};
+  const turns = sessions.flatMap((session) => session.turns);
+  const transcripts = sessions.flatMap(({ date, turns: all }) =>
+    Array.from({ length: all.length / 2 }, (_, part) => ({
+      id: date,
+      text: all.slice(2 * part, 2 * part + 2).join('\n'),
+      part,
+      parts: all.length / 2,
+      metadata: { date },
+    })),
+  );
+  const embedder = await embedderOf([
+    ...turns,
+    ...transcripts.map(({ text }) => text),
+    ...questions.map(({ question }) => question),
+  ]);
+  const backend = stateBackend();
+  onTestFinished(() => backend.close());
+  const memories = memoriesOver(backend, embedder);
+  for (const { date, turns: all } of sessions) {
+    for (const text of all)
+      valueIn(await memories.remember(owner, { text, atMs: Date.parse(date) }));
+    const passages = all.map((text) => ({ id: text, text, metadata: { date } }));
+    valueIn(await memories.index({ ...owner, agent: 'turns' }, { passages }));
+  }
+  valueIn(await memories.index({ ...owner, agent: 'transcripts' }, { passages: transcripts }));
+
+  const find = async (form: string, query: string, mode: 'hybrid' | 'keyword') => {
+    if (form === 'facts') {
+      const { facts } = valueIn(await memories.recall(owner, { goal: query, mode }));
+      return facts.map(({ text }) => text);
+    }
+    const passages = valueIn(await memories.search({ ...owner, agent: form }, { query, mode }));
+    return passages.map(({ excerpt }) => excerpt);
+  };
+  const recallOf = async (form: string, mode: 'hybrid' | 'keyword', limit: number) => {
+    let sum = 0;
+    for (const { question, turns: needed } of questions) {
+      const lines = (await find(form, question, mode)).slice(0, limit).join('\n').split('\n');
+      sum += needed.filter((at) => lines.includes(turns[at] ?? '')).length / needed.length;
+    }
+    return sum / questions.length;
+  };
+  printRow('recall', ['hybrid', 'keyword']);
+  for (const form of ['facts', 'turns', 'transcripts'])
+    for (const [limit, goal] of [
+      [1, 0.35],
+      [10, 0.75],
+    ] as const) {
+      const hybrid = await recallOf(form, 'hybrid', limit);
+      const keyword = await recallOf(form, 'keyword', limit);
+      printRow(`${form} at ${limit}`, [hybrid, keyword].map(percent));
+      expect.soft(hybrid, `${form} at ${limit}`).toBeGreaterThan(Math.max(keyword, goal));
+    }
+}, 480_000);
+
 it('ranks a new fact above an outdated one that nothing has replaced more often with recency', {
   ...NIGHTLY,
   timeout: 480_000,
 }, async () => {
+  // The other half of the dialogues was used to tune the rules for conflicts.
+  const heldOut = dialogues.filter((_, at) => at % 2 === 1);
   const embedder = await embedderOf(
-    dialogues.flatMap(({ said, questions }) => [...said.map(({ text }) => text), ...questions]),
+    heldOut.flatMap(({ said, questions }) => [...said.map(({ text }) => text), ...questions]),
   );
   const shareWith = async (gapMs: number) => {
     let nowMs = 0;
@@ -106,7 +170,7 @@ it('ranks a new fact above an outdated one that nothing has replaced more often 
       wallMs: () => nowMs,
     });
     const results: boolean[] = [];
-    for (const { name: agent, said, questions, old, now } of dialogues) {
+    for (const { name: agent, said, questions, old, now } of heldOut) {
       const ids: string[] = [];
       for (const { text } of said) {
         nowMs += gapMs;

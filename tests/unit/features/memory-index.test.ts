@@ -6,7 +6,8 @@ import { seededRandom } from '../../../chaos/environment/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { MemoryIndex } from '../../../features/ai/memory/memory-index.ts';
 import { lineOf, packFacts } from '../../../features/ai/memory/packing.ts';
-import { hybridSearch, rankFacts } from '../../../features/ai/memory/ranking.ts';
+import { rankFacts } from '../../../features/ai/memory/ranking.ts';
+import { hybridSearch } from '../../../features/ai/memory/search.ts';
 import { packedVector, VectorTable } from '../../../features/ai/memory/vector-table.ts';
 
 let index: MemoryIndex;
@@ -18,14 +19,14 @@ afterEach(() => index.close());
 const fact = (id: string, text = id, tokens = 1) => ({ id, text, tokens, atMs: 0 });
 const put = (entry: ReturnType<typeof fact>, vector?: Int8Array) =>
   index.put({ entry, revision: 1, embedder: 'test' }, vector);
-const idsOf = (text: string) => index.match(text, { limit: 50 }).map(({ id }) => id);
+const idsOf = (text: string) => index.match(text, { limit: 50 }).map(({ entry }) => entry.id);
 async function hybridIds(text: string, values: Int8Array) {
   const backend = {
-    match: (_: unknown, ...asked: Parameters<MemoryIndex['match']>) => index.match(...asked),
+    scoredMatch: (_: unknown, ...asked: Parameters<MemoryIndex['match']>) => index.match(...asked),
     nearest: (_: unknown, ...asked: Parameters<MemoryIndex['nearest']>) => index.nearest(...asked),
   };
   const vector = { embedder: 'test', values };
-  const found = await hybridSearch(backend as never, {} as never, { text, vector }, {});
+  const found = await hybridSearch(backend as never, {} as never, { text, vector }, { limit: 10 });
   return found.map(({ entry }) => entry.id);
 }
 
@@ -84,11 +85,13 @@ it('never exceeds the token budget, as a model counts the whole text', () => {
     ),
   );
   const plain = { disallowedSpecial: new Set<string>() };
+  const time = fc.integer({ min: 0, max: Date.UTC(9999, 11, 31) });
   fc.assert(
-    fc.property(fc.array(text, { maxLength: 12 }), fc.nat(120), (texts, maxTokens) => {
-      const facts = texts.map((each, at) =>
-        fact(`${at}`, each, countTokens(lineOf({ text: each }), plain)),
-      );
+    fc.property(fc.array(text, { maxLength: 12 }), fc.nat(120), time, (texts, maxTokens, atMs) => {
+      const facts = texts.map((each, at) => ({
+        ...fact(`${at}`, each, countTokens(lineOf({ text: each }), plain)),
+        atMs,
+      }));
       const packed = valueIn(packFacts(facts, maxTokens));
       expect(countTokens(packed.text, plain)).toBeLessThanOrEqual(packed.tokens);
       expect(packed.tokens).toBeLessThanOrEqual(maxTokens);
@@ -98,6 +101,30 @@ it('never exceeds the token budget, as a model counts the whole text', () => {
     }),
     { numRuns: 2_000 },
   );
+});
+
+it('dates each fact, unless the dates would displace a pinned fact or the best match', () => {
+  const rule = { ...fact('rule'), pinned: true };
+  const tea = { ...fact('tea'), atMs: Date.UTC(2027, 2, 14, 23) };
+  const textWithin = (maxTokens: number) => valueIn(packFacts([tea, rule], maxTokens)).text;
+  expect(textWithin(18)).toBe('- [1970-01-01] rule\n- [2027-03-14] tea\n');
+  expect(textWithin(17)).toBe('- rule\n- tea\n');
+  expect(textWithin(1)).toBe('- rule\n');
+});
+
+it('keeps entries in order of age through additions, replacements and many deletions', () => {
+  let revision = 0;
+  const store = (id: string, atMs: number) =>
+    index.put({ entry: { id, text: id, atMs }, revision: ++revision });
+  const around = (id: string) => index.surrounding([id], 1)[0]?.map((entry) => entry.id);
+  for (let at = 0; at < 300; at++) store(`f${at}`, 5);
+  expect(around('f10')).toEqual(['f9', 'f10', 'f11']);
+  store('early', 1);
+  store('f0', 9);
+  expect(around('f1')).toEqual(['early', 'f1', 'f2']);
+  expect(around('f0')).toEqual(['f299', 'f0']);
+  for (let at = 2; at < 299; at++) index.delete(`f${at}`);
+  expect(around('f1')).toEqual(['early', 'f1', 'f299']);
 });
 
 it('ranks a much newer fact above one that matches slightly better', () => {
@@ -138,7 +165,9 @@ it('keeps every pinned fact in a stable order, or says how many tokens they need
         facts.filter((each) => !each.pinned && !leftOut.includes(each)),
       );
       expect(tokens).toBeLessThanOrEqual(maxTokens);
-      for (const each of leftOut) expect(tokens + each.tokens).toBeGreaterThan(maxTokens);
+      const dateTokens = valueIn(packed).text.startsWith('- [') ? 8 : 0;
+      for (const each of leftOut)
+        expect(tokens + each.tokens + dateTokens).toBeGreaterThan(maxTokens);
     }),
     { numRuns: 500 },
   );
@@ -148,7 +177,7 @@ it('ignores a very common word beside a rare one, unless it is all that the quer
   for (let at = 0; at < 5_100; at++) put(fact(`f${at}`, at === 7 ? 'tea scones' : 'tea'));
   expect(idsOf('tea scones')).toEqual(['f7']);
   expect(idsOf('tea unknown')).toHaveLength(50);
-  expect(index.match('tea scones', { ids: ['f8'] })).toMatchObject([{ id: 'f8' }]);
+  expect(index.match('tea scones', { ids: ['f8'] })).toMatchObject([{ entry: { id: 'f8' } }]);
 });
 
 it('finds the same neighbours as a brute-force search, for any dimension, filter and deletions', () => {

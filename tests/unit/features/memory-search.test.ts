@@ -1,0 +1,234 @@
+/** Tests the ranking of facts and passages: fusion, conversations, dates and conflicting facts. */
+import { describe, expect, it } from 'vitest';
+import { DEFAULT_TENANT, type MemoryBackend, success, valueIn } from '../../../contracts/index.ts';
+import { periodIn } from '../../../features/ai/memory/dates.ts';
+import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
+import { fuse } from '../../../features/ai/memory/fusion.ts';
+import { programBackend } from '../../../features/ai/memory/program-backend.ts';
+import { turnOf } from '../../../features/ai/memory/turns.ts';
+import type { NewFact, RecallQuery } from '../../../runtime/index.ts';
+import type { Passage, PassageQuery } from '../../../skill.ts';
+import { mapBackend } from '../../support/map-backend.ts';
+import { memoriesOver, stateBackend } from '../../support/memories.ts';
+
+const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };
+const noEmbedder: Embedder = { name: 'none', embed: async (texts) => success(texts.map(() => [])) };
+
+/** Stores the facts a second apart, unless they have a time, and returns the recalled texts. */
+async function recalled(
+  facts: readonly (string | NewFact)[],
+  query: RecallQuery,
+  memories = memoriesOver(stateBackend(), noEmbedder),
+): Promise<readonly string[]> {
+  for (const [at, fact] of facts.entries()) {
+    const given = typeof fact === 'string' ? { text: fact } : fact;
+    valueIn(await memories.remember(owner, { atMs: at * 1_000, ...given }));
+  }
+  return valueIn(await memories.recall(owner, query)).facts.map(({ text }) => text);
+}
+
+async function searched(passages: readonly Passage[], query: PassageQuery) {
+  const memories = memoriesOver(stateBackend(), noEmbedder);
+  valueIn(await memories.index(owner, { passages }));
+  return valueIn(await memories.search(owner, query)).map(({ excerpt }) => excerpt);
+}
+
+describe('fusion', () => {
+  const scored = (scores: Record<string, number>) =>
+    Object.entries(scores).map(([id, score]) => ({ entry: { id, text: id, atMs: 0 }, score }));
+  const firstWith = (byWords: Record<string, number>) =>
+    fuse(scored(byWords), { near: scored({ similar: 0.9 }), baseline: 0, weight: 1 })[0]?.entry.id;
+
+  it('keeps a clear keyword match before an entry that both searches found', () => {
+    expect(firstWith({ exact: 1, similar: 0.6 })).toBe('exact');
+  });
+
+  it('lets the vectors decide among close or weak keyword matches', () => {
+    expect(firstWith({ exact: 1, similar: 0.8 })).toBe('similar');
+    expect(firstWith({ exact: 0.3 })).toBe('similar');
+  });
+
+  it('ranks the second most similar entry above weak keyword matches, however far ahead the first is', () => {
+    const near = scored({ twin: 1, similar: 0.3 });
+    const fused = fuse(scored({ incidental: 0.6 }), { near, baseline: 0.2, weight: 1 });
+    expect(fused.map(({ entry }) => entry.id)).toEqual(['twin', 'similar', 'incidental']);
+  });
+
+  const backends: [string, () => MemoryBackend][] = [
+    ['the built-in backend', stateBackend],
+    ['a backend without the optional methods', () => programBackend(mapBackend())],
+  ];
+  it.each(backends)('recalls in each mode from %s', async (_, open) => {
+    const inMode = (query: RecallQuery) =>
+      recalled(
+        ['apple pie', 'tomato soup'],
+        { goal: 'avocado soup', ...query },
+        memoriesOver(open()),
+      );
+    expect(await inMode({ mode: 'keyword' })).toEqual(['tomato soup']);
+    expect(await inMode({ mode: 'vector', limit: 1 })).toEqual(['apple pie']);
+    expect(await inMode({})).toEqual(['tomato soup', 'apple pie']);
+  });
+
+  it('finds the irregular forms of a word', async () => {
+    const facts = ['Ada bought a van.', 'Ada sings.', 'Tea is out.'];
+    expect((await recalled(facts, { goal: 'What did Ada buy?' }))[0]).toBe(facts[0]);
+  });
+
+  it('rejects an unknown mode and a time that has no date', async () => {
+    const memories = memoriesOver(stateBackend());
+    const invalid = { error: { code: 'ARGUMENT_INVALID' } };
+    expect(await memories.recall(owner, { mode: 'exact' as never })).toMatchObject(invalid);
+    expect(await memories.remember(owner, { text: 'tea', atMs: 9e15 })).toMatchObject(invalid);
+  });
+});
+
+describe('a conversation', () => {
+  const SMALL_TALK = ['Bob: I am fine.', 'Ada: I am glad.', 'Bob: See you.', 'Ada: You bet.'];
+  const QUESTION = 'Bob: What do you call your greyhound?';
+  const ANSWER = 'Ada: Biscuit, because she stole one from my plate on the first day.';
+  const TURNS = [...SMALL_TALK, QUESTION, ANSWER];
+  const goal = "What is Ada's greyhound called?";
+
+  it('ranks the reply above the question that has the words, in facts and in passages', async () => {
+    expect((await recalled(TURNS, { goal }))[0]).toBe(ANSWER);
+    const ownBackend = memoriesOver(programBackend(stateBackend()), noEmbedder);
+    expect((await recalled(TURNS, { goal }, ownBackend))[0]).toBe(ANSWER);
+    const documents = TURNS.map((text) => ({ id: text, text }));
+    const parts = TURNS.map((text, part) => ({ id: 'chat', text, part, parts: TURNS.length }));
+    for (const passages of [documents, parts])
+      expect((await searched(passages, { query: goal }))[0]).toBe(ANSWER);
+    expect((await recalled(TURNS, { goal, mode: 'keyword' }))[0]).toBe(QUESTION);
+  });
+
+  it('ends at a long pause', async () => {
+    const nextDay = { text: ANSWER, atMs: 86_400_000 };
+    expect(await recalled([QUESTION, nextDay], { goal: 'greyhound' })).toEqual([QUESTION]);
+  });
+
+  it('returns no neighbour that the filter excludes', async () => {
+    const passages = [QUESTION, ANSWER].map((text, at) => ({ id: text, text, metadata: { at } }));
+    expect(await searched(passages, { query: 'greyhound' })).toContain(ANSWER);
+    expect(await searched(passages, { query: 'greyhound', where: { at: 0 } })).toEqual([QUESTION]);
+  });
+
+  it('is not made of labelled facts or of separate documents', async () => {
+    const facts = ['Refunds: none after a month.', 'Parking: behind the hall.'];
+    expect(await recalled(facts, { goal: 'refunds' })).toEqual([facts[0]]);
+    const passages = [
+      { id: 'a', text: 'apples', part: 0, parts: 2 },
+      { id: 'a', text: 'pears', part: 1, parts: 2 },
+      { id: 'b', text: 'nails' },
+    ];
+    expect(await searched(passages, { query: 'pears' })).toEqual(['pears', 'apples']);
+  });
+
+  /** Each turn has a day of its own, so none is a neighbour. Later ones win a tie. */
+  const firstOf = async (turns: readonly string[], asked: string) => {
+    const facts = [...turns, ...SMALL_TALK].map((text, at) => ({ text, atMs: at * 86_400_000 }));
+    return (await recalled(facts, { goal: asked }))[0];
+  };
+  it.each([
+    ['the named speaker', 'Does Ada paint?', 'Ada: I paint, Bob.', 'Bob: I paint, Ada.'],
+    ['a time', 'When did they paint?', 'Ada: I painted yesterday.', 'Ada: I painted furniture.'],
+    [
+      'a statement',
+      'painting',
+      'Ada: I am painting the whole kitchen.',
+      'Ada: Are you painting the whole kitchen?',
+    ],
+  ])('favours the turn with %s', async (_, asked, expected, other) => {
+    expect(await firstOf([expected, other], asked)).toBe(expected);
+  });
+
+  it.each([
+    'Ada: Hello.',
+    '[1:56 pm on 8 May, 2023] Ada: Hello.',
+    '2023-05-08 - Ada: Hello.',
+    'Ada (8 May 2023): Hello.',
+    'On 8 May 2023, Ada said: Hello.',
+  ])('has a speaker in "%s"', (text) => {
+    expect(turnOf({ id: 'a', text, atMs: 0 })).toEqual({ speaker: 'Ada', said: 'Hello.' });
+  });
+});
+
+describe('dates', () => {
+  it.each([
+    ['on 8 May, 2023', { year: 2023, month: 4, day: 8 }],
+    ['October 13th 2022', { year: 2022, month: 9, day: 13 }],
+    ['2023-05-08T10:00:00Z', { year: 2023, month: 4, day: 8 }],
+    ['as of August 2023', { year: 2023, month: 7 }],
+    ['in June', { month: 5 }],
+    ['during 2021', { year: 2021 }],
+    ['May I see invoice 2021?', undefined],
+  ])('reads "%s"', (text, period) => {
+    expect(periodIn(text)).toEqual(period);
+  });
+
+  const TRIPS = [
+    { text: 'A trip to Oslo.', date: '2026-03-10' },
+    { text: 'A trip to Rome.', date: '2026-06-10' },
+    { text: 'A trip to Bern.', date: '2026-09-10' },
+  ];
+  it.each([
+    ['the trip in March 2026', 'A trip to Oslo.'],
+    ['the trip on 7 June', 'A trip to Rome.'],
+  ])('favours the entry from the time of "%s"', async (query, expected) => {
+    const facts = TRIPS.map(({ text, date }) => ({ text, atMs: Date.parse(date) }));
+    expect((await recalled(facts, { goal: query }))[0]).toBe(expected);
+    const passages = TRIPS.map(({ text, date }) => ({ id: text, text, metadata: { date } }));
+    expect((await searched(passages, { query }))[0]).toBe(expected);
+  });
+
+  it('favours a fact that mentions the period as much as one that was stored in it', async () => {
+    const facts = [
+      { text: 'The village fair opens in May.', atMs: Date.UTC(2026, 4, 1) - 1 },
+      { text: 'The fair needs two more large stalls.', atMs: Date.UTC(2026, 4, 1) },
+    ];
+    expect((await recalled(facts, { goal: 'the fair in May' }))[0]).toBe(facts[0]?.text);
+  });
+});
+
+describe('conflicting facts', () => {
+  const OLD = 'Acme takes deliveries at 12 Mill Road.';
+  const NEW = 'Acme has moved to 4 Harbour Street.';
+  const goal = 'Where does Acme take deliveries?';
+
+  it('puts the newest address first, though the oldest has the words of the goal', async () => {
+    const newest = 'Acme is now at 9 Quay Lane, behind the station.';
+    expect(await recalled([OLD, NEW, newest], { goal })).toEqual([newest, NEW, OLD]);
+  });
+
+  it.each([
+    [
+      'The shop releases on Fridays.',
+      'After the outage we moved releases of the store.',
+      'shop releases',
+      false,
+    ],
+    [
+      'The web shop is released on Fridays.',
+      'After an outage, releases of the shop moved.',
+      'web shop',
+      true,
+    ],
+    [
+      'Class 8b writes maths tests on Thursdays.',
+      '8b sits its maths papers on Tuesdays.',
+      'maths tests',
+      true,
+    ],
+    [OLD, 'Bolt has moved to 4 Mill Road.', 'Acme or Bolt deliveries', false],
+    [OLD, NEW, 'Where did Acme take deliveries previously?', false],
+    [
+      'Acme Marine pays by card.',
+      'Acme Marine has moved to 4 Harbour Street.',
+      'How does Acme pay?',
+      false,
+    ],
+    ['Acme pays on Fridays.', 'Acme now delivers on Mondays.', 'When does Acme pay?', false],
+  ])('compares "%s" with the later "%s"', async (older, newer, asked, isUpdate) => {
+    const expected = isUpdate ? [newer, older] : [older, newer];
+    expect(await recalled([older, newer], { goal: asked })).toEqual(expected);
+  });
+});
