@@ -4,7 +4,6 @@
  */
 import { readdirSync } from 'node:fs';
 import { ControlClient } from '../../../api/index.ts';
-import type { WorkerView } from '../../../client.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { freePort, isListening } from '../../gateway/gateway-process.ts';
@@ -22,6 +21,14 @@ import { consoleKeyOf, HTTP_PORT } from '../console-access.ts';
 import type { DemoOptions } from '../demo-options.ts';
 import { PROPOSER, startProposer, TERMS, writeFiles } from './set-up.ts';
 import { DemoFailure, Shell } from './shell.ts';
+
+/** The fields of a listed worker that the demo reads. */
+interface Worker {
+  readonly node: string;
+  readonly operator: string;
+  readonly earned: string;
+  readonly wrongIn: readonly string[];
+}
 
 const HOST = '127.0.0.1';
 const CHEATER = 'eve';
@@ -122,7 +129,7 @@ class Network {
     const shell = this.#shell;
     shell.heading('3. Send the workers calls. A spot check catches the wrong results');
     await shell.run('run slugs.yaml --quiet');
-    const caught = (await this.#workers()).filter(({ wrongIn = [] }) => wrongIn.length > 0);
+    const caught = (await this.#workers()).filter(({ wrongIn }) => wrongIn.length > 0);
     await shell.run('dispute');
     expect(
       caught.map(({ operator }) => operator).join() === `worker/${CHEATER}`,
@@ -167,7 +174,7 @@ class Network {
     return name;
   }
 
-  async #showPay(): Promise<readonly WorkerView[]> {
+  async #showPay(): Promise<readonly Worker[]> {
     const shell = this.#shell;
     shell.heading('7. The honest workers are paid, and anyone can verify the ledger');
     await shell.run('accounts');
@@ -193,11 +200,11 @@ class Network {
       shell.start(this.#workerCommand(operator));
     }
     const admitted = await shell.until('the workers are connected', async () => {
-      const isNew = ({ operator }: WorkerView) => operators.includes(operator.split('/')[1] ?? '');
+      const isNew = ({ operator }: Worker) => operators.includes(operator.split('/')[1] ?? '');
       const connected = (await this.#workers()).filter(isNew);
       return connected.length === operators.length && connected;
     });
-    const deposit = ({ node }: WorkerView) =>
+    const deposit = ({ node }: Worker) =>
       shell.run(`accounts deposit stake:${node} ${10 * TERMS.stake}`, { hidesOutput: true });
     await Promise.all(admitted.map(deposit));
   }
@@ -219,10 +226,10 @@ class Network {
   }
 
   #list() {
-    return new ControlClient(this.#data).get<readonly WorkerView[]>('/v1/workers');
+    return new ControlClient(this.#data).get<readonly Worker[]>('/v1/workers');
   }
 
-  async #workers(): Promise<readonly WorkerView[]> {
+  async #workers(): Promise<readonly Worker[]> {
     const listed = await this.#list();
     if (!listed.ok) throw new DemoFailure(listed.error.message);
     return listed.value.toSorted((a, b) => a.operator.localeCompare(b.operator));
