@@ -53,7 +53,7 @@ export async function simulateCommand(
   const drawn =
     picture === undefined ? undefined : drawTo(picture, forecast.value.plan, steps.map(drawnStep));
   if (drawn?.ok === false) return reportError(drawn.error, json);
-  return isDenied || short.some(({ isCertain }) => isCertain) ? 1 : 0;
+  return isDenied || short.some(({ isCertain, isLikely }) => isCertain || isLikely) ? 1 : 0;
 }
 
 /**
@@ -100,9 +100,11 @@ function show(forecast: Forecast): void {
   for (const { step, reference } of risks)
     printLine(wrap(`${step} reads ${printable(reference)} and fails if that step is skipped`, 2));
   showTotals(forecast);
-  for (const { figure, most, isCertain } of short) {
+  for (const { figure, most, isCertain, isLikely } of short) {
     const budget = `${UNITS[figure]}: the budget of ${formatAmount(most, figure)}`;
-    printLine(isCertain ? red(`${budget} is not enough`) : `${budget} may not be enough`);
+    if (isCertain) printLine(red(`${budget} is not enough`));
+    else
+      printLine(isLikely ? red(`${budget} is probably not enough`) : `${budget} may not be enough`);
   }
 }
 

@@ -64,12 +64,17 @@ export function decisionsFor(
         ? ['the run fails until this is approved, and must then be retried']
         : [];
     const verdict = needed.length === 0 ? 'allowed' : needsApproval ? 'asks' : 'denied';
-    const what =
-      verdict === 'denied'
-        ? needed.map((each) => each.replace(/^permit (.*);$/, 'the policy needs: permit $1'))
-        : needed;
+    const what = verdict === 'denied' ? withPermitIntroduced(needed) : needed;
     return { call, verdict, why: [...what, ...once] };
   });
+}
+
+/** Joins a suggested policy to the words that introduce it, or else introduces it. */
+function withPermitIntroduced(needed: readonly string[]): readonly string[] {
+  const [first = '', permit] = needed;
+  if (first.endsWith(':') && permit)
+    return [`it needs ${first} ${permit.replace(/;$/, '')}`, ...needed.slice(2)];
+  return needed.map((each) => each.replace(/^permit (.*);$/, 'the policy needs: permit $1'));
 }
 
 /** Returns why the egress guard would refuse a host that is an IP address or localhost. */

@@ -64,6 +64,8 @@ export interface Estimates {
     readonly figure: Resource;
     readonly most: number;
     readonly isCertain: boolean;
+    /** More than half of the runs would exceed it. */
+    readonly isLikely: boolean;
   }[];
 }
 
@@ -123,12 +125,13 @@ export function estimate(
   // What a manifest states is no lower bound, and measurements replace it.
   const { wallMs = 0, tokens = 0 } = (sample.length === 0 && stated) || {};
   const spans = { wallMs: [0, wallMs], tokens: [0, tokens], ...expected } as const;
+  const percentiles = sample.length > 0 ? percentilesOf(used, times) : undefined;
   return {
     runs: sample.length,
     expected,
-    ...(sample.length > 0 && { percentiles: percentilesOf(used, times) }),
+    ...(percentiles && { percentiles }),
     ...(stated && { stated }),
-    short: budgetShortfalls(run.plan.budget ?? {}, spans),
+    short: budgetShortfalls(run.plan.budget ?? {}, spans, percentiles),
   };
 }
 
@@ -246,9 +249,14 @@ function statedCostOf(steps: CountedSteps, { plan, skills }: Definition): Stated
   };
 }
 
-const budgetShortfalls = (budget: Budget, expected: Estimates['expected']): Estimates['short'] =>
+const budgetShortfalls = (
+  budget: Budget,
+  expected: Estimates['expected'],
+  percentiles: Estimates['percentiles'],
+): Estimates['short'] =>
   (Object.entries(expected) as [Resource, Span][]).flatMap(([figure, [least, most]]) => {
     const limit = budget[figure];
     if (limit === undefined || most <= limit) return [];
-    return [{ figure, most: limit, isCertain: least > limit }];
+    const isLikely = (percentiles?.[figure]?.p50 ?? least) > limit;
+    return [{ figure, most: limit, isCertain: least > limit, isLikely }];
   });

@@ -72,3 +72,16 @@ it('widens the range of the time to hold its percentiles', () => {
   expect(expected.wallMs?.[0]).toBeLessThanOrEqual(10);
   expect(expected.wallMs?.[1]).toBeGreaterThanOrEqual(percentiles?.wallMs?.p95 ?? Infinity);
 });
+
+it('calls a budget below the p50 likely to be exceeded, although the range of a small sample reaches it', () => {
+  const history = { sample: [100, 100, 100].map(reportOf), totals: undefined };
+  const shortOf = (wallMs: number) =>
+    estimate(history as never, [], {
+      ...EMPTY,
+      plan: { ...EMPTY.plan, budget: { wallMs } },
+    } as never).short;
+  expect([shortOf(70), shortOf(130)]).toMatchObject([
+    [{ isCertain: false, isLikely: true }],
+    [{ isCertain: false, isLikely: false }],
+  ]);
+});
