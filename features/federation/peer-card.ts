@@ -47,8 +47,9 @@ export async function cardAt(
     });
   if (url === undefined) return refuse('neither a URL nor a key');
   const parsed = URL.parse(url);
-  if (!parsed || !/^https?:$/.test(parsed.protocol)) return refuse('an address without a card');
-  const at = withoutPassword(url);
+  if (!parsed || !/^https?:$/.test(parsed.protocol))
+    return refuse('an address that does not start with http:// or https://');
+  const at = `${withoutPassword(url)}${parsed.pathname.replace(/\/$/, '')}`;
   const response = await fetchCard(parsed, ports).catch((thrown) => ({
     silence: reasonOf(thrown),
   }));

@@ -45,6 +45,7 @@ it('adds a running peer from its URL, and lets no card replace its key', async (
   expect(added.stdout).toMatch(new RegExp(`key +${key}\n +offers +hello`));
   expect(added.stderr).toContain('without TLS');
   expect(added.stderr).toContain(homeKey);
+  expect((await add('again')).stderr).toMatch(/already\s+the\s+peer\s+mill/);
   await skein(['peers', 'add', 'home', homeKey], mill);
   const run = await skein(['run', 'mill:hello', '--input', '{"name":"Ada"}'], home);
   expect(run.stdout).toContain('Hello, Ada!');

@@ -140,6 +140,12 @@ export async function addPeerCommand(
     given === undefined ? await cardOfPeer(url, before) : success({ key: given });
   if (!found.ok) return reportError(found.error, json);
   const { key, offers } = found.value;
+  const known = read.value.peers.find((each) => each.key === key && each.name !== name);
+  if (known && given === undefined) {
+    const [found, expected] = [`the cluster that is already the peer ${known.name}`, 'another one'];
+    const { error } = failure('ARGUMENT_INVALID', { argument: '--url', found, expected });
+    return reportChangeError(error, json);
+  }
   const changed = change(data, read.value.key, [
     [['peers', name, 'key'], key],
     [['peers', name, 'url'], url],
