@@ -34,7 +34,7 @@ export const LEDGER_ERRORS = {
   FUNDS_SHORT: unpaid<{ keeper: string; account: string; has: string; needs: string }>(
     (d) =>
       `insufficient funds: account ${d.account} has a balance of ${d.has} in the ledger of node ${d.keeper}, and ${d.needs} is needed`,
-    '`skein accounts` shows the balances. Add funds with `skein accounts deposit ACCOUNT AMOUNT`.',
+    '`skein accounts` shows the balances. Add funds with `skein accounts deposit ACCOUNT AMOUNT`, in the data directory of that node: each has its own ledger.',
   ),
   ACCOUNT_NOT_FOUND: missing<{ account: string }>(
     (d) => `account ${d.account} has no ledger entries`,

@@ -6,11 +6,13 @@ import {
   DEFAULT_TENANT,
   failure,
   printable,
+  type Result,
   type SkeinError,
-  type StructuredOutcome,
+  sleep,
   valueIn,
 } from '../../contracts/index.ts';
 import type { loadEvolution } from '../../features.ts';
+import { realPorts } from '../../host/index.ts';
 import type { Receipt } from '../../runtime/index.ts';
 import { followAcrossRestarts } from '../runs/run.ts';
 import type { NodeClients } from '../shared/each-node.ts';
@@ -18,7 +20,7 @@ import { printNote } from '../shared/output.ts';
 import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 
-type EvolutionHost = Parameters<Awaited<ReturnType<typeof loadEvolution>>['evolve']>[0];
+export type EvolutionHost = Parameters<Awaited<ReturnType<typeof loadEvolution>>['evolve']>[0];
 type Worker = Awaited<ReturnType<EvolutionHost['workers']>>[number] & { readonly tenant: string };
 
 /** Prints progress, with paths relative to the working directory. */
@@ -36,18 +38,19 @@ export async function hostOf([{ ask }]: NodeClients, data: string): Promise<Evol
   return {
     execute: async (plan, input, isFatal) => {
       const request = { target: { kind: 'plan', plan }, input } as const;
-      if (isRunning) return follow(client, request, isFatal);
+      if (isRunning)
+        return valueIn(await patiently(() => follow(client, request, isFatal))).outcome;
       return (await ask<RunAnswer>('/v1/runs', request)).outcome;
     },
     receipt: async (run) => {
       const query = { kind: 'receipt', run };
       return isRunning
-        ? valueIn(await client.post<Receipt>('/v1/queries', query))
+        ? valueIn(await patiently(() => client.post<Receipt>('/v1/queries', query)))
         : ask<Receipt>('/v1/queries', query);
     },
     workers: async () => {
       if (!isRunning) return [];
-      const listed = await client.get<readonly Worker[]>('/v1/workers');
+      const listed = await patiently(() => client.get<readonly Worker[]>('/v1/workers'));
       // A node that is in no cluster has no list.
       if (!listed.ok && listed.error.code === 'ARGUMENT_INVALID') return [];
       return valueIn(listed).filter(({ tenant }) => tenant === DEFAULT_TENANT);
@@ -56,11 +59,35 @@ export async function hostOf([{ ask }]: NodeClients, data: string): Promise<Evol
   };
 }
 
+/** The errors of a node that is stopping, stopped or starting. */
+const RESTARTING: ReadonlySet<string> = new Set([
+  'NODE_AWAY',
+  'NODE_DRAINING',
+  'NODE_UNREACHABLE',
+  'SYSTEM_STOPPING',
+]);
+/** This covers a drain and the next start. */
+const RESTART_MS = 90_000;
+const RETRY_MS = 500;
+
+/** Repeats a request while the node restarts. That is safe, because scoring changes nothing. */
+async function patiently<T>(request: () => Promise<Result<T>>): Promise<Result<T>> {
+  const { clock, timers } = realPorts;
+  let untilMs: number | undefined;
+  for (; ; await sleep(timers, RETRY_MS)) {
+    const answer = await request();
+    if (answer.ok || !RESTARTING.has(answer.error.code)) return answer;
+    if (untilMs === undefined) printNote('The node is unavailable. Waiting for it to restart.');
+    untilMs ??= clock.monotonicMs() + RESTART_MS;
+    if (clock.monotonicMs() > untilMs) return answer;
+  }
+}
+
 async function follow(
   client: ControlClient,
   request: Parameters<ControlClient['run']>[0],
   isFatal: ((error: SkeinError) => boolean) | undefined,
-): Promise<StructuredOutcome> {
+): Promise<Result<RunAnswer>> {
   let runId = '';
   let fatal: SkeinError | undefined;
   const answer = await followAcrossRestarts(
@@ -73,5 +100,8 @@ async function follow(
       void client.post(`/v1/runs/${runId}/cancel`, { by: userName() });
     },
   );
-  return fatal ? valueIn({ ok: false, error: fatal }) : valueIn(answer).outcome;
+  if (fatal) return { ok: false, error: fatal };
+  // A node that is stopping reports its refusal to start the run as the outcome.
+  const outcome = answer.ok ? answer.value.outcome : undefined;
+  return outcome?.ok === false && RESTARTING.has(outcome.error.code) ? outcome : answer;
 }

@@ -19,7 +19,7 @@ import { sendChange, shareChange } from '../shared/reach.ts';
 import { userName } from '../shared/user-name.ts';
 import { grantsFor } from './consent.ts';
 import { findSkill } from './describe.ts';
-import { hostOf, note } from './evolution-host.ts';
+import { type EvolutionHost, hostOf, note } from './evolution-host.ts';
 import { type EvolutionResult, printEvolution, reportOf } from './evolution-report.ts';
 import {
   countRefusal,
@@ -55,11 +55,9 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     const host = await hostOf(nodes, data);
     // A promotion by someone else during the scoring makes this parent stale, and ours is refused.
     const parent = lineageOf(name, data).at(-1);
+    await checkWorkers(name, host, options);
     const wanted = await evolutionOptions(name, given, options);
-    const { evolve, whyNotOnWorkers } = await loadEvolution();
-    const connected = options.workers ? [] : await host.workers().catch(() => []);
-    if (!whyNotOnWorkers(wanted.current.skill, connected)) printNote(WORKERS_HINT);
-    const result = await evolve(host, wanted);
+    const result = await (await loadEvolution()).evolve(host, wanted);
     const report = { ...reportOf(result), skipped: wanted.skipped };
     if (!json) printEvolution(report);
     const { winner } = result;
@@ -77,6 +75,19 @@ export const evolveCommand = (name: string, given: readonly string[], options: E
     printNote(`${outcome}. ${name} still resolves to ${report.current.version}.`);
     return winner ? 0 : 1;
   });
+
+/** Refuses `--workers` before any consent is asked for, or suggests it where it would work. */
+async function checkWorkers(
+  name: string,
+  host: EvolutionHost,
+  { workers, data }: EvolveOptions,
+): Promise<void> {
+  const { whyNotOnWorkers } = await loadEvolution();
+  const skill = valueIn(await findSkill(name, data));
+  const reason = whyNotOnWorkers(skill, await host.workers());
+  if (workers && reason) valueIn(failure('EVALUATION_FAILED', { skill: idOf(skill), reason }));
+  if (!workers && !reason) printNote(WORKERS_HINT);
+}
 
 function checkArguments(name: string, options: EvolveOptions): void {
   const invalid = (argument: string, found: string, expected: string): never =>

@@ -5,13 +5,7 @@
 import { hashOf } from '../../actors/index.ts';
 import { counted, errorOf, failure, type Usage, valueIn } from '../../contracts/index.ts';
 import type { Evaluation, RegistryEntry } from '../../skills/index.ts';
-import {
-  confirmationsIn,
-  fewestAgreeing,
-  unconfirmedIn,
-  whyNotOnWorkers,
-  withConfirmations,
-} from './agreement.ts';
+import { confirmationsIn, fewestAgreeing, unconfirmedIn, withConfirmations } from './agreement.ts';
 import { whyIneligible, whyNotScorable } from './candidates.ts';
 import type { Example } from './examples.ts';
 import type { EvolutionHost, GrantedVersion, Version } from './host.ts';
@@ -27,9 +21,9 @@ import {
 
 import type { Verifiers } from './verified-calls.ts';
 
+export { whyNotOnWorkers } from './agreement.ts';
 export { skillFoldersAt } from './candidates.ts';
 export { examplesIn, readExamples } from './examples.ts';
-export { whyNotOnWorkers };
 
 export interface EvolutionOptions extends Verifiers {
   /** Candidates get the same grants. */
@@ -100,9 +94,6 @@ export async function evolve(
     const reason = whyNotScorable(skill.manifest);
     if (reason !== undefined) valueIn(failure('EVALUATION_FAILED', { skill: target, reason }));
   }
-  const unplaceable = onWorkers && whyNotOnWorkers(current.skill, await host.workers());
-  if (unplaceable)
-    valueIn(failure('EVALUATION_FAILED', { skill: current.target, reason: unplaceable }));
   const scorer = new Scorer(host, oracle, { replicas, onWorkers });
   host.note(`Scoring ${current.target}`);
   const score = certain(await scorer.score(current, examples), current);

@@ -44,12 +44,16 @@ export class Directory {
 
   /** Asks every member what the workers have in its ledger. Returns statements in the same order. */
   statementsOf(workers: readonly NodeId[]): Promise<readonly Statement[]> {
-    const { system, accounts } = this.#parts;
+    const { system, accounts, members } = this.#parts;
     const ledgerOf = (member: NodeId): ReadAccounts =>
       member === system.node
         ? accounts
         : (some) => new RemoteHub(system, member, this.#losses).accounts(some);
-    return statementsOf(workers, this.#hubs().map(ledgerOf));
+    // A stopped member still owes its workers, so its ledger counts as unread.
+    const stopped = members()
+      .filter(isGone)
+      .map(() => async () => undefined);
+    return statementsOf(workers, [...this.#hubs().map(ledgerOf), ...stopped]);
   }
 
   /** Calls `onChange` with all workers whenever they change. Only the first call has an effect. */

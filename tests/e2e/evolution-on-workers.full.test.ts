@@ -11,6 +11,8 @@ import { skillFolders } from '../support/skill-folder.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
+const TERMS = { prices: { '*': { call: 10 } } };
+
 withNats.describe('an evolution on workers', { timeout: 300_000 }, () => {
   const [root, skills] = [dataDir(), skillFolders()];
   const examples = join(root.path, 'absolute.jsonl');
@@ -51,10 +53,9 @@ withNats.describe('an evolution on workers', { timeout: 300_000 }, () => {
   beforeAll(async () => {
     const lines = [-3, -2, -1, 1, 2].map((input) => ({ input, output: Math.abs(input) }));
     writeFileSync(examples, lines.map((line) => JSON.stringify(line)).join('\n'));
-    const terms = { prices: { '*': { call: 10 } } };
     nodes = await NatsNodes.open();
-    hub = await nodes.start('hub', { http: { port: 0 }, terms });
-    owner = await nodes.start('owner', { http: { port: 0 }, terms });
+    hub = await nodes.start('hub', { http: { port: 0 }, terms: TERMS });
+    owner = await nodes.start('owner', { http: { port: 0 }, terms: TERMS });
     await connect('ada');
   }, 300_000);
 
@@ -74,7 +75,8 @@ withNats.describe('an evolution on workers', { timeout: 300_000 }, () => {
     expect(local.stderr).toContain('With --workers');
     expect(workers.get('ada').output).not.toContain('so far');
     expect((await ask(...evolve, '--workers')).error.code).toBe('FUNDS_SHORT');
-    await ask('accounts', 'deposit', 'tenant:default', '1000000');
+    for (const node of ['owner', 'hub'])
+      await skein(['accounts', 'deposit', 'tenant:default', '1000000'], nodes.dataDir(node));
   });
 
   it('is confirmed by both operators, and each worker is told what it has earned', async () => {
@@ -89,6 +91,18 @@ withNats.describe('an evolution on workers', { timeout: 300_000 }, () => {
       const isTold = () => workers.get(name).output.includes(`Earned ${10 * confirmed}.`);
       await until(`${name} has printed its earnings`, isTold, 90_000);
     }
+  });
+
+  it('continues after the node was restarted', async () => {
+    const evolve = await evolving('restarted', '(n) => Math.abs(n)');
+    const child = startSkein([...evolve, '--workers', '--json'], nodes.dataDir('owner'));
+    const [ended, scoring] = [finished(child), Promise.withResolvers()];
+    child.stderr.on('data', (bytes) => `${bytes}`.includes('Scoring') && scoring.resolve());
+    await scoring.promise;
+    await nodes.stop('owner');
+    owner = await nodes.start('owner', { http: { port: 0 }, terms: TERMS });
+    const { code, stdout } = await ended;
+    expect([code, JSON.parse(stdout).generation?.said.version ?? stdout]).toEqual([0, '1.1.0']);
   });
 
   it('confirms a version that uses timers and secure randomness', async () => {

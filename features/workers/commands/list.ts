@@ -40,7 +40,8 @@ function printWorkers(workers: readonly ListedWorker[]): void {
     if (wrongIn.length > 0)
       printLine(`${node} of ${operator} returned wrong results for ${wrongIn.join(', ')}`);
   const unread = Math.max(...workers.map(({ unreadLedgers = 0 }) => unreadLedgers));
-  if (unread > 0) printLine(`${counted(unread, 'node')} did not report earnings.`);
+  if (unread > 0)
+    printLine(`${counted(unread, 'node')} did not answer, so these earnings may be incomplete.`);
 }
 
 function rowOf(worker: ListedWorker): readonly string[] {

@@ -120,7 +120,11 @@ export async function workerCommand(url: string, options: WorkerCommandOptions):
 /** Returns nothing for a worker of a cluster that does not pay. Each sentence starts with a space. */
 function accountText({ earned, stake, wrongIn, unreadLedgers }: Statement): string {
   const staked = stake === '0' ? '' : `, with a stake of ${stake}`;
-  const partial = unreadLedgers > 0 ? ` (${counted(unreadLedgers, 'ledger')} not read)` : '';
-  const money = earned === '0' && stake === '0' ? '' : ` Earned ${earned}${staked}${partial}.`;
+  const partial =
+    unreadLedgers > 0
+      ? `, without the ledgers of ${counted(unreadLedgers, 'node')} that did not answer`
+      : '';
+  const isBlank = earned === '0' && stake === '0' && unreadLedgers === 0;
+  const money = isBlank ? '' : ` Earned ${earned}${staked}${partial}.`;
   return wrongIn.length > 0 ? `${money} Disputed results of ${wrongIn.join(', ')}.` : money;
 }

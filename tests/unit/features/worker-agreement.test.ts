@@ -159,6 +159,14 @@ describe("a worker's statement", () => {
     ]);
   });
 
+  it('tells that the ledger of a stopped node is left out', async () => {
+    const world = await network([{ hub: 'n-1' }]);
+    for (const node of world.names) await world.make('add', 1, {}, node);
+    world.members.set('n-2', { ...world.members.get('n-2'), status: 'left' });
+    await world.pause(60_000);
+    expect(world.workers[0].statements.at(-1)).toMatchObject({ earned: '10', unreadLedgers: 1 });
+  });
+
   it('is about that worker alone, and is not sent to a worker of an earlier release', async () => {
     const world = await network([{ isOld: true, labels: { is: 'old' } }, {}]);
     await world.make('add', 1, { place: { worker: true, labels: { is: 'old' } } });
