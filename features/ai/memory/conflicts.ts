@@ -15,7 +15,10 @@ interface Claim {
   /** The names and numbers that the goal has too. */
   readonly subjects: readonly string[];
   readonly valueKinds: readonly RegExp[];
-  readonly announcesChange: boolean;
+  /** The words of its clause that precede the first verb of change, if it has one. */
+  readonly changed: ReadonlySet<string> | undefined;
+  /** What it calls new, and the words that come after that. */
+  readonly novelty: Record<'thing' | 'rest', ReadonlySet<string>> | undefined;
 }
 
 /** The number of characters of a fact that are compared. */
@@ -23,12 +26,18 @@ const COMPARED_LENGTH = 500;
 /** The number of changes of one value that can pass a fact. */
 const CHANGES_MAX = 3;
 const CHANGE =
-  /\b(?:now|no longer|any ?more|instead|new|moved|relocated|switched|changed|replaced|renamed|rescheduled|postponed|cancell?ed|stopped|quit|raised|lowered|increased|reduced|(?:took|taken) over|as of|these days)\b/i;
+  /\b(?:now|no longer|any ?more|instead|moved|relocated|switched|changed|replaced|renamed|rescheduled|postponed|cancell?ed|stopped|quit|raised|lowered|increased|reduced|(?:took|taken) over|as of|these days)\b/i;
+/** The one or two words after "new" name the thing. */
+const NOVELTY = /\bnew ([\p{L}'’-]+(?: [\p{L}'’-]+)?)(.*)/isu;
+/** A new phone number is news about the same subject, unlike a new bike. */
+const CONTACT_WORDS = 'address home office phone mobile number email mail contact';
+/** These words can stand between a subject and its verb. */
+const ADVERB = /\b(?:\p{L}+ly|just|also|since|then|all|ve)\b/giu;
 const ABOUT_THE_PAST = /\b(?:used to|previous(?:ly)?|former(?:ly)?|original(?:ly)?)\b/i;
 /** An address, a phone number and an email address. A subject usually has one of each. */
 const CONTACT_KINDS: readonly RegExp[] = [
   /\b(?:\d{1,5} )?(?:[A-Z][a-z]+ ){1,3}(?:Road|Street|Lane|Avenue|Way|Drive|Square|Place|Boulevard|Rd|St|Ave)\b|\b(?:(?:moved|relocated) to|(?:lives?|based|located|is) in) [A-Z][a-z]+(?: [A-Z][a-z]+)?/g,
-  /\b\d{3,5}[ -]\d{3,6}\b/g,
+  /\b(?:\d{3,5}[ -]\d{4,6}|\d{4,5}[ -]\d{3})\b/g,
   /\b[\w.+-]{1,64}@[\w.-]+/g,
 ];
 /** The contact details, a weekday, a time of day, a month and a price. */
@@ -64,7 +73,8 @@ export function updatesFirst(
       (newer) =>
         newer.entry.atMs > older.entry.atMs &&
         newer.speaker === older.speaker &&
-        older.subjects.every((word) => newer.words.has(word)),
+        older.subjects.every((word) => newer.words.has(word)) &&
+        !isAboutAnother(newer, older),
     );
     const passes = (newer: Claim): boolean => mayPass(newer.entry, older.entry);
     const changes = rivals.filter((newer) => changesContact(newer, older) && passes(newer));
@@ -81,8 +91,23 @@ export function updatesFirst(
 /** The newer fact announces another address, phone number or email address of the same subject. */
 function changesContact(newer: Claim, older: Claim): boolean {
   const hasSameSubject = older.speaker !== undefined || !older.topic.isDisjointFrom(newer.topic);
-  return newer.announcesChange && hasSameSubject && haveValueOf(CONTACT_KINDS, newer, older);
+  const hasChanged = namesOnly(newer.changed, older) || namesOnly(newer.novelty?.thing, older);
+  return hasChanged && hasSameSubject && haveValueOf(CONTACT_KINDS, newer, older);
 }
+
+const namesOnly = (words: ReadonlySet<string> | undefined, older: Claim): boolean =>
+  words?.difference(older.words).isSubsetOf(CONTACT_STEMS) ?? false;
+
+const announcesChange = (newer: Claim, older: Claim): boolean =>
+  newer.changed !== undefined || namesOnly(newer.novelty?.thing, older);
+
+/** The newer fact introduces a new thing, and says of it what the older one says of its own subject. */
+const isAboutAnother = ({ novelty, changed }: Claim, older: Claim): boolean =>
+  novelty !== undefined &&
+  changed === undefined &&
+  novelty.thing.isDisjointFrom(older.topic.difference(older.names)) &&
+  !namesOnly(novelty.thing, older) &&
+  !novelty.rest.isDisjointFrom(older.words);
 
 /**
  * The newer fact repeats half of the older one, including the words of the goal. Or it is on the same
@@ -92,11 +117,12 @@ function changesContact(newer: Claim, older: Claim): boolean {
 function restates(newer: Claim, older: Claim, wanted: ReadonlySet<string>): boolean {
   const lacking = older.words.difference(newer.words);
   const repeats = lacking.size <= older.words.size / 2 && lacking.isDisjointFrom(wanted);
-  if (older.speaker !== undefined) return repeats && newer.announcesChange;
+  if (older.speaker !== undefined) return repeats && announcesChange(newer, older);
   const shared = older.topic.intersection(newer.topic);
   const hasSameTopic = shared.size >= 2 && !shared.isSubsetOf(older.names);
   return (
-    repeats || (hasSameTopic && (newer.announcesChange || haveValueOf(VALUE_KINDS, newer, older)))
+    repeats ||
+    (hasSameTopic && (announcesChange(newer, older) || haveValueOf(VALUE_KINDS, newer, older)))
   );
 }
 
@@ -108,6 +134,13 @@ function claimOf(entry: MemoryEntry, turn: Turn | undefined, wanted: ReadonlySet
   const valueKinds = VALUE_KINDS.filter((kind) => text.search(kind) >= 0);
   const withoutValues = valueKinds.reduce((rest, kind) => rest.replace(kind, ' '), text);
   const names = stemsOf(text.match(NAME_OR_NUMBER)?.join(' ') ?? '');
+  const changeAt = text.search(CHANGE);
+  const clause =
+    text
+      .slice(0, changeAt)
+      .split(/[.,;:!?]\s/)
+      .at(-1) ?? '';
+  const [, thing, rest = ''] = NOVELTY.exec(text) ?? [];
   return {
     entry,
     speaker: turn?.speaker,
@@ -116,9 +149,12 @@ function claimOf(entry: MemoryEntry, turn: Turn | undefined, wanted: ReadonlySet
     names,
     subjects: [...names.intersection(wanted)],
     valueKinds,
-    announcesChange: CHANGE.test(text),
+    changed: changeAt < 0 ? undefined : stemsOf(clause.replace(ADVERB, ' ')),
+    novelty: thing === undefined ? undefined : { thing: stemsOf(thing), rest: stemsOf(rest) },
   };
 }
 
 const stemsOf = (text: string): ReadonlySet<string> =>
   new Set([...keywordsOf(text)].map((word) => word.replace(SUFFIX, '')));
+
+const CONTACT_STEMS = stemsOf(CONTACT_WORDS);

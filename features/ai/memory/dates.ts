@@ -26,8 +26,9 @@ const YEAR = String.raw`(?<year>(?:19|20)\d\d)`;
 const FORMS: readonly RegExp[] = [
   String.raw`${YEAR}[-/](?<month>[01]\d)[-/](?<day>[0-3]\d)(?:T\d+)?`,
   `${DAY} (?:of )?${MONTH}(?:,? ?${YEAR})?`,
-  `${MONTH} ${DAY}(?:,? ?${YEAR})?`,
-  `${MONTH},? (?:of )?${YEAR}`,
+  `${MONTH}[.]? ${DAY}(?:,? ?${YEAR})?`,
+  `${MONTH}[.,]? (?:of )?${YEAR}`,
+  `${YEAR}-(?<month>0[1-9]|1[0-2])`,
   `(?:in|during|of|last|early|late) ${MONTH}`,
   `(?:in|during|of|early|late|spring|summer|autumn|fall|winter) ${YEAR}`,
 ].map((form) => new RegExp(String.raw`\b${form}\b`, 'i'));

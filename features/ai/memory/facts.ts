@@ -48,20 +48,22 @@ export class Facts {
   ): Promise<Result<{ readonly id: string; readonly replaced: readonly Fact[] }>> {
     const { backend, vectors, count, clock } = this.#parts;
     const { text, about, replaces = [] } = fact;
-    const id = idOf(about === undefined ? { text } : { about: normalize(about) });
     const content = { text, ...(about === undefined ? {} : { about }) };
     const vector = await vectors.ifAvailable(memory, wholeText(content));
     const counted = await count([lineOf(content)]);
     if (!counted.ok) return counted;
     const [tokens = 0] = counted.value;
-    const before = (await backend.list(memory, { ids: [id] }))[0]?.entry;
+    const { id, before } = await this.#placeOf(memory, fact);
     if (!before && (await backend.count(memory)) >= LIMITS.memoryFacts) return FULL;
     const { pinned = before?.pinned, importance = before?.importance } = fact;
     const entry = {
       id,
       ...content,
       tokens,
-      atMs: fact.atMs ?? Math.floor(clock.wallMs()),
+      atMs:
+        fact.atMs === undefined
+          ? Math.floor(clock.wallMs())
+          : Math.max(fact.atMs, before?.atMs ?? 0),
       ...(pinned ? { pinned } : {}),
       ...(importance === undefined ? {} : { importance }),
     };
@@ -75,6 +77,19 @@ export class Facts {
       )
         replaced.push(older.entry);
     return success({ id, replaced: replaced.map(factOf) });
+  }
+
+  /** An imported fact that is older than the current one on its subject is kept beside it, as history. */
+  async #placeOf(memory: MemoryCollection, { text, about, atMs }: NewFact) {
+    const placeAt = async (id: string) => {
+      const [stored] = await this.#parts.backend.list(memory, { ids: [id] });
+      return { id, before: stored?.entry };
+    };
+    if (about === undefined) return placeAt(idOf({ text }));
+    const place = await placeAt(idOf({ about: normalize(about) }));
+    const { before } = place;
+    const isHistory = before && atMs !== undefined && atMs < before.atMs && text !== before.text;
+    return isHistory ? placeAt(idOf({ about: normalize(about), text })) : place;
   }
 
   async recall(memory: MemoryCollection, wanted: RecallQuery): Promise<Result<Recalled>> {

@@ -36,13 +36,16 @@ export class KeywordTable {
   constructor() {
     const database = this.#database;
     database.exec(
-      "CREATE VIRTUAL TABLE entry USING fts5(text, content='', contentless_delete=1, tokenize='porter unicode61 remove_diacritics 2')",
+      "CREATE VIRTUAL TABLE entry USING fts5(text, content='', tokenize='porter unicode61 remove_diacritics 2')",
     );
     // Each commit would write an index segment, and nothing here needs to be durable.
     database.exec('BEGIN');
     database.function('accepts', (row) => Number(this.#accepts?.(this.#idOf(row))));
     this.#insert = database.prepare('INSERT INTO entry (rowid, text) VALUES (?, ?)');
-    this.#delete = database.prepare('DELETE FROM entry WHERE rowid = ?');
+    // A deletion by row ID alone would leave the text in the totals from which BM25 is computed.
+    this.#delete = database.prepare(
+      "INSERT INTO entry (entry, rowid, text) VALUES ('delete', ?, ?)",
+    );
     // SQLite reports the last row ID written, which may be an internal one above 2^53.
     for (const each of [this.#insert, this.#delete]) each.setReadBigInts(true);
     this.#count = database.prepare(
@@ -61,12 +64,13 @@ export class KeywordTable {
     this.#ids.set(row, id);
   }
 
-  delete(id: string): void {
+  /** `text` must be the one that was added. */
+  delete(id: string, text: string): void {
     const row = this.#rows.get(id);
     if (row === undefined) return;
     this.#rows.delete(id);
     this.#ids.delete(row);
-    this.#delete.run(row);
+    this.#delete.run(row, wordsOf(text).join(' '));
   }
 
   /** Returns the best matches first. */

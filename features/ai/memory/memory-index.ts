@@ -52,7 +52,7 @@ export class MemoryIndex {
     this.#entries.delete(id);
     if (++this.#deletions > TIMELINE_DELETIONS_MAX) this.#timeline = undefined;
     this.#timeline?.splice(placeIn(this.#timeline, stored), 1);
-    this.#keywords.delete(id);
+    this.#keywords.delete(id, wholeText(stored.entry));
     for (const table of this.#vectors.values()) table.delete(id);
   }
 

@@ -4,6 +4,7 @@ import { DEFAULT_TENANT, type MemoryBackend, success, valueIn } from '../../../c
 import { periodIn } from '../../../features/ai/memory/dates.ts';
 import type { Embedder } from '../../../features/ai/memory/entry-vectors.ts';
 import { fuse } from '../../../features/ai/memory/fusion.ts';
+import { KeywordTable } from '../../../features/ai/memory/keyword-table.ts';
 import { programBackend } from '../../../features/ai/memory/program-backend.ts';
 import { turnOf } from '../../../features/ai/memory/turns.ts';
 import type { NewFact, RecallQuery } from '../../../runtime/index.ts';
@@ -227,8 +228,103 @@ describe('conflicting facts', () => {
       false,
     ],
     ['Acme pays on Fridays.', 'Acme now delivers on Mondays.', 'When does Acme pay?', false],
+    [
+      'Acme is based in Leeds.',
+      'Acme has a new supplier, which is based in Hull.',
+      'Where is Acme based?',
+      false,
+    ],
+    [
+      'Acme is based in Leeds.',
+      'The new Acme intern lives in Bath.',
+      'Where is Acme based?',
+      false,
+    ],
+    [
+      'Acme is based in Leeds.',
+      'Acme hired a new accountant who lives in York.',
+      'Where is Acme based?',
+      false,
+    ],
+    [
+      'The support email is help@acme.test.',
+      'The new sales email is sales@acme.test.',
+      'support email',
+      false,
+    ],
+    [
+      'The support email is help@acme.test.',
+      'The new support email is care@acme.test.',
+      'support email',
+      true,
+    ],
+    [
+      'Ada: My phone number is 555-1234.',
+      'Ada: My new bike cost me 300-400 pounds.',
+      "Ada's phone number",
+      false,
+    ],
+    [
+      'Ada: My phone number is 555-1234.',
+      'Ada: My new mobile is 555-9876.',
+      "Ada's phone number",
+      true,
+    ],
+    [
+      'Ada: I live in Leeds with my cat.',
+      'Ada: My sister moved to Rome.',
+      'Where does Ada live?',
+      false,
+    ],
+    [
+      'Ada: I live in Leeds with my cat.',
+      'Ada: Big news! I finally moved to Rome.',
+      'Where does Ada live?',
+      true,
+    ],
   ])('compares "%s" with the later "%s"', async (older, newer, asked, isUpdate) => {
     const expected = isUpdate ? [newer, older] : [older, newer];
     expect(await recalled([older, newer], { goal: asked })).toEqual(expected);
   });
+});
+
+describe('an import of history', () => {
+  const about = 'address of Acme';
+  const current = { about, text: 'Acme is at 9 Mill Lane.', atMs: 2_000 };
+
+  it('keeps the current fact on its subject, and adds the older one behind it', async () => {
+    const older = { about, text: 'Acme is at 1 Old Road.', atMs: 1_000 };
+    expect(await recalled([current, older, older], { goal: 'Acme address' })).toEqual([
+      current.text,
+      older.text,
+    ]);
+  });
+
+  it('does not backdate a fact that is repeated', async () => {
+    const other = { text: 'Acme pays by card.', atMs: 1_500 };
+    expect(await recalled([current, other, { ...current, atMs: 1_000 }], {})).toEqual([
+      current.text,
+      other.text,
+    ]);
+  });
+});
+
+it('scores keywords alike, however many entries were replaced and deleted before', () => {
+  const scoresAfter = (changes: number) => {
+    const table = new KeywordTable();
+    for (let at = 0; at < 10; at++) table.add(`${at}`, ['invoices', 'refunds'][at >> 2] ?? 'other');
+    for (let at = 0; at < changes; at++) {
+      table.add('gone', `version ${at} of the invoices`);
+      table.delete('gone', `version ${at} of the invoices`);
+    }
+    return table.match('invoices refunds', 10);
+  };
+  expect(scoresAfter(200)).toEqual(scoresAfter(0));
+});
+
+it.each([
+  ['on Mar. 14, 2026', { year: 2026, month: 2, day: 14 }],
+  ['the invoice of 2026-03', { year: 2026, month: 2, day: undefined }],
+])('reads the period of "%s"', (query, period) => {
+  expect(periodIn(query)).toEqual(period);
 });
