@@ -58,7 +58,7 @@ export interface ForecastStep {
 export interface Forecast extends Estimates {
   readonly plan: string;
   readonly steps: readonly ForecastStep[];
-  /** What cannot be forecast, in one sentence for each workflow among the steps. */
+  /** What cannot be forecast, in one sentence for each workflow among the steps, and for each model that a cost budget cannot limit. */
   readonly unknown?: readonly string[];
   /** References into the output of a step that may be skipped. They fail when it is. */
   readonly risks: readonly { readonly step: string; readonly reference: string }[];
@@ -138,13 +138,27 @@ export async function forecast(
     ...step,
     elapsedMs: spanOf(projection.stepTimes.get(step.step) ?? []),
   }));
+  const unknown = [...workflows.map(unknownAbout), ...unpricedIn(plan, parts.options)];
   return success({
     plan: plan.plan,
     steps,
     ...estimate(past.value, steps, prepared.value, projection),
-    ...(workflows.length > 0 && { unknown: workflows.map(unknownAbout) }),
+    ...(unknown.length > 0 && { unknown }),
     risks: risksOf(plan),
   });
+}
+
+function unpricedIn({ budget, steps, grants }: Plan, { effects }: NodeOptions): readonly string[] {
+  const limitsCost = [budget, ...steps.map((step) => step.budget)].some(
+    (each) => each?.cost !== undefined,
+  );
+  const granted = (limitsCost && grants?.llm?.models) || [];
+  return Object.entries(effects?.llm ?? {})
+    .filter(([name, model]) => granted.includes(name) && !model.price)
+    .map(
+      ([name]) =>
+        `The model ${name} has no price, so it counts as free and the cost budget does not limit it.`,
+    );
 }
 
 const unknownAbout = ({ manifest }: SkillPackage): string =>

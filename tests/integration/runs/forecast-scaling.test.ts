@@ -31,7 +31,11 @@ const small = {
   price: { input: 1, output: 2 },
 };
 const node = valueIn(
-  await startNode({ dataDir: 'memory', threads: 1, effects: { llm: { small } } }),
+  await startNode({
+    dataDir: 'memory',
+    threads: 1,
+    effects: { llm: { small, free: { url: small.url, privateAddresses: true } } },
+  }),
 );
 const folders = skillFolders();
 afterAll(async () => {
@@ -80,6 +84,20 @@ it('multiplies the usage of one call by the calls of a fan-out, and checks the b
     { figure: 'tokens', isCertain: true },
   ]);
   expect((await forecastOf(requestOf(budgeted, questions(1)))).short).toEqual([]);
+});
+
+it('points out a model without a price, which a cost budget cannot limit', async () => {
+  const unknownWith = async (models: readonly string[], budget: object) => {
+    const plan = { plan: 'unpriced', steps: [askEach('ask', '${input.items}')], budget };
+    const request = requestOf(plan, questions(1));
+    request.target.plan.grants = { llm: { models } };
+    return (await forecastOf(request)).unknown;
+  };
+  expect(await unknownWith(['small', 'free'], { cost: 1 })).toEqual([
+    expect.stringContaining('The model free has no price'),
+  ]);
+  expect(await unknownWith(['small'], { cost: 1 })).toBeUndefined();
+  expect(await unknownWith(['small', 'free'], { tokens: 1_000 })).toBeUndefined();
 });
 
 it('covers a much longer prompt than any earlier run had', async () => {
