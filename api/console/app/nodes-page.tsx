@@ -8,6 +8,7 @@ import { WorkersCard } from './workers-card.tsx';
 
 export function NodesPage({ client }: { client: SkeinClient }) {
   const nodes = useQuery(() => client.nodes(), 2_000, []);
+  const isCluster = nodes.value?.some(({ partitions }) => partitions !== undefined);
   return (
     <>
       <StaleNotice seen={nodes} />
@@ -17,7 +18,7 @@ export function NodesPage({ client }: { client: SkeinClient }) {
           <NodeCard key={node.name} client={client} node={node} />
         ))}
       </ul>
-      <WorkersCard client={client} />
+      {isCluster && <WorkersCard client={client} />}
     </>
   );
 }

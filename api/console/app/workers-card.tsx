@@ -8,7 +8,7 @@ const EVERY_MS = 5_000;
 const sumOf = (workers: readonly WorkerView[], field: 'earned' | 'stake'): string =>
   workers.reduce((sum, worker) => sum + BigInt(worker[field] ?? 0), 0n).toLocaleString('en');
 
-/** Shows nothing without workers, and for a standalone node, which refuses the request. */
+/** Shows nothing without workers. A standalone node would refuse the request. */
 export function WorkersCard({ client }: { client: SkeinClient }) {
   const query = useQuery(() => client.workers(), EVERY_MS, []);
   const workers = query.value ?? [];
