@@ -22,6 +22,9 @@ type Execute = (call: LocalCall) => Promise<Result<Json>>;
 /** Stands for the result of a call that the run's next incarnation follows further. */
 export const DETACHED: Failure = failure('RUN_CANCELLED', { reason: 'the run is restarting' });
 
+/** An ordinary call that has taken this long may take minutes more. */
+const SLOW_MS = 5_000;
+
 const keyOf = (attempt: Attempt): string => `${attempt.runId}/${nameOf(attempt, attempt.attempt)}`;
 
 class LongCall {
@@ -120,6 +123,7 @@ class LongCall {
 export class LongTools {
   readonly #timers: Timers;
   readonly #calls = new Map<string, LongCall>();
+  readonly #slowCalls = new Set<{ readonly runId: RunId }>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -129,8 +133,21 @@ export class LongTools {
     return this.#calls.has(keyOf(attempt));
   }
 
+  /** Returns whether a matching run has a long call, or an ordinary one that has turned out slow. */
   hasAny(matches: (runId: RunId) => boolean): boolean {
-    return this.#calls.values().some(({ runId }) => matches(runId));
+    return [...this.#calls.values(), ...this.#slowCalls].some(({ runId }) => matches(runId));
+  }
+
+  /** Executes an ordinary call. A handover would wait for its end, and stall the rest of its partition meanwhile. */
+  async watch(call: LocalCall, execute: Execute): Promise<Result<Json>> {
+    const entry = { runId: call.runId };
+    const timer = this.#timers.after(SLOW_MS, () => this.#slowCalls.add(entry));
+    try {
+      return await execute(call);
+    } finally {
+      timer.cancel();
+      this.#slowCalls.delete(entry);
+    }
   }
 
   /** Executes an attempt unless it is executing already. Returns its result, or `DETACHED`. */

@@ -321,7 +321,7 @@ export class CallTargets {
       ...target,
       perform: (attempt) =>
         this.#perform(attempt, ATTEMPT_MS, (call) => {
-          if (!isLong(attempt.step)) return execute(call);
+          if (!isLong(attempt.step)) return this.#run.args.longTools.watch(call, execute);
           if (attempt.live.cancellation) call.abort.abort();
           return this.#run.args.longTools.follow(attempt, call, this.#run, execute);
         }),

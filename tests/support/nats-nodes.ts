@@ -55,6 +55,17 @@ export class NatsNodes implements AsyncDisposable {
     options: Partial<NodeOptions> = {},
     ports: NodePorts = realNode,
   ): Promise<SkeinNode> {
+    const node = await this.launch(name, options, ports);
+    await this.balanced();
+    return node;
+  }
+
+  /** Starts or restarts a node without that wait, for when a partition has work that keeps it in place. */
+  async launch(
+    name: string,
+    options: Partial<NodeOptions> = {},
+    ports: NodePorts = realNode,
+  ): Promise<SkeinNode> {
     const [member] = this.#running.values();
     const membership =
       this.#memberships.get(name) ??
@@ -63,7 +74,6 @@ export class NatsNodes implements AsyncDisposable {
     const cluster = { ...membership, ...options.cluster };
     const node = valueIn(await startNode({ ...this.standalone(name), ...options, cluster }, ports));
     this.#running.set(name, node);
-    await this.balanced();
     return node;
   }
 

@@ -9,6 +9,7 @@ import { NatsNodes, ownedBy, startSuspended } from '../../support/nats-nodes.ts'
 import { manifestOf } from '../../support/packages.ts';
 import { serveNode } from '../../support/run-gateway.ts';
 import { workflowSource } from '../../support/tenants.ts';
+import { until } from '../../support/until.ts';
 import { webService } from '../../support/web-service.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { folderWith, removeFolders } from '../deployments/shop.ts';
@@ -139,7 +140,10 @@ withNats.describe('three nodes', () => {
     ).toEqual([]);
     expect(ofErased(onDisks([leader]))).not.toEqual([]);
 
-    await cluster.start(leader, options);
+    // The remaining tenant's tool never returns, so its partition may not move back.
+    const returned = await cluster.launch(leader, options);
+    const isBack = () => ownedBy(returned).length > 0 && node.facts().members.includes(returned.id);
+    await until('the node has rejoined', isBack, 60_000);
     const later = await app.erase({ run: 'none' });
     expect(later.remains.filter(({ name }) => name)).toEqual([]);
     expect(ofErased(onDisks())).toEqual([]);
