@@ -46,7 +46,7 @@ export function clerk({ text, tools, results }) {
   const said = text.split('\n').findLast((line) => line !== '') ?? '';
   if (results.length > 0) return 'I will remember that.';
   if (!said.endsWith('?')) return { calls: [{ tool: 'remember', input: { text: said } }] };
-  return `As far as I know: ${/^- (.*)$/m.exec(text)?.[1] ?? 'nothing.'}`;
+  return `As far as I know: ${/^- (?:\[.*?\] )?(.*)$/m.exec(text)?.[1] ?? 'nothing.'}`;
 }
 
 /** Chooses the script that matches the request. */
