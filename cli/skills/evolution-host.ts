@@ -21,7 +21,9 @@ import { clientOf, findRunning } from '../shared/running.ts';
 import { userName } from '../shared/user-name.ts';
 
 export type EvolutionHost = Parameters<Awaited<ReturnType<typeof loadEvolution>>['evolve']>[0];
-type Worker = Awaited<ReturnType<EvolutionHost['workers']>>[number] & { readonly tenant: string };
+type ListedWorker = Awaited<ReturnType<EvolutionHost['workers']>>[number] & {
+  readonly tenant: string;
+};
 
 /** Prints progress, with paths relative to the working directory. */
 export const note = (line: string): void =>
@@ -50,7 +52,7 @@ export async function hostOf([{ ask }]: NodeClients, data: string): Promise<Evol
     },
     workers: async () => {
       if (!isRunning) return [];
-      const listed = await patiently(() => client.get<readonly Worker[]>('/v1/workers'));
+      const listed = await patiently(() => client.get<readonly ListedWorker[]>('/v1/workers'));
       // A node that is in no cluster has no list.
       if (!listed.ok && listed.error.code === 'ARGUMENT_INVALID') return [];
       return valueIn(listed).filter(({ tenant }) => tenant === DEFAULT_TENANT);

@@ -23,7 +23,7 @@ import { PROPOSER, startProposer, TERMS, writeFiles } from './set-up.ts';
 import { DemoFailure, Shell } from './shell.ts';
 
 /** The fields of a listed worker that the demo reads. */
-interface Worker {
+interface ListedWorker {
   readonly node: string;
   readonly operator: string;
   readonly earned: string;
@@ -174,7 +174,7 @@ class Network {
     return name;
   }
 
-  async #showPay(): Promise<readonly Worker[]> {
+  async #showPay(): Promise<readonly ListedWorker[]> {
     const shell = this.#shell;
     shell.heading('7. The honest workers are paid, and anyone can verify the ledger');
     await shell.run('accounts');
@@ -200,11 +200,12 @@ class Network {
       shell.start(this.#workerCommand(operator));
     }
     const admitted = await shell.until('the workers are connected', async () => {
-      const isNew = ({ operator }: Worker) => operators.includes(operator.split('/')[1] ?? '');
+      const isNew = ({ operator }: ListedWorker) =>
+        operators.includes(operator.split('/')[1] ?? '');
       const connected = (await this.#workers()).filter(isNew);
       return connected.length === operators.length && connected;
     });
-    const deposit = ({ node }: Worker) =>
+    const deposit = ({ node }: ListedWorker) =>
       shell.run(`accounts deposit stake:${node} ${10 * TERMS.stake}`, { hidesOutput: true });
     await Promise.all(admitted.map(deposit));
   }
@@ -226,10 +227,10 @@ class Network {
   }
 
   #list() {
-    return new ControlClient(this.#data).get<readonly Worker[]>('/v1/workers');
+    return new ControlClient(this.#data).get<readonly ListedWorker[]>('/v1/workers');
   }
 
-  async #workers(): Promise<readonly Worker[]> {
+  async #workers(): Promise<readonly ListedWorker[]> {
     const listed = await this.#list();
     if (!listed.ok) throw new DemoFailure(listed.error.message);
     return listed.value.toSorted((a, b) => a.operator.localeCompare(b.operator));
