@@ -30,14 +30,8 @@ import { mapComment, withoutParents } from './inline-map.ts';
 import { inputHashOf } from './input-hash.ts';
 import { LEGACY_PLATFORM, type LegacyBuild, legacyBuildOf, legacyGlobals } from './legacy-build.ts';
 import { realPathOf } from './npm-project.ts';
-import {
-  isPlatform,
-  PLATFORM,
-  platform,
-  WORKFLOW_RUNTIME,
-  withIndirectGlobals,
-  workflowTimers,
-} from './platform.ts';
+import { isPlatform, PLATFORM, platform, WORKFLOW_RUNTIME, workflowTimers } from './platform.ts';
+import { buildInPasses } from './platform-passes.ts';
 import { ProjectFiles } from './project-files.ts';
 import { rejectNodeModules } from './reject-node-builtins.ts';
 import { Tsconfigs } from './tsconfig.ts';
@@ -107,7 +101,7 @@ export async function bundleSkill(
       beforePlatform: [fetchPackages, browserMaps(project)],
       files: [tsconfigPaths(configs), confinedFiles(boundary, loaded, configs)],
     });
-    const built = await withIndirectGlobals(options, buildModule);
+    const built = await buildInPasses(options, buildModule);
     const output = outputOf(built, folder, linesOf(job, loaded));
     const inputHash = inputHashOf(built.metafile, {
       folder: boundary.folder,

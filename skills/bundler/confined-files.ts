@@ -53,7 +53,7 @@ export function confinedFiles(
   configs?: Tsconfigs,
 ): Plugin {
   let readBytes = 0;
-  /** A bundle may take a second build, which reads no file again. */
+  /** A bundle may take several passes, which read no file again. */
   const results = new Map<string, Promise<OnLoadResult>>();
   const whyOutside = memoized((path) => boundary.whyOutside(path));
   const load = async (path: string, esbuild: Esbuild): Promise<OnLoadResult> => {

@@ -8,7 +8,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { builtinModules, isBuiltin } from 'node:module';
 import { dirname, join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { BuildOptions, BuildResult, Plugin } from 'esbuild';
+import type { BuildOptions, Plugin } from 'esbuild';
 import { indirectGlobalsIn } from './indirect-globals.ts';
 
 /** The globals, grouped by the file in `platform/` that defines them. Those that libraries use while they load come first. */
@@ -116,7 +116,7 @@ const SMALLER: Readonly<Record<string, string>> = {
 };
 
 const FOLDER = fileURLToPath(new URL('../guest/platform/', import.meta.url));
-const NAMESPACE = 'skein';
+export const NAMESPACE = 'skein';
 const STUB_NAMESPACE = 'skein-outside';
 const REQUIRED = 'required/';
 const INDIRECT = 'indirect/';
@@ -267,6 +267,12 @@ export const PLATFORM: Pick<BuildOptions, 'define' | 'inject' | 'mainFields' | '
   conditions: ['worker', 'browser', 'import', 'default'],
 };
 
+/** Declares the injected names without their code. */
+export const PLACEHOLDERS = Array.from(
+  fileOf.keys(),
+  (name) => `export let ${name}, ${GLOBAL_PREFIX}${name};`,
+).join('\n');
+
 /** One module has all globals, because esbuild adds a call for each injected module to every CommonJS file. */
 const INJECTED = Array.from(
   fileOf,
@@ -377,23 +383,10 @@ export function defineGlobals() {
 ${names.map((name) => `define('${name}', () => require('./${INDIRECT_FILES.get(name)}.js'));`).join('\n')}
 }`;
 
-/**
- * Runs a build. If its code may read globals from a variable that holds the global object, as in
- * `const { Request } = root`, builds it again with those globals as real properties.
- */
-export async function withIndirectGlobals<Built extends BuildResult>(
-  options: BuildOptions,
-  build: (options: BuildOptions) => Promise<Built>,
-): Promise<Built> {
-  const built = await build(options);
-  if (!options.plugins?.includes(platform)) return built;
-  const bundle = built.outputFiles?.find(({ path }) => path.endsWith('.js'))?.text ?? '';
+/** Returns the module to inject for code that may read globals from a variable that holds the global object. */
+export function indirectGlobalsFor(bundle: string): string | undefined {
   const names = indirectGlobalsIn(bundle, INDIRECT_NAMES);
-  if (names.length === 0) return built;
-  return build({
-    ...options,
-    inject: [`${NAMESPACE}:${INDIRECT}${names}`, ...(options.inject ?? [])],
-  });
+  return names.length === 0 ? undefined : `${NAMESPACE}:${INDIRECT}${names}`;
 }
 
 const throwingStub = (module: string): string => `
