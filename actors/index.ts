@@ -3,15 +3,6 @@
  * virtual actors of packages.
  */
 
-export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
-export { delegateOf } from './delegation/delegate-ref.ts';
-export {
-  checkedExecution,
-  type DelegationCounts,
-  startDelegationSpan,
-  type WhyNotAllowed,
-} from './delegation/delegation.ts';
-export { delegatorActor } from './delegation/delegator-actor.ts';
 export type {
   DelegationGuard,
   DelegationGuards,
@@ -23,8 +14,17 @@ export type {
   Verifiers,
   WorkerAccount,
   WorkerIdentity,
-} from './delegation/guard.ts';
-export { WORKER_OPERATOR } from './delegation/guard.ts';
+} from './delegation/accounts-hook.ts';
+export { WORKER_OPERATOR } from './delegation/accounts-hook.ts';
+export { type DelegateArgs, delegateActor } from './delegation/delegate-actor.ts';
+export { delegateOf } from './delegation/delegate-ref.ts';
+export {
+  checkedExecution,
+  type DelegationCounts,
+  startDelegationSpan,
+  type WhyNotAllowed,
+} from './delegation/delegation.ts';
+export { delegatorActor } from './delegation/delegator-actor.ts';
 export { NodeLossWatcher } from './delegation/node-loss-watcher.ts';
 export { hasLabels } from './delegation/placement.ts';
 export { checksOf, costOf, forSkill, type Quote, quoteOf } from './delegation/quote.ts';
@@ -36,7 +36,7 @@ export {
   type WorkerCall,
   type WorkerDelegation,
   type WorkerDelegations,
-} from './delegation/workers.ts';
+} from './delegation/workers-hook.ts';
 export { type ActorMessage, readActorMessage } from './durable/actor-message.ts';
 export { ActorWaits } from './durable/deadlock-detection.ts';
 export {
@@ -69,7 +69,7 @@ export {
   failureOfStopped,
   readTurnOutput,
 } from './durable/turn-output.ts';
-export { announce } from './effects/announce.ts';
+export { announce } from './effects/at-most-once.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';
 export {

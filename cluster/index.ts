@@ -1,9 +1,18 @@
 /** Cluster formation: joining, membership, key ownership and virtual actors. */
 
 export { isTransfer, receiveText, sendText, type Transfer } from './chunked-transfer.ts';
-export { Admission, admissionKeyOf } from './join/admission.ts';
 export { type Credentials, readCredentials, writeCredentials } from './join/admission-file.ts';
 export { type BucketAccess, connectToBucket, connectToExisting } from './join/bucket-connection.ts';
+export type { ClusterJson, ClusterState, SharedBucket } from './join/cluster-file.ts';
+export {
+  CLUSTER_JSON,
+  ensureClusterJson,
+  isInCluster,
+  openClusterState,
+  readClusterJson,
+  urlToDial,
+  writeClusterJson,
+} from './join/cluster-file.ts';
 export { openClusterLogs } from './join/cluster-logs.ts';
 export { ALL_HEAD, ClusterMembers } from './join/cluster-members.ts';
 export {
@@ -13,16 +22,6 @@ export {
   readClusterRecord,
   secretIdOf,
 } from './join/cluster-record.ts';
-export type { ClusterJson, ClusterState, SharedBucket } from './join/cluster-state.ts';
-export {
-  CLUSTER_JSON,
-  ensureClusterJson,
-  isInCluster,
-  openClusterState,
-  readClusterJson,
-  urlToDial,
-  writeClusterJson,
-} from './join/cluster-state.ts';
 export { type EmbeddedNatsOptions, startEmbeddedNats } from './join/embedded-nats.ts';
 export { Incarnation } from './join/incarnation.ts';
 export type { Invitation } from './join/invitation.ts';
@@ -46,6 +45,7 @@ export {
   newJoinSecret,
   readJoinSecret,
 } from './join/join-secret.ts';
+export { Admission, admissionKeyOf } from './join/join-secret-documents.ts';
 export { MembershipCheck } from './join/membership-check.ts';
 export { followReport, type MembershipReport } from './join/membership-report.ts';
 export { joinWithSecret, unlock, WRONG_SECRET } from './join/secret-join.ts';

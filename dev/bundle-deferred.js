@@ -26,7 +26,7 @@ const GROUPS = {
     'cluster/member-lists.ts',
     'cluster/placement/candidates.ts',
     // A standalone node reads cluster.json.
-    '!cluster/join/cluster-state.ts',
+    '!cluster/join/cluster-file.ts',
     '!cluster/partitions/partition-keys.ts',
     'cluster/virtual-actors/placement/{actor-lease,cluster-*,load-partition,standby,type-partitions}.ts',
     'cluster/virtual-actors/storage/{log-reader,replicated-storage,write-segment}.ts',

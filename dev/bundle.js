@@ -249,8 +249,7 @@ export async function bundledSources() {
   const built = join(BUILT, (sum >>> 0).toString(16));
   if (fs.existsSync(built)) return use(built);
   const work = `${built}.${process.pid}`;
-  // The sandbox tests start their hosts from this bundle.
-  await bundleInto(join(work, 'dist'), ['sandbox/index.ts']);
+  await bundleInto(join(work, 'dist'));
   try {
     fs.renameSync(work, built);
   } catch {

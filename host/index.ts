@@ -95,7 +95,7 @@ export { ConfigReloader, FileChanges } from './config-reloader.ts';
 export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
 export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
-export { moduleBeside } from './module-beside.ts';
+export { moduleBeside, programBeside } from './module-beside.ts';
 export { S3Client } from './s3-client.ts';
 export { SharedValue } from './shared-value.ts';
 export { signalProcess } from './signal-process.ts';

@@ -23,10 +23,11 @@ export {
 export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-runs.ts';
 export { isResult } from './cluster/peer-calls.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
-export { type NodeApprovals, restoreApprovals, runOf } from './engine/approvals.ts';
+export { skillsOf, toolsOf } from './engine/agent-loop.ts';
+export { type NodeApprovals, restoreApprovals, runOf } from './engine/approval-waits.ts';
 export { undoName } from './engine/compensation.ts';
-export type { DeploymentLookup } from './engine/deployments.ts';
-export { findByName } from './engine/deployments.ts';
+export type { DeploymentLookup } from './engine/deployment-lookup.ts';
+export { findByName } from './engine/deployment-lookup.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
 export { isCallFailureCode } from './engine/failure-rules.ts';
 export {
@@ -35,13 +36,13 @@ export {
   readFailureRules,
   rulesInForce,
 } from './engine/failure-rules-file.ts';
+export { forkIdForKey } from './engine/idempotent-fork-retry.ts';
 export {
   IdempotentStarts,
   requestDigest,
   runIdForKey,
   withIdempotencyKeys,
 } from './engine/idempotent-start.ts';
-export { forkIdForKey } from './engine/keyed-actions.ts';
 export { NodeRuns } from './engine/node-runs.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
@@ -53,7 +54,6 @@ export { RunController } from './engine/run-controller.ts';
 export type { RunCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
-export { skillsOf, toolsOf } from './engine/tool-calls.ts';
 export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
 export { FlowControl } from './flow/flow-control.ts';

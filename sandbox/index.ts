@@ -104,11 +104,11 @@ export { approvalActor } from './policy/approval-actor.ts';
 export { APPROVERS_FILE, approvalTerms, approversIn } from './policy/approval-settings.ts';
 export type { ApprovalView } from './policy/approval-store.ts';
 export { auditActor } from './policy/audit-actor.ts';
-export { storableAuditEvent } from './policy/audit-event.ts';
+export type { DecisionRecord } from './policy/audit-record.ts';
 export type { AuditSummary } from './policy/audit-summary.ts';
 export { addSummaries, summariseAudit } from './policy/audit-summary.ts';
-export { AuditWindow, type DecisionRecord, WINDOW_MS } from './policy/audit-window.ts';
-export { PolicyEngine } from './policy/engine.ts';
+export { AuditWindow, WINDOW_MS } from './policy/audit-window.ts';
+export { PolicyEngine } from './policy/cedar-engine.ts';
 export { grantsSource, ownPolicies } from './policy/grant-policies.ts';
 export { listedApprovals } from './policy/pending-approval-limits.ts';
 export { type PolicyInForce, type PolicyKind, policyActor } from './policy/policy-actor.ts';
@@ -149,6 +149,7 @@ export {
   policyIn,
   readPolicyFile,
 } from './policy/read-policy-file.ts';
+export { storableAuditEvent } from './policy/storable-event.ts';
 export { printable } from './printable.ts';
 export { commandDigest } from './protocol/command-digest.ts';
 export { encodeFrame, FrameReader } from './protocol/frame-codec.ts';

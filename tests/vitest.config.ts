@@ -14,8 +14,9 @@ const fastImports = new URL('./support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
 
 /**
- * One project for each kind of test. `dev/test-runner/tiers.ts` divides them into tiers. `long` holds tests of several minutes
- * each. A set-up file of `unit` forbids sockets.
+ * Each project starts its own workers, which load all sources again, so tests share one unless they need other settings.
+ * `dev/test-runner/tiers.ts` divides them into tiers. `long` holds tests of several minutes each. A set-up file of `unit` forbids
+ * sockets.
  */
 const project = (name: string, options: object = {}) => ({
   test: {
@@ -48,12 +49,9 @@ export default defineConfig({
   test: {
     projects: [
       project('unit', { setupFiles: [...SETUP, 'tests/support/no-sockets.ts'] }),
-      project('conformance'),
-      project('integration'),
-      project('security'),
-      project('simulation'),
-      project('e2e'),
-      project('smoke'),
+      project('system', {
+        include: ['tests/{conformance,integration,security,simulation,e2e,smoke}/**/*.test.ts'],
+      }),
       project('alone', { include: ALONE, exclude: [], maxWorkers: 1, sequence: { groupOrder: 1 } }),
       project('install', {
         globalSetup: 'tests/install/artifacts.ts',

@@ -28,7 +28,7 @@ import {
 import { type Execution, failedExecution } from '../execution.ts';
 import { contractOf } from '../resource-contract.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
-import type { DelegationGuards } from './guard.ts';
+import type { DelegationGuards } from './accounts-hook.ts';
 import { OutputRelay } from './output-relay.ts';
 import { ResultCache } from './result-cache.ts';
 import {
@@ -44,7 +44,7 @@ import {
   type Task,
   type TaskMessage,
 } from './task.ts';
-import type { WorkerDelegations } from './workers.ts';
+import type { WorkerDelegations } from './workers-hook.ts';
 
 /** The skills that a node has installed. */
 export interface HeldSkills {

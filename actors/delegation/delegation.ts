@@ -32,12 +32,12 @@ import {
   unknown,
 } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
-import { announce } from '../effects/announce.ts';
+import { announce } from '../effects/at-most-once.ts';
 import { type Execution, failedExecution, hashOf, type Invocation } from '../execution.ts';
 import { isOnce } from '../side-effects.ts';
+import type { DelegationGuards, GuardedJob, Verifiers } from './accounts-hook.ts';
 import { budgetProxy } from './budget-proxy.ts';
 import { delegateOf } from './delegate-ref.ts';
-import type { DelegationGuards, GuardedJob, Verifiers } from './guard.ts';
 import type { NodeLossWatcher } from './node-loss-watcher.ts';
 import { OutputRelay } from './output-relay.ts';
 import type { PeerSkills } from './peer-skills.ts';

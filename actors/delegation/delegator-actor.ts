@@ -33,8 +33,8 @@ import {
   type Invocation,
 } from '../execution.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
+import type { DelegationGuards, Distrust } from './accounts-hook.ts';
 import { type DelegationCounts, delegate, type WhyNotAllowed } from './delegation.ts';
-import type { DelegationGuards, Distrust } from './guard.ts';
 import { kvProxy } from './kv-proxy.ts';
 import { NodeLossWatcher } from './node-loss-watcher.ts';
 import { PeerSkills } from './peer-skills.ts';
@@ -45,7 +45,7 @@ import {
   nodesForReplica,
   restingNodeFor,
 } from './placement.ts';
-import { refusalByWorkers, type WorkerDelegations } from './workers.ts';
+import { refusalByWorkers, type WorkerDelegations } from './workers-hook.ts';
 
 export interface DelegatorArgs {
   readonly pool: ActorRef;

@@ -50,7 +50,7 @@ import {
   withOwnSecrets,
 } from '../../sandbox/index.ts';
 import { HOST_CALL } from '../../telemetry/index.ts';
-import { announce, checkpointSink, toAnnounce } from '../effects/announce.ts';
+import { announce, checkpointSink, toAnnounce } from '../effects/at-most-once.ts';
 import {
   type CallOfRun,
   type linesActor,

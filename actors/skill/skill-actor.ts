@@ -71,13 +71,6 @@ const PROCESSES = breakableProcesses(realProcesses);
 export const processesOf = (system: ActorSystem, processes = PROCESSES): Processes =>
   system.extension('processes', () => ({ value: processes, close: async () => undefined }));
 
-/**
- * A host starts from the sources in three times the time. `npm test` therefore names a bundle for
- * the nodes that run from the sources. A built package ignores the variable.
- */
-const TEST_BUNDLE = import.meta.url.endsWith('.ts') ? process.env.SKEIN_TEST_BUNDLE : undefined;
-const BUNDLED_HOST = TEST_BUNDLE && `${TEST_BUNDLE}/sandbox/host-main.js`;
-
 /** Returns this thread's sandbox, and starts it on first use. */
 export function sandboxOf(
   system: ActorSystem,
@@ -94,7 +87,6 @@ export function sandboxOf(
       // The node's scheduler bounds the hosts.
       hosts: Infinity,
       level,
-      hostMain: BUNDLED_HOST,
     });
     const close = async () => {
       const sandbox = await started;

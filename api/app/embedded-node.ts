@@ -8,10 +8,10 @@ import type { Result } from '../../contracts/index.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { pause } from '../client/waiting.ts';
+import { Slots } from './concurrency-limit.ts';
 import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
-import { Slots } from './slots.ts';
 import { stablePortOf } from './stable-port.ts';
 import { toolSetOf } from './tools/serve-tools.ts';
 

@@ -4,10 +4,10 @@
  */
 import { readdir, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
+import { Slots } from './concurrency-limit.ts';
 import type { ConnectOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import type { Publication } from './publication.ts';
-import { Slots } from './slots.ts';
 
 const CHECK_MS = 1_000;
 

@@ -4,7 +4,7 @@ import { type Connection, connectionError, isNodeFailure } from '../client/conne
 import { requestBody, SkeinHttpError } from '../client/http-error.ts';
 import { keyHeader } from '../client/request-parts.ts';
 import { abortAfter, backoffMs, pause } from '../client/waiting.ts';
-import { Slots } from './slots.ts';
+import { Slots } from './concurrency-limit.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow request. */

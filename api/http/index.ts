@@ -32,7 +32,7 @@ export { refuseTooComplex } from './request-limits.ts';
 export { eventOf } from './run-events.ts';
 export { detailOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';
-export { codeTargetOf, codeViewOf, isCodeRun, toolsOfCode } from './tenant-code.ts';
+export { codeTargetOf, codeViewOf, isCodeRun, toolsOfCode } from './submitted-code.ts';
 export {
   latestRun,
   nameOf,

@@ -11,7 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import { CONSOLE_HEADERS, type ConsoleFile, gzipped } from '../console/serve-console.ts';
-import { rateLimitHeaders } from './rate-limit.ts';
+import { rateLimitHeaders } from './rate-limit-headers.ts';
 import { adviceOf, UNREPEATABLE_STATUS } from './repeat-advice.ts';
 import { detailOf } from './run-views.ts';
 

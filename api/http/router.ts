@@ -35,7 +35,6 @@ import {
 import { CALLBACK_ROUTES, CallbackRoutes, isCallbackRequest } from './callbacks.ts';
 import { CLIENT_MODULE_PATH, sendClientModule } from './client-module.ts';
 import { allowAnyOrigin, sendPreflight } from './cors.ts';
-import { EventStreams } from './event-stream.ts';
 import type {
   HttpContext,
   HttpExtension,
@@ -50,6 +49,7 @@ import { operationsWith } from './operations.ts';
 import { RequestLimits } from './request-limits.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
 import { pathOf, RouteTable } from './route-table.ts';
+import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
 import { serveEventStream } from './subscription-sse.ts';
 import type { Subscribe } from './subscription-websocket.ts';

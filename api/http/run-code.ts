@@ -12,7 +12,7 @@ import {
   codeViewOf,
   isCodeRun,
   toolsOfCode,
-} from './tenant-code.ts';
+} from './submitted-code.ts';
 import { startRun, tenantRun, WaitSchema, waitForRun } from './tenant-runs.ts';
 
 const TOOLS_MAX = 1_000;

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import Type from 'typebox';
 import { checker, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { writeFileDurably } from '../../store/index.ts';
-import type { Documents } from './admission.ts';
 import { secretIdOf } from './cluster-record.ts';
 import type { ClusterKeys } from './join-secret.ts';
+import type { Documents } from './join-secret-documents.ts';
 
 const ADMISSION_JSON = 'admission.json';
 const OWNER_ONLY = 0o600;

@@ -16,7 +16,7 @@ import {
 } from '../../store/index.ts';
 import { natsAccessOf } from '../../supervisor/index.ts';
 import { dialNats, nodeKeyOf } from '../../transport/index.ts';
-import type { ClusterStateOptions } from './cluster-state.ts';
+import type { ClusterStateOptions } from './cluster-file.ts';
 import { chosenLimits, type StorageSizes, warnIfNotApplied } from './storage-settings.ts';
 
 type Stores = Record<keyof typeof LOG_STREAMS, LogStore>;

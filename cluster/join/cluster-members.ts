@@ -41,7 +41,7 @@ import {
   writeMemberLines,
 } from '../../transport/index.ts';
 import { MemberLists, membersBy } from '../member-lists.ts';
-import { readClusterJson } from './cluster-state.ts';
+import { readClusterJson } from './cluster-file.ts';
 import {
   ALL_MEMBERS,
   changeList,

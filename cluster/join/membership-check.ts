@@ -13,12 +13,12 @@ import {
 } from '../../contracts/index.ts';
 import { keyText } from '../../transport/index.ts';
 import { fetchList } from '../member-lists.ts';
-import { Admission, admissionKeyOf } from './admission.ts';
 import { type Credentials, writeCredentials } from './admission-file.ts';
 import { type BucketAccess, connectToBucket, connectToExisting } from './bucket-connection.ts';
 import { claimCluster, notAMember, OTHER_CLUSTER } from './cluster-record.ts';
 import { memberListsOf } from './invitation.ts';
 import { type JoinSecretSource, type JoinSecrets, readJoinSecret, SlotKey } from './join-secret.ts';
+import { Admission, admissionKeyOf } from './join-secret-documents.ts';
 import type { MembershipReport } from './membership-report.ts';
 import { removeStoppedMembers } from './stopped-members.ts';
 

@@ -2,7 +2,6 @@
 import { type Json, type Ports, type SharedState, valueIn } from '../../contracts/index.ts';
 import { keyText, type MemberLine, newSeed } from '../../transport/index.ts';
 import { readSigned } from '../member-lists.ts';
-import { Admission, recordWith } from './admission.ts';
 import type { Credentials } from './admission-file.ts';
 import {
   type ClusterRecord,
@@ -15,6 +14,7 @@ import {
   secretIdOf,
 } from './cluster-record.ts';
 import { type JoinSecrets, SlotKey } from './join-secret.ts';
+import { Admission, recordWith } from './join-secret-documents.ts';
 
 export interface SecretJoinParts {
   readonly cluster: string;

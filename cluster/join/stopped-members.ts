@@ -9,9 +9,9 @@ import { LABELS_PREFIX } from '../membership/node-labels.ts';
 import { PRESENCE_PREFIX } from '../membership/presence.ts';
 import { LEASE_PREFIX } from '../partitions/run-lease.ts';
 import { ACTOR_LEASE_PREFIX } from '../virtual-actors/placement/actor-lease.ts';
-import type { Admission } from './admission.ts';
 import { compareAndSet } from './cluster-record.ts';
 import { incarnationKey } from './incarnation.ts';
+import type { Admission } from './join-secret-documents.ts';
 
 export interface StoppedMembersParts {
   readonly cluster: string;

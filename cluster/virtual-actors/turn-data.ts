@@ -8,10 +8,10 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import type { FieldRange, Row } from '../../store/index.ts';
-import { receiptIn } from './receipts.ts';
 import type { Reminder } from './reminders.ts';
 import { compareTexts, FIELD, OWN_FIELDS, withPrefix } from './storage/fields.ts';
 import { type Changes, overlaid, type RowView, readField } from './storage/row-view.ts';
+import { receiptIn } from './stored-receipts.ts';
 
 const RANGE_DEFAULT = 1_000;
 const RANGE_MAX = 10_000;

@@ -15,8 +15,8 @@ import {
 import type { NewEvent } from './event-feed.ts';
 import type { FencingToken } from './fencing-token.ts';
 import type { OutgoingMessage } from './outbox.ts';
-import type { NewReceipt } from './receipts.ts';
 import { type Reminder, withReminder } from './reminders.ts';
+import type { NewReceipt } from './stored-receipts.ts';
 import { invalid, type TurnData } from './turn-data.ts';
 import type { VirtualContext } from './virtual-actor.ts';
 import { checkAddress } from './virtual-address.ts';

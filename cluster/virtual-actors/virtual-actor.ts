@@ -17,7 +17,7 @@ import {
 } from '../../contracts/index.ts';
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
 import type { FencingToken } from './fencing-token.ts';
-import type { NewReceipt } from './receipts.ts';
+import type { NewReceipt } from './stored-receipts.ts';
 
 /**
  * When a reminder fires: once after `afterMs`, or every `everyMs`, starting one period from now. A

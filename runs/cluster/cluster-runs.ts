@@ -19,7 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
-import { requestFork } from '../engine/keyed-actions.ts';
+import { requestFork } from '../engine/idempotent-fork-retry.ts';
 import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';

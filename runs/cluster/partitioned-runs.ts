@@ -29,7 +29,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
-import type { NodeApprovals } from '../engine/approvals.ts';
+import type { NodeApprovals } from '../engine/approval-waits.ts';
 import type { DeployedCodeParts } from '../engine/deployed-code.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { PrepareParts } from '../engine/prepare-run.ts';

@@ -10,7 +10,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { Vote } from '../../sandbox/index.ts';
-import type { NodeApprovals } from '../engine/approvals.ts';
+import type { NodeApprovals } from '../engine/approval-waits.ts';
 import type { CodeOrigin } from '../engine/deployed-code.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { ErasureStep } from '../erasure/run-eraser.ts';

@@ -16,7 +16,7 @@ import {
   withDetails,
 } from '../../contracts/index.ts';
 import type { ApprovalView, Vote } from '../../sandbox/index.ts';
-import type { NodeApprovals } from '../engine/approvals.ts';
+import type { NodeApprovals } from '../engine/approval-waits.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RetryRun, RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer, RunController } from '../engine/run-controller.ts';

@@ -3,12 +3,12 @@
  * it busy for long, and deeply nested input breaks it for good.
  */
 import { errorOf, failure, KeyedMutex, type Result, success } from '../../contracts/index.ts';
-import { moduleBeside, realPorts, type TaskPool, taskPool } from '../../host/index.ts';
+import { programBeside, realPorts, type TaskPool, taskPool } from '../../host/index.ts';
 import type { Compiled } from './compile-thread.ts';
 
 /** The size limit of submitted code. */
 export const CODE_BYTES = 1024 * 1024;
-const THREAD_URL = moduleBeside(import.meta.url, 'compile-thread');
+const THREAD_URL = programBeside(import.meta.url, 'compile-thread');
 const THREADS_MAX = 4;
 const IDLE_MS = 300_000;
 const TIMEOUT_MS = 20_000;

@@ -30,8 +30,8 @@ import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
-import type { CallStep } from './call-step.ts';
 import { readsFiles } from './step-items.ts';
+import type { CallStep } from './workflow-call-options.ts';
 
 /** Everything needed to make one attempt of a call. */
 export interface Attempt {

@@ -3,8 +3,8 @@ import type { OfAttempt } from '../../actors/index.ts';
 import { LIMITS, type SkeinError, type ToolProgress } from '../../contracts/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { Attempt } from './attempt.ts';
-import { hasManyAttempts } from './call-step.ts';
 import { NotedCall, type NotingRun } from './noted-call.ts';
+import { hasManyAttempts } from './workflow-call-options.ts';
 
 /** Returns whether a call has reached the attempts that its history omits. Its note is prepared one attempt earlier. */
 export const keepsFailing = ({ step, attempt }: Attempt): boolean =>

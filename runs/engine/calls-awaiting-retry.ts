@@ -7,10 +7,10 @@ import { CODE_LABEL, isOutage, isOutageBeforeEffect } from '../../contracts/inde
 import type { ActorContext } from '../../kernel/index.ts';
 import { isLost } from '../history/run-record.ts';
 import { keepsFailing } from './call-notes.ts';
-import { isLong } from './call-step.ts';
 import type { LiveCall } from './live-step.ts';
 import { SUSPEND_MIN_MS } from './plan-waits.ts';
 import type { RunContext } from './run-context.ts';
+import { isLong } from './workflow-call-options.ts';
 
 /** Suspending a run adds events, so a call that keeps failing waits in memory, unless its backoff is longer than this. */
 const OMITTED_BACKOFF_MS_MAX = 6 * 3_600_000;

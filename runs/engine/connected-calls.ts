@@ -27,10 +27,10 @@ import type { Slot } from '../tools/replica-slots.ts';
 import { refuseConnectedTool } from '../workflow/uploaded-tools.ts';
 import { warn } from '../workflow/warnings.ts';
 import { nameOf, placeOf } from './attempt.ts';
-import { CANCELLED_MS, drainMsOf, ignoredCancellation, isLong } from './call-step.ts';
 import type { ConnectedTarget, LiveCall } from './live-step.ts';
 import type { RunEnd } from './run-args.ts';
 import type { RunContext } from './run-context.ts';
+import { CANCELLED_MS, drainMsOf, ignoredCancellation, isLong } from './workflow-call-options.ts';
 
 export type ConnectedCall = LiveCall & { readonly connected: ConnectedTarget };
 

@@ -15,10 +15,10 @@ import {
 import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Slot, WantedTool } from '../tools/replica-slots.ts';
+import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './agent-loop.ts';
 import type { Attempt } from './attempt.ts';
-import type { CallStep } from './call-step.ts';
 import { type Item, readsFiles } from './step-items.ts';
-import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './tool-calls.ts';
+import type { CallStep } from './workflow-call-options.ts';
 
 /** A call that is executing or waiting. */
 export interface LiveCall extends Attempt {

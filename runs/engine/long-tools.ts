@@ -15,7 +15,7 @@ import {
   type ToolProgress,
 } from '../../contracts/index.ts';
 import { type Attempt, nameOf } from './attempt.ts';
-import { CANCELLED_MS, drainMsOf, ignoredCancellation } from './call-step.ts';
+import { CANCELLED_MS, drainMsOf, ignoredCancellation } from './workflow-call-options.ts';
 
 type Execute = (call: LocalCall) => Promise<Result<Json>>;
 

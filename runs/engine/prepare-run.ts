@@ -43,13 +43,13 @@ import {
   usedPath,
   workflowPlan,
 } from '../workflow/definition.ts';
+import { ambiguousTool, skillsOf } from './agent-loop.ts';
 import { undoName } from './compensation.ts';
-import { type DeploymentLookup, findByName, type NameScope } from './deployments.ts';
+import { type DeploymentLookup, findByName, type NameScope } from './deployment-lookup.ts';
 import { inThisRelease } from './release-paths.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';
 import { readsFiles } from './step-items.ts';
-import { ambiguousTool, skillsOf } from './tool-calls.ts';
 
 /**
  * A request to start a run: the workflow or skill to execute, its input, and its limits. The

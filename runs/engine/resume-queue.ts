@@ -17,7 +17,7 @@ import { hasDeliveries } from '../history/run-record.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import type { RunTable } from '../history/run-table.ts';
 import type { RunGate } from './admission.ts';
-import { restoreApprovals } from './approvals.ts';
+import { restoreApprovals } from './approval-waits.ts';
 import { compensationOf } from './compensation.ts';
 import { DueRuns } from './due-runs.ts';
 import { type PrepareParts, underOwnRules } from './prepare-run.ts';

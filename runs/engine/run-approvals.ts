@@ -13,7 +13,7 @@ import type { RunEvent } from '../history/events.ts';
 import { readRun } from '../history/load-run.ts';
 import { type RunRecord, recordOf } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
-import { abandonedApprovals, restoreApprovals, runOf, withdrawApproval } from './approvals.ts';
+import { abandonedApprovals, restoreApprovals, runOf, withdrawApproval } from './approval-waits.ts';
 
 export interface RunApprovalsParts {
   readonly system: ActorSystem;

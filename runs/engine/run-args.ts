@@ -31,7 +31,7 @@ import type { RunRecord } from '../history/run-record.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
-import { type DeploymentLookup, withDeploymentLabel } from './deployments.ts';
+import { type DeploymentLookup, withDeploymentLabel } from './deployment-lookup.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { LongTools } from './long-tools.ts';
 import type { RemoteSteps } from './remote-protocol.ts';

@@ -38,16 +38,16 @@ import { RunInbox } from '../requests/run-inbox.ts';
 import { completeCallback } from '../workflow/complete-callback.ts';
 import { UpdateReplies } from '../workflow/update-replies.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
+import { toolsOf } from './agent-loop.ts';
 import { pendingCompensation } from './compensation.ts';
 import { type DeployedCodeParts, findDeployed } from './deployed-code.ts';
-import { earlierFork, forkIdForKey, idempotencyOfFork } from './keyed-actions.ts';
+import { earlierFork, forkIdForKey, idempotencyOfFork } from './idempotent-fork-retry.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { planOf, prepare } from './prepare-run.ts';
 import type { WorkflowParts } from './run-args.ts';
 import type { RunControl } from './run-control.ts';
 import { RunRetries } from './run-retries.ts';
 import { answerToRepeat, refusalOfSignal, type Signal, signalOf } from './signals.ts';
-import { toolsOf } from './tool-calls.ts';
 
 export interface RunControlParts extends DeployedCodeParts {
   readonly workflows: Pick<WorkflowParts, 'sandbox' | 'tools'>;

@@ -21,8 +21,8 @@ import { applyEvent, type RunRecord, waitsIn } from '../history/run-record.ts';
 import { skillKeyOf } from '../workflow/definition.ts';
 import { type Replay, rewound, WithdrawnInputs } from '../workflow/withdrawn-inputs.ts';
 import type { Forwarded } from './deployed-code.ts';
-import { labelsAfterStoredMove } from './deployments.ts';
-import { idempotencyOfRetry } from './keyed-actions.ts';
+import { labelsAfterStoredMove } from './deployment-lookup.ts';
+import { idempotencyOfRetry } from './idempotent-fork-retry.ts';
 import type { NodeRuns } from './node-runs.ts';
 import type { RetryRun } from './run-control.ts';
 

@@ -38,7 +38,7 @@ import {
 } from '../history/run-record.ts';
 import { StreamWriter } from '../streams/stream-writer.ts';
 import { WorkflowDriver } from '../workflow/workflow-driver.ts';
-import { awaitedApproval, decisionOn, withdrawApproval } from './approvals.ts';
+import { awaitedApproval, decisionOn, withdrawApproval } from './approval-waits.ts';
 import {
   durableBeforeEffect,
   execute,
@@ -55,7 +55,6 @@ import {
   suppliedOutput,
 } from './attempt.ts';
 import { CallNotes } from './call-notes.ts';
-import { isLong, refuseLongCall } from './call-step.ts';
 import { Backoffs } from './calls-awaiting-retry.ts';
 import { isUnwanted, loadCheckpoints, mayRecover } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
@@ -66,13 +65,13 @@ import {
   pendingCompensation,
 } from './compensation.ts';
 import { ConnectedCalls, isConnected } from './connected-calls.ts';
-import { Forwarding } from './forwarding.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
 import { linkedInvocation } from './linked-invocation.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { DETACHED } from './long-tools.ts';
 import { isMidwayFailure } from './midway-failures.ts';
 import { delayOf } from './outage-delays.ts';
+import { Forwarding } from './peer-cluster-calls.ts';
 import { PlanDriver } from './plan-driver.ts';
 import { CLOCK_CHECK_MS, earliest, SUSPEND_MIN_MS, type Wait, waitOf } from './plan-waits.ts';
 import { classifyFailure, decideRetry, type RetryDecision } from './retry-policy.ts';
@@ -83,6 +82,7 @@ import { RunPacing } from './run-pacing.ts';
 import { continuingError } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal } from './signals.ts';
 import { resumeVerification, verifyCall } from './verify-call.ts';
+import { isLong, refuseLongCall } from './workflow-call-options.ts';
 
 /** The polling interval for a call that awaits approval while the run is otherwise active. */
 const APPROVAL_POLL_MS = 500;

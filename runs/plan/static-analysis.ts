@@ -15,9 +15,9 @@ import {
   type SkillPackage,
   type Step,
 } from '../../contracts/index.ts';
+import { toolsOf } from '../engine/agent-loop.ts';
 import { undoName } from '../engine/compensation.ts';
 import { readsFiles } from '../engine/step-items.ts';
-import { toolsOf } from '../engine/tool-calls.ts';
 import { comparisonsOf, referencesOf } from './conditions.ts';
 import { referencesIn, stepOf } from './references.ts';
 

@@ -28,10 +28,10 @@ import {
 import { isHeldHere } from '../../contracts/schemas.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
-import { isLong } from '../engine/call-step.ts';
 import type { CallTarget, ConnectedTarget } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
+import { isLong } from '../engine/workflow-call-options.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
 import { requestOfWorkflow } from '../requests/workflow-requests.ts';

@@ -16,7 +16,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
 import { type DeployedCodeParts, type Forwarded, findDeployed } from '../engine/deployed-code.ts';
-import { labelsAfterMove } from '../engine/deployments.ts';
+import { labelsAfterMove } from '../engine/deployment-lookup.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import type { RunControl, Upgraded } from '../engine/run-control.ts';

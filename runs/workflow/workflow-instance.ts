@@ -44,8 +44,8 @@ import {
   type WorkflowRecord,
 } from '../history/workflow-record.ts';
 import { encodedOutput } from './call-results.ts';
+import { contrast } from './command-difference.ts';
 import { codeOf, FIRST_LABEL, PARENT_LABEL } from './definition.ts';
-import { contrast } from './divergence.ts';
 import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
 
 export interface InstanceParts {

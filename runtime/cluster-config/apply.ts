@@ -4,8 +4,8 @@ import { failure, type Result, success } from '../../contracts/index.ts';
 import type { CachedItem } from './config-cache.ts';
 import { checkItem, checkItemName } from './config-files.ts';
 import type { NodeReach } from './config-peers.ts';
+import { isRevoked } from './conflict-rules.ts';
 import { type Item, isSecret } from './entry.ts';
-import { isRevoked } from './rules.ts';
 
 /** A change to the configuration of a cluster or a standalone node. */
 export interface ApplyRequest {

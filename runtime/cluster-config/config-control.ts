@@ -3,8 +3,8 @@ import type { Result } from '../../contracts/index.ts';
 import type { ApplyReport, ApplyRequest } from './apply.ts';
 import type { ConfigFiles } from './config-files.ts';
 import type { NodeReach } from './config-peers.ts';
+import type { ConfigRole } from './conflict-rules.ts';
 import type { Drift } from './reconciler.ts';
-import type { ConfigRole } from './rules.ts';
 
 /** The configuration of a cluster, as one node knows it. */
 export interface ConfigView {

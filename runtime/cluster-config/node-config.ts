@@ -34,11 +34,11 @@ import {
   type NodeReach,
   type Versions,
 } from './config-peers.ts';
+import type { ConfigRole } from './conflict-rules.ts';
 import { type DocumentName, idOf, isSecret, sectionOf } from './entry.ts';
 import { LocalInputs } from './local-inputs.ts';
 import { type Drift, Reconciler } from './reconciler.ts';
 import type { RegistryItems } from './registry-items.ts';
-import type { ConfigRole } from './rules.ts';
 import { configUnavailable } from './shared-entries.ts';
 import { appliedItems, inheritedItems, placeOf } from './standalone-items.ts';
 

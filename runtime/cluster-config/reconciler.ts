@@ -7,6 +7,16 @@ import { type Clock, type Result, success } from '../../contracts/index.ts';
 import type { CachedItem } from './config-cache.ts';
 import { checkItem } from './config-files.ts';
 import {
+  type ConfigRole,
+  contradicts,
+  driftOf,
+  type ItemFacts,
+  isFollowed,
+  isLocalEdit,
+  isRevoked,
+  replacesLimits,
+} from './conflict-rules.ts';
+import {
   DOCUMENTS,
   type DocumentName,
   type Entry,
@@ -18,16 +28,6 @@ import {
 } from './entry.ts';
 import type { LocalInputs } from './local-inputs.ts';
 import type { RegistryItems } from './registry-items.ts';
-import {
-  type ConfigRole,
-  contradicts,
-  driftOf,
-  type ItemFacts,
-  isFollowed,
-  isLocalEdit,
-  isRevoked,
-  replacesLimits,
-} from './rules.ts';
 import { configUnavailable, type SharedEntries } from './shared-entries.ts';
 
 export interface ReconcilerParts {

@@ -28,7 +28,6 @@ import {
 } from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import type { NodeTenants } from '../tenants/node-tenants.ts';
-import { addKinds, refuseFull } from './capacity.ts';
 import {
   type Catalog,
   deploymentIn,
@@ -43,6 +42,7 @@ import {
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
 import { chunksIn, type DeploymentStore } from './deployment-store.ts';
+import { addKinds, refuseFull } from './upload-quotas.ts';
 
 /** A connected replica, with the `NAME@VERSION` that it runs. */
 export interface RunningVersion {

@@ -21,7 +21,7 @@ import {
   verifiedEvent,
   type WebhookRequest,
   type WebhookSettings,
-} from './signatures.ts';
+} from './webhook-signatures.ts';
 
 export interface TenantWebhooksParts {
   readonly values: KeyValue;

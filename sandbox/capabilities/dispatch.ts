@@ -11,10 +11,10 @@ import {
   type Json,
   type Result,
 } from '../../contracts/index.ts';
+import { CAPABILITIES } from './all-capabilities.ts';
 import type { HostEffects } from './backends.ts';
 import { CALLS, CAPABILITY_NAMES, type CapabilityName, capabilityOf } from './call-table.ts';
 import type { Capability, CapabilityAction, CapabilityCall } from './capability.ts';
-import { CAPABILITIES } from './table.ts';
 
 export type { CapabilityCall, HostEffects };
 

@@ -10,9 +10,9 @@ import {
   type Confinement,
   type HostWrapper,
   type LaunchTools,
-  moduleBeside,
   NO_CONFINEMENT,
   operatingSystem,
+  programBeside,
 } from '../../host/index.ts';
 import { dataLimitBytes } from '../hosts/host-limits.ts';
 import type { ReadyFrame } from '../protocol/frames.ts';
@@ -64,7 +64,7 @@ export function launchSpec(options: LaunchOptions): ProcessSpec {
     '--allow-fs-read=*',
     ...(HAS_NETWORK_PERMISSION ? ['--allow-net'] : []),
     '--no-warnings',
-    options.hostMain ?? mainFile('host-main'),
+    hostMainOf(options),
     ...(wrapper.isDataLimited ? [String(dataLimitBytes(memoryClassMiB))] : []),
   ];
   const env = { ...HOST_ENVIRONMENT, ...heap.env, ...wrapper.env };
@@ -99,7 +99,7 @@ export const wrapperOf = (options: LaunchOptions): HostWrapper =>
   operatingSystem.launcher.confine({
     tools: options.tools,
     confinement: options.confinement ?? NO_CONFINEMENT,
-    files: () => hostFiles(options.node ?? process.execPath, options.hostMain),
+    files: () => hostFiles(options.node ?? process.execPath, hostMainOf(options)),
     dataLimitBytes: dataLimitBytes(options.memoryClassMiB),
     nice: HOST_PRIORITY,
     cgroupProcsFile: options.cgroupProcsFile,
@@ -115,12 +115,14 @@ export function tierRefusal(
     : undefined;
 }
 
+const hostMainOf = ({ hostMain }: LaunchOptions): string => hostMain ?? mainFile('host-main');
+
 /**
  * Resolves an entry point in the parent folder: a .ts file in the repository, a .js file in the
  * package.
  */
 function mainFile(name: 'host-main' | 'plain-main'): string {
-  return fileURLToPath(moduleBeside(import.meta.url, `../${name}`));
+  return fileURLToPath(programBeside(import.meta.url, `../${name}`));
 }
 
 /** Returns why a host that sent this `ready` frame must not run skills, or undefined if it may. */

@@ -10,9 +10,9 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { type ActorContext, defineActor } from '../../kernel/index.ts';
-import { storableAuditEvent } from './audit-event.ts';
 import type { AuditBatch } from './audit-window.ts';
 import { withHashedKeys } from './hashed-keys.ts';
+import { storableAuditEvent } from './storable-event.ts';
 
 export interface AuditArgs {
   readonly journal: Journal;

@@ -1,6 +1,6 @@
 /** Keeps a tenant's keys and file names out of the audit log, from which they could not be erased. */
 import { hash } from 'node:crypto';
-import type { DecisionRecord } from './audit-window.ts';
+import type { DecisionRecord } from './audit-record.ts';
 
 /** The types of the resources whose IDs the tenant chooses, and the attributes that hold such a name. */
 const CHOSEN_IDS: readonly string[] = ['Key', 'Path', 'Memory'];

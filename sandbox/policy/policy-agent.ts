@@ -14,7 +14,7 @@ import type { ActorRef, ActorSystem, AskResult, RefOf } from '../../kernel/index
 import type { approvalActor } from './approval-actor.ts';
 import type { auditActor } from './audit-actor.ts';
 import { type AuditBatch, AuditWindow, WINDOW_MS } from './audit-window.ts';
-import { PolicyEngine } from './engine.ts';
+import { PolicyEngine } from './cedar-engine.ts';
 import { grantsSource } from './grant-policies.ts';
 import type { PolicyInForce, policyActor } from './policy-actor.ts';
 import type { ActionFacts, AuditFact, RunPolicy } from './policy-check.ts';

@@ -1,6 +1,6 @@
 /** A policy that permits exactly what is granted, for simulations, tests and the test kit. */
 import type { CapabilityGrants } from '../../contracts/index.ts';
-import { PolicyEngine } from './engine.ts';
+import { PolicyEngine } from './cedar-engine.ts';
 import { grantsSource } from './grant-policies.ts';
 import type { RunPolicy } from './policy-check.ts';
 

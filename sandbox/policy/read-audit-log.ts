@@ -16,7 +16,7 @@ import {
   valueIn,
 } from '../../contracts/index.ts';
 import type { JournalReader } from '../../store/index.ts';
-import type { DecisionRecord } from './audit-window.ts';
+import type { DecisionRecord } from './audit-record.ts';
 import type { PolicyRequest } from './policy-request.ts';
 
 /** Selects records from the audit log. */

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { canonicalJson, type SkillManifest, type SkillPackage } from '../../contracts/index.ts';
-import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
+import { programBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
 import { packageOf } from '../packages/content-hash.ts';
 import type { HashedCode } from './code-hash.ts';
 import type { StoredBundle } from './code-hash-thread.ts';
@@ -125,7 +125,7 @@ export async function isLegacyBuild(
   return codeHash === build.codeHash && Object.entries(build.globals).every(isSameGlobal);
 }
 
-const THREAD_URL = moduleBeside(import.meta.url, 'code-hash-thread');
+const THREAD_URL = programBeside(import.meta.url, 'code-hash-thread');
 const IDLE_MS = 10_000;
 const PARSE_MS_MAX = 60_000;
 

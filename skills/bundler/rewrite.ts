@@ -4,11 +4,11 @@
  * The parser runs on a worker thread, because a bundle may be large and untrusted.
  */
 import { limitConcurrency } from '../../contracts/index.ts';
-import { moduleBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
+import { programBeside, realTimers, type TaskPool, taskPool } from '../../host/index.ts';
 import { mayHaveRenamed } from './original-names.ts';
 import type { MappedModule, RewriteTask } from './rewrite-thread.ts';
 
-const THREAD_URL = moduleBeside(import.meta.url, 'rewrite-thread');
+const THREAD_URL = programBeside(import.meta.url, 'rewrite-thread');
 const FULL_MAPPINGS_MAX = 512 * 1024;
 /** Without these helpers, esbuild's own tree shaking has left nothing to prune. */
 const NAMESPACES_OR_WRAPPERS = /^var __(?:export|esm) = /m;

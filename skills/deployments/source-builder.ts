@@ -15,7 +15,7 @@ import {
   type TimerHandle,
   within,
 } from '../../contracts/index.ts';
-import { moduleBeside, realProcesses, realTimers, treeMemoryBytes } from '../../host/index.ts';
+import { programBeside, realProcesses, realTimers, treeMemoryBytes } from '../../host/index.ts';
 import { refuseFiles } from './source-imports.ts';
 
 export interface SourceJob {
@@ -26,7 +26,7 @@ export interface SourceJob {
   readonly project: string;
 }
 
-const ENTRY = moduleBeside(import.meta.url, 'source-process');
+const ENTRY = programBeside(import.meta.url, 'source-process');
 const IDLE_MS = 30_000;
 const MEMORY_CHECK_MS = 50;
 const NEWLINE = 0x0a;

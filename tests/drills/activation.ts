@@ -9,8 +9,8 @@
 
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../../chaos/environment/index.ts';
+import { ensureClusterJson } from '../../cluster/join/cluster-file.ts';
 import { openLogStreams } from '../../cluster/join/cluster-logs.ts';
-import { ensureClusterJson } from '../../cluster/join/cluster-state.ts';
 import { realPorts } from '../../host/index.ts';
 import { SealedValues } from '../../store/index.ts';
 import { createLog } from '../../telemetry/index.ts';

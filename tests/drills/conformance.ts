@@ -31,7 +31,7 @@ const folder = mkdtempSync(join(tmpdir(), 'skein-conformance-'));
 const file = join(folder, 'report.json');
 const args = [
   'run',
-  '--project=conformance',
+  'tests/conformance/',
   ...(isJson ? [] : ['--reporter=default']),
   '--config=tests/vitest.config.ts',
   '--reporter=json',

@@ -10,6 +10,7 @@ import { place } from '../../cluster/placement/rendezvous.ts';
 import type { ActiveActor, NodeStatus } from '../../runtime/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { root } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { followPage, type Running } from '../support/tutorial.ts';
 import { until } from '../support/until.ts';
 import { openBrowser, withChromium } from '../support/with-chromium.ts';
@@ -118,7 +119,7 @@ withChromium('the chat tutorial', () => {
 
   withNats.it(
     "loses and doubles no message when the room's owner is killed",
-    { timeout: 360_000 },
+    { ...NIGHTLY, timeout: 360_000 },
     async () => {
       const browser = await openBrowser();
       try {

@@ -31,7 +31,7 @@ describe.runIf(hasUserNamespaces)('for a user without a passwd entry or a home',
     return stdout;
   };
 
-  it('records the user ID as the author of a halt order', async () => {
+  it('records the user ID as the author of a halt order', FULL, async () => {
     await skein('a', 'run', 'hello', '--input', '{"name":"Ada"}');
     await skein('a', 'halt', '--all', '--local', '--reason', 'test');
     expect(await skein('a', 'halt', '--list', '--json')).toContain('"54321@');

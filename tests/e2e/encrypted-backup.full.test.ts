@@ -14,6 +14,7 @@ import { startS3Mock } from '../support/s3-mock.ts';
 import { metricAt } from '../support/scrape.ts';
 import { hasSeaweed, seaweedIn } from '../support/seaweed.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { withNats } from '../support/with-nats.ts';
 
 const root = dataDir();
@@ -65,10 +66,8 @@ async function backUpAndRestore(name: string, flags: readonly string[]): Promise
 }
 
 it('restores a busy node from S3', () => backUpAndRestore('one', []), TEST_MS);
-withNats.it(
-  'restores a busy group from S3',
-  () => backUpAndRestore('group', ['--nodes', '2']),
-  TEST_MS,
+withNats.it('restores a busy group from S3', { ...NIGHTLY, timeout: TEST_MS }, () =>
+  backUpAndRestore('group', ['--nodes', '2']),
 );
 
 it('has the last writes of a node that crashed during another backup', {

@@ -15,6 +15,7 @@ import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { pauseProcess, processesWith } from '../support/processes.ts';
 import { startLoad } from '../support/run-load.ts';
 import { dataDir, finished, skein, startSkein, startSkeinUp } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -245,7 +246,7 @@ withNats.describe('a group of three node processes', () => {
     await until('n2 is ready again', async () => (await seenBy('n1', 'n2')) === 'ready');
   });
 
-  it('redeploys under load without a failed run', { timeout: 240_000 }, async () => {
+  it('redeploys under load without a failed run', { ...NIGHTLY, timeout: 240_000 }, async () => {
     const before = await pids();
     const load = startLoad(data.path, 4);
     await until('runs are completing', () => load.count() > 20);

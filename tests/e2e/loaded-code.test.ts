@@ -21,7 +21,7 @@ const CLUSTER_CODE = [
 ];
 /** These files are in the cluster's folders, but a standalone node uses them too. */
 const SHARED_CODE = [
-  'cluster/join/cluster-state.ts',
+  'cluster/join/cluster-file.ts',
   'cluster/partitions/partition-keys.ts',
   'runtime/cluster/node-names.ts',
   'runtime/cluster/node-virtual.ts',

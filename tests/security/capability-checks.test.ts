@@ -214,6 +214,7 @@ beforeAll(async () => {
       llm: { small: { url: `http://${origin()}/v1/chat/completions`, privateAddresses: true } },
     },
     threads: 1,
+    warmHosts: 0,
     log: { level: 'silent', format: 'json' },
     skillFolders: skillFolders(),
   });

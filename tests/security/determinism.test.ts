@@ -84,6 +84,7 @@ describe('a run', () => {
     expect(live.tape.effects.length).toBeGreaterThanOrEqual(5);
     for (let replay = 0; replay < 3; replay++) {
       const report = await world.attack(RACY, {
+        inFreshHost: true,
         grants: kv,
         tape: live.tape,
         effects: {},

@@ -63,7 +63,7 @@ describe('a call in a reused host', () => {
       expect(report.result).toEqual({ ok: true, value: expect.anything() });
       hashes.add(report.outputHash);
     }
-    const alone = await world.attack(TRACES, { resources, input: 99 });
+    const alone = await world.attack(TRACES, { resources, inFreshHost: true, input: 99 });
     expect([...hashes]).toEqual([alone.outputHash]);
     host.dispose();
   });
@@ -77,7 +77,11 @@ describe('a call in a reused host', () => {
       for (let turn = 0; turn < 3; turn++) await host.run(run(true));
       hashes.add((await host.run(run(false))).outputHash);
     }
-    const alone = await world.attack(DEPTH, { resources, input: { warms: false } });
+    const alone = await world.attack(DEPTH, {
+      resources,
+      inFreshHost: true,
+      input: { warms: false },
+    });
     expect([...hashes]).toEqual([alone.outputHash]);
     host.dispose();
   });

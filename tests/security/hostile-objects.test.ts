@@ -10,6 +10,7 @@ import type { Nats } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';
 import { dialTest } from '../support/jetstream.ts';
 import { startTestNats, type TestNats } from '../support/nats.ts';
+import { FULL } from '../support/tiers.ts';
 import { withNats } from '../support/with-nats.ts';
 
 let server: TestNats;
@@ -30,7 +31,7 @@ const write = (key: string, content: string | Uint8Array) =>
   jetstream(nats.connection).publish(`$KV.SKEIN_test_PACKAGES.${key}`, content);
 const found = async (name: string) => valueIn(await objects.get(name));
 
-withNats.it('an oversized object is read only up to the size limit', async () => {
+withNats.it('an oversized object is read only up to the size limit', FULL, async () => {
   const piece = Buffer.alloc(512 * 1024, 1);
   const count = 2 * Math.ceil(LIMITS.packageBytes / piece.byteLength);
   for (let at = 0; at < count; at++) await write(`large.${at}`, piece);

@@ -14,7 +14,7 @@ import { startNode } from '../../entry/start.ts';
 import { loadHttpExtensions } from '../../features/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SkeinNode } from '../../runtime/index.ts';
-import { PolicyEngine } from '../../sandbox/policy/engine.ts';
+import { PolicyEngine } from '../../sandbox/policy/cedar-engine.ts';
 import { grantsSource } from '../../sandbox/policy/grant-policies.ts';
 import { packageOf } from '../../skills/index.ts';
 import { until } from '../support/until.ts';

@@ -2,20 +2,16 @@
  * Jitless hosts produce the same bytes and enforce the same limits as hosts with V8's compilers.
  */
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import type { SkillManifest, TenantId } from '../../contracts/index.ts';
 import { startSandbox, tierOf } from '../../sandbox/index.ts';
-import {
-  type Attack,
-  handlerOf,
-  sandboxHarness,
-  startBundledSandbox,
-  testAttacks,
-} from '../support/sandbox.ts';
+import { type Attack, handlerOf, sandboxHarness, testAttacks } from '../support/sandbox.ts';
 
-const world = sandboxHarness(startSandbox);
+const hostMain = fileURLToPath(new URL('../../sandbox/host-main.ts', import.meta.url));
+const world = sandboxHarness((options) => startSandbox({ ...options, hostMain }));
 /** Node strips types with WebAssembly, which --jitless removes, so these hosts exist only in the bundle. */
-const jitless = sandboxHarness(startBundledSandbox, 'jitless');
+const jitless = sandboxHarness(startSandbox, 'jitless');
 
 /**
  * Exercises what compiled code might round or order differently: floats, integers, strings,

@@ -21,19 +21,7 @@ describe('the memory limit ends', () => {
   const world = sandboxHarness();
 
   testAsSkillAndCode(world, FULL, [
-    {
-      ...exhausts(
-        'a growing map',
-        "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);",
-      ),
-      // V8 collects garbage continuously near the limit. With the default heap, that uses most of
-      // the CPU limit, and the watchdog of a busy machine ends the run first.
-      options: { resources: { ...generous.resources, memoryMiB: 16 } },
-    },
-    exhausts(
-      'a chain of closures',
-      'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',
-    ),
+    exhausts('retained arrays', 'const a = []; for (;;) a.push(Array(1e5).fill(a.length));'),
     exhausts('retained buffers', 'const a = []; for (;;) a.push(new Uint8Array(1 << 20).fill(1));'),
     exhausts(
       'resizable buffers',
@@ -65,6 +53,19 @@ describe('the memory limit ends', () => {
 
   describe('after seconds of garbage collection', FULL, () => {
     testAsSkillAndCode(world, FULL, [
+      {
+        ...exhausts(
+          'a growing map',
+          "const m = new Map(); for (let i = 0; ; i++) m.set('k' + i, [i]);",
+        ),
+        // V8 collects garbage continuously near the limit. With the default heap, that uses most of
+        // the CPU limit, and the watchdog of a busy machine ends the run first.
+        options: { resources: { ...generous.resources, memoryMiB: 16 } },
+      },
+      exhausts(
+        'a chain of closures',
+        'let f = () => 0; for (;;) { const g = f, p = Array(64).fill(1); f = () => g() + p.length; }',
+      ),
       exhausts('a growing array', 'const a = []; for (;;) a.push({ n: a.length });'),
       exhausts(
         'accumulating pending promises',

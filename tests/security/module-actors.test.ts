@@ -22,7 +22,7 @@ beforeAll(async () => {
     await startNode({
       dataDir: 'memory',
       threads: 1,
-      warmHosts: 1,
+      warmHosts: 0,
       actorGrants: { log: true, fs: 'write' },
     }),
   );

@@ -300,8 +300,8 @@ describe('the code that serves a capability call', () => {
       'sandbox/policy/policy-check.ts',
     ]);
     expect(callers(/\bCAPABILITIES\b/).sort()).toEqual([
+      'sandbox/capabilities/all-capabilities.ts',
       'sandbox/capabilities/dispatch.ts',
-      'sandbox/capabilities/table.ts',
     ]);
   });
 

@@ -25,6 +25,7 @@ import { NAMESPACES, readNamespaces } from '../../host/os/linux/own-process.ts';
 import { HOST_ENVIRONMENT, launchSpec, wrapperOf } from '../../sandbox/confinement/launch.ts';
 import { startSandbox } from '../../sandbox/index.ts';
 import { isRunning } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const tools = findLaunchTools();
@@ -67,6 +68,7 @@ function startConfined(script: string, { confinement, cgroupProcsFile }: Placeme
       tools: unlimited,
       memoryClassMiB: 64,
       confinement,
+      hostMain: fileURLToPath(new URL('../../sandbox/host-main.ts', import.meta.url)),
       ...(cgroupProcsFile ? { cgroupProcsFile } : {}),
     }).args,
     process.execPath,
@@ -320,7 +322,7 @@ describe('killing', () => {
   );
 
   // A host that never yields is killed with its node only because of `setpriv`.
-  test.runIf(tools.setpriv)('the node also kills its hosts, even busy ones', async () => {
+  test.runIf(tools.setpriv)('the node also kills its hosts, even busy ones', FULL, async () => {
     const program = fileURLToPath(new URL('../support/fault-holds-host.ts', import.meta.url));
     const node = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'] });
     let output = '';

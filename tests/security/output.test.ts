@@ -33,10 +33,13 @@ describe('the output', () => {
       'nesting over the depth limit',
       'let a = []; for (let i = 0; i < 4e5; i++) a = [a]; return a;',
     ),
-    tooLarge(
-      'a small graph that expands exponentially',
-      'let a = [1]; for (let i = 0; i < 40; i++) a = [a, a]; return a;',
-    ),
+    {
+      ...tooLarge(
+        'a small graph that expands exponentially',
+        'let a = [1]; for (let i = 0; i < 40; i++) a = [a, a]; return a;',
+      ),
+      options: { resources: { cpuMs: 10_000, outputBytes: 100_000 } },
+    },
     refused('a cycle', 'const a = { b: [] }; a.b.push(a); return a;'),
     refused('a getter', 'return { get x() { return 1; } };'),
     refused(

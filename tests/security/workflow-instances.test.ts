@@ -1,6 +1,7 @@
 /** The instances of a workflow share a host process, but nothing that their code can observe. */
 import { expect, test } from 'vitest';
 import { runRequest, sandboxHarness } from '../support/sandbox.ts';
+import { FULL } from '../support/tiers.ts';
 
 const world = sandboxHarness(undefined, 'compact');
 
@@ -77,16 +78,20 @@ test.each([
   expect(await run([activation('a', 0, code)])).toMatchObject({ error: { code: expected } });
 });
 
-test('each input of a backlog has the CPU limit to itself, and is delivered once and in order', async () => {
-  const run = await leaseHost({ cpuMs: 200 });
-  const count =
-    '((sum) => { for (let n = 0; n < 3e6; n++) sum += Math.sqrt(n); return sum && ++seen; })(0)';
-  const backlog = activation('a', 0, 'globalThis.seen = 0', ...Array(100).fill(count));
-  expect(commandsOf(await run([backlog, activation('b', 0, 'typeof seen')]))).toEqual([
-    Array.from({ length: 101 }, (_, at) => String(at)),
-    ['undefined'],
-  ]);
-});
+test(
+  'each input of a backlog has the CPU limit to itself, and is delivered once and in order',
+  FULL,
+  async () => {
+    const run = await leaseHost({ cpuMs: 200 });
+    const count =
+      '((sum) => { for (let n = 0; n < 3e6; n++) sum += Math.sqrt(n); return sum && ++seen; })(0)';
+    const backlog = activation('a', 0, 'globalThis.seen = 0', ...Array(100).fill(count));
+    expect(commandsOf(await run([backlog, activation('b', 0, 'typeof seen')]))).toEqual([
+      Array.from({ length: 101 }, (_, at) => String(at)),
+      ['undefined'],
+    ]);
+  },
+);
 
 test.each([
   ['for (;;);', 'cpu', { cpuMs: 200 }],

@@ -7,6 +7,7 @@ import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
 import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
 import { RULES } from '../drills/lifecycle/rules/index.ts';
 import type { Scenario, Step } from '../drills/lifecycle/scenario.ts';
+import { FULL } from '../support/tiers.ts';
 
 let releases: Releases;
 beforeAll(async () => {
@@ -17,12 +18,13 @@ const violatedBy = async (scenario: Scenario, options?: ExecutionOptions) =>
   (await execute(releases, scenario, options)).violations.map(({ rule }) => rule);
 
 describe('the run lifecycle', () => {
-  it.for([1, 2, 3, 4])('violates no rule in seed %i', async (seed) => {
-    const scenario = generateScenario(seed);
-    const { history, violations } = await execute(releases, scenario);
-    if (violations[0]) expect.fail(await explain(releases, scenario, violations[0]));
-    expect(history.calls.length).toBeGreaterThan(0);
-  });
+  for (const seed of [1, 2, 3, 4])
+    it(`violates no rule in seed ${seed}`, seed === 1 ? {} : FULL, async () => {
+      const scenario = generateScenario(seed);
+      const { history, violations } = await execute(releases, scenario);
+      if (violations[0]) expect.fail(await explain(releases, scenario, violations[0]));
+      expect(history.calls.length).toBeGreaterThan(0);
+    });
 
   it('lists the unread signals of a retried run while it is queued', async () => {
     const starting = (id: string, ...steps: Step[]) => ({

@@ -87,7 +87,7 @@ function cluster(size: number, seed: number | string, spreadMs = 0) {
 }
 
 describe('membership', () => {
-  it('converges quickly on the full member list', async () => {
+  it('converges quickly on the full member list', FULL, async () => {
     for (const size of [1, 2, 5, 30]) {
       const { time, views, truth: expectedView } = cluster(size, size);
       await time.advance(3_000);

@@ -15,7 +15,7 @@ export async function startActorGateway(options: Partial<NodeOptions> = {}) {
   const keys = new ApiKeys(dataDir, realPorts);
   const servers: HttpServer[] = [];
   const start = async () => {
-    const node = valueIn(await startNode({ dataDir, threads: 1, ...options }));
+    const node = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0, ...options }));
     const control = valueIn(await startControlServer(node, dataDir));
     return { node, stop: () => control.close().then(node.close) };
   };

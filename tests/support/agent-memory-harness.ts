@@ -27,7 +27,9 @@ export function memoryHarness(): MemoryHarness {
   const open = async (): Promise<void> => {
     const judge = { url: models.url, privateAddresses: true, perMinute: 10_000 };
     const log = { level: 'silent', format: 'json' } as const;
-    node = valueIn(await startNode({ dataDir, threads: 1, log, effects: { llm: { judge } } }));
+    node = valueIn(
+      await startNode({ dataDir, threads: 1, warmHosts: 0, log, effects: { llm: { judge } } }),
+    );
   };
   const harness: MemoryHarness = {
     dataDir,

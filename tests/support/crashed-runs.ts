@@ -4,7 +4,7 @@
  * exposes duplicates.
  */
 import assert from 'node:assert/strict';
-import { announce } from '../../actors/effects/announce.ts';
+import { announce } from '../../actors/effects/at-most-once.ts';
 import type { Execution, Invocation } from '../../actors/index.ts';
 import { type SimulatedTime, seededRandom, simulatedTime } from '../../chaos/environment/index.ts';
 import {

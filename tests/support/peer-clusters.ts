@@ -40,7 +40,7 @@ export async function startPeerCluster(
   const key = peerKeyOf(valueIn(keySeedOf(dataDir, realPorts.random, PEER_KEY_FILE)));
   const log = { level: 'silent', format: 'json' } as const;
   const begin = async () => {
-    const node = valueIn(await startNode({ dataDir, threads: 1, log, skillFolders }));
+    const node = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0, log, skillFolders }));
     return { node, control: valueIn(await startControlServer(node, dataDir)) };
   };
   let running: Awaited<ReturnType<typeof begin>> | undefined = await begin();

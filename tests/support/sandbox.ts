@@ -1,10 +1,3 @@
-/**
- * A sandbox with real host processes, and helpers that run hostile code in it, for
- * `tests/security`.
- */
-
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type {
   CapabilityGrants,
@@ -15,7 +8,6 @@ import type {
   TenantId,
 } from '../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../contracts/schemas.ts';
-import { bundledSources } from '../../dev/bundle.js';
 import { realClock, realProcesses, realTimers } from '../../host/index.ts';
 import {
   type EffectTape,
@@ -26,13 +18,14 @@ import {
   type RunReport,
   type RunRequest,
   type Sandbox,
-  type startSandbox,
+  startSandbox,
   type Tier,
 } from '../../sandbox/index.ts';
 import { until } from './until.ts';
 import { classify } from './verdicts.ts';
 
 export interface AttackOptions {
+  readonly inFreshHost?: boolean;
   readonly input?: Json;
   readonly tenant?: string;
   readonly resources?: Partial<ResourceContract>;
@@ -79,21 +72,10 @@ export const runRequest = (source: string, options: AttackOptions = {}): RunRequ
   ...(options.beforeCalls ? { beforeCalls: options.beforeCalls } : {}),
 });
 
-/**
- * Starts the bundled sandbox. A bundled host starts in a quarter of the time, and most tests start
- * one.
- */
-export const startBundledSandbox: typeof startSandbox = async (options) => {
-  const bundled = await import(
-    pathToFileURL(join(await bundledSources(), 'sandbox/index.js')).href
-  );
-  return bundled.startSandbox(options);
-};
-
 export interface SandboxHarness {
   readonly sandbox: () => Sandbox;
   readonly lease: (tenant?: string, resources?: ResourceContract) => Promise<HostProcess>;
-  /** Runs a module in a fresh host. */
+  /** Runs a module in the host of the tenant's previous attack, unless the sandbox has ended that host. */
   readonly attack: (source: string, options?: AttackOptions) => Promise<RunReport>;
 }
 
@@ -102,7 +84,7 @@ export interface SandboxHarness {
  * correct results, that no prototype of the node has changed, and that no process remains.
  */
 export function sandboxHarness(
-  start: typeof startSandbox = startBundledSandbox,
+  start: typeof startSandbox = startSandbox,
   tier: Tier = 'jit',
 ): SandboxHarness {
   let started: Sandbox | undefined;
@@ -117,17 +99,23 @@ export function sandboxHarness(
     if (leased.value.pid !== undefined) pids.add(leased.value.pid);
     return leased.value;
   };
+  const idle = new Map<string, HostProcess>();
   const attack: SandboxHarness['attack'] = async (source, options = {}) => {
     const request = runRequest(source, options);
-    const host = await lease(options.tenant, request.resources);
+    const key = `${request.tenant} ${request.resources.memoryMiB}`;
+    const used = idle.get(key);
+    idle.delete(key);
+    if (options.inFreshHost) used?.dispose();
+    const host = used?.isAlive() ? used : await lease(options.tenant, request.resources);
     const report = await host.run(request);
-    host.dispose();
+    idle.set(key, host);
     return report;
   };
   beforeAll(async () => {
     const result = await start({
       ports: { clock: realClock, timers: realTimers },
       processes: realProcesses,
+      warmHosts: 0,
     });
     if (!result.ok) throw new Error(result.error.message);
     started = result.value;

@@ -33,6 +33,7 @@ export const workflowNode = async (options: Partial<NodeOptions> = {}): Promise<
     await startNode({
       dataDir: 'memory',
       threads: 1,
+      warmHosts: 0,
       control: false,
       log: { level: 'silent', format: 'json' },
       ...options,

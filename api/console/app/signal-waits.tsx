@@ -2,7 +2,7 @@
 import type { RunView, SpanView, TraceView } from 'skein/client';
 import { waitOfTimer } from '../timed-waits.ts';
 import { span } from './session.ts';
-import { type Axis, Lane } from './time.tsx';
+import { type Axis, Lane } from './timelines.tsx';
 
 const SIGNAL_WAIT = 'waited for the signal ';
 const WAITS_MAX = 200;

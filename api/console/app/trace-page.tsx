@@ -3,7 +3,7 @@ import { useMemo, useState } from 'preact/hooks';
 import type { SkeinClient, SpanView, TraceView } from 'skein/client';
 import { StaleNotice } from './components.tsx';
 import { span as lasting, useQuery } from './session.ts';
-import { type Axis, axisOf, type Interval, isWork, kindOf, Lane, Legend } from './time.tsx';
+import { type Axis, axisOf, type Interval, isWork, kindOf, Lane, Legend } from './timelines.tsx';
 
 const CAUSES = 6;
 const EVERY_MS = 5_000;

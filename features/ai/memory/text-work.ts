@@ -4,11 +4,11 @@
  */
 
 import { failure, type Result, reasonOf, success } from '../../../contracts/index.ts';
-import { moduleBeside, type TaskPool, taskPool } from '../../../host/index.ts';
+import { programBeside, type TaskPool, taskPool } from '../../../host/index.ts';
 import type { Embedder } from './entry-vectors.ts';
 import type { TextTask } from './text-thread.ts';
 
-const THREAD_URL = moduleBeside(import.meta.url, 'text-thread');
+const THREAD_URL = programBeside(import.meta.url, 'text-thread');
 const IDLE_MS = 300_000;
 
 /** A thread that embeds texts and counts their tokens. */

@@ -1,21 +1,7 @@
 /** Checks the arguments of the functions of `ctx`. */
-import type { CallOptions, Duration, WaitOptions } from '../../../entry/workflow.ts';
+import type { CallOptions, WaitOptions } from '../../../entry/workflow.ts';
 import type { IssueOptions } from './commands.ts';
-
-const UNITS_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
-/** @throws RangeError if the value is not a duration */
-export function millisecondsOf(duration: Duration): number {
-  const [, count, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(duration)) ?? [];
-  const ms =
-    typeof duration === 'number'
-      ? duration
-      : Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS];
-  if (Number.isFinite(ms)) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(
-    `${String(duration)} is not a duration: use milliseconds, or a text such as 30s, 5m, 1h or 3d`,
-  );
-}
+import { deadlineOf, millisecondsOf } from './durations.ts';
 
 export function nameOf(name: unknown, lengthMax = 200): string {
   if (typeof name === 'string' && name !== '' && name.length <= lengthMax) return name;
@@ -33,12 +19,6 @@ export function optionsObject<T extends object>(options: T | undefined): Partial
 export function refuseOthers(others: object, method: string, known: string): void {
   const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
   if (unknown) throw new TypeError(`${method} has no option ${unknown}; it has only ${known}`);
-}
-
-export function deadlineOf(until: Duration | Date): number {
-  const atMs = until instanceof Date ? until.getTime() : Date.now() + millisecondsOf(until);
-  if (Number.isNaN(new Date(atMs).getTime())) throw new RangeError(`${until} is not a valid time`);
-  return atMs;
 }
 
 export function functionOf<T>(value: T, what: string): T {

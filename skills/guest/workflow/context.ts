@@ -12,9 +12,7 @@ import type {
 import { PLATFORM } from '../platform/context.ts';
 import {
   callOptionsOf,
-  deadlineOf,
   functionOf,
-  millisecondsOf,
   nameOf,
   optionsObject,
   refuseOthers,
@@ -23,6 +21,7 @@ import {
 } from './arguments.ts';
 import { atSite } from './call-sites.ts';
 import type { IssueOptions } from './commands.ts';
+import { deadlineOf, millisecondsOf } from './durations.ts';
 import type { Operations } from './operations.ts';
 import { runsOf } from './runs.ts';
 import { stores } from './scope.ts';

@@ -15,7 +15,7 @@ export {
   encodeValue,
   UnsupportedValueError,
 } from '../../../entry/workflow.ts';
-export { millisecondsOf } from './arguments.ts';
+export { millisecondsOf } from './durations.ts';
 
 supportRewrittenCode();
 

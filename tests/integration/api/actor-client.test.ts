@@ -52,23 +52,27 @@ it('passes an omitted payload from `ask` and from the command line', async () =>
   expect((await skeinInProcess([...ask, 'null'], gateway.dataDir)).stdout).toBe('"null"\n');
 });
 
-it('names every called actor in the audit log, also when calls share a record and the node stops', async () => {
-  const gateway = await startActorGateway({ warmHosts: 0 });
-  onTestFinished(gateway.close);
-  valueIn(await gateway.node.actors.register(mirror, { expose: true }));
-  const { url } = await gateway.serve();
-  const own = gateway.keyOf('audited');
-  const client = new SkeinClient({ url, key: own });
-  const names = Array.from({ length: 200 }, (_, at) => `k${at}`);
-  await Promise.all(names.map((name) => client.ask('mirror', name, 'see')));
-  await gateway.restartNode();
-  const headers = { authorization: `Bearer ${own}` };
-  const { records } = await (await fetch(`${url}/v1/audit?limit=1000`, { headers })).json();
-  const audited = records.flatMap(({ targets, correlationId }) =>
-    targets ? Object.keys(targets) : [correlationId],
-  );
-  expect(audited.sort()).toEqual(names.map((name) => `mirror/${name}`).sort());
-});
+it(
+  'names every called actor in the audit log, also when calls share a record and the node stops',
+  FULL,
+  async () => {
+    const gateway = await startActorGateway({ warmHosts: 0 });
+    onTestFinished(gateway.close);
+    valueIn(await gateway.node.actors.register(mirror, { expose: true }));
+    const { url } = await gateway.serve();
+    const own = gateway.keyOf('audited');
+    const client = new SkeinClient({ url, key: own });
+    const names = Array.from({ length: 200 }, (_, at) => `k${at}`);
+    await Promise.all(names.map((name) => client.ask('mirror', name, 'see')));
+    await gateway.restartNode();
+    const headers = { authorization: `Bearer ${own}` };
+    const { records } = await (await fetch(`${url}/v1/audit?limit=1000`, { headers })).json();
+    const audited = records.flatMap(({ targets, correlationId }) =>
+      targets ? Object.keys(targets) : [correlationId],
+    );
+    expect(audited.sort()).toEqual(names.map((name) => `mirror/${name}`).sort());
+  },
+);
 
 it('says how long a key may be', async () => {
   await expect(mirrorAt('😀'.repeat(256)).call.see()).rejects.toThrow('at most 1016 bytes');

@@ -43,7 +43,7 @@ let control: Awaited<ReturnType<typeof startControlServer>>;
 let server: HttpServer;
 
 beforeAll(async () => {
-  node = valueIn(await startNode({ dataDir, threads: 1 }));
+  node = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0 }));
   control = await startControlServer(node, dataDir);
   const place = { dataDir, host: '127.0.0.1', port: 0 };
   server = valueIn(

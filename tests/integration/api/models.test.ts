@@ -100,7 +100,13 @@ beforeAll(async () => {
      forbid (principal in Tenant::"kim", action, resource == Operation::"completeChat");
      @risk("medium") permit (principal, action == Action::"notify.send", resource);`,
   );
-  const parts = { dataDir, policyFile, threads: 1, effects: valueIn(await readEffects(effects)) };
+  const parts = {
+    dataDir,
+    policyFile,
+    threads: 1,
+    warmHosts: 0,
+    effects: valueIn(await readEffects(effects)),
+  };
   node = valueIn(await startNode(parts));
   writeLastStart(dataDir, { effects });
   control = await startControlServer(node, dataDir);

@@ -13,6 +13,7 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { WRITE_HEAD } from '../../../store/journal/journal-file.ts';
 import { http } from '../../support/node-interfaces.ts';
 import { dataDir } from '../../support/skein-command.ts';
+import { FULL } from '../../support/tiers.ts';
 import { workflowFiles, workflowNode } from '../../support/workflows.ts';
 
 const [files, data, key] = [workflowFiles(), dataDir(), 'k'.repeat(72)];
@@ -131,19 +132,28 @@ it('names the run if the node is lost before it confirms the start', async () =>
   await expect(started).rejects.toMatchObject({ message: expect.stringContaining(named) });
 });
 
-it("serves HTTP and connected tools in the node's process without the control socket", async () => {
-  rmSync(controlSocket(data.path).path);
-  const workflows = files.write(
-    'app/double.ts',
-    `import { workflow } from 'skein/workflow';
+it(
+  "serves HTTP and connected tools in the node's process without the control socket",
+  FULL,
+  async () => {
+    rmSync(controlSocket(data.path).path);
+    const workflows = files.write(
+      'app/double.ts',
+      `import { workflow } from 'skein/workflow';
     export default workflow('double', (ctx, n) => ctx.call('twice', n));`,
-  );
-  const tools = { twice: (n) => 2 * n };
-  const keys = new ApiKeys(data.path, realPorts);
-  const serves = { tools: ['*'] };
-  const key = valueIn(
-    keys.create({ name: 'app', tenant: 'default', role: 'admin', serves, expiresAtMs: null }),
-  );
-  await using app = await connect({ url: node.httpUrl, key, tools, workflows: `${workflows}/..` });
-  expect(await (await app.start('double', 4)).result()).toBe(8);
-});
+    );
+    const tools = { twice: (n) => 2 * n };
+    const keys = new ApiKeys(data.path, realPorts);
+    const serves = { tools: ['*'] };
+    const key = valueIn(
+      keys.create({ name: 'app', tenant: 'default', role: 'admin', serves, expiresAtMs: null }),
+    );
+    await using app = await connect({
+      url: node.httpUrl,
+      key,
+      tools,
+      workflows: `${workflows}/..`,
+    });
+    expect(await (await app.start('double', 4)).result()).toBe(8);
+  },
+);

@@ -9,6 +9,7 @@ import { type App, connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { realPorts } from '../../../host/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import type probe from './probe-workflow.ts';
 
@@ -171,15 +172,19 @@ it('finds a run by labels of any text', async () => {
   expect((await skeinInProcess(['runs', ...flags], dataDir)).stdout).toContain(run.id);
 });
 
-it('waits for more results than a gateway has requests, across a restart of the node', async () => {
-  const numbers = Array.from({ length: 1_200 }, (_, at) => at);
-  const runs = await Promise.all(numbers.map(() => app.start('probe', { waits: true })));
-  const results = Promise.all(runs.map((run) => run.result()));
-  await runs[0]?.status();
-  await using _restarted = await connect({ dataDir, node, tools: { ...tools, added: () => 0 } });
-  await Promise.all(runs.map((run, at) => run.signal('go', at)));
-  expect(await results).toEqual(numbers);
-});
+it(
+  'waits for more results than a gateway has requests, across a restart of the node',
+  NIGHTLY,
+  async () => {
+    const numbers = Array.from({ length: 1_200 }, (_, at) => at);
+    const runs = await Promise.all(numbers.map(() => app.start('probe', { waits: true })));
+    const results = Promise.all(runs.map((run) => run.result()));
+    await runs[0]?.status();
+    await using _restarted = await connect({ dataDir, node, tools: { ...tools, added: () => 0 } });
+    await Promise.all(runs.map((run, at) => run.signal('go', at)));
+    expect(await results).toEqual(numbers);
+  },
+);
 
 it('shares the node of a directory, which calls the newest tools', async () => {
   for (const version of [2, 3]) {

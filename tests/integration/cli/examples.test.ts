@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { dataDir, skein } from '../../support/skein-command.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const folder = dataDir();
 afterAll(folder.remove);
@@ -18,7 +19,7 @@ it('lists the programs with their opening comments', async () => {
   });
 });
 
-it('runs a program by its number, and refuses an unknown one', async () => {
+it('runs a program by its number, and refuses an unknown one', FULL, async () => {
   const { code, stdout } = await skein(['examples', 'run', '1', '--json'], folder.path);
   expect([code, JSON.parse(stdout)]).toEqual([0, { ok: true, file: '01-hello-actor.ts' }]);
   expect(await examples('run', '99')).toMatchObject({ code: 2 });

@@ -33,7 +33,9 @@ type Mode = 'standalone' | 'cluster';
 
 async function startAt(wallMs: number, dataDir: string, mode: Mode): Promise<SkeinNode> {
   const cluster = mode === 'cluster' ? { cluster: { name: 'shop' } } : {};
-  const node = valueIn(await startNode({ dataDir, threads: 1, ...cluster }, portsAt(wallMs)));
+  const node = valueIn(
+    await startNode({ dataDir, threads: 1, warmHosts: 0, ...cluster }, portsAt(wallMs)),
+  );
   onTestFinished(() => node.close());
   valueIn(await node.virtual.register(trusted));
   return node;

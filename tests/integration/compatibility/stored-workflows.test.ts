@@ -30,7 +30,10 @@ async function open(fixture: string, options: object = {}) {
     slow: { effects: 'idempotent', run: (_, { tenant }) => tenant },
   };
   const node = valueIn(
-    await startNode({ dataDir, threads: 1, tools, ...options }, portsAt(endedAtMs + LATER_MS)),
+    await startNode(
+      { dataDir, threads: 1, warmHosts: 0, tools, ...options },
+      portsAt(endedAtMs + LATER_MS),
+    ),
   );
   onTestFinished(() => node.close());
   const resultOf = async (runId: string) => {

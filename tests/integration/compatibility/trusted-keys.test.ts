@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ensureClusterJson, readClusterJson } from '../../../cluster/join/cluster-state.ts';
+import { ensureClusterJson, readClusterJson } from '../../../cluster/join/cluster-file.ts';
 import { BUCKETS, valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/index.ts';
 import { NODE_FEATURES } from '../../../features/index.ts';

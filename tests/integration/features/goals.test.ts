@@ -278,7 +278,7 @@ describe('a planner', () => {
       west: { offers: { tools: ['sleep'] } },
     };
     writeFileSync(join(dataDir, 'tenants.yaml'), JSON.stringify({ tenants }));
-    const limited = valueIn(await startNode({ dataDir, threads: 1 }));
+    const limited = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0 }));
     onTestFinished(() => limited.close().then(() => rmSync(dataDir, { recursive: true })));
     const offeredTo = async (tenant: string) => {
       let names: readonly string[] = [];

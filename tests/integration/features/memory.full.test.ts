@@ -39,53 +39,58 @@ it('shows the model every outdated fact when 60 users update one agent', {
   process.stdout.write(`${outdated} outdated facts, each among the 20 shown to the model\n`);
 });
 
-it('finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part', async () => {
-  const { facts, questions } = memory;
-  // The other half of the questions was used to tune the search parameters.
-  const sets = [questions.filter((_, at) => at % 2 === 1), later.questions];
-  const embedder = await embedderOf([
-    ...facts.map(({ text }) => text),
-    ...sets.flat().map(({ question }) => question),
-  ]);
-  const texts = new Map(facts.map(({ id, text }) => [id, text]));
-  const random = seededRandom('ablation');
-  const recallOf = async (memories: MemoriesApi, set: typeof questions, query: RecallQuery) => {
-    let sum = 0;
-    for (const { question: goal, facts: needed } of set) {
-      const given = valueIn(await memories.recall(owner, { goal, ...query })).facts;
-      const found = needed.filter((id) => given.some(({ text }) => text === texts.get(id)));
-      sum += found.length / needed.length;
-    }
-    return sum / set.length;
-  };
-  const measure = async (
-    name: string,
-    { mode = 'hybrid', wallMs = () => 0, importance = () => 0.5 }: Ablation = {},
-  ) => {
-    const backend = stateBackend();
-    const memories = memoriesOver(backend, embedder, { ...realPorts.clock, wallMs });
-    for (const { text } of facts)
-      valueIn(await memories.remember(owner, { text, importance: importance() }));
-    const shares: number[] = [];
-    for (const set of sets)
-      for (const limit of [10, 1]) shares.push(await recallOf(memories, set, { mode, limit }));
-    await backend.close();
-    printRow(name, shares.map(percent));
-    return shares;
-  };
-  printRow('recall', ['100: top 10', '100: first', '50: top 10', '50: first']);
-  const hybrid = await measure('hybrid');
-  const keyword = await measure('keyword only', { mode: 'keyword' });
-  const [meaning = 1] = await measure('vector only', { mode: 'vector' });
-  // The labels do not depend on age or importance, so these rows show what misleading ones cost.
-  const [aged = 0] = await measure('random ages', { wallMs: () => random.next() * YEAR_MS });
-  const [weighted = 0] = await measure('random importance', { importance: () => random.next() });
-  const [both = 0] = hybrid;
-  const [words = 1] = keyword;
-  for (const [at, share] of keyword.entries()) expect(hybrid[at]).toBeGreaterThan(share);
-  expect(Math.min(both, aged, weighted)).toBeGreaterThan(0.65);
-  expect(both).toBeGreaterThan(Math.max(words, meaning) + 0.1);
-}, 480_000);
+it(
+  'finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part',
+  { ...NIGHTLY, timeout: 480_000 },
+  async () => {
+    const { facts, questions } = memory;
+    // The other half of the questions was used to tune the search parameters.
+    const sets = [questions.filter((_, at) => at % 2 === 1), later.questions];
+    const embedder = await embedderOf([
+      ...facts.map(({ text }) => text),
+      ...sets.flat().map(({ question }) => question),
+    ]);
+    const texts = new Map(facts.map(({ id, text }) => [id, text]));
+    const random = seededRandom('ablation');
+    const recallOf = async (memories: MemoriesApi, set: typeof questions, query: RecallQuery) => {
+      let sum = 0;
+      for (const { question: goal, facts: needed } of set) {
+        const given = valueIn(await memories.recall(owner, { goal, ...query })).facts;
+        const found = needed.filter((id) => given.some(({ text }) => text === texts.get(id)));
+        sum += found.length / needed.length;
+      }
+      return sum / set.length;
+    };
+    const measure = async (
+      name: string,
+      { mode = 'hybrid', wallMs = () => 0, importance = () => 0.5 }: Ablation = {},
+    ) => {
+      const backend = stateBackend();
+      const memories = memoriesOver(backend, embedder, { ...realPorts.clock, wallMs });
+      for (const { text } of facts)
+        valueIn(await memories.remember(owner, { text, importance: importance() }));
+      const shares: number[] = [];
+      for (const set of sets)
+        for (const limit of [10, 1]) shares.push(await recallOf(memories, set, { mode, limit }));
+      await backend.close();
+      printRow(name, shares.map(percent));
+      return shares;
+    };
+    printRow('recall', ['100: top 10', '100: first', '50: top 10', '50: first']);
+    const hybrid = await measure('hybrid');
+    const keyword = await measure('keyword only', { mode: 'keyword' });
+    const [meaning = 1] = await measure('vector only', { mode: 'vector' });
+    // The labels do not depend on age or importance, so these rows show what misleading ones cost.
+    const [aged = 0] = await measure('random ages', { wallMs: () => random.next() * YEAR_MS });
+    const [weighted = 0] = await measure('random importance', { importance: () => random.next() });
+    const [both = 0] = hybrid;
+    const [words = 1] = keyword;
+    for (const [at, share] of keyword.entries()) expect(hybrid[at]).toBeGreaterThan(share);
+    expect(Math.min(both, aged, weighted)).toBeGreaterThan(0.65);
+    expect(both).toBeGreaterThan(Math.max(words, meaning) + 0.1);
+  },
+  480_000,
+);
 
 interface Ablation {
   readonly mode?: RecallQuery['mode'];
@@ -152,7 +157,7 @@ it('finds the evidence in a conversation more often than keywords alone, however
       printRow(`${form} at ${limit}`, [hybrid, keyword].map(percent));
       expect.soft(hybrid, `${form} at ${limit}`).toBeGreaterThan(Math.max(keyword, goal));
     }
-}, 480_000);
+});
 
 it('ranks a new fact above an outdated one that nothing has replaced more often with recency', {
   ...NIGHTLY,

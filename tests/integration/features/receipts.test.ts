@@ -26,6 +26,7 @@ const start = async () =>
     await startNode({
       dataDir: join(folder, 'data'),
       threads: 1,
+      warmHosts: 0,
       log: { level: 'silent', format: 'json' },
     }),
   );
@@ -216,6 +217,7 @@ withNats.it(
         await startNode({
           dataDir: join(folder, name),
           threads: 1,
+          warmHosts: 0,
           log: { level: 'silent', format: 'json' },
           cluster: from ? { join: valueIn(from.invite(name)) } : { name: 'seen' },
         }),
@@ -260,7 +262,9 @@ withNats.it(
     open.push(nats.close);
     const startMember = async (name: string, from?: SkeinNode) => {
       const cluster = from ? { join: valueIn(from.invite(name)) } : { natsUrl: nats.url };
-      const member = valueIn(await startNode({ dataDir: join(folder, name), threads: 1, cluster }));
+      const member = valueIn(
+        await startNode({ dataDir: join(folder, name), threads: 1, warmHosts: 0, cluster }),
+      );
       open.push(member.close);
       return member;
     };

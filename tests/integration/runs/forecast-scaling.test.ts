@@ -34,6 +34,7 @@ const node = valueIn(
   await startNode({
     dataDir: 'memory',
     threads: 1,
+    warmHosts: 0,
     effects: { llm: { small, free: { url: small.url, privateAddresses: true } } },
   }),
 );

@@ -54,7 +54,7 @@ beforeAll(async () => {
     join(folder, 'price/index.js'),
     `export default async (item, ctx) => (await ctx.http.request({ url: 'http://${host}/' + item })).body;`,
   );
-  node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
+  node = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0 }));
 });
 afterAll(async () => {
   await node.close();

@@ -7,7 +7,7 @@ import { valueIn } from '../../conformance/journal-suite.ts';
 
 let node: SkeinNode;
 beforeAll(async () => {
-  node = valueIn(await startNode({ dataDir: 'memory', threads: 1 }));
+  node = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0 }));
 });
 afterAll(() => node.close());
 

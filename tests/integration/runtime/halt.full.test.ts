@@ -2,7 +2,7 @@
  * The kill switch on two nodes, with a nats-server that is killed and restarted during the test.
  */
 import { afterAll, beforeAll, expect } from 'vitest';
-import { isInCluster } from '../../../cluster/join/cluster-state.ts';
+import { isInCluster } from '../../../cluster/join/cluster-file.ts';
 import type { Result } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import type { HaltAnswer, SkeinNode } from '../../../runtime/index.ts';

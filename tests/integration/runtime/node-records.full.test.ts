@@ -5,7 +5,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import { startControlServer } from '../../../api/index.ts';
-import { isInCluster } from '../../../cluster/join/cluster-state.ts';
+import { isInCluster } from '../../../cluster/join/cluster-file.ts';
 import { failure, type LogStore, success, valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import { realPorts } from '../../../host/index.ts';

@@ -58,7 +58,9 @@ const ISSUER = { by: 'test', reason: 'test' };
 async function start(dataDir: string, options: Partial<NodeOptions> = {}): Promise<SkeinNode> {
   const keep = { succeededMs: KEEP_DAYS * DAY_MS, failedMs: KEEP_DAYS * DAY_MS };
   const log = { level: 'silent', format: 'plain' } as const;
-  const node = valueIn(await startNode({ dataDir, threads: 1, keep, log, ...options }));
+  const node = valueIn(
+    await startNode({ dataDir, threads: 1, warmHosts: 0, keep, log, ...options }),
+  );
   onTestFinished(() => node.close());
   return node;
 }
@@ -211,7 +213,7 @@ describe('a node of format 1', () => {
     const waiting = expected.approvals.find(({ state }: Answer) => state === 'waiting');
     const offsetMs = waiting.requestedAtMs - clock.wallMs();
     const then = { ...realNode, clock: { ...clock, wallMs: () => clock.wallMs() + offsetMs } };
-    const node = valueIn(await startNode({ dataDir, threads: 1 }, then));
+    const node = valueIn(await startNode({ dataDir, threads: 1, warmHosts: 0 }, then));
     onTestFinished(() => node.close());
     valueIn(await node.halts.release('all', ISSUER, 30_000));
     const asked = Promise.withResolvers<string>();

@@ -59,7 +59,7 @@ it('exports each span of a trace once, as well as metrics and logs', async () =>
   expect(receiver.logs.filter((line) => line === 'greeting someone')).toHaveLength(1);
 });
 
-it('exports stored traces once after a collector outage and a node restart', async () => {
+it('exports stored traces once after a collector outage and a node restart', FULL, async () => {
   receiver.status = 503;
   const missed = [await greet({ name: 'you' }), await greet({ name: '' })];
   await until('the collector has rejected a request', () => receiver.refused() > 0);

@@ -162,7 +162,7 @@ withNats.describe('shared state when nats-server does not respond', () => {
     });
   });
 
-  it('opens a bucket although a request timed out', async () => {
+  it('opens a bucket although a request timed out', FULL, async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     const pid = server.pid() as number;
@@ -180,7 +180,7 @@ withNats.describe('shared state when nats-server does not respond', () => {
     expect(await state.create('lease', 'free')).toMatchObject({ ok: true });
   });
 
-  it('detects a missed write and catches up', async () => {
+  it('detects a missed write and catches up', FULL, async () => {
     const server = await start(await folder());
     const nats = await dial(server);
     let isDropping = false;

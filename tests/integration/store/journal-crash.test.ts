@@ -109,7 +109,7 @@ describe('a journal that cannot be written', () => {
 });
 
 describe('an overloaded journal', () => {
-  test('rejects appends beyond its pending limit and then recovers', async () => {
+  test('rejects appends beyond its pending limit and then recovers', FULL, async () => {
     const journal = valueIn(await open(path.join(folder, 'asked.db')));
     const large = { type: 't', body: 'x'.repeat(1_000_000) };
     const results = await Promise.all(

@@ -11,6 +11,7 @@ import { connectNats, type NatsBus, startNatsServer } from '../../../transport/i
 import { startTestNats, type TestNats } from '../../support/nats.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -122,30 +123,36 @@ withNats.describe('nodes connected through NATS', () => {
     ]);
   });
 
-  it('do not lose, duplicate or reorder messages when nats-server is killed and restarted', async () => {
-    const [alpha, beta] = [await node('n-gamma'), await node('n-delta')];
-    beta.system.spawn(collector, undefined, { name: 'collector' });
-    const target = alpha.system.refAt('skein://n-delta/main/root/collector');
-    if (!target.ok) throw new Error(target.error.message);
-    let sent = 0;
-    const send = (count: number): void => {
-      for (let each = 0; each < count; each++) alpha.system.tell(target.value, 'item', sent++);
-    };
-    send(1_000);
-    await alpha.system.ask(target.value, 'report', undefined);
-    for (let cut = 0; cut < 3; cut++) {
-      const before = nats.pid();
-      send(500);
-      process.kill(before as number, 'SIGKILL');
-      send(500);
-      await until('nats-server is back', () => {
-        const pid = nats.pid();
-        return pid !== undefined && pid !== before;
+  it(
+    'do not lose, duplicate or reorder messages when nats-server is killed and restarted',
+    FULL,
+    async () => {
+      const [alpha, beta] = [await node('n-gamma'), await node('n-delta')];
+      beta.system.spawn(collector, undefined, { name: 'collector' });
+      const target = alpha.system.refAt('skein://n-delta/main/root/collector');
+      if (!target.ok) throw new Error(target.error.message);
+      let sent = 0;
+      const send = (count: number): void => {
+        for (let each = 0; each < count; each++) alpha.system.tell(target.value, 'item', sent++);
+      };
+      send(1_000);
+      await alpha.system.ask(target.value, 'report', undefined);
+      for (let cut = 0; cut < 3; cut++) {
+        const before = nats.pid();
+        send(500);
+        process.kill(before as number, 'SIGKILL');
+        send(500);
+        await until('nats-server is back', () => {
+          const pid = nats.pid();
+          return pid !== undefined && pid !== before;
+        });
+        send(500);
+      }
+      const report = await alpha.system.ask(target.value, 'report', undefined, {
+        timeoutMs: 20_000,
       });
-      send(500);
-    }
-    const report = await alpha.system.ask(target.value, 'report', undefined, { timeoutMs: 20_000 });
-    expect(report).toEqual({ kind: 'answered', value: { next: sent, misplaced: 0 } });
-    expect(alpha.lines.filter(({ message }) => message.includes('link'))).toEqual([]);
-  });
+      expect(report).toEqual({ kind: 'answered', value: { next: sent, misplaced: 0 } });
+      expect(alpha.lines.filter(({ message }) => message.includes('link'))).toEqual([]);
+    },
+  );
 });

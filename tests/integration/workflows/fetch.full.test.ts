@@ -7,6 +7,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { finished, root, skein, startSkein } from '../../support/skein-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { webService } from '../../support/web-service.ts';
 import { startWorkflow, untilState, workflowFiles, workflowNode } from '../../support/workflows.ts';
@@ -175,24 +176,28 @@ describe.each(KINDS)('%s', (kind) => {
   });
 });
 
-it('waits for slow answers, but gives a request that is cancelled or has lost a race only 30 s', async () => {
-  const slow = KINDS.map((kind) => run(kind, 'sdk', `/hold/slow-${kind}`));
-  const held = await arrived('/hold/slow', 3);
-  const races = KINDS.map((kind) => run(kind, 'race', '/hold/race'));
-  const cancelled = [
-    await start('workflow', 'post', '/hold/late-1'),
-    await start('repeatable', 'post', '/hold/late-2'),
-  ];
-  await arrived('/hold/late', 2);
-  for (const { runId } of cancelled) void node.runs.cancel(runId, { by: 'ada' });
-  const ended = await Promise.all(cancelled.map(({ outcome }) => outcome));
-  expect(ended.map(({ error }) => error.code)).toEqual(['EFFECT_UNKNOWN', 'RUN_CANCELLED']);
-  for (const { response } of held)
-    response.setHeader('content-type', 'application/json').end('{"headers":{"authorization":1}}');
-  expect((await Promise.all(slow)).map(valueIn)).toEqual([1, 1, 1]);
-  expect(service.at('/hold/slow')).toHaveLength(3);
-  expect((await Promise.all(races)).map(valueIn)).toEqual(['late', 'late', 'late']);
-});
+it(
+  'waits for slow answers, but gives a request that is cancelled or has lost a race only 30 s',
+  NIGHTLY,
+  async () => {
+    const slow = KINDS.map((kind) => run(kind, 'sdk', `/hold/slow-${kind}`));
+    const held = await arrived('/hold/slow', 3);
+    const races = KINDS.map((kind) => run(kind, 'race', '/hold/race'));
+    const cancelled = [
+      await start('workflow', 'post', '/hold/late-1'),
+      await start('repeatable', 'post', '/hold/late-2'),
+    ];
+    await arrived('/hold/late', 2);
+    for (const { runId } of cancelled) void node.runs.cancel(runId, { by: 'ada' });
+    const ended = await Promise.all(cancelled.map(({ outcome }) => outcome));
+    expect(ended.map(({ error }) => error.code)).toEqual(['EFFECT_UNKNOWN', 'RUN_CANCELLED']);
+    for (const { response } of held)
+      response.setHeader('content-type', 'application/json').end('{"headers":{"authorization":1}}');
+    expect((await Promise.all(slow)).map(valueIn)).toEqual([1, 1, 1]);
+    expect(service.at('/hold/slow')).toHaveLength(3);
+    expect((await Promise.all(races)).map(valueIn)).toEqual(['late', 'late', 'late']);
+  },
+);
 
 describe('a workflow', () => {
   it('keeps to the limits of its grant and its budget', async () => {

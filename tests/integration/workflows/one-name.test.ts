@@ -9,6 +9,7 @@ import { refusingHost } from '../../support/own-addresses.ts';
 import { serveNode } from '../../support/run-gateway.ts';
 import { dataDir, skein } from '../../support/skein-command.ts';
 import { workflowSource } from '../../support/tenants.ts';
+import { FULL } from '../../support/tiers.ts';
 import { runWorkflow, workflowFiles, workflowNode } from '../../support/workflows.ts';
 
 const files = workflowFiles();
@@ -37,7 +38,7 @@ it('lists workflows, and no skills', async () => {
   expect(listed).toMatchObject([{ name: 'order', origin: 'registered' }]);
 });
 
-it('lists the deployed workflows of a tenant, at the first URL of a list', async () => {
+it('lists the deployed workflows of a tenant, at the first URL of a list', FULL, async () => {
   const key = gateway.keyOf('default', 'admin');
   await using app = await connect({ url: gateway.url, key });
   await app.tenant('acme').configure({});

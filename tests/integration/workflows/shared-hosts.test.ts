@@ -2,7 +2,7 @@
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { limitConcurrency, valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
-import { FULL } from '../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import {
   runWorkflow,
@@ -35,7 +35,7 @@ async function runScripts(node, tenants: number) {
 
 for (const [tenants, tier] of [
   [6, {}],
-  [100, FULL],
+  [100, NIGHTLY],
 ])
   it(`the scripts of ${tenants} tenants start one host each`, tier, async () => {
     const { node, hosts } = await open({ hostMemoryMiB: 8_192 });
@@ -88,20 +88,24 @@ it.each([
   expect((await hosts()).starts).toBeLessThan(30);
 });
 
-it('scripts succeed beside others of their tenant that keep exceeding limits', FULL, async () => {
-  const { node } = await open();
-  const scripts = [
-    ['for (;;);', 'SKILL_CPU_EXCEEDED'],
-    ['await tools.next(0); for (;;);', 'SKILL_CPU_EXCEEDED'],
-    ['new Uint8Array(2 ** 30);', 'SKILL_HEAP_EXCEEDED'],
-    ['let n = 0; while (n < 10) n = await tools.next(n); return n;', 10],
-  ];
-  const outcomes = await times(24, (at) =>
-    // V8 collects the whole heap several times before it refuses memory, which must fit into the limit.
-    node.runCode(scripts[at % 4][0], { tools, limits: { cpuMs: 1_000 } }),
-  );
-  expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => scripts[at % 4][1]));
-});
+it(
+  'scripts succeed beside others of their tenant that keep exceeding limits',
+  NIGHTLY,
+  async () => {
+    const { node } = await open();
+    const scripts = [
+      ['for (;;);', 'SKILL_CPU_EXCEEDED'],
+      ['await tools.next(0); for (;;);', 'SKILL_CPU_EXCEEDED'],
+      ['new Uint8Array(2 ** 30);', 'SKILL_HEAP_EXCEEDED'],
+      ['let n = 0; while (n < 10) n = await tools.next(n); return n;', 10],
+    ];
+    const outcomes = await times(24, (at) =>
+      // V8 collects the whole heap several times before it refuses memory, which must fit into the limit.
+      node.runCode(scripts[at % 4][0], { tools, limits: { cpuMs: 1_000 } }),
+    );
+    expect(valuesOf(outcomes)).toEqual(outcomes.map((_, at) => scripts[at % 4][1]));
+  },
+);
 
 it('the wait for a host does not use the time budget of a script', FULL, async () => {
   const { node } = await open({ slotsPerThread: 1 });

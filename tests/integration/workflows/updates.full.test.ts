@@ -7,6 +7,7 @@ import { realPorts } from '../../../host/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
 import { dataDir } from '../../support/skein-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
 import {
   runWorkflow,
@@ -98,7 +99,7 @@ describe('on one node', () => {
     expect((await node.runs.update(runId, 'go', { by })).error.code).toBe('ARGUMENT_INVALID');
   });
 
-  it('3,000 updates get one reply each, and replay', async () => {
+  it('3,000 updates get one reply each, and replay', NIGHTLY, async () => {
     const { runId } = await startWorkflow(node, counter);
     const replies = await Promise.all(
       Array.from({ length: 3_000 }, () =>

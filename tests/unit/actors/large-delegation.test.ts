@@ -7,6 +7,7 @@ import type { NodeId } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
 import { settled, testCluster } from '../../../entry/testing.ts';
 import { delegationHarness, only } from '../../support/delegation-harness.ts';
+import { FULL } from '../../support/tiers.ts';
 
 type Harness = Awaited<ReturnType<typeof delegationHarness>>;
 
@@ -36,7 +37,7 @@ async function untilGateOn(harness: Harness, node: string): Promise<void> {
 }
 
 describe('a large delegated call', () => {
-  it('carries eight inputs and outputs at once, and keeps none of them', async () => {
+  it('carries eight inputs and outputs at once, and keeps none of them', FULL, async () => {
     const harness = await delegationHarness({ echo: { body: echo, manifest } });
     const inputs = Array.from({ length: 8 }, (_, at) => `${at}${LARGE}`);
     const asked = inputs.map((input, at) =>

@@ -1,6 +1,6 @@
 /** Every quota is reported with the same three headers. */
 import { expect, it } from 'vitest';
-import { rateLimitHeaders } from '../../../api/http/rate-limit.ts';
+import { rateLimitHeaders } from '../../../api/http/rate-limit-headers.ts';
 import { skeinError } from '../../../contracts/index.ts';
 
 const nowMs = Date.parse('2027-01-31T23:00:00.400Z');

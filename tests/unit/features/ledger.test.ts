@@ -19,6 +19,7 @@ import {
 } from '../../support/ledger-harness.ts';
 import { rootBy } from '../../support/merkle-inclusion.ts';
 import { randomOrders } from '../../support/random-orders.ts';
+import { FULL } from '../../support/tiers.ts';
 
 type ClaimFields = Parameters<typeof claimBy>[1];
 const hold = (job: string, amount: string): Order => ({
@@ -204,7 +205,7 @@ describe('the ledger', () => {
     expect(wordFor(await ledger.statement('tenant:a', 'b'))).toBe('not-found');
   });
 
-  it('keeps its invariants under random orders, repeats and crashes', async () => {
+  it('keeps its invariants under random orders, repeats and crashes', FULL, async () => {
     const answers = await randomOrders(new LedgerHarness(), { count: 5_000, seed: 'unit' });
     for (const word of ['ok', 'repeat', 'funds', 'closed', 'quorum', 'crashes'])
       expect(answers[word], word).toBeGreaterThan(0);

@@ -9,6 +9,7 @@ import { lineOf, packFacts } from '../../../features/ai/memory/packing.ts';
 import { rankFacts } from '../../../features/ai/memory/ranking.ts';
 import { hybridSearch } from '../../../features/ai/memory/search.ts';
 import { packedVector, VectorTable } from '../../../features/ai/memory/vector-table.ts';
+import { FULL } from '../../support/tiers.ts';
 
 let index: MemoryIndex;
 beforeEach(() => {
@@ -71,7 +72,7 @@ it('handles pathological text: long runs of combining marks, and characters that
   expect(lineOf({ text: 'one\u0085two\u001ethree\n- four' })).toBe('- one two three - four\n');
 });
 
-it('never exceeds the token budget, as a model counts the whole text', () => {
+it('never exceeds the token budget, as a model counts the whole text', FULL, () => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 60 }),
     fc.lorem({ maxCount: 12 }),

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { type NodeId, type RunId, skeinError } from '../../../contracts/index.ts';
 import { RunGate } from '../../../runs/engine/admission.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const RUN = 'run-0000000000000000' as RunId;
 
@@ -27,7 +28,7 @@ describe('admission control for runs', () => {
     expect(gate.enter()).toBeUndefined();
   });
 
-  it('limits the memory held by the inputs of starting runs', () => {
+  it('limits the memory held by the inputs of starting runs', FULL, () => {
     const { gate } = setUp();
     const large = { list: Array.from({ length: 1_000_000 }, () => ({})) };
     const runs = Array.from({ length: 20 }, (_, at) => `run-${at}` as RunId);

@@ -1,12 +1,12 @@
 /** When a node's own file changes the cluster's configuration, and which copy is in effect. */
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../runtime/cluster-config/entry.ts';
 import {
   driftOf,
   type ItemFacts,
   isFollowed,
   isLocalEdit,
-} from '../../../runtime/cluster-config/rules.ts';
+} from '../../../runtime/cluster-config/conflict-rules.ts';
+import type { Entry } from '../../../runtime/cluster-config/entry.ts';
 
 const IN_SYNC = { base: { version: 2, hash: 'current' } };
 

@@ -3,7 +3,7 @@
  */
 import { expect, it } from 'vitest';
 import { policyToSkipApproval } from '../../../runtime/index.ts';
-import { PolicyEngine } from '../../../sandbox/policy/engine.ts';
+import { PolicyEngine } from '../../../sandbox/policy/cedar-engine.ts';
 import { checkPolicies } from '../../../sandbox/policy/policy-file.ts';
 import type { PolicyRequest } from '../../../sandbox/policy/policy-request.ts';
 

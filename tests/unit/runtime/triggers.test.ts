@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { failure } from '../../../contracts/index.ts';
-import { verifiedEvent } from '../../../runtime/triggers/signatures.ts';
+import { verifiedEvent } from '../../../runtime/triggers/webhook-signatures.ts';
 import { SimulatedTriggers } from '../../support/simulated-triggers.ts';
 
 const MINUTE = 60_000;

@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants, TenantId } from '../../../contracts/index.ts';
 import { GrantSchema } from '../../../contracts/schemas.ts';
 import { CapabilitySchema } from '../../../contracts/skills/manifest.ts';
+import { CAPABILITIES } from '../../../sandbox/capabilities/all-capabilities.ts';
 import { CALLS, CAPABILITY_NAMES } from '../../../sandbox/capabilities/call-table.ts';
 import { type Capability, RESOURCE_ID_MAX } from '../../../sandbox/capabilities/capability.ts';
 import { actionOf, effectiveGrants, serveCall } from '../../../sandbox/capabilities/dispatch.ts';
-import { CAPABILITIES } from '../../../sandbox/capabilities/table.ts';
 import { ASKED, GRANTED } from '../../support/capabilities.ts';
 
 const callable = CAPABILITY_NAMES.filter((name) => Object.keys(CALLS[name]).length > 0);

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hashOf } from '../../../actors/execution.ts';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { compareVersions, type Sample } from '../../../skills/index.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const right = (at: number) => hashOf(`answer ${at}`);
 const calls = (count: number, change: (at: number) => Partial<Sample> = () => ({})) =>
@@ -86,18 +87,22 @@ describe('a candidate', () => {
     expect(compareVersions(calls(5), inconsistent).candidate.reproducible).toBe(0.5);
   });
 
-  it('is falsely judged better in at most 5 % of trials, however often it is compared', () => {
-    const { next } = seededRandom('equals');
-    const trials = Array.from({ length: 200 }, (_, trial) => {
-      const noisy = () => ({
-        cpuMs: next() * 100,
-        ...(trial % 2 && next() < 0.3 ? { output: undefined } : {}),
+  it(
+    'is falsely judged better in at most 5 % of trials, however often it is compared',
+    FULL,
+    () => {
+      const { next } = seededRandom('equals');
+      const trials = Array.from({ length: 200 }, (_, trial) => {
+        const noisy = () => ({
+          cpuMs: next() * 100,
+          ...(trial % 2 && next() < 0.3 ? { output: undefined } : {}),
+        });
+        const [one, other] = [calls(100, noisy), calls(100, noisy)];
+        return one.some(
+          (_, at) => at % 4 === 0 && compareVersions(one, other.slice(0, at)).verdict === 'better',
+        );
       });
-      const [one, other] = [calls(100, noisy), calls(100, noisy)];
-      return one.some(
-        (_, at) => at % 4 === 0 && compareVersions(one, other.slice(0, at)).verdict === 'better',
-      );
-    });
-    expect(trials.filter(Boolean).length).toBeLessThanOrEqual(10);
-  });
+      expect(trials.filter(Boolean).length).toBeLessThanOrEqual(10);
+    },
+  );
 });

@@ -11,6 +11,7 @@ import hello from '../../../skills/built-in/hello/index.ts';
 import helloManifest from '../../../skills/built-in/hello/skill.json' with { type: 'json' };
 import httpCall from '../../../skills/built-in/http_call/index.ts';
 import httpManifest from '../../../skills/built-in/http_call/skill.json' with { type: 'json' };
+import { FULL } from '../../support/tiers.ts';
 
 const URL = 'https://api.example.com/tea?leaf=1';
 const HTTP = { http: { hosts: ['api.example.com'] } };
@@ -258,21 +259,25 @@ describe('testSkill', () => {
     });
   });
 
-  it('enforces the limits on calls, calls in flight and input, and shortens a long log line', async () => {
-    const many = async (count: number, ctx: SkillContext) => {
-      for (let at = 0; at < count; at++) await ctx.kv.get('a');
-    };
-    const grants = { kv: true };
-    expect(await codeOf({ skill: many, input: 1_000, grants })).toBe(null);
-    expect(await codeOf({ skill: many, input: 1_001, grants })).toBe('HOST_CALLS_EXCEEDED');
-    const atOnce = (_input: unknown, ctx: SkillContext) =>
-      Promise.all(Array.from({ length: 65 }, () => ctx.kv.get('a')));
-    expect(await codeOf({ skill: atOnce, grants })).toBe('HOST_CALLS_EXCEEDED');
-    const loud = (_input: unknown, ctx: SkillContext) => ctx.log.info('x'.repeat(300_000));
-    expect(await codeOf({ skill: loud })).toBe(null);
-    const large = { skill: () => 1, input: 'x'.repeat(1_048_576) };
-    expect(await codeOf(large)).toBe('SKILL_INPUT_TOO_LARGE');
-  });
+  it(
+    'enforces the limits on calls, calls in flight and input, and shortens a long log line',
+    FULL,
+    async () => {
+      const many = async (count: number, ctx: SkillContext) => {
+        for (let at = 0; at < count; at++) await ctx.kv.get('a');
+      };
+      const grants = { kv: true };
+      expect(await codeOf({ skill: many, input: 1_000, grants })).toBe(null);
+      expect(await codeOf({ skill: many, input: 1_001, grants })).toBe('HOST_CALLS_EXCEEDED');
+      const atOnce = (_input: unknown, ctx: SkillContext) =>
+        Promise.all(Array.from({ length: 65 }, () => ctx.kv.get('a')));
+      expect(await codeOf({ skill: atOnce, grants })).toBe('HOST_CALLS_EXCEEDED');
+      const loud = (_input: unknown, ctx: SkillContext) => ctx.log.info('x'.repeat(300_000));
+      expect(await codeOf({ skill: loud })).toBe(null);
+      const large = { skill: () => 1, input: 'x'.repeat(1_048_576) };
+      expect(await codeOf(large)).toBe('SKILL_INPUT_TOO_LARGE');
+    },
+  );
 
   it('returns the thrown value alongside the typed error', async () => {
     const thrown = new RangeError('too much tea');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BUILT_IN_HASHES } from '../../../../contracts/index.ts';
-import { PolicyEngine } from '../../../../sandbox/policy/engine.ts';
+import { PolicyEngine } from '../../../../sandbox/policy/cedar-engine.ts';
 import { checkPolicies } from '../../../../sandbox/policy/policy-file.ts';
 import type { PolicyRequest } from '../../../../sandbox/policy/policy-request.ts';
 import { type PolicySource, policySource } from '../../../../sandbox/policy/policy-source.ts';

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CapabilityGrants } from '../../../../contracts/index.ts';
 import { actionOf } from '../../../../sandbox/capabilities/dispatch.ts';
-import { PolicyEngine } from '../../../../sandbox/policy/engine.ts';
+import { PolicyEngine } from '../../../../sandbox/policy/cedar-engine.ts';
 import { cedarString, grantsSource } from '../../../../sandbox/policy/grant-policies.ts';
 
 const principal = { name: 's', version: '1.0.0', contentHash: '0'.repeat(64), tenant: 't' };
