@@ -96,9 +96,9 @@ export function addHelpCommand(program: CliCommand): void {
       for (const word of words) {
         const next = named.commands.find((each) => [each.name(), ...each.aliases()].includes(word));
         if (next) named = next;
-        else if (named === program)
-          help.error(`error: unknown command '${word}'; \`skein help all\` lists them`);
-        else break;
+        // The word may be an argument, as in `skein help run hello`.
+        else if (named !== program && named.registeredArguments.length > 0) break;
+        else help.error(`error: unknown command '${word}'; \`skein help all\` lists them`);
       }
       named.help();
     });

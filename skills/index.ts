@@ -8,6 +8,7 @@ export { ImportBoundary } from './bundler/importable-paths.ts';
 export { checkerOptionsOf } from './bundler/tsconfig-paths.ts';
 export { scanDeployment } from './deployments/build.ts';
 export { compress, decompress, versionOf } from './deployments/bundles.ts';
+export { definitionFiles } from './deployments/definition-files.ts';
 export {
   type DefinedNames,
   type DeployedPackages,

@@ -3,9 +3,10 @@
  * open.
  */
 import { createHash } from 'node:crypto';
+import { readlinkSync } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import {
   type Failure,
@@ -114,14 +115,31 @@ export interface ControlSocket {
   readonly isInDataDir: boolean;
 }
 
+/** The name of the socket in the data directory, or of the link to it. */
+export const SOCKET_FILE = 'control.sock';
+
+/** Returns the socket of the node that runs on a directory. That node may have another temporary folder than this process. */
+export function controlSocket(dataDir: string): ControlSocket {
+  const socket = newControlSocket(dataDir);
+  if (socket.isInDataDir) return socket;
+  try {
+    const path = readlinkSync(join(dataDir, SOCKET_FILE));
+    // A copy of the directory has the link of the original.
+    const isOwn = basename(path) === basename(socket.path);
+    return isOwn ? { folder: dirname(path), path, isInDataDir: false } : socket;
+  } catch {
+    return socket;
+  }
+}
+
 /**
- * Returns the location of the control socket. It is normally in the data directory, where no other
- * user can create one. If that path is too long, it is in the temporary folder under a hashed name;
+ * Returns where this process would create the socket. That is normally the data directory, where no other
+ * user can create one. If that path is too long, it is the temporary folder, under a hashed name;
  * another user could claim that folder first, and the node then refuses to start.
  */
-export function controlSocket(dataDir: string): ControlSocket {
+export function newControlSocket(dataDir: string): ControlSocket {
   const own = operatingSystem.sharedPath(dataDir);
-  const path = join(own, 'control.sock');
+  const path = join(own, SOCKET_FILE);
   if (Buffer.byteLength(path) <= PATH_BYTES_MAX) return { folder: own, path, isInDataDir: true };
   const folder = join(tmpdir(), `skein-${userId()}`);
   const name = createHash('sha256').update(own).digest('hex').slice(0, 16);

@@ -3,9 +3,10 @@
  */
 
 import { existsSync } from 'node:fs';
-import { chmod, unlink } from 'node:fs/promises';
+import { chmod, symlink, unlink } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { connect, type Socket } from 'node:net';
+import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import {
   type ByteStream,
@@ -34,6 +35,8 @@ import {
   controlSocket,
   folderProblem,
   MULTIPLEX_PATH,
+  newControlSocket,
+  SOCKET_FILE,
   SUPERVISE_PATH,
 } from './protocol.ts';
 
@@ -62,7 +65,7 @@ export async function listenForControl(
   onChannelRequest?: ChannelHandler,
   streams: ReadonlyMap<string, (stream: ByteStream, origin: URLSearchParams) => void> = new Map(),
 ): Promise<Result<ControlServer>> {
-  const socket = controlSocket(dataDir);
+  const socket = newControlSocket(dataDir);
   const { folder, path } = socket;
   const unusable = (thrown: unknown): Failure =>
     failure('FILE_UNWRITABLE', { file: path, reason: reasonOf(thrown) });
@@ -73,7 +76,8 @@ export async function listenForControl(
   }
   const problem = await folderProblem(socket);
   if (problem) return problem;
-  if (await isListening(path)) return failure('NODE_RUNNING', { dataDir, pid: 0 });
+  if (await isListening(controlSocket(dataDir).path))
+    return failure('NODE_RUNNING', { dataDir, pid: 0 });
   await unlink(path).catch(() => undefined);
   const server = createServer((request, response) => {
     if (request.url === ALIVE_PATH) return sendValue(response, null);
@@ -114,7 +118,21 @@ export async function listenForControl(
     await closeServer(server, upgraded);
     return unusable(thrown);
   }
-  return success({ path, close: () => closeServer(server, upgraded) });
+  const removeLink = socket.isInDataDir ? undefined : await linkTo(path, dataDir);
+  const close = async (): Promise<void> => {
+    await removeLink?.();
+    await closeServer(server, upgraded);
+  };
+  return success({ path, close });
+}
+
+/** Returns the function that removes the link. Without one, commands that have the same temporary folder still find the socket. */
+async function linkTo(path: string, dataDir: string): Promise<() => Promise<void>> {
+  const link = join(dataDir, SOCKET_FILE);
+  const remove = (): Promise<void> => unlink(link).catch(() => undefined);
+  await remove();
+  await symlink(path, link).catch(() => undefined);
+  return remove;
 }
 
 /** Opens and closes the control socket, to learn whether a node could. Fails as `listenForControl` does. */

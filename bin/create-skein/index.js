@@ -19,11 +19,19 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 
 const usage = 'npm create skein my-app [-- --skein VERSION|TARBALL|GIT-URL]';
+/** Git, editors and the Finder create these in a folder that its user thinks of as empty. */
+const isHarmless = (entry) => /^(\.(git|DS_Store|idea|vscode)|LICENSE)$/.test(entry);
 const fail = (message) => {
   console.error(message);
   process.exit(2);
 };
 const { values, positionals } = read();
+if (values.help) {
+  console.log(
+    `Creates a Skein project, installs its dependencies and runs its tests.\n\nUsage: ${usage}`,
+  );
+  process.exit(0);
+}
 const [named = ''] = positionals;
 if (named === '' || positionals.length > 1) fail(`Name a folder for the project: ${usage}`);
 const folder = resolve(named);
@@ -35,7 +43,10 @@ if (name === '')
   fail(
     `${JSON.stringify(basename(folder))} is not a valid project name: use letters, digits and -`,
   );
-if (existsSync(folder) && (!statSync(folder).isDirectory() || readdirSync(folder).length > 0))
+if (
+  existsSync(folder) &&
+  (!statSync(folder).isDirectory() || !readdirSync(folder).every(isHarmless))
+)
   fail(`${folder} already exists and is not an empty folder. Nothing was changed.`);
 
 const givenSpec = values.skein === undefined ? undefined : specOf(values.skein);
@@ -110,13 +121,16 @@ function run(program, ...args) {
   });
   if (ran.status === 0) return;
   fail(
-    `${program} ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}`,
+    `${program} ${args.join(' ')} failed in ${folder}:\n${`${ran.stdout ?? ''}${ran.stderr ?? ran.error}`.trim()}\nThe project's files are there. Correct the cause, and run \`npm install\` in that folder.`,
   );
 }
 
 function read() {
   try {
-    return parseArgs({ allowPositionals: true, options: { skein: { type: 'string' } } });
+    return parseArgs({
+      allowPositionals: true,
+      options: { skein: { type: 'string' }, help: { type: 'boolean', short: 'h' } },
+    });
   } catch (thrown) {
     return fail(`${thrown.message}\n${usage}`);
   }

@@ -1,9 +1,9 @@
 /**
- * Runs a task on a folder, and again whenever a file in it changes. A change aborts the round in
+ * Runs a task on a folder, and again whenever a file in it, or one that it imports, changes. A change aborts the round in
  * progress, so that no child process outlives the watcher.
  */
-import { existsSync, type FSWatcher, unwatchFile, watch, watchFile } from 'node:fs';
-import { basename, dirname, sep } from 'node:path';
+import { existsSync, type FSWatcher, realpathSync, watch } from 'node:fs';
+import { basename, dirname, resolve, sep } from 'node:path';
 import {
   failure,
   type Result,
@@ -12,8 +12,9 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
-import { isActorFile } from '../../skills/index.ts';
+import { isActorFile, loadSkillPackage, originOf } from '../../skills/index.ts';
 import { TYPES_FILE } from './skill-types.ts';
+import { WatchedFiles } from './watch-files.ts';
 
 export interface WatchOptions {
   readonly folder: string;
@@ -59,6 +60,10 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
     round.abort();
     wake();
   };
+  const outside = new WatchedFiles(POLL_MS, (file) => onChange(basename(file)));
+  const watchImports = async (): Promise<void> => {
+    for (const file of await importsOutside(folder, options.folder)) outside.add(file);
+  };
   try {
     let watcher: FSWatcher | undefined;
     const follow = (): void => {
@@ -80,8 +85,7 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
       });
     };
     follow();
-    if (extraFile !== undefined)
-      watchFile(extraFile, { interval: POLL_MS }, () => onChange(basename(extraFile)));
+    if (extraFile !== undefined) outside.add(extraFile);
     signal.addEventListener('abort', stop);
     while (!signal.aborted) {
       if (!isDue)
@@ -91,18 +95,32 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
       if (signal.aborted) break;
       isDue = false;
       round = new AbortController();
-      await options.round(round.signal, changed);
+      await Promise.all([options.round(round.signal, changed), watchImports()]);
     }
     quiet?.cancel();
     back?.cancel();
     watcher?.close();
-    if (extraFile !== undefined) unwatchFile(extraFile);
     return success(undefined);
   } catch (thrown) {
     return failure('FILE_UNREADABLE', { file: folder, reason: reasonOf(thrown) });
   } finally {
+    outside.close();
     signal.removeEventListener('abort', stop);
   }
+}
+
+/** Returns the project's files that the code imports from outside the folder or, if it does not build, the file at fault. */
+async function importsOutside(folder: string, path: string): Promise<readonly string[]> {
+  const loaded = await loadSkillPackage(path);
+  if (!existsSync(folder)) return [];
+  const real = realpathSync(folder);
+  const files = loaded.ok
+    ? (originOf(loaded.value)?.files ?? [])
+    : [Object(loaded.error.details).file];
+  return files
+    .filter((file) => typeof file === 'string')
+    .map((file) => resolve(real, file))
+    .filter((file) => !file.startsWith(real + sep) && !file.split(sep).includes('node_modules'));
 }
 
 /**

@@ -106,7 +106,9 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
   if (json) printJson(runs.value);
   else if (runs.value.length === 0)
     printLine(
-      isFiltered ? 'No matching runs.' : `No runs in ${data}. To start one: skein run hello`,
+      isFiltered
+        ? 'No matching runs.'
+        : `No runs in ${data}. To start one: skein run hello --input '{"name":"Ada"}'`,
     );
   else {
     // The node column is only useful if there are several nodes.

@@ -53,7 +53,7 @@ export async function upgradeRunsCommand(
     printNote(`${counted(upgraded, 'run')} upgraded, ${unchanged} unchanged, ${refused} refused.`);
   if (unchanged > 0)
     printNote(
-      'A run that was started by name takes its code from `skein workflows add`, not from a file.',
+      'A run that was started by name takes the code that is deployed or added under that name, not that of a file.',
     );
   if (upgraded > 0) await warnIfNotReplicated(data);
   return exitCode;

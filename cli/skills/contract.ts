@@ -20,6 +20,7 @@ import {
 import { shareChange } from '../shared/reach.ts';
 import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
+import { withFolderContents } from './folder-contents.ts';
 import { type AddedSkill, warnIfShadowed } from './shadowed-version.ts';
 
 /**
@@ -30,8 +31,10 @@ export async function addSkillsCommand(
   paths: readonly string[],
   options: GlobalOptions,
 ): Promise<number> {
+  const files = await withFolderContents(paths);
+  if (!files.ok) return reportError(files.error, options.json);
   let code = 0;
-  for (const path of paths) {
+  for (const path of files.value) {
     const ofOne = await addSkill(path, options);
     code ||= ofOne;
   }

@@ -45,8 +45,10 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   const given = await readInput(options.input);
   if (!given.ok) return reportError(given.error, options.json);
   const first = await readManifest(folder);
-  if (!first.ok) return reportError(first.error, options.json);
-  const agreed = await grantsFor(folder, first.value, options);
+  // The first round reports a mistake in the code, and the next save may correct it.
+  if (!first.ok && first.error.code !== 'SKILL_BUILD_FAILED')
+    return reportError(first.error, options.json);
+  const agreed = first.ok ? await grantsFor(folder, first.value, options) : success({});
   if (!agreed.ok) return reportError(agreed.error, options.json);
   const node = new DevNode(options);
   const ready = await node.ensure();
@@ -54,7 +56,7 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   const ended = abortOnStopSignal();
   if (!options.json)
     printNote(
-      `Running ${bold(first.value.name)} on ${ready.value} on every save. Press Ctrl-C to stop.`,
+      `Running ${bold(first.ok ? first.value.name : path)} on ${ready.value} on every save. Press Ctrl-C to stop.`,
     );
   let notes = '';
   const { clock, timers } = realPorts;

@@ -24,6 +24,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { abortOnStopSignal } from '../shared/stop-signals.ts';
+import { withFolderContents } from './folder-contents.ts';
 
 export async function initCommand(
   named: string | undefined,
@@ -98,9 +99,11 @@ export interface TestOptions extends GlobalOptions {
  * @returns the exit code of the first failure, or 0
  */
 export async function testCommand(paths: readonly string[], options: TestOptions): Promise<number> {
+  const files = await withFolderContents(paths);
+  if (!files.ok) return reportError(files.error, options.json);
   const ended = abortOnStopSignal();
   let code = 0;
-  const subjects = new Set(paths.map((path) => path.replace(/\.test(\.m?[jt]s)$/, '$1')));
+  const subjects = new Set(files.value.map((path) => path.replace(/\.test(\.m?[jt]s)$/, '$1')));
   for (const path of subjects.size === 0 ? ['.'] : subjects) {
     if (ended.signal.aborted) break;
     const ofOne = await testOne(resolve(path), options, ended.signal);

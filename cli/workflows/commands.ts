@@ -10,6 +10,7 @@ export function addWorkflowCommands(program: CliCommand): void {
     .example('skein workflows ls');
   workflows
     .add('ls', 'List the workflows that can be started by name')
+    .alias('list')
     .remote()
     .example('skein workflows ls')
     .option('--tenant <name>', 'tenant that would start them (default: default)')
@@ -20,7 +21,7 @@ export function addWorkflowCommands(program: CliCommand): void {
   workflows
     .add('test', 'Check the types of workflow files and run their tests')
     .example('skein workflows test workflows/order.ts')
-    .argument('<files...>', 'workflow files')
+    .argument('<files...>', 'workflow files, or folders of them')
     .handle(async (options, files: string[]) =>
       (await import('../skills/testing.ts')).testCommand(files, options),
     );
@@ -35,7 +36,7 @@ export function addWorkflowCommands(program: CliCommand): void {
   workflows
     .add('add', 'Register workflow files with the node, for all tenants')
     .example('skein workflows add order.ts')
-    .argument('<files...>', 'workflow files')
+    .argument('<files...>', 'workflow files, or folders of them')
     .handle(async (options, files: string[]) =>
       (await import('../skills/contract.ts')).addSkillsCommand(files, options),
     );

@@ -76,7 +76,9 @@ async function ownerOf(
   path: string,
   manifest: readonly ManifestEntry[],
 ): Promise<ManifestEntry | undefined> {
-  const isFile = entry.isFile() || (entry.isSocket() && entry.name === 'control.sock');
+  const isFile =
+    entry.isFile() ||
+    ((entry.isSocket() || entry.isSymbolicLink()) && entry.name === 'control.sock');
   const kind = isFile ? 'file' : entry.isDirectory() ? 'folder' : undefined;
   const own = manifest.find((each) => each.kind === kind && each.name.test(entry.name));
   if (own?.kind !== 'file' || own.begins.length === 0) return own;

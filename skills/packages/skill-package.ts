@@ -186,11 +186,17 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
     const loaded = await loadSkillPackage(folder);
     return loaded.ok ? success(loaded.value.manifest) : loaded;
   }
-  if ((await stat(folder).catch(() => undefined))?.isFile()) {
+  const found = await stat(folder).catch(() => undefined);
+  if (found?.isFile()) {
     const reason = 'the path is neither a skill folder nor a .ts, .mts, .js or .mjs file';
     return failure('FILE_UNREADABLE', { file: folder, reason });
   }
   const file = join(folder, 'skill.json');
+  if (found && !(await lstat(file).catch(({ code }) => code !== 'ENOENT'))) {
+    const reason =
+      'there is no such file. For a workflow or an actor, name its file, not the folder';
+    return failure('FILE_UNREADABLE', { file, reason });
+  }
   const refused = await whyLinkIsRefused(file);
   if (refused !== undefined) return failure('FILE_UNREADABLE', { file, reason: refused });
   const text = await readBounded(file, LIMITS.manifestBytes);

@@ -6,6 +6,7 @@ import {
   lchownSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   renameSync,
   rmSync,
   symlinkSync,
@@ -64,6 +65,18 @@ it('a data directory of normal length holds the socket itself, not a shared temp
   const served = await listenForControl(own, async (_request, response) => void response.end('{}'));
   expect(served).toMatchObject({ ok: true, value: { path: join(own, 'control.sock') } });
   if (served.ok) await served.value.close();
+});
+
+it('a command finds the node of a long directory although its temporary folder differs', async () => {
+  const long = `${dataDir()}-running`;
+  mkdirSync(long);
+  const serve = async (_request, response) => void response.end('{"value":1}');
+  const served = await listenForControl(long, serve);
+  vi.stubEnv('TMPDIR', join(base, 'other'));
+  expect(await new ControlClient(long).get('/v1/status')).toEqual({ ok: true, value: 1 });
+  expect(codeIn(await listenForControl(long, serve))).toBe('NODE_RUNNING');
+  await served.value.close();
+  expect(readdirSync(long)).toEqual([]);
 });
 
 it('a socket folder that the user owns is used', async () => {

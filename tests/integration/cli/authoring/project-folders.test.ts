@@ -1,0 +1,70 @@
+/** The commands of an author in a project whose workflows share code. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { watchFolder } from '../../../../cli/authoring/index.ts';
+import { withFolderContents } from '../../../../cli/skills/folder-contents.ts';
+import { realTimers, withWorkingDir } from '../../../../host/index.ts';
+import { readManifest } from '../../../../skills/index.ts';
+import { root } from '../../../support/skein-command.ts';
+import { until } from '../../../support/until.ts';
+import { workflowFiles } from '../../../support/workflows.ts';
+
+function project(word = "export const word = 'a';") {
+  const files = workflowFiles();
+  onTestFinished(files.remove);
+  files.write('package.json', '{}');
+  files.write('workflows/helper.ts', 'export const near = 1;');
+  const flow = `import { workflow } from 'skein/workflow';
+    import { word } from '../lib/word.ts';
+    export default workflow('say', async () => word);`;
+  const [say, lib] = [files.write('workflows/say.ts', flow), files.write('lib/word.ts', word)];
+  return { ...files, say, lib, workflows: join(files.folder, 'workflows') };
+}
+
+it('a folder stands for its workflows, without their helpers', async () => {
+  const { say, lib, workflows } = project();
+  expect((await withFolderContents([workflows, lib, 'missing'])).value).toEqual([
+    say,
+    lib,
+    'missing',
+  ]);
+  expect((await readManifest(workflows)).error.message).toContain('name its file');
+});
+
+it.each(["export const word = 'a';", 'export const word = ;'])(
+  'a watcher notices an edit of an imported file outside the folder, which had: %s',
+  async (word) => {
+    const { say, lib, folder } = project(word);
+    const stop = new AbortController();
+    const triggers = [];
+    const round = async (_, changed) => void triggers.push(changed);
+    const ended = withWorkingDir(folder, () =>
+      watchFolder({ folder: say, timers: realTimers, signal: stop.signal, round }),
+    );
+    let edits = 0;
+    const editing = setInterval(() => writeFileSync(lib, `${word} // ${++edits}`), 200);
+    await until('a round starts', () => triggers.includes('word.ts')).finally(() => {
+      clearInterval(editing);
+      stop.abort();
+    });
+    expect(await ended).toMatchObject({ ok: true });
+  },
+);
+
+it('the scaffold has help, and takes a folder that has only a repository', () => {
+  const { folder, write } = project();
+  const create = (...args) =>
+    // Without a PATH, it stops before it installs anything.
+    spawnSync(process.execPath, [join(root, 'bin/create-skein'), ...args], {
+      cwd: folder,
+      env: { PATH: '' },
+      encoding: 'utf8',
+    });
+  expect(create('--help')).toMatchObject({ status: 0, stdout: expect.stringContaining('Usage') });
+  expect(create('lib').stderr).toContain('not an empty folder');
+  write('app/.git/HEAD', '');
+  expect(create('app').stderr).toContain('run `npm install` in that folder');
+  expect(readdirSync(join(folder, 'app'))).toEqual(expect.arrayContaining(['.git', 'app.ts']));
+});
