@@ -299,6 +299,8 @@ export const LIMITS = {
   virtualKinds: 100,
   /** Messages per actor type that wait on a node while their partitions are loaded. */
   virtualWaiting: 10_000,
+  /** The state of a virtual actor, as JSON. Each turn serialises all of it. */
+  actorStateBytes: 64 * KIB,
   /** The key-value storage and the reminders of one virtual actor. */
   actorStorageBytes: 100 * MIB,
   actorStorageKeyBytes: KIB,

@@ -23,7 +23,6 @@ export {
 export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-runs.ts';
 export { isResult } from './cluster/peer-calls.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
-export { skillsOf, toolsOf } from './engine/agent-loop.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approval-waits.ts';
 export { undoName } from './engine/compensation.ts';
 export type { DeploymentLookup } from './engine/deployment-lookup.ts';
@@ -44,6 +43,7 @@ export {
   withIdempotencyKeys,
 } from './engine/idempotent-start.ts';
 export { NodeRuns } from './engine/node-runs.ts';
+export { skillsOf, toolsOf } from './engine/plan-agent-loop.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
 export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';

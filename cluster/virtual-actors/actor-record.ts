@@ -3,6 +3,7 @@ import {
   failure,
   isSafeName,
   type Json,
+  LIMITS,
   plainCopy,
   type Result,
   success,
@@ -30,8 +31,6 @@ export interface ActorRecord extends StoredState {
   readonly reminders: readonly Reminder[];
 }
 
-/** The largest size of a virtual actor's state, as JSON. Each turn serialises all of it. */
-const STATE_BYTES_MAX = 64 * 1024;
 const RECORD_REMINDERS_MAX = 64;
 
 const UNAUTHENTICATED_RECORD =
@@ -101,8 +100,8 @@ export function snapshotActorState(actor: string, state: unknown): Result<StateS
   }
   const text = JSON.stringify(copied.value);
   const bytes = Buffer.byteLength(text);
-  if (bytes > STATE_BYTES_MAX)
-    return invalid(`the state is ${bytes} bytes, over the limit of ${STATE_BYTES_MAX}`);
+  if (bytes > LIMITS.actorStateBytes)
+    return invalid(`the state is ${bytes} bytes, over the limit of ${LIMITS.actorStateBytes}`);
   return success({ text, state: copied.value as Json });
 }
 

@@ -177,6 +177,7 @@ export const DESCRIBED_LIMITS: Readonly<
     ],
   },
   'Durable and virtual actors': {
+    actorStateBytes: ['State of an actor', 'VIRTUAL_STATE_INVALID'],
     actorStorageBytes: ['Storage and reminders of an actor', 'ACTOR_STORAGE_FULL'],
     actorStorageKeyBytes: ['A storage key', 'the turn fails'],
     actorValueBytes: [

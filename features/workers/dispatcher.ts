@@ -12,7 +12,7 @@ import {
 } from '../../actors/index.ts';
 import { failure, LIMITS, type SkeinError } from '../../contracts/index.ts';
 import { recordPause } from '../../kernel/index.ts';
-import { CHOSE_EFFECTS, checkedWork, hasChosenEffects } from './checked-work.ts';
+import { CHOSE_EFFECTS, checkedWork, hasChosenEffects } from './execute-on-worker.ts';
 import type { ConnectedWorker } from './protocol.ts';
 import type { Applicant } from './scheduler.ts';
 import { type Dispatch, type Setback, Slot, type SlotParts } from './slot.ts';

@@ -6,7 +6,7 @@
 import type { SkillPackage } from '../../contracts/index.ts';
 import { failure, type Result, success } from '../../contracts/index.ts';
 import type { StoredValue } from '../../store/index.ts';
-import { skillsOf } from '../engine/agent-loop.ts';
+import { skillsOf } from '../engine/plan-agent-loop.ts';
 import { type PrepareParts, readsNodeFiles, underOwnRules } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import type { NewRun } from '../engine/run-placement.ts';

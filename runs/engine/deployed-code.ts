@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { type NodeId, type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import { splitDefinitionPath } from '../../skills/index.ts';
-import { skillsOf } from './agent-loop.ts';
+import { skillsOf } from './plan-agent-loop.ts';
 import { findSkills, isFolder, type PrepareParts } from './prepare-run.ts';
 import { inThisRelease } from './release-paths.ts';
 import type { RunDefinition } from './run-args.ts';

@@ -15,8 +15,8 @@ import {
 import type { RunFailure } from '../history/events.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Slot, WantedTool } from '../tools/replica-slots.ts';
-import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './agent-loop.ts';
 import type { Attempt } from './attempt.ts';
+import { callsSoFar, errorOfToolRound, failureReportOf, targetOfCall } from './plan-agent-loop.ts';
 import { type Item, readsFiles } from './step-items.ts';
 import type { CallStep } from './workflow-call-options.ts';
 

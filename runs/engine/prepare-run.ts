@@ -43,9 +43,9 @@ import {
   usedPath,
   workflowPlan,
 } from '../workflow/definition.ts';
-import { ambiguousTool, skillsOf } from './agent-loop.ts';
 import { undoName } from './compensation.ts';
 import { type DeploymentLookup, findByName, type NameScope } from './deployment-lookup.ts';
+import { ambiguousTool, skillsOf } from './plan-agent-loop.ts';
 import { inThisRelease } from './release-paths.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-args.ts';

@@ -18,9 +18,9 @@ import {
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import { type Contents, loadValue, type StoredValue } from '../../store/index.ts';
-import { skillsOf } from '../engine/agent-loop.ts';
 import { undoName } from '../engine/compensation.ts';
 import { labelsAfterStoredMove } from '../engine/deployment-lookup.ts';
+import { skillsOf } from '../engine/plan-agent-loop.ts';
 import type { ExecuteRequest, Prepared } from '../engine/prepare-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
 import { beginTrace } from '../engine/run-request.ts';

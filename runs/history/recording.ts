@@ -33,9 +33,9 @@ import {
 import { readTextFile } from '../../host/index.ts';
 import { revealsSecret, type TapedEffect } from '../../sandbox/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
-import { targetOfCall } from '../engine/agent-loop.ts';
 import type { VerificationFacts } from '../engine/attempt.ts';
 import { compensationOf, isUndo, outputsOf, undoName } from '../engine/compensation.ts';
+import { targetOfCall } from '../engine/plan-agent-loop.ts';
 import { chunksOf, type Item, itemsOf, readItem, readsFiles } from '../engine/step-items.ts';
 import type { Scope } from '../plan/references.ts';
 import { codeKeyOf } from '../workflow/definition.ts';

@@ -15,8 +15,8 @@ import {
   type SkillPackage,
   type Step,
 } from '../../contracts/index.ts';
-import { toolsOf } from '../engine/agent-loop.ts';
 import { undoName } from '../engine/compensation.ts';
+import { toolsOf } from '../engine/plan-agent-loop.ts';
 import { readsFiles } from '../engine/step-items.ts';
 import { comparisonsOf, referencesOf } from './conditions.ts';
 import { referencesIn, stepOf } from './references.ts';

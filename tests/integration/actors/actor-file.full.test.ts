@@ -127,10 +127,11 @@ it("evaluates a file at the node's sandbox level, and jitless if any skill is", 
   const node = await start({ sandbox: { level: 'process', jitless: ['a'] } });
   const seen = watchSandboxes();
   const file = fileOf(defining("packageVersion: '4.0.0'"));
-  // Only the built package can start a jitless host.
-  expect(await node.describe(file)).toMatchObject({
-    error: { code: 'SANDBOX_UNSUPPORTED', message: expect.stringContaining('--jitless') },
-  });
+  const hosts = vi.spyOn(HostStarter.prototype, 'start');
+  valueIn(await node.describe(file));
+  // The first host only probes the confinement.
+  expect(hosts.mock.calls.map(([, tier]) => tier)).toEqual(['jit', 'jitless']);
+  expect(seen.codes).toHaveLength(1);
   expect(seen.starts).toMatchObject([{ value: { value: { level: { wanted: 'process' } } } }]);
 }, 60_000);
 
