@@ -5,6 +5,7 @@
  *     --json       prints JSON lines instead of a table
  *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling`)
  *     --only=A,B   measures only Skein and these baselines
+ *     --against=C  also measures Skein at the commit C, in the same rounds
  *     --packed     measures `runs` and `scheduling` on the packed package, installed outside the checkout
  *     --smoke      checks that the benchmarks work, with one round and shorter loads
  *     --record     saves the results in dev/bench/recorded.json
@@ -18,6 +19,7 @@ import os from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
+import { installRelease } from './bench/harness/earlier-release.ts';
 import { installPacked } from './bench/harness/packed.ts';
 import {
   currentCommit,
@@ -30,31 +32,12 @@ import {
 } from './bench/harness/record.ts';
 import { writeReport } from './bench/harness/report.ts';
 import type { Line } from './bench/harness/statistics.ts';
+import { FOLDERS, SINGLE } from './bench/harness/suites.ts';
 import { plainTable } from './bench/harness/table.ts';
 import { root } from './run.ts';
 
 const bench = join(root, 'dev/bench');
 const recordedFile = join(bench, 'recorded.json');
-/**
- * Each of these suites is a folder of benchmark files. The suites in `SINGLE` are one file each.
- */
-const FOLDERS = [
-  'messaging',
-  'threads',
-  'remote',
-  'scale',
-  'codec',
-  'cluster',
-  'sandbox',
-  'policy',
-  'runs',
-  'scheduling',
-  'actors',
-  'api',
-  'agents',
-  'accounts',
-] as const;
-const SINGLE = ['journal'] as const;
 const FILE_LIMIT_MS = 60 * 60_000;
 
 if (process.argv[2] === 'profile') {
@@ -69,6 +52,7 @@ const { values: options, positionals } = parseArgs({
     json: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     only: { type: 'string' },
+    against: { type: 'string' },
     packed: { type: 'boolean', default: false },
     smoke: { type: 'boolean', default: false },
     record: { type: 'boolean', default: false },
@@ -122,7 +106,7 @@ const isPacked = (file: string): boolean => options.packed && /^(runs|scheduling
 /** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
   printStatus(`${file} ...`);
-  const passed = (['rounds', 'only'] as const).flatMap((name) =>
+  const passed = (['rounds', 'only', 'against'] as const).flatMap((name) =>
     options[name] === undefined ? [] : [`--${name}=${options[name]}`],
   );
   const isContest = file.includes('/');
@@ -147,6 +131,7 @@ const files = chosenFiles();
 // The `sandbox` suite downloads its own baseline, and `scheduling` compares Skein with itself.
 if (files.some((file) => file.includes('/') && !/^(sandbox|scheduling)\//.test(file)))
   installBaselines();
+if (options.against !== undefined) installRelease(options.against, printStatus);
 if (options.packed) {
   if (!files.some(isPacked))
     refuse('--packed applies only to the suites `runs` and `scheduling`. Name one, or no suite.');
@@ -175,7 +160,8 @@ if (options.record || options.report) {
     printStatus('The sources changed during the run, so the results were not saved.');
     process.exit(1);
   }
-  const lines = merged(before, found, {
+  const ofPeers = found.filter(({ baseline }) => baseline !== options.against);
+  const lines = merged(before, ofPeers, {
     commit: currentCommit(),
     loadBefore,
     machine: currentMachine(),

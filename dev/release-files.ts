@@ -29,8 +29,8 @@ function inFolder<T>(work: (folder: string) => T): T {
   }
 }
 
-/** Builds one commit in a temporary clone, then calls `test` with the path of that clone. */
-export const build = (checkout: string, commit: string, test?: (clone: string) => void): Built =>
+/** Builds one commit in a temporary clone. */
+export const build = (checkout: string, commit: string): Built =>
   inFolder((clone) => {
     output(clone, 'git', 'clone', '--quiet', checkout, '.');
     output(clone, 'git', 'checkout', '--quiet', commit);
@@ -49,7 +49,6 @@ export const build = (checkout: string, commit: string, test?: (clone: string) =
       ['benchmarks.md', read('docs/internals/benchmarks.md')],
       ['status.md', read('docs/status.md')],
     ]);
-    test?.(clone);
     return { version, commit: output(clone, 'git', 'rev-parse', 'HEAD'), files };
   });
 

@@ -1,19 +1,20 @@
 /**
  * `npm run release -- --key FILE` builds the last commit in two separate clones, compares the
- * builds, runs all test tiers, and writes the signed release to `release/VERSION`.
+ * builds, completes its evidence (`evidence.ts`), and writes the signed release to `release/VERSION`.
  *
  *     --key FILE     a signing key from `skein skills keygen`
  *     --out FOLDER   the output folder
- *     --untested     skips the tests; the release is marked as untested
+ *     --untested     skips the evidence; the release is marked as untested
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { reasonOf } from '../contracts/index.ts';
 import { VERSION } from '../host/index.ts';
 import { readSignerKey } from '../skills/index.ts';
 import { keyText } from '../transport/index.ts';
+import { EvidenceFolder } from './evidence/folder.ts';
 import { build, output, writeRelease } from './release-files.ts';
 import { root } from './run.ts';
 
@@ -45,15 +46,15 @@ async function release(): Promise<void> {
   const commit = output(root, 'git', 'rev-parse', 'HEAD');
   const first = build(root, commit);
   print('Building it again in a second clone, for comparison');
-  const second = build(root, commit, (cwd) => {
-    if (values.untested) return;
-    print('Running all test tiers in the second clone');
-    for (const script of ['check', 'examples', 'test', 'test:smoke', 'test:full', 'test:nightly'])
-      execFileSync('npm', ['run', script], { cwd, stdio: 'inherit' });
-  });
+  const second = build(root, commit);
   for (const [name, bytes] of first.files)
     check(second.files.get(name)?.equals(bytes), `${name} differs between the two builds`);
-  writeRelease(folder, first, { key: key.value, isTested: !values.untested });
+  const files = new Map(first.files);
+  if (!values.untested) {
+    execFileSync('npm', ['run', 'evidence'], { cwd: root, stdio: 'inherit' });
+    files.set('evidence.html', readFileSync(new EvidenceFolder(commit).pageFile));
+  }
+  writeRelease(folder, { ...first, files }, { key: key.value, isTested: !values.untested });
   print(`Two builds of ${first.commit.slice(0, 12)} are identical. The release is in ${folder}`);
   print(`Public key: ${keyText(key.value.publicKey)}`);
 }

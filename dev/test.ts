@@ -23,7 +23,7 @@ if ('error' in parsed) {
   process.stderr.write(`${parsed.error}\n`);
   process.exit(2);
 }
-const { stages, isBare, vitestArgs } = parsed;
+const { stages, isBare, isJson, vitestArgs } = parsed;
 
 // Both are built once here, instead of by every worker at the same time.
 await loadBuiltIns();
@@ -75,4 +75,5 @@ process.stdout.write('\n');
 for (const { title } of failedStages) process.stdout.write(`failed stage: ${title}\n`);
 const summary = report.describe(Math.round(performance.now() / 1_000));
 const exitCode = failedStages.length > 0 || report.isEmpty ? 1 : 0;
-process.stdout.write(`${summary}\n`, () => process.exit(exitCode));
+const data = isJson ? `${JSON.stringify(report.summarize())}\n` : '';
+process.stdout.write(`${summary}\n${data}`, () => process.exit(exitCode));

@@ -12,6 +12,7 @@ import {
 export interface TestArgs {
   readonly stages: readonly Stage[];
   readonly isBare: boolean;
+  readonly isJson: boolean;
   readonly vitestArgs: readonly string[];
 }
 
@@ -26,12 +27,13 @@ export const USAGE = `Usage: npm test -- [OPTIONS]                     the fast 
   --node=MAJOR   uses the newest Node of that major version
   --nats=CHOICE  uses that nats-server: ${NATS_CHOICES.join(', ')}
   --all-rounds   runs every round of the randomized tests
+  --json         ends with the results as one line of JSON
 
 Other options go to Vitest. docs/CONTRIBUTING.md describes the tiers and the parts.
 `;
 
 const TIER_OPTION = /^--(smoke|full|nightly)$/;
-const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|node=.*|nats=.*)$/;
+const OWN_OPTION = /^--(smoke|full|nightly|bare|all-rounds|json|node=.*|nats=.*)$/;
 
 export function parseTestArgs(args: readonly string[]): TestArgs | { readonly error: string } {
   const filters = args
@@ -69,6 +71,7 @@ export function parseTestArgs(args: readonly string[]): TestArgs | { readonly er
       ...(args.includes('--all-rounds') && { allRounds: true }),
     })),
     isBare: args.includes('--bare'),
+    isJson: args.includes('--json'),
     vitestArgs: rest.slice(parts.length),
   };
 }

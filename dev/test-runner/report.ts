@@ -61,6 +61,14 @@ function describeCounts(group: string, entries: readonly Entry[]): string {
   return [group.padEnd(13), ...counts].join(' ');
 }
 
+/** The outcome of a test run, as data. */
+export interface TestSummary {
+  readonly passed: number;
+  /** The names of the tests, and any errors outside tests. */
+  readonly failed: readonly string[];
+  readonly skipped: readonly string[];
+}
+
 export class TestReport {
   readonly #entries: Entry[] = [];
   readonly #runs: VitestRun[] = [];
@@ -84,6 +92,20 @@ export class TestReport {
 
   get isEmpty(): boolean {
     return this.#entries.length === 0;
+  }
+
+  summarize(): TestSummary {
+    const {
+      passed = [],
+      failed = [],
+      skipped = [],
+    } = Object.groupBy(this.#entries, ({ outcome }) => outcome);
+    const unhandled = this.#runs.flatMap((run) => run.unhandledErrors);
+    return {
+      passed: passed.length,
+      failed: [...failed.map(nameOf), ...unhandled.map((error) => error.split('\n', 1).join())],
+      skipped: skipped.map(nameOf),
+    };
   }
 
   /** Returns the summary, which ends with the commands that repeat the failed tests. */

@@ -7,6 +7,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
+import { fileAt } from './earlier-release.ts';
 import { installCommandFor } from './missing.ts';
 import { offline } from './offline.ts';
 import { lineOf, type Measured, type Pair } from './statistics.ts';
@@ -86,6 +87,7 @@ export async function contest(
       once: { type: 'boolean', default: false },
       rounds: { type: 'string' },
       only: { type: 'string' },
+      against: { type: 'string' },
     },
   });
   const sessions = benchmarks.map(asSession);
@@ -104,6 +106,7 @@ export async function contest(
     runRounds(file, session, {
       rounds: Number(values.rounds ?? session.rounds ?? ROUNDS),
       only: values.only?.split(','),
+      against: session.isSeries ? undefined : values.against,
     });
   }
 }
@@ -128,18 +131,30 @@ async function runContestant(measure: (() => Promise<Results>) | undefined): Pro
   }
 }
 
-function runRounds(
-  file: string,
-  session: Session,
-  { rounds, only }: { readonly rounds: number; readonly only: readonly string[] | undefined },
-): void {
+interface Rounds {
+  readonly rounds: number;
+  readonly only: readonly string[] | undefined;
+  /** The commit whose Skein is one more baseline. */
+  readonly against: string | undefined;
+}
+
+function runRounds(file: string, session: Session, { rounds, only, against }: Rounds): void {
   const [own = '', ...names] = Object.keys(session.contestants);
   const running = new Set([own, ...names.filter((name) => only?.includes(name) ?? true)]);
   const entered = running.size;
+  const earlierFile = against && fileAt(against, file);
+  if (against && earlierFile) {
+    names.push(against);
+    running.add(against);
+  }
   const found = new Map<string, Results[]>();
   for (let round = 0; round < rounds; round++) {
-    for (const name of running) {
-      const results = runChild(file, session, name);
+    // No contestant always runs on the machine as the same other one has left it.
+    for (const name of round % 2 === 0 ? [...running] : [...running].reverse()) {
+      const results =
+        name === against && earlierFile
+          ? runEarlier(earlierFile, session, own, against)
+          : runChild(file, session, name);
       if (results) found.set(name, [...(found.get(name) ?? []), results]);
       else running.delete(name);
     }
@@ -162,11 +177,30 @@ function runRounds(
   }
 }
 
+/** Measures the Skein of an earlier commit. At 7ea7b46b, a process printed one result without the name of its metric. */
+function runEarlier(
+  file: string,
+  session: Session,
+  own: string,
+  commit: string,
+): Results | undefined {
+  // The variable names the current package.
+  const { BENCH_SKEIN: _, ...env } = process.env;
+  const results = runChild(file, session, own, { label: commit, env });
+  const [metric = ''] = Object.keys(session.units);
+  return results && 'value' in results ? { [metric]: results as unknown as Measured } : results;
+}
+
 /**
  * Measures one contestant. Prints the reason and returns undefined if it is missing, fails or times
  * out.
  */
-function runChild(file: string, session: Session, name: string): Results | undefined {
+function runChild(
+  file: string,
+  session: Session,
+  name: string,
+  { label = name, env = process.env } = {},
+): Results | undefined {
   const { units, flags = [], limitMs = CHILD_LIMIT_MS } = session;
   const [metric] = Object.keys(units);
   const nodeFlags = ['--expose-gc', '--disable-warning=ExperimentalWarning', ...flags];
@@ -180,9 +214,10 @@ function runChild(file: string, session: Session, name: string): Results | undef
   const [program = '', ...args] = session.offline?.includes(name)
     ? offline(name, command)
     : command;
-  if (session.showsProgress) process.stderr.write(`  ${name}\n`);
+  if (session.showsProgress) process.stderr.write(`  ${label}\n`);
   const { status, stdout, stderr } = spawnSync(program, args, {
     encoding: 'utf8',
+    env,
     stdio: ['pipe', 'pipe', session.showsProgress ? 'inherit' : 'pipe'],
     timeout: limitMs,
     killSignal: 'SIGKILL',
@@ -195,6 +230,6 @@ function runChild(file: string, session: Session, name: string): Results | undef
       : status === null
         ? `timed out after ${limitMs / 1_000} s`
         : 'failed';
-  process.stderr.write(`${metric}: ${name} ${why}\n${stderr?.slice(0, 2_000) ?? ''}`);
+  process.stderr.write(`${metric}: ${label} ${why}\n${stderr?.slice(0, 2_000) ?? ''}`);
   return undefined;
 }

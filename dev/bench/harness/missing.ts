@@ -1,6 +1,6 @@
 /** Recognises a contestant that is not installed, and names the command that installs it. */
 
-const INSTALL_BASELINES = 'npm ci --prefix bench --ignore-scripts';
+const INSTALL_BASELINES = 'npm ci --prefix dev/bench --ignore-scripts';
 
 export class NotInstalled extends Error {
   readonly command: string;

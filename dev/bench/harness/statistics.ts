@@ -22,6 +22,8 @@ export interface Line {
   /** The baseline's lowest and highest sample, if they differ. */
   readonly baselineRange?: readonly [number, number];
   readonly ratio: number;
+  /** Contains the median ratio of a round with a confidence of at least 90%. It takes five rounds. */
+  readonly ratioInterval?: readonly [number, number];
   /** Whether Skein ran from the packed package instead of the checkout. */
   readonly isPacked?: boolean;
 }
@@ -36,6 +38,23 @@ export const percentile = (times: readonly number[], share: number): Measured =>
   value: times.toSorted((a, b) => a - b)[Math.floor(times.length * share)] ?? Number.NaN,
   n: times.length,
 });
+
+const CONFIDENCE = 0.9;
+
+/** Returns the sign test's confidence interval for the median, which assumes nothing about the distribution. */
+export function medianInterval(values: readonly number[]): readonly [number, number] | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  const { length } = sorted;
+  let interval: readonly [number, number] | undefined;
+  // `chance` is that of exactly `rank` values below the median, and `tail` that of at most so many.
+  let chance = 0.5 ** length;
+  for (let rank = 0, tail = chance; 1 - 2 * tail >= CONFIDENCE; rank++) {
+    interval = [sorted[rank] ?? Number.NaN, sorted[length - 1 - rank] ?? Number.NaN];
+    chance *= (length - rank) / (rank + 1);
+    tail += chance;
+  }
+  return interval;
+}
 
 /** Rounds to four significant digits, since more would be noise. */
 export const rounded = (value: number): number => Number(value.toPrecision(4));
@@ -58,6 +77,9 @@ export function lineOf({ suite, metric, unit, own, baseline, other }: Pair): Lin
   const others = other.map(({ value }) => value);
   const baselineMedian = median(others);
   const [lowest, highest] = [rounded(Math.min(...others)), rounded(Math.max(...others))];
+  const interval = medianInterval(
+    others.slice(0, values.length).map((each, round) => (values[round] ?? 0) / each),
+  );
   return {
     suite,
     metric,
@@ -70,5 +92,6 @@ export function lineOf({ suite, metric, unit, own, baseline, other }: Pair): Lin
     baselineMedian: rounded(baselineMedian),
     ...(lowest < highest ? { baselineRange: [lowest, highest] } : {}),
     ratio: rounded(middle / baselineMedian),
+    ...(interval && { ratioInterval: [rounded(interval[0]), rounded(interval[1])] }),
   };
 }

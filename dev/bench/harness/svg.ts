@@ -12,7 +12,7 @@ const GAP = 14;
 const OWN = '#1f6feb';
 const OTHER = '#a8b3c2';
 
-const escaped = (text: string): string =>
+export const escaped = (text: string): string =>
   text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
 interface Bar {

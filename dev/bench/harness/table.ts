@@ -3,7 +3,7 @@ import type { Line } from './statistics.ts';
 
 type Row = readonly string[];
 
-const figure = (value: number): string =>
+export const figure = (value: number): string =>
   Number(value.toPrecision(3)).toLocaleString('en', { maximumSignificantDigits: 3 });
 const range = ({ min, max }: Line): string =>
   min === max ? '' : `${figure(min)} to ${figure(max)}`;
@@ -11,6 +11,9 @@ const baselineFigure = ({ baselineMedian, baselineRange }: Line): string =>
   baselineRange
     ? `${figure(baselineMedian)} (${baselineRange.map(figure).join(' to ')})`
     : figure(baselineMedian);
+
+export const ratioText = ({ ratio, ratioInterval }: Line): string =>
+  `${figure(ratio)}x${ratioInterval ? ` (${ratioInterval.map(figure).join(' to ')})` : ''}`;
 
 /** One row per baseline. Skein's result appears only in the first row of a metric. */
 export function plainTable(lines: readonly Line[]): string {
@@ -22,7 +25,7 @@ export function plainTable(lines: readonly Line[]): string {
       ...(isFirst ? own : own.map(() => '')),
       line.baseline,
       baselineFigure(line),
-      `${figure(line.ratio)}x`,
+      ratioText(line),
     ];
   });
   const rows = [head, ...body];
