@@ -165,6 +165,7 @@ export {
   type JournalPage,
   type KeyValue,
   type KeyValueEntry,
+  OLDEST_WRITABLE_FORMAT,
   type PutOptions,
   type RecordedEvent,
   type TrimmableStream,

@@ -55,7 +55,7 @@ export class CloseGuard {
     this.#guard(node, ['runCode'], async () => ({ ...refusedCode(error), isTypeChecked: false }));
     this.#guard(node, ['promote', 'invite'], (): Result<never> => this.#failure);
     this.#guardAsync(node, ['register', 'publish', 'remove', 'yank', 'query']);
-    this.#guardAsync(node, ['backUp', 'profile', 'drain']);
+    this.#guardAsync(node, ['backUp', 'profile', 'drain', 'finalizeUpgrade']);
     const runMethods = Object.values(RUN_OPERATIONS).map(({ method }) => method);
     this.#guardAsync(node.runs, ['follow', 'resume', 'completeCallback', ...runMethods]);
     this.#guardAsync(node.approvals, ['list', 'show', 'vote']);

@@ -1,6 +1,7 @@
 /** A node: its options, supervision tree, startup, shutdown, status and feature host. */
 
 export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
+export { type DataFormats, upgradeWarnings } from './cluster/data-formats.ts';
 export type { JoinedCluster } from './cluster/join-cluster.ts';
 export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';

@@ -58,7 +58,8 @@ export class NodeLifecycle {
     if (!sandboxed.ok) return sandboxed;
     const tried = await this.#tryLaterSteps(virtual.value);
     if (!tried.ok) return tried;
-    const committed = await this.#commitFormat();
+    // The previous release can use the data until this point, so every reason to refuse a start must come before it.
+    const committed = await parts.upgrade.start();
     if (!committed.ok) return committed;
     if (parts.base.options.resumesRuns !== false)
       await parts.base.opened.stores.rewrite?.(main.system.log);
@@ -110,6 +111,7 @@ export class NodeLifecycle {
     ]);
     parts.connected.close();
     parts.tenants.close();
+    await parts.upgrade.close();
     await parts.config.close();
     rules.close();
     await parts.traces.settle();
@@ -162,14 +164,6 @@ export class NodeLifecycle {
     return partitioned || base.options.resumesRuns === false
       ? success(undefined)
       : index.unfinished();
-  }
-
-  /** The previous release can use the data until this point, so every reason to refuse a start must come before it. */
-  async #commitFormat(): Promise<Result<void>> {
-    const { cluster, stores } = this.#parts.base.opened;
-    const fenced = await cluster?.commitFormat?.();
-    if (fenced?.ok === false) return fenced;
-    return (await stores.commitFormat?.()) ?? success(undefined);
   }
 
   #openVirtual(): Result<NodeVirtual> {

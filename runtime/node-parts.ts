@@ -44,6 +44,7 @@ import { openNodeNames } from './cluster/node-names.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import { ISOLATED_ERROR } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
+import { RollingUpgrade } from './cluster/rolling-upgrade.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { NodeConfig } from './cluster-config/node-config.ts';
 import { RegistryItems } from './cluster-config/registry-items.ts';
@@ -99,6 +100,7 @@ export class NodeParts {
   readonly tenants: NodeTenants;
   readonly services: NodeServices;
   readonly health: NodeHealth;
+  readonly upgrade: RollingUpgrade;
   readonly faults: NodeFaults;
   readonly faultRelay: FaultRelay;
   readonly admission: RunGate;
@@ -185,6 +187,8 @@ export class NodeParts {
     });
     const { rules } = this.services;
     this.health = this.#openHealth();
+    const { cluster, stores } = opened;
+    this.upgrade = new RollingUpgrade({ cluster, stores, timers, log: system.log });
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
     this.faultRelay = new FaultRelay({
       self: system.node,

@@ -4,6 +4,7 @@ import type { SandboxStatus } from '../actors/index.ts';
 import type { Result, ThreadName } from '../contracts/index.ts';
 import { loadOf } from '../runs/index.ts';
 import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
+import { upgradeWarnings } from './cluster/data-formats.ts';
 import type { NodeParts } from './node-parts.ts';
 import { supervisorReportOf } from './node-threads.ts';
 import { poolCounts } from './observability/node-activity.ts';
@@ -111,6 +112,7 @@ export async function statusOf(parts: NodeParts): Promise<NodeStatus> {
     pid: process.pid,
     uptimeMs: base.ports.clock.monotonicMs() - base.opened.startedMs,
     durability: parts.durability,
+    dataFormats: parts.upgrade.formats(),
     threads: group.names.map((name) => ({ name, life: group.epochOf(name) })),
     sandboxes: sandboxes.flatMap((each) => (each.ok ? [each.value] : [])),
     ...(pool && { hosts: pool.hosts }),
@@ -144,7 +146,12 @@ export function factsOf(parts: NodeParts): NodeFacts {
     ...(count > 0 ? { partitions: { count, owned: [...owned] } } : {}),
     work,
     troubles,
-    warnings: [degraded, parts.services.rules.warnings, parts.faults.warnings()].flat(),
+    warnings: [
+      degraded,
+      parts.services.rules.warnings,
+      parts.faults.warnings(),
+      upgradeWarnings(parts.upgrade.formats()),
+    ].flat(),
     activeRuns: active,
     load: loadOf(active),
     threads: parts.base.main.group.names.length,

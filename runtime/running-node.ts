@@ -73,6 +73,7 @@ export class RunningNode implements SkeinNode {
   readonly gateway: GatewaySupport;
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
+  readonly finalizeUpgrade: SkeinNode['finalizeUpgrade'];
   readonly #registry: RegistryCommands;
   #isStarted = false;
   readonly #options: NodeOptions;
@@ -107,6 +108,7 @@ export class RunningNode implements SkeinNode {
     this.#parts = parts;
     this.#lifecycle = new NodeLifecycle(parts);
     this.config = parts.config;
+    this.finalizeUpgrade = () => parts.upgrade.finalize();
     this.#registry = new RegistryCommands(parts);
     this.approvals = parts.approvals;
     this.names = parts.names;

@@ -36,6 +36,7 @@ import type {
   ThreadGroup,
   TreeReport,
 } from '../supervisor/index.ts';
+import type { DataFormats } from './cluster/data-formats.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './cluster-config/config-control.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
@@ -69,6 +70,8 @@ export interface NodeStatus {
   readonly pid: number;
   readonly uptimeMs: number;
   readonly durability: 'memory' | 'fsynced';
+  /** The two differ until an upgrade is finalised. Earlier releases omit them. */
+  readonly dataFormats?: DataFormats;
   readonly threads: readonly { readonly name: string; readonly life: number }[];
   readonly sandboxes: readonly SandboxStatus[];
   /** Absent while the skill pool does not answer. */
@@ -129,6 +132,11 @@ export interface SkeinNode {
   readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal What tenants have used. */
   readonly usage: Pick<NodeUsage, 'of' | 'list'>;
+  /**
+   * Makes the cluster write this release's data format, after which it cannot be rolled back. Fails with CLUSTER_NOT_UPGRADED while a
+   * node of the previous release is running.
+   */
+  readonly finalizeUpgrade: () => Promise<Result<DataFormats>>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The workflows and actors that tenants have uploaded. */

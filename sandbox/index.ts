@@ -71,6 +71,7 @@ export {
 export { HaltFolder } from './kill-switch/halt-folder.ts';
 export {
   DAMAGED,
+  FORMAT_ORDER_PREFIX,
   FORMAT_ORDERS,
   HALT_ID,
   HALT_TEXT_MAX,

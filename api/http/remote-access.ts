@@ -26,6 +26,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'GET /v1/nodes/:name/status': operator(),
   'POST /v1/nodes/:name/drain': operator('drainNode'),
   'POST /v1/nodes/:name/resume': operator('resumeNode'),
+  'POST /v1/upgrade/finalize': operator('finalizeUpgrade'),
   'GET /v1/workers': operator(),
   'GET /v1/alerts': operator(),
   'POST /v1/alerts/test': operator('testAlerts'),

@@ -4,6 +4,7 @@ import type { ControlClient } from '../../api/control/client.ts';
 import { counted, NATS_UPGRADE_ADVICE, printable, skeinError } from '../../contracts/index.ts';
 import { DIFFERENCE_ADVICE, describeDifference } from '../../runs/cluster/access-rules.ts';
 import { describeUsage, STORAGE_ADVICE, storageLevelOf } from '../../runs/history/storage-usage.ts';
+import { upgradeWarnings } from '../../runtime/cluster/data-formats.ts';
 import type { HaltStatus, NodeStatus } from '../../runtime/index.ts';
 import type { HaltOrder, SandboxLevel } from '../../sandbox/index.ts';
 import { describeScope } from '../../sandbox/kill-switch/describe-scope.ts';
@@ -59,6 +60,8 @@ export function nodeLines(
   }
   if (status.hosts) lines.push(...hostLines(status.hosts));
   for (const each of status.faults ?? []) addLine(`  ${red(each)}`);
+  if (status.dataFormats)
+    for (const each of upgradeWarnings(status.dataFormats)) addLine(`  ${each}`);
   const { isReady, reasons, degraded } = status.readiness;
   if (degraded !== undefined) addLine(`  ${wrap(degraded, 4)}`);
   if (!isReady) addLine(`  not ready: ${reasons.join(', ')}`);

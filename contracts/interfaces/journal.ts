@@ -4,8 +4,11 @@
  */
 import type { Json, Result } from '../errors/outcome.ts';
 
-/** The format of the data directories and event bodies that this release writes. docs/reference/compatibility.md lists all formats. */
+/** The newest format of data directories and event bodies that this release knows. docs/reference/compatibility.md lists all formats. */
 export const DATA_FORMAT = 5;
+
+/** The oldest format that this release can write. It serves a cluster together with the releases of that format. */
+export const OLDEST_WRITABLE_FORMAT = 5;
 
 /**
  * The durability of a write: lost with the process, replicated to other nodes, or synced to disk.

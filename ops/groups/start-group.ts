@@ -8,9 +8,9 @@ import { basename, join, resolve } from 'node:path';
 import type { ClusterMembers } from '../../cluster/index.ts';
 import {
   commandLineOf,
-  DATA_FORMAT,
   failure,
   type LogLevel,
+  OLDEST_WRITABLE_FORMAT,
   type Ports,
   type ProcessHandle,
   type ProcessSpec,
@@ -262,7 +262,7 @@ export async function startGroupWith(
     stop: () => {
       stopping ??= supervisor.stop().then(() => {
         // No node has started, so the previous release must not inherit the settings that were refused.
-        if (markedFormat(dataDir) !== DATA_FORMAT && last.ok && last.value)
+        if ((markedFormat(dataDir) ?? 0) < OLDEST_WRITABLE_FORMAT && last.ok && last.value)
           writeLastStart(dataDir, { nodes: names, ...last.value });
         return way.value.close().then(undo);
       });

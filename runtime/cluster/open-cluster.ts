@@ -25,6 +25,7 @@ import {
   type Journal,
   type Log,
   type NodeId,
+  OLDEST_WRITABLE_FORMAT,
   PACKAGES_BUCKET,
   type Result,
   type SharedState,
@@ -64,7 +65,12 @@ import {
   type TrustStore,
   withoutPassword,
 } from '../../transport/index.ts';
-import { commitClusterFormat, type NodeSecret, writeNodeKey } from '../data-directory/index.ts';
+import {
+  commitClusterFormat,
+  type NodeSecret,
+  writeMarker,
+  writeNodeKey,
+} from '../data-directory/index.ts';
 import type { ClusterMembership, NodeOptions } from '../node-options.ts';
 import { tokenKeyFrom } from '../services/gateway-support.ts';
 import { checkStorageSizes } from './check-storage-sizes.ts';
@@ -208,6 +214,7 @@ export async function openCluster(
   }
   const isTemporary = dataDir === 'memory';
   const folder = isTemporary ? await mkdtemp(join(tmpdir(), 'skein-cluster-')) : resolve(dataDir);
+  if (isTemporary) writeMarker(folder, { format: OLDEST_WRITABLE_FORMAT });
   const remove = async (): Promise<void> => {
     if (isTemporary) await rm(folder, { recursive: true, force: true });
   };

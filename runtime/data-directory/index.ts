@@ -2,17 +2,23 @@
 
 export { IGNORE_TEXT, makeDataDir } from './create-directory.ts';
 export { type FailedStarts, StartAttempt } from './failed-starts.ts';
+export { FINALISED_KEY, isInterimFormat, readClusterFormat } from './formats/cluster-format.ts';
 export { describeFormat } from './formats/describe.ts';
 export { detectFormat } from './formats/detect.ts';
 export { isClaimedWith } from './formats/format-1/claim.ts';
 export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
-export { markedFormat, readMarker, refuseNewerData, writeMarker } from './formats/marker.ts';
+export {
+  markedFormat,
+  pendingFormat,
+  readMarker,
+  refuseNewerData,
+  writeMarker,
+} from './formats/marker.ts';
 export { isUpgrading, prepareDataDir, underLock, undoMigration } from './formats/migrate.ts';
 export {
   checkClusterFormat,
   commitClusterFormat,
-  pendingFormat,
   prepareClusterState,
 } from './formats/migrate-cluster.ts';
 export { dropRollbackCopy } from './formats/rollback-copy.ts';

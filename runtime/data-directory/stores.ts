@@ -6,6 +6,7 @@ import {
   type Journal,
   type KeyValue,
   type Log,
+  OLDEST_WRITABLE_FORMAT,
   type Ports,
   type Result,
   reasonOf,
@@ -36,6 +37,9 @@ import {
 } from './formats/migrate.ts';
 import { upcasting } from './formats/upcast.ts';
 
+/** From this data format on, databases can shrink. */
+const SHRINKING_FORMAT = 5;
+
 /** The durable stores of a node. */
 export interface Stores {
   /** `store` is the blob store that large values of the journal move to. */
@@ -46,6 +50,8 @@ export interface Stores {
   readonly journalProblem: () => string | undefined;
   /** Describes, for the operator, the damaged files that were quarantined at startup. */
   readonly recovered: readonly string[];
+  /** Returns the data format that the node may write. Default: the newest. */
+  readonly activeFormat?: () => number;
   /** Completes a deferred migration. Until then, the previous release can read whatever is written. */
   readonly commitFormat?: () => Promise<Result<void>>;
   /** Whether the directory was an earlier release's when the stores were opened. */
@@ -65,11 +71,17 @@ export async function openStores(
 ): Promise<Result<Stores>> {
   const { clock, timers } = ports;
   if (dataDir === 'memory') {
+    let format = OLDEST_WRITABLE_FORMAT;
     return success({
       journal: memoryJournal({ clock }),
       keyValue: memoryKeyValue(clock),
       journalProblem: () => undefined,
       recovered: [],
+      activeFormat: () => format,
+      commitFormat: async () => {
+        format = DATA_FORMAT;
+        return success(undefined);
+      },
     });
   }
   const prepared = await prepareDataDir(dataDir, { ports, recovers: recover, ...migration });
@@ -102,7 +114,7 @@ async function openFiles(dataDir: string, ports: Ports, recover: boolean): Promi
   }
   const file = join(dataDir, 'journal.db');
   let format = markedFormat(dataDir) ?? DATA_FORMAT;
-  setEarlierLayout(dataDir, format < DATA_FORMAT);
+  setEarlierLayout(dataDir, format < SHRINKING_FORMAT);
   const journal = await openSqliteJournal({
     format: () => format,
     file,
@@ -140,10 +152,11 @@ async function openFiles(dataDir: string, ports: Ports, recover: boolean): Promi
     },
     journalProblem: () => problem() ?? databaseProblem(dataDir),
     recovered,
+    activeFormat: () => format,
     commitFormat: async () => {
       const committed = await commitFormat(dataDir, ports);
       if (committed.ok) format = DATA_FORMAT;
-      setEarlierLayout(dataDir, format < DATA_FORMAT);
+      setEarlierLayout(dataDir, format < SHRINKING_FORMAT);
       return committed;
     },
   });

@@ -59,8 +59,11 @@ export const DAMAGED = 'damaged-';
 /** Whether the node issued the order to itself. Such an order does not apply to other nodes. */
 export const isOwnOrder = (id: string): boolean => id === LEASE || id.startsWith(DAMAGED);
 
+/** The ID of the order that halts older releases is this, followed by the number of a data format. */
+export const FORMAT_ORDER_PREFIX = 'h-da7af0a7da7a';
+
 const orderOfFormat = (format: number): string =>
-  `h-da7af0a7da7a${String(format).padStart(4, '0')}`;
+  `${FORMAT_ORDER_PREFIX}${String(format).padStart(4, '0')}`;
 
 /** The ID of the order that halts the releases of earlier data formats in an upgraded cluster. */
 export const OLDER_RELEASES_ORDER = orderOfFormat(DATA_FORMAT);

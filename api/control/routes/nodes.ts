@@ -75,6 +75,13 @@ export const NODE_ROUTES: readonly Route[] = [
     node: ({ config }, { body }) => config.sync(body.names, body.by),
     group: anyNode,
   }),
+  post('/v1/upgrade/finalize', closed({}), {
+    node: async (node) => {
+      const done = await node.finalizeUpgrade();
+      return done.ok ? success({ node: node.id, format: done.value.active }) : done;
+    },
+    group: oneNode,
+  }),
   get('/v1/dead-letters', { node: (node) => success(node.deadLetters()), group: anyNode }),
 
   get('/v1/cluster/names', { node: ({ members }) => success(members.names()), group: anyNode }),

@@ -17,7 +17,7 @@ export function addCommands(program: CliCommand): void {
     .handle(async (options: SelfVerifyOptions, release?: string) =>
       (await commands()).selfVerifyCommand(release, options),
     );
-  program
+  const upgrade = program
     .add('upgrade', 'Install a signed release and do a rolling upgrade')
     .helpGroup(HELP_GROUPS.cluster)
     .example('skein upgrade ./skein-release')
@@ -32,4 +32,9 @@ export function addCommands(program: CliCommand): void {
     .handle(async (options: UpgradeOptions, release?: string) =>
       (await commands()).upgradeCommand(release, options),
     );
+  upgrade
+    .add('finalize', 'Switch an upgraded cluster to the new data format, for good')
+    .remote()
+    .example('skein upgrade finalize')
+    .handle(async (options) => (await import('./finalize.ts')).finalizeCommand(options));
 }

@@ -4,6 +4,7 @@
 import fs from 'node:fs';
 import { isInCluster } from '../../../cluster/index.ts';
 import { DATA_FORMAT, type Result, success } from '../../../contracts/index.ts';
+import { isInterimFormat } from './cluster-format.ts';
 import { detectFormat } from './detect.ts';
 import { CONFLICT_KINDS, conflictsFile, hasClusterOriginals } from './format-1/layout.ts';
 
@@ -26,6 +27,8 @@ export async function describeFormat(dataDir: string): Promise<Result<FormatRepo
     success({ summary, isPending, conflictFiles });
   if (!detected.value) return report('data format not recorded by the running release', false);
   const { format, clusterFormat = format } = detected.value;
+  if (isInterimFormat(format) && isInCluster(dataDir))
+    return report(`data format ${format}, until the upgrade to ${DATA_FORMAT} is finalised`, false);
   if (format < DATA_FORMAT)
     return report(`data format ${format}, migration to format ${DATA_FORMAT} pending`, true);
   const hasClusterState = clusterFormat === 1 ? hasClusterOriginals(dataDir) : isInCluster(dataDir);

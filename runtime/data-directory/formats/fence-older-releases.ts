@@ -1,5 +1,5 @@
 /**
- * Keeps a cluster from running nodes of two data formats side by side. An older release that restarts
+ * Keeps a release out of a cluster whose data format it cannot write. An older release that restarts
  * reads no format number from NATS, but it obeys halt orders before it hosts anything. The fence is
  * therefore an order that only older releases obey.
  */
@@ -8,6 +8,7 @@ import {
   DATA_FORMAT,
   failure,
   type Json,
+  OLDEST_WRITABLE_FORMAT,
   type Result,
   type SharedState,
   sleep,
@@ -21,7 +22,9 @@ import {
 } from '../../../sandbox/index.ts';
 import { liftHistoryLimits } from '../../../store/index.ts';
 import { nodeDirsIn } from '../last-start.ts';
+import { FINALISED_KEY, isInterimFormat, readClusterFormat } from './cluster-format.ts';
 import { openBucket } from './format-1/shared-state.ts';
+import { pendingFormat } from './marker.ts';
 import type { ClusterContext, DiskContext, Migration, StepContext } from './migration.ts';
 
 const LEASE_PREFIX = 'lease.';
@@ -45,14 +48,33 @@ async function removeFence({ dataDir }: DiskContext) {
 
 /** Fails with CLUSTER_NOT_UPGRADED, DATA_TOO_NEW, NATS_FAILED or STATE_UNAVAILABLE. */
 export async function checkOtherReleases(context: ClusterContext): Promise<Result<unknown>> {
-  const runs = await openBucket('runs', context);
-  if (!runs.ok) return runs;
-  return refuseOtherFormats(runs.value, context).finally(() => runs.value.close());
+  const format = await knownClusterFormat(context);
+  if (!format.ok) return format;
+  const own = pendingFormat(context.dataDir);
+  if (!own.ok) return own;
+  if (isInterimFormat(format.value) && own.value !== format.value)
+    return failure('CLUSTER_NOT_UPGRADED', { format: format.value, known: own.value });
+  const isShared = format.value >= OLDEST_WRITABLE_FORMAT;
+  return refuseOlderNodes(context, isShared ? OLDEST_WRITABLE_FORMAT : DATA_FORMAT);
 }
 
-/** Fails as `checkOtherReleases` does. */
+/** Fails with DATA_TOO_NEW, NATS_FAILED or STATE_UNAVAILABLE. */
+async function knownClusterFormat(context: ClusterContext): Promise<Result<number>> {
+  const halts = await openBucket('halts', context);
+  if (!halts.ok) return halts;
+  const format = await readClusterFormat(halts.value).finally(() => halts.value.close());
+  if (!format.ok || format.value <= DATA_FORMAT) return format;
+  const file = `the cluster ${context.cluster}`;
+  return failure('DATA_TOO_NEW', { file, format: format.value, known: DATA_FORMAT });
+}
+
+/** Makes this release's format that of the cluster. Fails as `checkOtherReleases` does. */
 export async function fenceOlderReleases(context: ClusterContext): Promise<Result<unknown>> {
-  const stopped = await checkOtherReleases(context);
+  const format = await knownClusterFormat(context);
+  if (!format.ok) return format;
+  // A node of the previous release that has started since the finalisation is halted already.
+  const oldest = format.value === DATA_FORMAT ? OLDEST_WRITABLE_FORMAT : DATA_FORMAT;
+  const stopped = await refuseOlderNodes(context, oldest);
   if (!stopped.ok) return stopped;
   const halts = await openBucket('halts', context);
   if (!halts.ok) return halts;
@@ -63,7 +85,7 @@ export async function fenceOlderReleases(context: ClusterContext): Promise<Resul
     context.signer,
   );
   const record = { id, order, release: null } as unknown as Json;
-  const fenced = await halts.value.put(`order.${id}`, record).finally(() => halts.value.close());
+  const fenced = await halts.value.put(FINALISED_KEY, record).finally(() => halts.value.close());
   if (fenced.ok) await upgradeBuckets(context);
   return fenced;
 }
@@ -76,12 +98,19 @@ async function upgradeBuckets({ dataDir, nats, cluster, notice }: ClusterContext
   if (!lifted.ok) notice(lifted.error.message);
 }
 
+async function refuseOlderNodes(context: ClusterContext, oldest: number): Promise<Result<void>> {
+  const runs = await openBucket('runs', context);
+  if (!runs.ok) return runs;
+  return refuseOlderLeases(runs.value, oldest, context).finally(() => runs.value.close());
+}
+
 /**
- * Fails if a node of another format renews its lease. A node that was killed leaves its lease
+ * Fails if a node whose release has a format below `oldest` renews its lease. A node that was killed leaves its lease
  * behind, so this can take as long as a lease lasts.
  */
-async function refuseOtherFormats(
+async function refuseOlderLeases(
   state: SharedState,
+  oldest: number,
   { ports, progress }: Pick<StepContext, 'ports' | 'progress'>,
 ): Promise<Result<void>> {
   const endMs = ports.clock.monotonicMs() + LEASE_MS;
@@ -97,14 +126,8 @@ async function refuseOtherFormats(
       // A value that this node cannot decrypt was not written by a member.
       if (!lease.value?.value) continue;
       const { format = 3 } = lease.value.value as { readonly format?: number };
-      if (format === DATA_FORMAT) continue;
+      if (format >= oldest) continue;
       const node = key.slice(LEASE_PREFIX.length);
-      if (format > DATA_FORMAT)
-        return failure('DATA_TOO_NEW', {
-          file: `the lease of ${node}`,
-          format,
-          known: DATA_FORMAT,
-        });
       const { revision } = lease.value;
       if ((firstSeen.get(key) ?? revision) !== revision)
         return failure('CLUSTER_NOT_UPGRADED', { node, format, known: DATA_FORMAT });

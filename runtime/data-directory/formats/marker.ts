@@ -71,3 +71,11 @@ export function markedFormat(dataDir: string): number | undefined {
   const marker = readMarker(dataDir);
   return marker.ok ? marker.value?.format : undefined;
 }
+
+/** Returns the format of the directory's state in NATS. Fails with FILE_UNREADABLE. */
+export function pendingFormat(dataDir: string): Result<number> {
+  const marker = readMarker(dataDir);
+  return marker.ok
+    ? success(marker.value?.clusterFormat ?? marker.value?.format ?? DATA_FORMAT)
+    : marker;
+}

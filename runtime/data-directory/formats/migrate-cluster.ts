@@ -12,7 +12,14 @@ import {
 } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { dialNats, keyText, type NatsAccess, nodeKeyOf } from '../../../transport/index.ts';
-import { DEFERRABLE_FORMAT, type FormatMarker, readMarker, writeMarker } from './marker.ts';
+import { isInterimFormat } from './cluster-format.ts';
+import {
+  DEFERRABLE_FORMAT,
+  type FormatMarker,
+  pendingFormat,
+  readMarker,
+  writeMarker,
+} from './marker.ts';
 import { runSteps, underLock } from './migrate.ts';
 import type { ClusterContext } from './migration.ts';
 
@@ -34,7 +41,7 @@ export interface MigrateClusterOptions {
 }
 
 /**
- * Converts the state of an early format. For a later one, it only checks that the older release has stopped.
+ * Converts the state of an early format. For a later one, it only checks which releases are running.
  * Fails with ARGUMENT_INVALID, CLUSTER_NOT_UPGRADED, NATS_FAILED, NATS_CREDENTIALS_UNUSABLE, STATE_UNAVAILABLE,
  * FILE_UNREADABLE or FILE_UNWRITABLE.
  */
@@ -43,9 +50,11 @@ export async function prepareClusterState(
 ): Promise<Result<unknown>> {
   const pending = pendingFormat(options.dataDir);
   if (!pending.ok || pending.value === DATA_FORMAT) return pending;
-  return pending.value < DEFERRABLE_FORMAT
-    ? migrateClusterState(options)
-    : withRetries('checkOtherReleases', options);
+  if (pending.value < DEFERRABLE_FORMAT) return migrateClusterState(options);
+  const checked = await withRetries('checkOtherReleases', options);
+  // A node that keeps its format can start while JetStream is unavailable, as at any restart.
+  const mayWait = !checked.ok && isInterimFormat(pending.value) && !isOtherFormat(checked.error);
+  return mayWait ? success(undefined) : checked;
 }
 
 /** Halts the older releases in the cluster, once a node is certain to start. Fails as `prepareClusterState` does. */
@@ -144,12 +153,4 @@ async function withCluster<T>(
   } finally {
     await nats.value.close();
   }
-}
-
-/** Returns the format of the directory's state in NATS. Fails with FILE_UNREADABLE. */
-export function pendingFormat(dataDir: string): Result<number> {
-  const marker = readMarker(dataDir);
-  return marker.ok
-    ? success(marker.value?.clusterFormat ?? marker.value?.format ?? DATA_FORMAT)
-    : marker;
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import {
   DATA_FORMAT,
   failure,
+  OLDEST_WRITABLE_FORMAT,
   type Ports,
   type Result,
   reasonOf,
@@ -156,8 +157,12 @@ async function migrate(dataDir: string, options: MigrateOptions): Promise<Result
   if (!detected.value) return running;
   const { format, clusterFormat = format } = detected.value;
   const isMarked = fs.existsSync(join(dataDir, FORMAT_FILE));
-  if (format === DATA_FORMAT)
-    return success(isMarked ? undefined : writeMarker(dataDir, detected.value));
+  if (format === DATA_FORMAT) {
+    // A new directory may enter a cluster whose upgrade is not finalised, and must then suit the previous release.
+    if (!isMarked)
+      writeMarker(dataDir, { format: options.defers ? OLDEST_WRITABLE_FORMAT : format });
+    return success(undefined);
+  }
   const nodeDirs = nodeDirsIn(dataDir).filter((dir) => fs.existsSync(join(dir, 'journal.db')));
   for (const dir of nodeDirs) if (await isInUse(join(dir, 'journal.db'))) return running;
   if (options.defers && format < DEFERRABLE_FORMAT) tryRollbackCopy(dataDir, options);

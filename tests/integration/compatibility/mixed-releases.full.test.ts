@@ -1,4 +1,4 @@
-/** A cluster never has working nodes of two data formats at once. */
+/** A cluster never has working nodes that cannot read each other's data format. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import type { ClusterContext } from '../../../runtime/data-directory/formats/mig
 import { inspectNodeKey, readMarker, writeMarker } from '../../../runtime/data-directory/index.ts';
 import type { NodeOptions } from '../../../runtime/index.ts';
 import {
+  FORMAT_ORDER_PREFIX,
   HaltFolder,
   type HaltRecord,
   OLDER_RELEASES_ORDER,
@@ -75,10 +76,10 @@ withNats.it.each([3, 4])(
     const invited = { join: valueIn(first.invite('second')) };
     const refusal = { error: { code: 'CLUSTER_NOT_UPGRADED' } };
     expect(await whileRenewing(oldLease, () => start(secondDir, invited))).toMatchObject(refusal);
-    const newerLease = { ...oldLease, format: DATA_FORMAT + 1 };
-    expect(await whileRenewing(newerLease, () => start(secondDir, invited))).toMatchObject({
-      error: { code: 'DATA_TOO_NEW' },
-    });
+    const newerOrder = `order.${FORMAT_ORDER_PREFIX}000${DATA_FORMAT + 1}`;
+    valueIn(await halts.put(newerOrder, {}));
+    expect(await start(secondDir, invited)).toMatchObject({ error: { code: 'DATA_TOO_NEW' } });
+    valueIn(await halts.delete(newerOrder));
     valueIn(await runs.delete('lease.n-aaaaaaaaaaaaaaaa'));
     await valueIn(await start(secondDir, invited)).close();
 

@@ -155,3 +155,15 @@ https://{{ first .Values.http.names }}
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* Refuses to roll pods whose release cannot share a cluster with this one. Charts up to format 4 set no annotation. */}}
+{{- define "skein.refuseUnsafeRollout" -}}
+{{- $name := include "skein.name" . -}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- if and $live (gt (int .Values.replicas) 0) (gt (int $live.spec.replicas) 0) -}}
+{{- $format := dig "metadata" "annotations" "skein/data-format" "4" $live -}}
+{{- if lt (int $format) (int (index .Chart.Annotations "skein/oldest-writable-format")) -}}
+{{- fail (printf "%s runs data format %s or older, which cannot share a cluster with this release. Take a backup, repeat this command with --set replicas=0 to stop the nodes, and then with --set replicas=%d. See docs/guides/upgrading.md." $name $format (int .Values.replicas)) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

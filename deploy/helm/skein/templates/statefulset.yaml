@@ -1,3 +1,4 @@
+{{- include "skein.refuseUnsafeRollout" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -5,6 +6,8 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "skein.labels" . | nindent 4 }}
+  annotations:
+    skein/data-format: {{ index .Chart.Annotations "skein/data-format" | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "skein.name" . }}-nodes

@@ -1,0 +1,207 @@
+/** This release and the next, which has another data format, serve one cluster. */
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
+import { DATA_FORMAT, valueIn } from '../../contracts/index.ts';
+import { connect } from '../../entry/app.ts';
+import { realPorts } from '../../host/index.ts';
+import { openSqliteJournal } from '../../store/index.ts';
+import { startTestNats } from '../support/nats.ts';
+import { installNextRelease } from '../support/next-release.ts';
+import { freePort } from '../support/ports.ts';
+import { dataDir, finished, root, startSkein } from '../support/skein-command.ts';
+import { until } from '../support/until.ts';
+import { withNats } from '../support/with-nats.ts';
+
+const [OLD, NEW] = [DATA_FORMAT, DATA_FORMAT + 1];
+const CALLERS = Number(process.env.SKEIN_UPGRADE_CALLERS ?? 2);
+const START_MS = 150_000;
+const CODE = {
+  'counter.ts': `import { defineDurableActor } from 'skein/actor';
+    export default defineDurableActor({
+      kind: 'counter', state: () => ({ n: 0 }), methods: { add: (state, by) => (state.n += by) },
+    });`,
+  'order.ts': `import { workflow } from 'skein/workflow';
+    export default workflow('order', async (ctx, { waits }) => {
+      await (waits ? ctx.signal('go') : ctx.sleep(200));
+      return ctx.actor('counter', 'orders').add(1);
+    }, { capabilities: { actor: { kinds: ['counter'] } } });`,
+};
+
+const folder = dataDir();
+const releases = { [OLD]: root, [NEW]: join(folder.path, 'next') };
+beforeAll(() => installNextRelease(releases[NEW]));
+afterAll(folder.remove);
+
+/** A data directory on which either release runs, as a pod's volume is. */
+function machine(name: string, start: readonly string[]) {
+  const data = join(folder.path, name);
+  let running: { child; ended; release: number } | undefined;
+  const run = (release: number, ...args: string[]) =>
+    finished(startSkein(args, data, releases[release]));
+  const stop = async () => {
+    running?.child.kill('SIGTERM');
+    await running?.ended;
+  };
+  return {
+    data,
+    stop,
+    run,
+    skein: (...args: string[]) => run(running.release, ...args),
+    /** Resolves once the node is ready, or with its output if it exits. */
+    async switchTo(release: number) {
+      await stop();
+      const child = startSkein(start, data, releases[release]);
+      running = { child, ended: finished(child), release };
+      const isReady = async () => (await run(release, 'status', '--wait', '5s')).code === 0;
+      await until(`${name} is ready`, async () => child.exitCode !== null || isReady(), START_MS);
+      return child.exitCode === null ? undefined : running.ended;
+    },
+    format: () => JSON.parse(fs.readFileSync(join(data, 'format.json'), 'utf8')).format,
+  };
+}
+
+async function formatsInJournal(data: string) {
+  const file = join(data, 'journal.db');
+  const journal = valueIn(await openSqliteJournal({ ...realPorts, file }));
+  const formats = new Set();
+  for (let sequence = 0, isAtEnd = false; !isAtEnd; ) {
+    const page = valueIn(await journal.follow('', sequence));
+    for (const { format } of page.events) formats.add(format);
+    [sequence, isAtEnd] = [page.sequence, page.sequence === sequence];
+  }
+  await journal.close();
+  return [...formats];
+}
+
+/** Keeps runs in flight. Each adds 1 to a counter, and returns the sum. */
+function startLoad(app) {
+  const sums: number[] = [];
+  const errors: unknown[] = [];
+  let isOver = false;
+  const caller = async () => {
+    while (!isOver && errors.length === 0)
+      await app
+        .start('order', {})
+        .then(async (run) => sums.push(await run.result()))
+        .catch((error) => errors.push(error));
+  };
+  const callers = Array.from({ length: CALLERS }, caller);
+  return {
+    async progresses() {
+      const wanted = sums.length + 3 * CALLERS;
+      await until('runs complete', () => errors.length > 0 || sums.length >= wanted, START_MS);
+      expect(errors).toEqual([]);
+    },
+    async stop() {
+      isOver = true;
+      await Promise.all(callers);
+      expect(errors).toEqual([]);
+      return sums;
+    },
+  };
+}
+
+withNats.it(
+  'a cluster under load rolls forward, back and forward again, and changes its format only when that is finalised',
+  async () => {
+    const nats = await startTestNats();
+    onTestFinished(nats.close);
+    const [secret, workflows] = ['secret', 'workflows'].map((name) => join(folder.path, name));
+    fs.writeFileSync(secret, 'a join secret of more than thirty-two characters', { mode: 0o600 });
+    fs.mkdirSync(workflows);
+    for (const [name, text] of Object.entries(CODE)) fs.writeFileSync(join(workflows, name), text);
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const flags = ['node', '--threads=1', `--nats=${nats.url}`, `--join-secret-file=${secret}`];
+    const [a, b, c] = ports.map((port, at) => machine(`n${at}`, [...flags, `--http-port=${port}`]));
+    onTestFinished(() => Promise.all([a, b, c].map((each) => each.stop())));
+    for (const each of [a, b]) expect(await each.switchTo(OLD)).toBeUndefined();
+    const key = (await a.skein('keys', 'create', 'ops', '--role=admin')).stdout.trim();
+    const url = ports.map((port) => `http://127.0.0.1:${port}`);
+    await using app = await connect({ url, key, workflows, timeoutMs: START_MS });
+    const waiting = await app.start('order', { waits: true });
+    const load = startLoad(app);
+    onTestFinished(load.stop);
+    const roll = async (release, ...machines) => {
+      for (const each of machines) {
+        expect(await each.switchTo(release)).toBeUndefined();
+        await load.progresses();
+      }
+    };
+
+    // The third node has an empty directory.
+    await roll(NEW, a, c);
+    expect((await a.skein('status')).stdout).toMatch(/skein\s+upgrade\s+finalize/);
+    for (const { code, stderr } of [
+      await a.skein('upgrade', 'finalize'),
+      await b.run(NEW, 'upgrade', 'finalize'),
+    ])
+      expect([code, stderr]).toEqual([2, expect.stringContaining('CLUSTER_NOT_UPGRADED')]);
+    await roll(NEW, b);
+    await roll(OLD, c, a);
+    await roll(NEW, a, c);
+    expect([a, b, c].map((each) => each.format())).toEqual([OLD, OLD, OLD]);
+    await c.stop();
+    expect(await formatsInJournal(c.data)).toEqual([OLD]);
+
+    // A node that is down follows when it starts.
+    const keyFile = join(folder.path, 'key');
+    fs.writeFileSync(keyFile, key, { mode: 0o600 });
+    const finalized = await finished(
+      startSkein(
+        ['upgrade', 'finalize', `--url=${url[0]}`, `--key-file=${keyFile}`],
+        folder.path,
+        releases[NEW],
+      ),
+    );
+    expect(finalized).toMatchObject({
+      code: 0,
+      stdout: `The cluster writes data format ${NEW}.\n`,
+    });
+    await until('the running nodes have followed', () => a.format() === NEW && b.format() === NEW);
+    await roll(NEW, c);
+    expect(c.format()).toBe(NEW);
+    expect((await b.skein('status')).stdout).not.toContain('finalize');
+
+    await waiting.signal('go', null);
+    const sums = [await waiting.result(), ...(await load.stop())].sort((x, y) => x - y);
+    expect(sums).toEqual(sums.map((_, at) => at + 1));
+    process.stdout.write(`${sums.length} runs, each counted once\n`);
+    expect((await a.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
+    expect(await formatsInJournal(a.data)).toEqual([OLD, NEW]);
+    const fresh = machine('late', flags);
+    expect((await fresh.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
+  },
+);
+
+withNats.it(
+  'a group keeps its format until it is finalised, and a standalone node does not',
+  async () => {
+    const group = machine('group', ['up', '--nodes=2', '--threads=1']);
+    const alone = machine('alone', ['up', '--threads=1']);
+    onTestFinished(() => Promise.all([group.stop(), alone.stop()]));
+    for (const release of [OLD, NEW, OLD, NEW]) {
+      expect(await group.switchTo(release)).toBeUndefined();
+      expect(await group.skein('run', 'hello', '--input={"name":"Ada"}')).toMatchObject({
+        code: 0,
+      });
+      expect(group.format()).toBe(OLD);
+    }
+    expect((await group.skein('doctor')).stdout).toContain(`until the upgrade to ${NEW}`);
+    expect(await group.skein('upgrade', 'finalize')).toMatchObject({ code: 0 });
+    expect(group.format()).toBe(NEW);
+    expect((await group.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
+
+    for (const release of [OLD, NEW]) {
+      expect(await alone.switchTo(release)).toBeUndefined();
+      expect(alone.format()).toBe(release);
+    }
+  },
+);
+
+withNats.it('a new cluster has the new format from its start', async () => {
+  const group = machine('new-group', ['up', '--nodes=2', '--threads=1']);
+  onTestFinished(group.stop);
+  expect(await group.switchTo(NEW)).toBeUndefined();
+  expect(group.format()).toBe(NEW);
+});
