@@ -1,7 +1,6 @@
 /** A node: its options, supervision tree, startup, shutdown, status and feature host. */
 
 export type { Confirmation, HaltRequest } from '../sandbox/index.ts';
-export { type DataFormats, upgradeWarnings } from './cluster/data-formats.ts';
 export type { JoinedCluster } from './cluster/join-cluster.ts';
 export { joinOrCreateCluster, memberEntryOf, readStoredCluster } from './cluster/join-cluster.ts';
 export { NodeCluster } from './cluster/node-cluster.ts';
@@ -136,3 +135,4 @@ export { type TenantChange, TenantChangeSchema } from './tenants/tenant-changes.
 export { TENANT_ROLES, type TenantAccess } from './tenants/tenant-record.ts';
 export { type TriggerRequest, TriggerRequestSchema } from './triggers/node-triggers.ts';
 export type { AnyScheduleView } from './triggers/tenant-schedules.ts';
+export { type DataFormats, upgradeWarnings } from './upgrade/data-formats.ts';

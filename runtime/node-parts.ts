@@ -44,7 +44,6 @@ import { openNodeNames } from './cluster/node-names.ts';
 import type { NodeVirtual } from './cluster/node-virtual.ts';
 import { ISOLATED_ERROR } from './cluster/node-virtual.ts';
 import type { Cluster } from './cluster/open-cluster.ts';
-import { RollingUpgrade } from './cluster/rolling-upgrade.ts';
 import { WITNESS, witnessActor } from './cluster/witness-actor.ts';
 import { NodeConfig } from './cluster-config/node-config.ts';
 import { RegistryItems } from './cluster-config/registry-items.ts';
@@ -83,6 +82,7 @@ import { NodeTenants } from './tenants/node-tenants.ts';
 import { TenantSecrets } from './tenants/tenant-secret-encryption.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
 import { openTriggers } from './triggers/open-triggers.ts';
+import { RollingUpgrade } from './upgrade/rolling-upgrade.ts';
 import type { NodeUsage } from './usage/node-usage.ts';
 import { openUsage } from './usage/open-usage.ts';
 

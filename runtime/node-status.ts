@@ -4,13 +4,13 @@ import type { SandboxStatus } from '../actors/index.ts';
 import type { Result, ThreadName } from '../contracts/index.ts';
 import { loadOf } from '../runs/index.ts';
 import type { NodeFacts, TreeReport } from '../supervisor/index.ts';
-import { upgradeWarnings } from './cluster/data-formats.ts';
 import type { NodeParts } from './node-parts.ts';
 import { supervisorReportOf } from './node-threads.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { judgeReadiness, type Readiness } from './readiness.ts';
 import { sandboxStatusOf } from './services/sandbox-managers.ts';
 import type { NodeStatus } from './skein-node.ts';
+import { upgradeWarnings } from './upgrade/data-formats.ts';
 
 /** While actors are down, the status waits only this long for the others: it is needed most then. */
 const DOWN_ANSWER_MS = 250;

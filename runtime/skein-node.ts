@@ -36,7 +36,6 @@ import type {
   ThreadGroup,
   TreeReport,
 } from '../supervisor/index.ts';
-import type { DataFormats } from './cluster/data-formats.ts';
 import type { ClusterStatus } from './cluster/open-cluster.ts';
 import type { ConfigControl } from './cluster-config/config-control.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
@@ -62,6 +61,7 @@ import type { RunStreams } from './services/run-streams.ts';
 import type { TenantStorage } from './storage/tenant-storage.ts';
 import type { NodeTenants } from './tenants/node-tenants.ts';
 import type { NodeTriggers } from './triggers/node-triggers.ts';
+import type { DataFormats } from './upgrade/data-formats.ts';
 import type { NodeUsage } from './usage/node-usage.ts';
 
 /** The status of a node, as `skein status` shows it. */

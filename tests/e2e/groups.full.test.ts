@@ -273,6 +273,14 @@ withNats.describe('a group of three node processes', () => {
     expect(durability).toBe('replicated');
     const others = [await skein(args, data.path), await skein(args, data.path)];
     const all = [run, ...others.map(({ stdout }) => JSON.parse(stdout).runId)];
+    await until(
+      'the runs are waiting',
+      async () => {
+        const { stdout } = await skein(['runs', '--state', 'waiting'], data.path);
+        return all.every((each) => stdout.includes(each));
+      },
+      60_000,
+    );
     const died = once(up, 'exit');
     up.kill('SIGKILL');
     await died;

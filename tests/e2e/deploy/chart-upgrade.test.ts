@@ -11,7 +11,7 @@ import { isInstalled } from '../../support/deployments.ts';
 import { root } from '../../support/skein-command.ts';
 
 const CHART = join(root, 'deploy/helm/skein');
-const VALUES = 'image.repository=skein,nats.urls={nats://nats},joinSecret.secretName=join';
+const VALUES = 'image.repository=skein,nats.urlsSecret.secretName=nats,joinSecret.secretName=join';
 const KINDS = {
   '/api/v1': 'Service',
   '/apis/apps/v1': 'StatefulSet',

@@ -94,6 +94,7 @@ describe("the runner's arguments", () => {
     expect(parseTestArgs(['--nightly', 'sweeps', 'install', '-t', 'drills'])).toEqual({
       stages: [...parts.sweeps, ...parts.install],
       isBare: false,
+      isJson: false,
       vitestArgs: ['-t', 'drills'],
     });
   });
@@ -113,6 +114,7 @@ describe("the runner's arguments", () => {
         { title: 'named tests', files: [file], nodeMajor: 24, nats: '2.9', allRounds: true },
       ],
       isBare: true,
+      isJson: false,
       vitestArgs: [],
     });
   });

@@ -12,6 +12,7 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
+import type { Cluster } from '../cluster/open-cluster.ts';
 import {
   FINALISED_KEY,
   isInterimFormat,
@@ -19,7 +20,6 @@ import {
   type Stores,
 } from '../data-directory/index.ts';
 import type { DataFormats } from './data-formats.ts';
-import type { Cluster } from './open-cluster.ts';
 
 export interface RollingUpgradeParts {
   readonly cluster: Pick<Cluster, 'openState' | 'commitFormat'> | undefined;
