@@ -3,7 +3,9 @@ import { appendFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 
 const file = process.env.LOADS_FILE;
-if (file !== undefined)
+// A child process inherits this script, but what it loads does not stay in the node's memory.
+process.env.LOADS_PID ??= String(process.pid);
+if (file !== undefined && process.env.LOADS_PID === String(process.pid))
   registerHooks({
     load: (url, context, next) => {
       appendFileSync(file, `${url}\n`);

@@ -2,9 +2,15 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { cachePath } from '../../../bin/cache-folder.js';
 import { root } from '../../run.ts';
 
-const checkoutOf = (commit: string): string => join(root, 'release/checkouts', commit);
+/** It lies outside this checkout, whose tools would find its sources and configuration. */
+function checkoutOf(commit: string): string {
+  const folder = cachePath('checkouts');
+  if (folder === undefined) throw new Error('there is no cache folder; set XDG_CACHE_HOME');
+  return join(folder, commit);
+}
 
 /** Up to 60d2dff7, the benchmarks were at the top of the checkout. */
 const benchOf = (checkout: string): string =>
