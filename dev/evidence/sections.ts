@@ -79,7 +79,7 @@ function profiles(steps: Steps): Content {
     if (!report) return [name, badgeOf(recorded), '', '', '', ''];
     const seeds = report.failed.length > 0 ? report.failed.map(({ seed }) => seed) : [1];
     const replays = seeds.map((seed) =>
-      element('div', code(`npx skein sim replay ${seed} --profile ${name}`)),
+      element('div', code(`node bin/skein.js sim replay ${seed} --profile ${name}`)),
     );
     const passed = `${report.seeds - report.failed.length} of ${report.seeds}`;
     return [
@@ -94,7 +94,7 @@ function profiles(steps: Steps): Content {
   return [
     element(
       'p',
-      code(`npx skein sim --profile NAME --seeds 1..${PROFILE_SEEDS} --json`),
+      code(`node bin/skein.js sim --profile NAME --seeds 1..${PROFILE_SEEDS} --json`),
       ' gives the same hash on every run. The last column replays each seed that failed, or else the first.',
     ),
     table(['Profile', 'State', 'Seeds passed', 'Virtual hours', 'Hash', 'Replay'], rows),

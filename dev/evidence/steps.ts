@@ -65,7 +65,8 @@ export function allSteps(): readonly Step[] {
     ...steps(
       'profiles',
       profiles,
-      (name) => `npx skein sim --profile ${name} --seeds 1..${PROFILE_SEEDS} --jobs 2 --json`,
+      (name) =>
+        `node bin/skein.js sim --profile ${name} --seeds 1..${PROFILE_SEEDS} --jobs 2 --json`,
     ),
     ...steps('objectives', ['group'], () => 'npm run drill -- objectives --json'),
     ...steps(

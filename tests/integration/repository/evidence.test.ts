@@ -60,7 +60,7 @@ it('shows the pass rate, unstable tests, failed seeds and the steps that have no
     '|Repeated runs of the fast tests|1|1|8|',
     '1 of 2 runs passed. Tests that failed in only some: 1.',
     '|a &lt;b&gt; test|1|',
-    '|99 of 100|2|f00|npx skein sim replay 17 --profile slow-disks|',
+    '|99 of 100|2|f00|node bin/skein.js sim replay 17 --profile slow-disks|',
     '|npm run test:nightly -- soak --json|not run|',
   ])
     expect(textOf(folder)).toContain(text);
