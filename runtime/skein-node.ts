@@ -132,10 +132,7 @@ export interface SkeinNode {
   readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal What tenants have used. */
   readonly usage: Pick<NodeUsage, 'of' | 'list'>;
-  /**
-   * Makes the cluster write this release's data format, after which it cannot be rolled back. Fails with CLUSTER_NOT_UPGRADED while a
-   * node of the previous release is running.
-   */
+  /** @internal Makes the cluster write this release's data format. Fails with CLUSTER_NOT_UPGRADED while an older node runs. */
   readonly finalizeUpgrade: () => Promise<Result<DataFormats>>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;

@@ -36,10 +36,15 @@ export const STATE_ERRORS = {
       `${d.file} was written by a newer release of Skein: its format is ${d.format}, and this release reads formats up to ${d.known}`,
     'The data was not changed. Use the newer release, or restore a `skein backup` from before the upgrade.',
   ),
-  CLUSTER_NOT_UPGRADED: badInput<{ node?: string; format: number; known: number }>(
+  CLUSTER_NOT_UPGRADED: badInput<{
+    node: string;
+    format: number;
+    known: number;
+    isUnfinalised?: true;
+  }>(
     (d) =>
-      d.node === undefined
-        ? `the cluster writes data format ${d.format} until its upgrade is finalised, and this data directory has format ${d.known}`
+      d.isUnfinalised
+        ? `the cluster writes data format ${d.format} until its upgrade is finalised, and the data directory of ${d.node} has format ${d.known}`
         : `node ${d.node} still runs a release of data format ${d.format} in this cluster, and this release writes format ${d.known}`,
     'Upgrade or stop every node of the older release. If the cluster has a rolling upgrade in progress, then run `skein upgrade finalize`. See docs/guides/upgrading.md.',
   ),

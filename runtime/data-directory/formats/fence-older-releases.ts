@@ -53,7 +53,12 @@ export async function checkOtherReleases(context: ClusterContext): Promise<Resul
   const own = pendingFormat(context.dataDir);
   if (!own.ok) return own;
   if (isInterimFormat(format.value) && own.value !== format.value)
-    return failure('CLUSTER_NOT_UPGRADED', { format: format.value, known: own.value });
+    return failure('CLUSTER_NOT_UPGRADED', {
+      node: context.signer.id,
+      format: format.value,
+      known: own.value,
+      isUnfinalised: true,
+    });
   const isShared = format.value >= OLDEST_WRITABLE_FORMAT;
   return refuseOlderNodes(context, isShared ? OLDEST_WRITABLE_FORMAT : DATA_FORMAT);
 }
