@@ -23,6 +23,7 @@ type GoalNode = Omit<
   | 'usage'
   | 'erasures'
   | 'storage'
+  | 'finalizeUpgrade'
   | 'featureRoutes'
 > & {
   readonly runs: Omit<SkeinNode['runs'], 'update' | 'stream'>;
