@@ -8,7 +8,7 @@ const SETUP = ['tests/support/report-status.ts', 'tests/support/property-seed.ts
  * These run one at a time, after all other files. A chaos experiment judges a cluster by its response times, and a sandbox host that
  * computes for many seconds lowers its priority, so that busy neighbours starve it.
  */
-const ALONE = ['tests/e2e/chaos.nightly.test.ts', 'tests/security/pictures.full.test.ts'];
+const ALONE = ['tests/e2e/chaos.nightly.test.ts', 'tests/security/pictures.nightly.test.ts'];
 
 const fastImports = new URL('./support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);

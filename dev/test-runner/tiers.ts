@@ -99,7 +99,7 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
       /\/(install|sweeps|lifecycle-model|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ??
       'long',
   );
-  const sandbox = filesOf('gate').filter(
+  const sandbox = [...filesOf('gate'), ...filesOf('full')].filter(
     (file) =>
       file.startsWith('tests/security/') &&
       contains(file, /\b(sandboxHarness|launchSpec|wrapperOf)\(/),

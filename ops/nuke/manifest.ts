@@ -1,6 +1,6 @@
 /**
  * Lists everything that Skein creates in a data directory. `skein nuke` leaves anything else alone.
- * Add every new file here; tests/integration/ops/nuke.test.ts checks the list.
+ * Add every new file here; tests/integration/ops/nuke.full.test.ts checks the list.
  */
 
 import { ALL_HEAD, OWN_HEAD } from '../../cluster/index.ts';

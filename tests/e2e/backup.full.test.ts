@@ -16,6 +16,7 @@ import {
   startSkein,
   startSkeinUp,
 } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -106,6 +107,7 @@ async function backUpAndRestore(name: string, more: readonly string[]): Promise<
 it('restores a node from a backup', () => backUpAndRestore('one', []), TEST_MS);
 withNats.it(
   'restores a group from a backup',
+  NIGHTLY,
   () => backUpAndRestore('group', ['--nodes', '2', '--threads', '1']),
   TEST_MS,
 );

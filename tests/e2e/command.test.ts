@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { refusingHost } from '../support/own-addresses.ts';
 import { dataDir, finished, root, skein, startSkein } from '../support/skein-command.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const data = dataDir();
@@ -96,7 +96,7 @@ describe('skein run', () => {
     expect(readFileSync(report, 'utf8')).toMatch(/\| package\.json \|[\s\S]*\| biome\.json \|/);
   });
 
-  it('calls a document skill once per file', FULL, async () => {
+  it('calls a document skill once per file', NIGHTLY, async () => {
     const read = ['run', 'file_parse', 'tests/fixtures/pictures/letter.png', '--quiet'];
     const { stdout } = await run(read);
     expect(JSON.parse(stdout)).toMatchObject({ name: 'letter.png', kind: 'picture' });
@@ -241,7 +241,7 @@ const names = (spans: readonly { readonly name: string }[]) => spans.map(({ name
 describe('skein up', () => {
   it(
     'serves status, runs and traces to other commands, and cleans up after Ctrl-C',
-    FULL,
+    NIGHTLY,
     async () => {
       const node = startSkein(['up', '--json', '--log', 'silent'], data.path);
       const end = finished(node);

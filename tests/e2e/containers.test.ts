@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { dataDir, finished, root } from '../support/skein-command.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const LAUNCHER = join(root, 'bin/skein.js');
@@ -37,7 +37,7 @@ describe.runIf(hasUserNamespaces)('for a user without a passwd entry or a home',
     expect(await skein('a', 'halt', '--list', '--json')).toContain('"54321@');
   });
 
-  it('starts a group, and runs, signals and cancels workflows', FULL, async () => {
+  it('starts a group, and runs, signals and cancels workflows', NIGHTLY, async () => {
     const up = start(['up', '--nodes', '2', '--threads', '1'], 'b');
     const ended = finished(up);
     onTestFinished(() => up.kill('SIGKILL'));

@@ -35,7 +35,7 @@ const absolute = (inputs: readonly number[]) =>
   inputs.map((input) => ({ input, output: Math.abs(input) }));
 const verdicts = ({ candidates }) => candidates.map(({ verdict }) => verdict);
 
-it('the example promotes the fix without a running node', async () => {
+it('the example promotes the fix without a running node', NIGHTLY, async () => {
   const example = (name: string) => `examples/evolution/${name}`;
   const evolve = (...more: string[]) =>
     ask('', 'skills', 'evolve', 'slug', ...more, '--examples', example('slugs.jsonl'));

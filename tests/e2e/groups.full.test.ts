@@ -169,54 +169,61 @@ withNats.describe('a group of three node processes', () => {
     expect((await status()).nodes[1]?.node).toBe(before.nodes[1]?.node);
   });
 
-  it('a drained node executes no runs until the drain is undone, and forwards new ones', async () => {
-    // One run per node. The drained node's run moves to another node and stays visible throughout.
-    const runs: string[] = [];
-    for (const _ of '123') {
-      const started = await skein(
-        ['run', 'sleep', '--input', '{"for":"8s"}', '--detach'],
-        data.path,
+  it(
+    'a drained node executes no runs until the drain is undone, and forwards new ones',
+    NIGHTLY,
+    async () => {
+      // One run per node. The drained node's run moves to another node and stays visible throughout.
+      const runs: string[] = [];
+      for (const _ of '123') {
+        const started = await skein(
+          ['run', 'sleep', '--input', '{"for":"8s"}', '--detach'],
+          data.path,
+        );
+        runs.push(started.stdout.trim());
+      }
+      const drained = await skein(['drain', 'n3'], data.path);
+      expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('n3 drained') });
+      expect(reportOf('drain')).toMatchObject({ outcome: 'done', facts: { node: 'n3' } });
+      await until(
+        'the status shows n3 as drained',
+        async () => (await states()) === 'ready ready drained',
       );
-      runs.push(started.stdout.trim());
-    }
-    const drained = await skein(['drain', 'n3'], data.path);
-    expect(drained).toMatchObject({ code: 0, stdout: expect.stringContaining('n3 drained') });
-    expect(reportOf('drain')).toMatchObject({ outcome: 'done', facts: { node: 'n3' } });
-    await until(
-      'the status shows n3 as drained',
-      async () => (await states()) === 'ready ready drained',
-    );
-    await until('n1 sees n3 draining', async () => (await seenBy('n1', 'n3')) === 'draining');
-    for (const run of runs)
-      await until('the run has succeeded', async () => {
-        const shown = await skein(['runs', 'show', run, '--json'], data.path);
-        expect(shown.code, shown.stdout).toBe(0);
-        return JSON.parse(shown.stdout).run.state === 'succeeded';
-      });
-    const alone = new ControlClient(join(data.path, 'nodes/n3'));
-    const [n1, n2, n3] = (await status()).nodes.map(({ node }) => node);
-    /** Sends a run to n3, and returns the node that executed it. */
-    const executorViaN3 = async () => {
-      const request = {
-        target: { kind: 'skill', skill: 'hello' },
-        input: { name: 'you' },
-      } as const;
-      const { outcome } = valueIn(await alone.run(request, () => undefined));
-      expect(outcome).toMatchObject({ ok: true });
-      const query = { kind: 'run', run: outcome.correlationId };
-      return valueIn(await alone.post<RunReport>('/v1/queries', query)).run.node;
-    };
-    expect([n1, n2]).toContain(await executorViaN3());
-    expect(await oneRun()).toMatchObject({ runs: 1, failed: [] });
-    expect((await skein(['drain', 'n3', '--undo'], data.path)).code).toBe(0);
-    await until('all nodes are ready again', async () => (await states()) === 'ready ready ready');
-    await until('n1 sees n3 ready', async () => (await seenBy('n1', 'n3')) === 'ready');
-    await until('n3 executes runs again', async () => (await executorViaN3()) === n3);
-    expect(await skein(['drain', 'n9'], data.path)).toMatchObject({ code: 2 });
-    const withoutName = await skein(['drain'], data.path);
-    expect(withoutName).toMatchObject({ code: 2, stdout: '' });
-    expect(withoutName.stderr).toContain('expected one of n1, n2, n3');
-  });
+      await until('n1 sees n3 draining', async () => (await seenBy('n1', 'n3')) === 'draining');
+      for (const run of runs)
+        await until('the run has succeeded', async () => {
+          const shown = await skein(['runs', 'show', run, '--json'], data.path);
+          expect(shown.code, shown.stdout).toBe(0);
+          return JSON.parse(shown.stdout).run.state === 'succeeded';
+        });
+      const alone = new ControlClient(join(data.path, 'nodes/n3'));
+      const [n1, n2, n3] = (await status()).nodes.map(({ node }) => node);
+      /** Sends a run to n3, and returns the node that executed it. */
+      const executorViaN3 = async () => {
+        const request = {
+          target: { kind: 'skill', skill: 'hello' },
+          input: { name: 'you' },
+        } as const;
+        const { outcome } = valueIn(await alone.run(request, () => undefined));
+        expect(outcome).toMatchObject({ ok: true });
+        const query = { kind: 'run', run: outcome.correlationId };
+        return valueIn(await alone.post<RunReport>('/v1/queries', query)).run.node;
+      };
+      expect([n1, n2]).toContain(await executorViaN3());
+      expect(await oneRun()).toMatchObject({ runs: 1, failed: [] });
+      expect((await skein(['drain', 'n3', '--undo'], data.path)).code).toBe(0);
+      await until(
+        'all nodes are ready again',
+        async () => (await states()) === 'ready ready ready',
+      );
+      await until('n1 sees n3 ready', async () => (await seenBy('n1', 'n3')) === 'ready');
+      await until('n3 executes runs again', async () => (await executorViaN3()) === n3);
+      expect(await skein(['drain', 'n9'], data.path)).toMatchObject({ code: 2 });
+      const withoutName = await skein(['drain'], data.path);
+      expect(withoutName).toMatchObject({ code: 2, stdout: '' });
+      expect(withoutName.stderr).toContain('expected one of n1, n2, n3');
+    },
+  );
 
   it('halts one node by name while the others keep working, then halts each locally until released', async () => {
     const halt = async (...args: readonly string[]) => {
@@ -317,31 +324,35 @@ withNats.describe('a group of three node processes', () => {
     expect(followed).toMatchObject({ code: 0 });
   });
 
-  it('--recover-journal starts a node with a damaged journal, and no run is lost or unpaused', async () => {
-    // The supervisor's output shows the startup phase that a slow node has reached.
-    onTestFailed(() => console.error(output));
-    const args = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
-    const runs: string[] = [];
-    for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
-    await skein(['runs', 'pause', ...runs], data.path);
-    const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
-    // The node is paused, so that it neither writes nor restarts meanwhile. Its write-ahead log is
-    // damaged too, because SQLite can restore the whole database from it.
-    await pauseProcess(pid as number);
-    for (const file of ['journal.db', 'journal.db-wal'])
-      writeFileSync(join(folder ?? '', file), 'damaged');
-    process.kill(pid as number, 'SIGKILL');
-    await until('the node stays down', async () => (await states()) === 'ready failed ready');
-    const redeploy = await skein(['redeploy', '--recover-journal'], data.path);
-    expect(redeploy).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining('1 node replaced'),
-    });
-    expect((await pids())[0]).toBeGreaterThan(0);
-    const paused = await skein(['runs', '--state', 'paused'], data.path);
-    for (const run of runs) expect(paused.stdout).toContain(run);
-    expect(await skein(['redeploy', '--recover-journal'], data.path)).toMatchObject({ code: 2 });
-  });
+  it(
+    '--recover-journal starts a node with a damaged journal, and no run is lost or unpaused',
+    NIGHTLY,
+    async () => {
+      // The supervisor's output shows the startup phase that a slow node has reached.
+      onTestFailed(() => console.error(output));
+      const args = ['run', 'signal', '--detach', '--quiet', '--input', '{"name":"go"}'];
+      const runs: string[] = [];
+      for (let at = 0; at < 3; at++) runs.push((await skein(args, data.path)).stdout.trim());
+      await skein(['runs', 'pause', ...runs], data.path);
+      const { pid, dataDir: folder } = (await status()).nodes[1] ?? {};
+      // The node is paused, so that it neither writes nor restarts meanwhile. Its write-ahead log is
+      // damaged too, because SQLite can restore the whole database from it.
+      await pauseProcess(pid as number);
+      for (const file of ['journal.db', 'journal.db-wal'])
+        writeFileSync(join(folder ?? '', file), 'damaged');
+      process.kill(pid as number, 'SIGKILL');
+      await until('the node stays down', async () => (await states()) === 'ready failed ready');
+      const redeploy = await skein(['redeploy', '--recover-journal'], data.path);
+      expect(redeploy).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('1 node replaced'),
+      });
+      expect((await pids())[0]).toBeGreaterThan(0);
+      const paused = await skein(['runs', '--state', 'paused'], data.path);
+      for (const run of runs) expect(paused.stdout).toContain(run);
+      expect(await skein(['redeploy', '--recover-journal'], data.path)).toMatchObject({ code: 2 });
+    },
+  );
 
   it('leaves the nodes running when a redeploy names different nodes', async () => {
     const file = join(data.path, 'other.yaml');
@@ -404,6 +415,7 @@ withNats.describe('skein up -f', () => {
 
 withNats.it(
   'invite and doctor work without the NATS password, which is neither stored nor printed',
+  NIGHTLY,
   async () => {
     const own = dataDir();
     const server = await startExternalNats((folder) => [

@@ -198,7 +198,7 @@ withNats.it(
 
 withNats.it(
   'a group of format 1 on an external NATS opens intact once its old nodes have stopped',
-  NIGHTLY,
+  { ...NIGHTLY, timeout: SLOW_MS },
   async () => {
     const fixture = unpack(1, 'group');
     const external = join(fixture.folder, 'external-nats');
@@ -232,11 +232,11 @@ withNats.it(
 
     await expectIntact(fixture, up(fixture, ...flags));
   },
-  SLOW_MS,
 );
 
 withNats.it(
   'a group of format 2 opens intact and resumes its runs',
+  { ...NIGHTLY, timeout: SLOW_MS },
   async () => {
     const fixture = unpack(2, 'group');
     await expectHistory(fixture);
@@ -254,17 +254,21 @@ withNats.it(
     await runIn('sleeps briefly', 'succeeded');
     expect((await ask(fixture, 'memory', 'clerk')).facts).toEqual(fixture.expected.memory.facts);
   },
-  SLOW_MS,
 );
 
-withNats.it.each([3, 4, 5])(
-  'a group of format %i opens intact',
-  async (format) => {
-    const fixture = unpack(format, 'group');
-    await expectIntact(fixture, up(fixture));
-  },
-  SLOW_MS,
-);
+for (const [format, tier] of [
+  [3, NIGHTLY],
+  [4, {}],
+  [5, NIGHTLY],
+])
+  withNats.it(
+    `a group of format ${format} opens intact`,
+    { ...tier, timeout: SLOW_MS },
+    async () => {
+      const fixture = unpack(format, 'group');
+      await expectIntact(fixture, up(fixture));
+    },
+  );
 
 it(
   'commands refuse a group of a newer format, and leave it untouched',

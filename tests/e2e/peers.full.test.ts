@@ -24,7 +24,7 @@ it('keeps the key and the comments in peers.yaml, and writes no invalid entry', 
   expect(readFileSync(file, 'utf8')).toBe(before);
 });
 
-it('adds a running peer from its URL, and lets no card replace its key', async () => {
+it('adds a running peer from its URL, and lets no card replace its key', NIGHTLY, async () => {
   const [home, mill] = ['by-card', 'with-card'].map((name) => join(folder.path, name));
   const url = `http://127.0.0.1:${await freePort()}`;
   const homeKey = (await skein(['peers', 'init', 'home'], home)).stdout.trim();

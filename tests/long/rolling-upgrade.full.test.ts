@@ -10,6 +10,7 @@ import { startTestNats } from '../support/nats.ts';
 import { installNextRelease } from '../support/next-release.ts';
 import { freePort } from '../support/ports.ts';
 import { dataDir, finished, root, startSkein } from '../support/skein-command.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -104,6 +105,7 @@ function startLoad(app) {
 
 withNats.it(
   'a cluster under load rolls forward, back and forward again, and changes its format only when that is finalised',
+  NIGHTLY,
   async () => {
     const nats = await startTestNats();
     onTestFinished(nats.close);

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import type { KeyValue } from '../../contracts/index.ts';
 import type { LogLine } from '../../sandbox/index.ts';
 import { handlerOf, sandboxHarness } from '../support/sandbox.ts';
-import { FULL } from '../support/tiers.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 
 interface Write {
   readonly space: string;
@@ -166,7 +166,7 @@ describe('host calls', () => {
     expect(report.usage.hostCalls).toBeLessThanOrEqual(10);
   });
 
-  test('made near stack overflow do not break the host', FULL, async () => {
+  test('made near stack overflow do not break the host', NIGHTLY, async () => {
     const report = await world.attack(
       handlerOf(
         "const f = () => { try { f(); } catch {} ctx.kv.get('k').catch(() => {}); }; try { f(); } catch {} await ctx.kv.get('k').catch(() => {}); return 1;",

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { testAsSkillAndCode } from '../support/attacks-as-code.ts';
 import { type Attack, handlerOf, sandboxHarness } from '../support/sandbox.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 
 /** Allows enough time for memory to be the first limit hit. */
 const generous = { resources: { cpuMs: 20_000, wallMs: 30_000 } };
@@ -51,8 +51,8 @@ describe('the memory limit ends', () => {
     },
   ]);
 
-  describe('after seconds of garbage collection', FULL, () => {
-    testAsSkillAndCode(world, FULL, [
+  describe('after seconds of garbage collection', NIGHTLY, () => {
+    testAsSkillAndCode(world, NIGHTLY, [
       {
         ...exhausts(
           'a growing map',

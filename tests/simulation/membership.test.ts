@@ -168,7 +168,7 @@ describe('membership', () => {
     expect([...views()]).toEqual([expectedView()]);
   });
 
-  it('converges again after random faults are healed', FULL, async () => {
+  it('converges again after random faults are healed', NIGHTLY, async () => {
     for (let seed = 1; seed <= rounds(60); seed++) {
       const {
         time,
@@ -218,7 +218,7 @@ describe('membership', () => {
     }
   });
 
-  it('bounds its traffic when all nodes start at once', FULL, async () => {
+  it('bounds its traffic when all nodes start at once', NIGHTLY, async () => {
     const size = 80;
     const { time, alive, views, truth: expectedView, gone } = cluster(size, 'flood');
     await time.advance(5_000);
@@ -232,7 +232,7 @@ describe('membership', () => {
     expect(gone).toEqual([]);
   });
 
-  it('converges within three seconds after the last of 100 staggered starts', FULL, async () => {
+  it('converges within three seconds after the last of 100 staggered starts', NIGHTLY, async () => {
     const { time, views, truth: expectedView, gone } = cluster(100, 'join', 1_500);
     await time.advance(4_500);
     expect([...views()]).toEqual([expectedView()]);
@@ -264,7 +264,7 @@ describe('membership', () => {
     expect(known?.facts).toEqual(facts);
   });
 
-  it('keeps per-node traffic flat as the cluster grows', FULL, async () => {
+  it('keeps per-node traffic flat as the cluster grows', NIGHTLY, async () => {
     const bytesPerSecond: number[] = [];
     for (const size of [5, 20, 50]) {
       const { time, alive } = cluster(size, 'traffic');

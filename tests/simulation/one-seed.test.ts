@@ -2,16 +2,21 @@
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
 import { simulate, sweep } from '../../chaos/index.ts';
+import { FULL } from '../support/tiers.ts';
 
-it('a simulated cluster violates no invariant and replays identically in any directory', async () => {
-  const range = { first: 2_001, last: 2_001, forMs: 5_000 };
-  const report = await sweep(range);
-  expect(report).toMatchObject({ failed: [], seeds: 1 });
-  const before = process.cwd();
-  onTestFinished(() => process.chdir(before));
-  process.chdir(tmpdir());
-  expect(await sweep(range)).toEqual(report);
-});
+it(
+  'a simulated cluster violates no invariant and replays identically in any directory',
+  FULL,
+  async () => {
+    const range = { first: 2_001, last: 2_001, forMs: 5_000 };
+    const report = await sweep(range);
+    expect(report).toMatchObject({ failed: [], seeds: 1 });
+    const before = process.cwd();
+    onTestFinished(() => process.chdir(before));
+    process.chdir(tmpdir());
+    expect(await sweep(range)).toEqual(report);
+  },
+);
 
 it('a node that is cut off before its links have connected loses no message silently', async () => {
   const isolation = { atMs: 0, fault: 'isolate', target: 'n-2', attributes: {}, forMs: 7_000 };

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { type FaultPlan, loadProfile, readFaultPlan, simulate } from '../../chaos/index.ts';
 import { PEER_ACTORS, SERVICE_ACTORS, valueIn } from '../../contracts/index.ts';
-import { FULL } from '../support/tiers.ts';
+import { FULL, NIGHTLY } from '../support/tiers.ts';
 
 const planOf = (faults: NonNullable<FaultPlan['faults']>): FaultPlan => ({
   version: 1,
@@ -33,7 +33,7 @@ it('every system actor can be killed without violating an invariant', FULL, asyn
   expect(actors.filter((actor) => restartsIn(lines, actor) !== 2)).toEqual([]);
 });
 
-it('killing gossip gets no healthy node suspected, even in a cluster of two', FULL, async () => {
+it('killing gossip gets no healthy node suspected, even in a cluster of two', NIGHTLY, async () => {
   const plan = { ...valueIn(await loadProfile('crashing-gossip')), workload: 'cluster' } as const;
   const { violations, lines } = await simulate({
     seed: 2,
@@ -51,7 +51,7 @@ it('killing gossip gets no healthy node suspected, even in a cluster of two', FU
 
 it(
   'a restarted gossip actor detects a node that crashed just before the restart',
-  FULL,
+  NIGHTLY,
   async () => {
     const plan = planOf([
       { fault: 'crash-node', atMs: 2_000, forMs: 60_000, target: { names: ['n-2'] } },
@@ -73,7 +73,7 @@ it(
 
 it(
   'gossip that keeps failing takes its thread down, and the next thread rejoins',
-  FULL,
+  NIGHTLY,
   async () => {
     const kills = Array.from({ length: 21 }, (_, at) => ({
       fault: 'kill-actor',

@@ -65,7 +65,7 @@ describe('virtual actors', () => {
 
   it(
     'have one activation and recover when the shared state loses acknowledged writes',
-    FULL,
+    NIGHTLY,
     async () => {
       const terms = { isStateForgetful: true };
       for (let seed = 1; seed <= SEEDS / 4; seed++) {

@@ -8,6 +8,7 @@ import { defineDurableActor, typed } from '../../../entry/actor.ts';
 import { type ConnectionOptions, SkeinClient } from '../../../entry/client.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startActorGateway } from '../../support/actor-gateway.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const feed = defineDurableActor({
@@ -227,22 +228,26 @@ it("refuses subscriptions beyond a tenant's share of the limit", async () => {
   other.close();
 });
 
-it('holds more subscriptions than the limits on requests and connections, and still serves requests', async () => {
-  const streams: Awaited<ReturnType<typeof openStream>>[] = [];
-  for (let batch = 0; batch < 21; batch++)
-    streams.push(
-      ...(await Promise.all(range(1, 200).map((at) => openStream(url, `key=i${at % 20}`)))),
+it(
+  'holds more subscriptions than the limits on requests and connections, and still serves requests',
+  NIGHTLY,
+  async () => {
+    const streams: Awaited<ReturnType<typeof openStream>>[] = [];
+    for (let batch = 0; batch < 21; batch++)
+      streams.push(
+        ...(await Promise.all(range(1, 200).map((at) => openStream(url, `key=i${at % 20}`)))),
+      );
+    await untilOpen(4_200);
+    expect(await ada.caller()).toMatchObject({ tenant: 'ada' });
+    for (const stream of streams) stream.read();
+    await Promise.all(range(0, 19).map((at) => publish(`i${at}`)));
+    await until('all have the event', () =>
+      streams.every(({ text }) => text.includes('"sequence":1')),
     );
-  await untilOpen(4_200);
-  expect(await ada.caller()).toMatchObject({ tenant: 'ada' });
-  for (const stream of streams) stream.read();
-  await Promise.all(range(0, 19).map((at) => publish(`i${at}`)));
-  await until('all have the event', () =>
-    streams.every(({ text }) => text.includes('"sequence":1')),
-  );
-  for (const stream of streams) stream.close();
-  await untilOpen(0);
-});
+    for (const stream of streams) stream.close();
+    await untilOpen(0);
+  },
+);
 
 it('resumes after a restart of the node', async () => {
   await publish('j');

@@ -14,6 +14,7 @@ import { NatsNodes } from '../../support/nats-nodes.ts';
 import { freePort } from '../../support/ports.ts';
 import { greet, serveNode, startWaiting } from '../../support/run-gateway.ts';
 import { dataDir as commandDataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -196,57 +197,61 @@ describe('a standalone node', () => {
 });
 
 withNats.describe('a cluster', () => {
-  it('gives the same lists, figures and schedules on nodes with separate data directories', async () => {
-    await using nodes = await NatsNodes.open();
-    const a = await nodes.start('a', { schedules });
-    await using apiA = await serveNode(a, nodes.dataDir('a'));
-    await using apiB = await serveNode(await nodes.start('b'), nodes.dataDir('b'));
-    const c = await nodes.start('c');
-    const clients = [apiA.clientOf('ada'), apiB.clientOf('ada')] as const;
-    for (const client of clients) {
-      await greet(client, 'x', { team: 'a' });
-      await greet(client, '', { team: 'b' });
-      await startWaiting(client, { team: 'a' });
-    }
-    await greet(apiB.clientOf('eve'), 'e', { team: 'a' });
-    const target = { kind: 'skill', skill: 'hello' } as const;
-    await c.execute({ target, tenant: 'ada', input: { name: 'c' }, labels: { team: 'a' } });
-    const window = { since: new Date(Date.now() - 3_600_000).toISOString(), bucketMs: 1_500_000 };
-    const figures = await clients[0].statistics(window);
-    expect(figures.total.states).toEqual({ ...NO_RUNS, succeeded: 3, failed: 2, waiting: 2 });
-    const own = valueIn(await a.query({ kind: 'run-statistics', tenant: 'ada', isHere: true }));
-    expect(own[0]?.states.succeeded ?? 0).toBeLessThan(3);
-    const expectSameEverywhere = async (): Promise<void> => {
+  it(
+    'gives the same lists, figures and schedules on nodes with separate data directories',
+    NIGHTLY,
+    async () => {
+      await using nodes = await NatsNodes.open();
+      const a = await nodes.start('a', { schedules });
+      await using apiA = await serveNode(a, nodes.dataDir('a'));
+      await using apiB = await serveNode(await nodes.start('b'), nodes.dataDir('b'));
+      const c = await nodes.start('c');
+      const clients = [apiA.clientOf('ada'), apiB.clientOf('ada')] as const;
       for (const client of clients) {
-        expect(await client.statistics(window)).toEqual(figures);
-        expect((await client.statistics({ labels: ['team=a'] })).total.runs).toBe(5);
-        const { plans } = await client.statistics({ by: 'plan' });
-        expect(plans?.map(({ runs }) => runs)).toEqual([4, 2, 1]);
-        for (const { id } of (await client.list()).runs)
-          expect((await client.list({ idPrefix: id.slice(0, 12) })).runs).toMatchObject([{ id }]);
+        await greet(client, 'x', { team: 'a' });
+        await greet(client, '', { team: 'b' });
+        await startWaiting(client, { team: 'a' });
       }
-      expect(await paged(clients, { labels: ['team=a'] })).toHaveLength(5);
-      await expectOrders(clients, 7);
-    };
-    await expectSameEverywhere();
+      await greet(apiB.clientOf('eve'), 'e', { team: 'a' });
+      const target = { kind: 'skill', skill: 'hello' } as const;
+      await c.execute({ target, tenant: 'ada', input: { name: 'c' }, labels: { team: 'a' } });
+      const window = { since: new Date(Date.now() - 3_600_000).toISOString(), bucketMs: 1_500_000 };
+      const figures = await clients[0].statistics(window);
+      expect(figures.total.states).toEqual({ ...NO_RUNS, succeeded: 3, failed: 2, waiting: 2 });
+      const own = valueIn(await a.query({ kind: 'run-statistics', tenant: 'ada', isHere: true }));
+      expect(own[0]?.states.succeeded ?? 0).toBeLessThan(3);
+      const expectSameEverywhere = async (): Promise<void> => {
+        for (const client of clients) {
+          expect(await client.statistics(window)).toEqual(figures);
+          expect((await client.statistics({ labels: ['team=a'] })).total.runs).toBe(5);
+          const { plans } = await client.statistics({ by: 'plan' });
+          expect(plans?.map(({ runs }) => runs)).toEqual([4, 2, 1]);
+          for (const { id } of (await client.list()).runs)
+            expect((await client.list({ idPrefix: id.slice(0, 12) })).runs).toMatchObject([{ id }]);
+        }
+        expect(await paged(clients, { labels: ['team=a'] })).toHaveLength(5);
+        await expectOrders(clients, 7);
+      };
+      await expectSameEverywhere();
 
-    // No answer may miss or repeat a run while the partitions move.
-    let isMoving = true;
-    const moved = nodes
-      .stop('c')
-      .then(() => nodes.balanced())
-      .finally(() => {
-        isMoving = false;
-      });
-    while (isMoving) expect(await clients[1].statistics(window)).toEqual(figures);
-    await moved;
-    await expectSameEverywhere();
+      // No answer may miss or repeat a run while the partitions move.
+      let isMoving = true;
+      const moved = nodes
+        .stop('c')
+        .then(() => nodes.balanced())
+        .finally(() => {
+          isMoving = false;
+        });
+      while (isMoving) expect(await clients[1].statistics(window)).toEqual(figures);
+      await moved;
+      await expectSameEverywhere();
 
-    const [first, second] = [apiA.clientOf('cron'), apiB.clientOf('cron')];
-    await until('node b has the schedule', async () => (await second.schedules()).length === 1);
-    await second.pauseSchedule('leap');
-    expect(await first.schedules()).toMatchObject([{ name: 'leap', isPaused: true }]);
-  });
+      const [first, second] = [apiA.clientOf('cron'), apiB.clientOf('cron')];
+      await until('node b has the schedule', async () => (await second.schedules()).length === 1);
+      await second.pauseSchedule('leap');
+      expect(await first.schedules()).toMatchObject([{ name: 'leap', isPaused: true }]);
+    },
+  );
 
   it('answers for all nodes of a group', { timeout: 240_000 }, async () => {
     const data = commandDataDir();

@@ -9,6 +9,7 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { startTestNats, type TestNats } from '../../support/nats.ts';
 import { ownedBy } from '../../support/nats-nodes.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -166,38 +167,37 @@ withNats.describe('a cluster with a join secret', () => {
     SLOW_MS,
   );
 
-  it(
-    'takes back a node that has only an old copy of its key, and reports a second one with that key',
-    async () => {
-      const key = fs.readFileSync(join(root, 'd', 'node.key'));
-      const withKey = (name: string): Promise<SkeinNode> => {
-        fs.mkdirSync(join(root, name), { mode: 0o700 });
-        fs.writeFileSync(join(root, name, 'node.key'), key, { mode: 0o600 });
-        return start(name);
-      };
-      const { id } = nodeNamed('d');
-      // The other node sees incarnation 3, and the copy would continue with 2.
-      for (let restart = 0; restart < 2; restart++) {
-        await stop('d');
-        await start('d');
-        await balanced();
-      }
+  it('takes back a node that has only an old copy of its key, and reports a second one with that key', {
+    ...NIGHTLY,
+    timeout: SLOW_MS,
+  }, async () => {
+    const key = fs.readFileSync(join(root, 'd', 'node.key'));
+    const withKey = (name: string): Promise<SkeinNode> => {
+      fs.mkdirSync(join(root, name), { mode: 0o700 });
+      fs.writeFileSync(join(root, name, 'node.key'), key, { mode: 0o600 });
+      return start(name);
+    };
+    const { id } = nodeNamed('d');
+    // The other node sees incarnation 3, and the copy would continue with 2.
+    for (let restart = 0; restart < 2; restart++) {
       await stop('d');
-      const returned = await withKey('returned');
-      expect(returned.id).toBe(id);
+      await start('d');
       await balanced();
-      for (let actor = 0; actor < ACTORS; actor++)
-        expect(await returned.virtual.get(ledger, `${actor}`).ask('read')).toMatchObject({
-          kind: 'answered',
-        });
-      await readyzSays(returned, 200);
+    }
+    await stop('d');
+    const returned = await withKey('returned');
+    expect(returned.id).toBe(id);
+    await balanced();
+    for (let actor = 0; actor < ACTORS; actor++)
+      expect(await returned.virtual.get(ledger, `${actor}`).ask('read')).toMatchObject({
+        kind: 'answered',
+      });
+    await readyzSays(returned, 200);
 
-      await withKey('twin');
-      await readyzSays(returned, 503, "another process has started with this node's key");
-      await Promise.all(['returned', 'twin'].map(stop));
-    },
-    SLOW_MS,
-  );
+    await withKey('twin');
+    await readyzSays(returned, 503, "another process has started with this node's key");
+    await Promise.all(['returned', 'twin'].map(stop));
+  });
 
   it(
     'admits a node group, and reports a revoked secret and a forced removal in /readyz',

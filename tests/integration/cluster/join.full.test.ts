@@ -28,6 +28,7 @@ import { HaltFolder, signOrder } from '../../../sandbox/index.ts';
 import { nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -138,6 +139,7 @@ withNats.it(
 
 withNats.it(
   'a cluster restarts on the same NATS port, or fails if that port is taken',
+  NIGHTLY,
   async () => {
     const one = valueIn(await start('one', { cluster: 'shop' }));
     const port = Number(new URL(one.access.url).port);

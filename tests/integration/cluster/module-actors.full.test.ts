@@ -11,6 +11,7 @@ import { loadSkillPackage } from '../../../skills/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { relayOf } from '../../fixtures/relay-actor.ts';
 import { counterModule } from '../../support/counter-module.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -62,28 +63,32 @@ withNats.it(
   },
 );
 
-withNats.it('ends a call cycle across nodes with DEADLOCK, with the default timeouts', async () => {
-  const first = await startMember(undefined, 'cycles');
-  const hosts = [first, await startMember(first)];
-  const caller = await startMember(first);
-  const file = join(import.meta.dirname, '../../fixtures/relay-actor.ts');
-  const relay = valueIn(await loadSkillPackage(file));
-  for (const host of hosts) {
-    valueIn(await host.register(relay));
-    valueIn(await host.actors.register(relayOf('trusted-relay')));
-  }
-  for (const skill of ['relay', 'trusted-relay']) {
-    const pass = (key: string, payload: readonly string[]) =>
-      caller.actors.ask({ skill, key, type: 'pass', payload });
-    let tried = 0;
-    const [here, there] = await until('each host has an actor', async () => {
-      await pass(`k${tried++}`, []);
-      const keys = hosts.map(
-        ({ actors }) => actors.active().find((each) => each.skill === skill)?.key,
-      );
-      return keys.every((key) => key !== undefined) && (keys as [string, string]);
-    });
-    for (const path of [[here], [there, here], [there, 'third', here]])
-      expect(codeIn(await pass(here, path))).toBe('DEADLOCK');
-  }
-});
+withNats.it(
+  'ends a call cycle across nodes with DEADLOCK, with the default timeouts',
+  NIGHTLY,
+  async () => {
+    const first = await startMember(undefined, 'cycles');
+    const hosts = [first, await startMember(first)];
+    const caller = await startMember(first);
+    const file = join(import.meta.dirname, '../../fixtures/relay-actor.ts');
+    const relay = valueIn(await loadSkillPackage(file));
+    for (const host of hosts) {
+      valueIn(await host.register(relay));
+      valueIn(await host.actors.register(relayOf('trusted-relay')));
+    }
+    for (const skill of ['relay', 'trusted-relay']) {
+      const pass = (key: string, payload: readonly string[]) =>
+        caller.actors.ask({ skill, key, type: 'pass', payload });
+      let tried = 0;
+      const [here, there] = await until('each host has an actor', async () => {
+        await pass(`k${tried++}`, []);
+        const keys = hosts.map(
+          ({ actors }) => actors.active().find((each) => each.skill === skill)?.key,
+        );
+        return keys.every((key) => key !== undefined) && (keys as [string, string]);
+      });
+      for (const path of [[here], [there, here], [there, 'third', here]])
+        expect(codeIn(await pass(here, path))).toBe('DEADLOCK');
+    }
+  },
+);

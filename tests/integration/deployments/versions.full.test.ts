@@ -3,6 +3,7 @@ import { type TenantId, valueIn } from '../../../contracts/index.ts';
 import { type App, connect } from '../../../entry/app.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { serveNode } from '../../support/run-gateway.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { untilState, workflowNode } from '../../support/workflows.ts';
 import { folderWith, removeFolders, shop } from './shop.ts';
@@ -148,10 +149,13 @@ test('another tenant neither sees nor runs a deployment, and may use its names',
   expect(await resultOf(v2, 'addItem')).toMatch(/^v2/);
 }, 30_000);
 
-test('a replica restores its deleted version, which does not become current', async () => {
+test('a replica restores its deleted version, which does not become current', {
+  ...NIGHTLY,
+  timeout: 60_000,
+}, async () => {
   await using old = await replica('late', 'v1');
   valueIn(await node.deployments.remove('late', 'shop', by));
   await using _ = await replica('late', 'v2');
   expect(await resultOf(old, 'whichRelease')).toBe('v1');
   expect(await resultOf(old, 'addItem')).toBe('v2:1');
-}, 60_000);
+});

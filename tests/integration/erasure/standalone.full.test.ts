@@ -6,6 +6,7 @@ import { type App, connect } from '../../../entry/app.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { searchFolder } from '../../support/marker-search.ts';
 import { serveNode } from '../../support/run-gateway.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { workflowNode } from '../../support/workflows.ts';
 import { folderWith, removeFolders } from '../deployments/shop.ts';
@@ -132,7 +133,10 @@ test('an unclear target and a weak key are refused', async () => {
   expect(withoutHeader.status).toBe(400);
 });
 
-test('the deletion of a tenant continues after a restart, and its name starts empty', async () => {
+test('the deletion of a tenant continues after a restart, and its name starts empty', {
+  ...NIGHTLY,
+  timeout: 180_000,
+}, async () => {
   await storeMarkedData(app.tenant('acme'), 'ACMEMARK');
   await storeMarkedData(app.tenant('acme.eu'), 'OTHERMARK');
   await Promise.all(
@@ -163,4 +167,4 @@ test('the deletion of a tenant continues after a restart, and its name starts em
     expect(await (await app.tenant(name).start('keep', mark)).result()).toBe(value);
     expect(await app.tenant(name).actor('box', `${mark}-actorkey 0`).call.put(mark)).toBe(puts);
   }
-}, 180_000);
+});

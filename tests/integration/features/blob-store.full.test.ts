@@ -18,6 +18,7 @@ import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { signedPackage, signerKey, signerLine, signersFile } from '../../support/packages.ts';
 import { dataDir, skein, startSkeinUp } from '../../support/skein-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -52,7 +53,10 @@ const PLAN = {
   output: '${steps.copy}',
 } as unknown as Plan;
 
-it('moves the values of finished runs to the store, and restores them for a retry or a fork', async () => {
+it('moves the values of finished runs to the store, and restores them for a retry or a fork', {
+  ...NIGHTLY,
+  timeout: 240_000,
+}, async () => {
   const [data, store] = [join(folder.path, 'one'), join(folder.path, 'store')];
   mkdirSync(store);
   const options = { dataDir: data, store, metrics: { port: 0 } };
@@ -123,7 +127,7 @@ it('moves the values of finished runs to the store, and restores them for a retr
   node = await start({ dataDir: data });
   expect(await finish(bad)).toContain(`bad ${TEXT}`);
   expect(await finish(fork.runId)).toContain(`good ${TEXT}`);
-}, 240_000);
+});
 
 withNats.it(
   'a package reaches other nodes through the store, unless its stored copy was modified',

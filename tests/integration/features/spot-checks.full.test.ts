@@ -9,6 +9,7 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -33,6 +34,7 @@ const PROBE = `export default async function probe(input, ctx) {
 
 withNats.it(
   'an honest node passes spot checks, although its limits, randomness, time and stores differ',
+  NIGHTLY,
   async () => {
     const probe = {
       name: 'probe',

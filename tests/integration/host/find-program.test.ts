@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { findProgram, hasProgram } from '../../../host/index.ts';
-import { FULL } from '../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../support/tiers.ts';
 
 const cacheDir = mkdtempSync(join(tmpdir(), 'skein-programs-'));
 afterAll(() => rmSync(cacheDir, { recursive: true }));
@@ -30,7 +30,7 @@ it.runIf(hasDebianTools)(
   },
 );
 
-it('names the install command for a program that it cannot download', FULL, async () => {
+it('names the install command for a program that it cannot download', NIGHTLY, async () => {
   const wanted = { program: 'no-such-program', debianPackage: 'no-such-package', cacheDir };
   const found = await findProgram(wanted);
   expect(found).toMatchObject({ ok: false, error: { code: 'PROGRAM_MISSING' } });

@@ -14,6 +14,7 @@ import { startTestNats } from '../../support/nats.ts';
 import { startSuspended } from '../../support/nats-nodes.ts';
 import { dataDir } from '../../support/skein-command.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -122,6 +123,7 @@ withNats.it(
 
 withNats.it(
   'a node refuses a NATS that is empty or rolled back, until the data returns or the loss is accepted',
+  { ...NIGHTLY, timeout: TEST_MS },
   async () => {
     const first = await newNats();
     const { at, start, stopAll } = machines();
@@ -182,5 +184,4 @@ withNats.it(
       await server.close();
     }
   },
-  TEST_MS,
 );

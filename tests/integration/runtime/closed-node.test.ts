@@ -10,7 +10,7 @@ import { findProgram } from '../../../host/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { freePort } from '../../support/ports.ts';
 import { finished, root } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -102,7 +102,7 @@ const program = ({ url, pid }, signal) => `
 
 withNats.it.each(['SIGSTOP', 'SIGKILL'])(
   'lets the program exit although its NATS server got %s',
-  { ...FULL, timeout: 120_000 },
+  { ...NIGHTLY, timeout: 120_000 },
   async (signal) => {
     const nats = await unsupervisedNats();
     const flags = ['--conditions=skein-source', '--input-type=module', '--eval'];

@@ -13,6 +13,7 @@ import { skeinInProcess } from '../../support/in-process-command.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { freePort } from '../../support/ports.ts';
 import { finished, root } from '../../support/skein-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -116,7 +117,7 @@ async function startWithFlags(...flags: string[]) {
   return (await finished(startProgram(body, ...flags))).stdout;
 }
 
-it('starts in a program that forbids code generation from strings', async () => {
+it('starts in a program that forbids code generation from strings', NIGHTLY, async () => {
   expect(await startWithFlags('--disallow-code-generation-from-strings')).toBe('started\n');
 });
 

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { KeyValueEntry } from '../../../contracts/index.ts';
 import type { SqliteKeyValue } from '../../../store/index.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import {
   codeIn,
   copyJournal,
@@ -98,7 +98,7 @@ describe('a damaged key-value store', () => {
     expect(await expectTruthOrTypedFailure(file)).toBe('recovered');
   });
 
-  test('never returns a wrong value, whichever bit is flipped', FULL, async () => {
+  test('never returns a wrong value, whichever bit is flipped', NIGHTLY, async () => {
     const seen = new Set<string>();
     const places = fc.noBias(fc.nat(2 ** 31 - 1));
     await fc.assert(

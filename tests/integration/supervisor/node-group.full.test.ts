@@ -12,6 +12,7 @@ import { equalNodes } from '../../../ops/groups/group-options.ts';
 import type { RunningGroup } from '../../../ops/groups/start-group.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { processesWith } from '../../support/processes.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -99,6 +100,7 @@ withNats.it('leaves no orphan processes when the supervisor is killed', async ()
 
 withNats.it(
   'keeps nats-server running for the nodes of a killed supervisor, and no longer',
+  NIGHTLY,
   async () => {
     const folder = join(dataDir, 'unsupervised');
     const entryPoint = new URL('../../../entry/index.ts', import.meta.url).href;

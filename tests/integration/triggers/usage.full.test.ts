@@ -5,6 +5,7 @@ import { connect } from '../../../entry/app.ts';
 import { startModelServer } from '../../../entry/testing.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { runWorkflow, workflowFiles, workflowNode } from '../../support/workflows.ts';
 import type { counter } from './workflows/orders.ts';
@@ -71,7 +72,10 @@ it('counts the CPU time of a script that calls nothing', async () => {
   expect(usage.cpuMs).toBeGreaterThan(5);
 }, 60_000);
 
-it('keeps what a deleted tenant has used, and shows a customer only its own', async () => {
+it('keeps what a deleted tenant has used, and shows a customer only its own', {
+  ...NIGHTLY,
+  timeout: 180_000,
+}, async () => {
   await using app = await admin();
   const acme = app.tenant('acme');
   await acme.configure();
@@ -88,7 +92,10 @@ it('keeps what a deleted tenant has used, and shows a customer only its own', as
   const usage = await own.usage(period);
   expect(usage).toMatchObject({ tenant: 'acme', runs: 0, actorCalls: 100 });
   expect(Math.min(usage.cpuMs, usage.storedBytes)).toBeGreaterThan(0);
-  expect(await own.usage({ to: new Date(period.from) })).toMatchObject({ actorCalls: 0, days: [] });
+  expect(await own.usage({ to: new Date(period.from) })).toMatchObject({
+    actorCalls: 0,
+    days: [],
+  });
   await expect(own.usageByTenant().next()).rejects.toMatchObject({ code: 'ROLE_MISSING' });
   for (const from of ['2027-02-30', `${period.from}T12:00:00Z`, period.to, '2000-01-01'])
     await expect(own.usage({ ...period, from })).rejects.toMatchObject({
@@ -106,7 +113,7 @@ it('keeps what a deleted tenant has used, and shows a customer only its own', as
     tenants: [{ tenant: 'parents' }],
     next: 'parents',
   });
-}, 180_000);
+});
 
 it('is unchanged by restarts and retention', async () => {
   const before = await usageOf('parents');

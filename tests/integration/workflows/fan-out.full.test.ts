@@ -45,9 +45,10 @@ async function failOne(node, input: number) {
   expect(outcome).toMatchObject({ step: 'decline-101', error: { code: 'TOOL_THREW' } });
 }
 
+const LONG = { ...NIGHTLY, timeout: 600_000 };
 const SIZES = [
   [10_001, {}],
-  [LIMITS.workflowEvents, { ...NIGHTLY, timeout: 600_000 }],
+  [LIMITS.workflowEvents, LONG],
 ] as const;
 
 describe('on a standalone node', () => {
@@ -75,29 +76,27 @@ describe('on a standalone node', () => {
     it(`${input} timers are cancelled`, tier, () => cancelTimers(node, node, input));
   }
 
-  it(
-    'more children than a default mailbox holds finish, fail and are cancelled',
-    NIGHTLY,
-    async () => {
-      const file = files.make(
-        `const all = await Promise.allSettled(Array.from({ length: 3_000 }, (_, at) => ctx.child(child, [at, input])));
+  it('more children than a default mailbox holds finish, fail and are cancelled', {
+    ...NIGHTLY,
+    timeout: 300_000,
+  }, async () => {
+    const file = files.make(
+      `const all = await Promise.allSettled(Array.from({ length: 3_000 }, (_, at) => ctx.child(child, [at, input])));
       return Object.entries(Object.groupBy(all, ({ reason }) => reason?.name ?? 'done')).map(([how, each]) => [how, each.length]);`,
-        {
-          before: `const child = workflow('child', (ctx, [at, sleeps]) =>
+      {
+        before: `const child = workflow('child', (ctx, [at, sleeps]) =>
           sleeps ? ctx.sleep('1d') : ctx.call(at % 100 === 99 ? 'decline' : 'echo', at));`,
-        },
-      );
-      expect((await runWorkflow(node, file, { input: false })).value).toEqual([
-        ['done', 2_970],
-        ['Error', 30],
-      ]);
-      const { runId, events, outcome } = await startWorkflow(node, file, { input: true });
-      await until('the parent is suspended', () => events.at(-1).type === 'run.parked', 120_000);
-      valueIn(await node.runs.cancel(runId, 'test'));
-      expect((await outcome).value).toEqual([['CancelledError', 3_000]]);
-    },
-    300_000,
-  );
+      },
+    );
+    expect((await runWorkflow(node, file, { input: false })).value).toEqual([
+      ['done', 2_970],
+      ['Error', 30],
+    ]);
+    const { runId, events, outcome } = await startWorkflow(node, file, { input: true });
+    await until('the parent is suspended', () => events.at(-1).type === 'run.parked', 120_000);
+    valueIn(await node.runs.cancel(runId, 'test'));
+    expect((await outcome).value).toEqual([['CancelledError', 3_000]]);
+  });
 
   it('a fork reuses thousands of results', async () => {
     const { runId } = await runWorkflow(node, calls, { input: 4_000 });
@@ -112,8 +111,8 @@ describe('on a standalone node', () => {
   });
 });
 
-for (const [input, tier] of SIZES)
-  withNats.it(`${input} calls complete in a cluster, and survive their node`, tier, async () => {
+for (const [input] of SIZES)
+  withNats.it(`${input} calls complete in a cluster, and survive their node`, LONG, async () => {
     await using cluster = await NatsNodes.open();
     const first = await cluster.start('first', { tools });
     const second = await cluster.start('second', { tools });

@@ -137,7 +137,7 @@ describe.each(KINDS)('%s', (kind) => {
     expect((await run(kind, 'post', `//${refusing}/`)).error.code).toBe('EGRESS_FAILED');
   });
 
-  it('closes the connection of an aborted request', async () => {
+  it('closes the connection of an aborted request', NIGHTLY, async () => {
     const outcome = run(kind, 'abort', `/hold/abort-${kind}`);
     const both = await arrived(`/hold/abort-${kind}`, 2);
     both.find(({ method }) => method === 'GET').response.end();
@@ -145,16 +145,17 @@ describe.each(KINDS)('%s', (kind) => {
     await closed(both.find(({ method }) => method === 'POST'));
   });
 
-  it.each([
-    [8, 255],
-    [8, 0],
-    [32, 255],
-    [32, 120],
-  ])('downloads and uploads %i MiB of the byte %i', async (size, byte) => {
-    const limits = size > 8 ? { maxBytes: size * MIB } : {};
-    const outcome = await run(kind, 'copy', `/bytes/${size * MIB}/${byte}`, limits);
-    expect(valueIn(outcome)).toBe(hash('sha256', Buffer.alloc(size * MIB, byte)));
-  });
+  for (const [size, byte, tier] of [
+    [8, 255, {}],
+    [8, 0, {}],
+    [32, 255, NIGHTLY],
+    [32, 120, NIGHTLY],
+  ])
+    it(`downloads and uploads ${size} MiB of the byte ${byte}`, tier, async () => {
+      const limits = size > 8 ? { maxBytes: size * MIB } : {};
+      const outcome = await run(kind, 'copy', `/bytes/${size * MIB}/${byte}`, limits);
+      expect(valueIn(outcome)).toBe(hash('sha256', Buffer.alloc(size * MIB, byte)));
+    });
 
   it('gives an SDK a secret as its key, which neither the code nor the history gets', async () => {
     expect(valueIn(await run(kind, 'sdk', `/key-${kind}`))).toBe('Bearer [secret]');
@@ -275,7 +276,7 @@ describe('a workflow', () => {
     await closed(second);
   });
 
-  it('repeats a read after kill -9, but not the request of an SDK', async () => {
+  it('repeats a read after kill -9, but not the request of an SDK', NIGHTLY, async () => {
     const data = join(files.folder, 'killed');
     const up = startSkein(['up', '--json', '--threads', '1', '--secrets', secretsFile], data);
     const ended = finished(up);

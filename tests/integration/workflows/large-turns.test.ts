@@ -6,7 +6,7 @@ import { FakeCalls } from '../../../entry/test-kit/workflows/fake-calls.ts';
 import { SkippedTime } from '../../../entry/test-kit/workflows/skipped-time.ts';
 import { VM_SANDBOX } from '../../../entry/test-kit/workflows/vm-sandbox.ts';
 import { memoryJournal } from '../../../store/index.ts';
-import { FULL } from '../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../support/tiers.ts';
 import { workflowFiles } from '../../support/workflows.ts';
 
 const files = workflowFiles();
@@ -60,7 +60,7 @@ function setUp(refuses = (_events) => false) {
 }
 
 describe('a crash between the parts of a turn', FULL, () => {
-  it('loses and repeats no call', async () => {
+  it('loses and repeats no call', NIGHTLY, async () => {
     const { run, seen } = setUp();
     const { outcome, count } = await run(`return Promise.all(${all("ctx.call('echo', at)")});`);
     const values = Array.from({ length: COUNT }, (_, at) => at);
@@ -70,7 +70,7 @@ describe('a crash between the parts of a turn', FULL, () => {
     expect(seen.crashes).toBe(2);
   });
 
-  it('fires each timer once and in order', async () => {
+  it('fires each timer once and in order', NIGHTLY, async () => {
     const { run, seen } = setUp();
     const { outcome, count } = await run(`let next = 0;
       await Promise.all(${all("ctx.sleep('1h').then(() => at === next && next++)")});
@@ -80,7 +80,7 @@ describe('a crash between the parts of a turn', FULL, () => {
     expect(seen.crashes).toBeGreaterThan(4);
   });
 
-  it('does not stop a cancellation', async () => {
+  it('does not stop a cancellation', NIGHTLY, async () => {
     const { node, run, wait } = setUp();
     const body = `try { await Promise.all(${all("ctx.sleep('1d')")}); }
       finally { await ctx.shield(() => ctx.call('echo', 0)); }`;

@@ -8,6 +8,7 @@ import { VM_SANDBOX } from '../../../entry/test-kit/workflows/vm-sandbox.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
 import { memoryJournal } from '../../../store/index.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 
 const FILE = join(import.meta.dirname, '../../fixtures/workflows/messaging.ts');
 const code = await loadSkillPackage(FILE);
@@ -45,11 +46,14 @@ async function* everyCrash(input) {
   for (let at = 0; at <= writes; at++) yield execute(input, at);
 }
 
-it('delivers each signal-with-start once and in order, across continuations, failures and ends', async () => {
+it('delivers each signal-with-start once and in order, across continuations, failures and ends', {
+  ...NIGHTLY,
+  timeout: 120_000,
+}, async () => {
   const items = [1, 'roll', 2, 'done', 3, 'done', 'poison', 4, 'done'];
   for await (const { ends } of everyCrash({ scenario: 'shop', items }))
     expect(ends.slice(1)).toEqual([[1, 2], [3], 'WORKFLOW_THREW', [4]]);
-}, 120_000);
+});
 
 it('names the run that has got the unread signals, and does not report them as lost', async () => {
   const { events } = await execute({ scenario: 'shop', items: ['done', 1, 'done'] }, 0);

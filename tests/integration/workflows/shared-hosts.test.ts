@@ -43,7 +43,7 @@ for (const [tenants, tier] of [
     expect(await hosts()).toMatchObject({ resident: tenants, starts: tenants, evictions: 0 });
   });
 
-it('tenants that do not fit the memory budget take turns', FULL, async () => {
+it('tenants that do not fit the memory budget take turns', NIGHTLY, async () => {
   const { node, hosts } = await open({ hostMemoryMiB: 300 });
   await runScripts(node, 20);
   const { memoryBytes, budgetBytes, evictions } = await hosts();
@@ -76,17 +76,21 @@ it('a backlog of signals shares neither the CPU limit nor the output limit', FUL
 it.each([
   ['buffers', 'new Float64Array(2e6).fill(1)'],
   ['arrays', 'new Array(2e6).fill(0.5)'],
-])('runs whose %s exceed one host together are spread over a few', FULL, async (_name, table) => {
-  const all = Promise.withResolvers();
-  let arrived = 0;
-  const meet = () => (++arrived === 40 ? all.resolve() : all.promise);
-  const { node, hosts } = await open({ tools: { meet }, hostMemoryMiB: 8_192 });
-  const file = files.make(`const table = ${table};
+])(
+  'runs whose %s exceed one host together are spread over a few',
+  NIGHTLY,
+  async (_name, table) => {
+    const all = Promise.withResolvers();
+    let arrived = 0;
+    const meet = () => (++arrived === 40 ? all.resolve() : all.promise);
+    const { node, hosts } = await open({ tools: { meet }, hostMemoryMiB: 8_192 });
+    const file = files.make(`const table = ${table};
     for (let step = 0; step < 5; step++) await ctx.call('meet');
     return table.length;`);
-  expect(valuesOf(await times(40, () => runWorkflow(node, file)))).toEqual(Array(40).fill(2e6));
-  expect((await hosts()).starts).toBeLessThan(30);
-});
+    expect(valuesOf(await times(40, () => runWorkflow(node, file)))).toEqual(Array(40).fill(2e6));
+    expect((await hosts()).starts).toBeLessThan(30);
+  },
+);
 
 it(
   'scripts succeed beside others of their tenant that keep exceeding limits',
@@ -107,7 +111,7 @@ it(
   },
 );
 
-it('the wait for a host does not use the time budget of a script', FULL, async () => {
+it('the wait for a host does not use the time budget of a script', NIGHTLY, async () => {
   const { node } = await open({ slotsPerThread: 1 });
   // Each tenant keeps the only host for at least 250 ms.
   const outcomes = await times(20, (at) =>
@@ -118,7 +122,7 @@ it('the wait for a host does not use the time budget of a script', FULL, async (
 
 it.each([{ slotsPerThread: 1 }, { hostMemoryMiB: 256 }, { hostMemoryMiB: 1_024 }])(
   'resident actors of several tenants call each other within %o',
-  FULL,
+  NIGHTLY,
   async (limits) => {
     const kinds = ['first', 'second', 'third'];
     const { node } = await open({ ...limits, actorGrants: { actor: { kinds } } });

@@ -13,7 +13,7 @@ import { runWithCheaters } from '../../support/cheating-cluster.ts';
 import { delegationHarness, only } from '../../support/delegation-harness.ts';
 import { deposit } from '../../support/ledger-harness.ts';
 import { manifestOf } from '../../support/packages.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 
 const add: SimulatedSkill = async (input) => {
   if (input === null) throw new Error('no number');
@@ -319,7 +319,7 @@ describe('a wrong result', () => {
 
   it(
     'convicts exactly the dishonest workers and lazy verifiers among eight nodes',
-    FULL,
+    NIGHTLY,
     async () => {
       const terms = { audit: { low: 0.3 }, probationCalls: 2 };
       let accepted = 0;

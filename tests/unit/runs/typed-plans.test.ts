@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { checkPlan } from '../../../runs/plan/plan-file.ts';
 import { ROOT } from '../../support/sources.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { order, wrong } from '../../types/typed-plans.ts';
 
 it('produces the same plan as the equivalent YAML', () => {
@@ -40,7 +40,7 @@ it('produces the same plan as the equivalent YAML', () => {
 
 it(
   'compiles the valid plans and actors in tests/types, and rejects each invalid line',
-  FULL,
+  NIGHTLY,
   () => {
     const tsc = join(ROOT, 'node_modules/.bin/tsc');
     const { status, stdout } = spawnSync(tsc, ['-p', 'tests/types'], {

@@ -13,7 +13,7 @@ import { readManifest } from '../../../../skills/index.ts';
 import { codeIn, valueIn } from '../../../conformance/journal-suite.ts';
 import { refusingHost } from '../../../support/own-addresses.ts';
 import { skillFolders } from '../../../support/skill-folder.ts';
-import { FULL } from '../../../support/tiers.ts';
+import { FULL, NIGHTLY } from '../../../support/tiers.ts';
 import { until } from '../../../support/until.ts';
 
 const folders = skillFolders();
@@ -88,7 +88,7 @@ describe('a newly created skill folder', () => {
     expect(cases).toMatchObject([{ name: 'example 1', ok: true }]);
   });
 
-  it('reports which test, example and recording fail, and where', FULL, async () => {
+  it('reports which test, example and recording fail, and where', NIGHTLY, async () => {
     const folder = await init('broken');
     valueIn(await testSkillFolder(folder, { isRecording: true }));
     edit(folder, 'index.ts', 'Hello', 'Hi');
@@ -168,7 +168,7 @@ function isAlive(pid: number): boolean {
 }
 
 describe('watching a folder', () => {
-  it('tests again on every save, and stops on request even if a test hangs', FULL, async () => {
+  it('tests again on every save, and stops on request even if a test hangs', NIGHTLY, async () => {
     const folder = await init('dev');
     const rounds: string[] = [];
     const stop = new AbortController();

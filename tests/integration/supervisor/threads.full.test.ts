@@ -4,7 +4,6 @@ import type { ActorRef, RefOf } from '../../../kernel/index.ts';
 import { type ChildSpec, type Strategy, supervisor } from '../../../supervisor/index.ts';
 import { type echo, FIXTURE_ACTORS, type mourner } from '../../fixtures/actors.ts';
 import { startThreadHarness, type ThreadHarness } from '../../support/real-threads.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 let world: ThreadHarness;
@@ -104,7 +103,7 @@ it.each([
   },
 );
 
-describe('a lost thread', FULL, () => {
+describe('a lost thread', () => {
   const losses = [
     ['exits', 'exit', 'exited with code 7'],
     ['throws an uncaught error', 'throwLater', 'RangeError: nobody catches this'],

@@ -28,7 +28,6 @@ import { dialNats } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { recordingLog } from '../../support/systems.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -170,7 +169,7 @@ withNats.describe('the validation checks of a data directory', () => {
     expect(failed?.advice).toMatch(/\.$/);
   });
 
-  it('journal and key-value fail while an unreachable process has them locked', FULL, async () => {
+  it('journal and key-value fail while an unreachable process has them locked', async () => {
     const data = await copy();
     const node = valueIn(await startNode({ dataDir: data, threads: 1, warmHosts: 0 }));
     open.push(node.close);
@@ -178,7 +177,7 @@ withNats.describe('the validation checks of a data directory', () => {
   });
 });
 
-withNats.describe('the validation checks of a running node', FULL, () => {
+withNats.describe('the validation checks of a running node', () => {
   let node: SkeinNode;
   let data = '';
   let server: Awaited<ReturnType<typeof startTestNats>>;

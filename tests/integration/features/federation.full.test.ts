@@ -23,7 +23,6 @@ import { refusingHost } from '../../support/own-addresses.ts';
 import { type PeerCluster, peerEventsIn, startPeerCluster } from '../../support/peer-clusters.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -250,43 +249,37 @@ describe('forwarding to a peer cluster', () => {
     expect(valueIn(there).budget).toEqual({ egressBytes: 5_000, cpuMs: 9_000 });
   });
 
-  it(
-    'asks for a separate approval of each call, although they share a correlation ID',
-    FULL,
-    async () => {
-      const forEach = { items: ['x', 'y'] };
-      const run = home.run({
-        steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
-      });
-      const asked = await until('both calls wait for approval', async () => {
-        const all = valueIn(await mill.node.approvals.list(10));
-        return all.length === 2 && all;
-      });
-      for (const { approval, askedBy = '' } of asked) {
-        const events: RunEvent[] = [];
-        const left = new AbortController();
-        void mill.node.runs.follow(
-          askedBy.split('/')[0] ?? '',
-          (each) => events.push(each),
-          left.signal,
-        );
-        await until('the run has recorded the approval request', () =>
-          events.some((each) => each.type === 'run.approval' && each.approval === approval),
-        );
-        left.abort();
-      }
-      const runId = await runIdIn(run.events);
-      await until('the run is suspended', () =>
-        run.events.some(({ type }) => type === 'run.parked'),
+  it('asks for a separate approval of each call, although they share a correlation ID', async () => {
+    const forEach = { items: ['x', 'y'] };
+    const run = home.run({
+      steps: [{ id: 'a', skill: 'mill:note', forEach, input: { key: '${item}' } }],
+    });
+    const asked = await until('both calls wait for approval', async () => {
+      const all = valueIn(await mill.node.approvals.list(10));
+      return all.length === 2 && all;
+    });
+    for (const { approval, askedBy = '' } of asked) {
+      const events: RunEvent[] = [];
+      const left = new AbortController();
+      void mill.node.runs.follow(
+        askedBy.split('/')[0] ?? '',
+        (each) => events.push(each),
+        left.signal,
       );
-      valueIn(await home.node.runs.cancel(runId, 'ada'));
-      for (const { askedBy = '' } of asked)
-        await until(
-          'the run is cancelled on the peer',
-          async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
-        );
-    },
-  );
+      await until('the run has recorded the approval request', () =>
+        events.some((each) => each.type === 'run.approval' && each.approval === approval),
+      );
+      left.abort();
+    }
+    const runId = await runIdIn(run.events);
+    await until('the run is suspended', () => run.events.some(({ type }) => type === 'run.parked'));
+    valueIn(await home.node.runs.cancel(runId, 'ada'));
+    for (const { askedBy = '' } of asked)
+      await until(
+        'the run is cancelled on the peer',
+        async () => (await stateThere(askedBy.split('/')[0] ?? '')).code === 'RUN_CANCELLED',
+      );
+  });
 
   it('lets a client follow the run on the forwarding cluster', async () => {
     const options = { name: 'shop', tenant: 'default', role: 'runner', expiresAtMs: null } as const;
@@ -303,7 +296,7 @@ describe('forwarding to a peer cluster', () => {
   });
 });
 
-describe('a forwarded run', FULL, () => {
+describe('a forwarded run', () => {
   const slow = () => home.run('mill:http_call', post('/slow'));
   const isAsked = () =>
     until('the service has received the request', () => service.keys.length > 0);
@@ -535,7 +528,7 @@ describe('forwarding is refused', () => {
   });
 });
 
-describe('a peer cluster is reached', FULL, () => {
+describe('a peer cluster is reached', () => {
   it('with the last valid settings while peers.yaml is broken', async () => {
     expect(await home.run('mill:double', { n: 1 })).toMatchObject({ value: 2 });
     for (const { dataDir } of [home, mill]) writeFileSync(join(dataDir, 'peers.yaml'), 'peers: [');

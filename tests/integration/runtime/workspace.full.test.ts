@@ -10,7 +10,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { startNode } from '../../../entry/start.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { handlerOf } from '../../support/sandbox.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-workspace-'));
@@ -142,7 +141,7 @@ it('lasts for one turn in an actor', async () => {
   );
 });
 
-it('survives a node restart along with its run', FULL, async () => {
+it('survives a node restart along with its run', async () => {
   const plan = {
     plan: 'wait between',
     grants,

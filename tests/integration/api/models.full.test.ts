@@ -20,7 +20,6 @@ import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { makeSignerKey } from '../../../skills/index.ts';
 import { keyText } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-models-'));
@@ -365,7 +364,7 @@ it('keeps the order of the properties of a schema', async () => {
   expect(sent).not.toContain('skein');
 });
 
-it('takes a prompt of 3 MB', FULL, async () => {
+it('takes a prompt of 3 MB', async () => {
   script({ content: 'read' });
   const messages = [{ role: 'user' as const, content: 'word '.repeat(600_000) }];
   const { choices } = await client.chat.completions.create({ ...chat, messages });
@@ -543,7 +542,7 @@ it("passes on the provider's delay and error code", async () => {
   });
 });
 
-it('embeds more texts than fit into one call', FULL, async () => {
+it('embeds more texts than fit into one call', async () => {
   const input = Array.from({ length: 101 }, (_, at) => `long${at}`);
   const { data } = await client.embeddings.create({ model: 'near', input });
   expect(data.map(({ embedding }) => `long${embedding[0]}`)).toEqual(input);

@@ -26,7 +26,6 @@ import { jetStreamIn, LOCALHOST, startExternalNats, TLS } from '../../support/ex
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -104,7 +103,7 @@ describe('the doctor finds the failing layer', () => {
     expect(verdictOf(known, 'tls')).toBe('ok');
   });
 
-  withNats.it('credentials: missing, wrong, or an invalid file', FULL, async () => {
+  withNats.it('credentials: missing, wrong, or an invalid file', async () => {
     const data = await folder();
     const { access } = await statusOf(await startedNode(data), data);
     const { url } = access;
@@ -163,7 +162,7 @@ describe('the doctor finds the failing layer', () => {
     expect(diagnosis.checks.find(({ layer }) => layer === 'clock')?.found).toMatch(found);
   });
 
-  withNats.it("wire version: a member supports none of this node's versions", FULL, async () => {
+  withNats.it("wire version: a member supports none of this node's versions", async () => {
     const data = await folder();
     const node = await startedNode(data);
     const keySeed = newSeed(realPorts.random);
@@ -193,7 +192,7 @@ describe('the doctor finds the failing layer', () => {
     peer.close();
   });
 
-  withNats.it('slow consumer: the server has just disconnected one', FULL, async () => {
+  withNats.it('slow consumer: the server has just disconnected one', async () => {
     const data = await folder();
     await valueIn(await startNode({ dataDir: data, threads: 1, cluster: { name: 'ill' } })).close();
     const file = join(data, 'nats/nats-server.conf');
@@ -222,21 +221,17 @@ describe('the doctor finds the failing layer', () => {
     expect(diagnosis).toMatchObject({ failing: { layer: 'data directory' }, exitCode: 1 });
   });
 
-  withNats.it(
-    'none on a healthy node, and the checks are invisible to the cluster',
-    FULL,
-    async () => {
-      const data = await folder();
-      const node = await startedNode(data);
-      const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
-      const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
-      const { cluster, sandboxes } = await node.status();
-      // The doctor warns if the machine lacks a confinement feature of the sandbox.
-      const isFullyConfined = sandboxes[0]?.level.missing.length === 0;
-      expect(bad.map(({ layer }) => layer)).toEqual(isFullyConfined ? [] : ['sandbox']);
-      expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });
-      expect(cluster?.members.map((member) => member.node)).toEqual([node.id]);
-      expect(cluster?.refused).toEqual({});
-    },
-  );
+  withNats.it('none on a healthy node, and the checks are invisible to the cluster', async () => {
+    const data = await folder();
+    const node = await startedNode(data);
+    const diagnosis = await diagnose({ dataDir: data, ...(await statusOf(node, data)) });
+    const bad = diagnosis.checks.filter(({ verdict }) => verdict !== 'ok');
+    const { cluster, sandboxes } = await node.status();
+    // The doctor warns if the machine lacks a confinement feature of the sandbox.
+    const isFullyConfined = sandboxes[0]?.level.missing.length === 0;
+    expect(bad.map(({ layer }) => layer)).toEqual(isFullyConfined ? [] : ['sandbox']);
+    expect(diagnosis).toMatchObject({ failing: null, exitCode: 0 });
+    expect(cluster?.members.map((member) => member.node)).toEqual([node.id]);
+    expect(cluster?.refused).toEqual({});
+  });
 });

@@ -8,7 +8,7 @@ import { seededRandom } from '../../../chaos/environment/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 
 const random = seededRandom('forecast scaling');
 const upTo = (most: number): number => Math.ceil(most ** random.next());
@@ -153,19 +153,23 @@ it.each([
     'a workflow',
     () => ({ target: { kind: 'skill', skill: workflow }, grants, input: variedItems() }),
   ],
-])('p95 covers nine in ten of 100 varied runs of %s, and p50 is close', FULL, async (_, next) => {
-  for (let run = 0; run < 39; run++) await execute(next());
-  const covered = { tokens: 0, cost: 0, attempts: 0 };
-  const errors: number[] = [];
-  for (let run = 0; run < 100; run++) {
-    const request = next();
-    const { percentiles } = await forecastOf(request);
-    const { usage, attempts } = await execute(request);
-    for (const name of Object.keys(covered))
-      if ({ ...usage, attempts }[name] <= percentiles[name].p95 * (1 + 1e-9)) covered[name]++;
-    errors.push(Math.abs(percentiles.tokens.p50 / usage.tokens - 1));
-  }
-  const medianError = errors.sort((a, b) => a - b)[50];
-  expect(Math.min(...Object.values(covered))).toBeGreaterThanOrEqual(90);
-  expect(medianError).toBeLessThan(0.3);
-});
+])(
+  'p95 covers nine in ten of 100 varied runs of %s, and p50 is close',
+  NIGHTLY,
+  async (_, next) => {
+    for (let run = 0; run < 39; run++) await execute(next());
+    const covered = { tokens: 0, cost: 0, attempts: 0 };
+    const errors: number[] = [];
+    for (let run = 0; run < 100; run++) {
+      const request = next();
+      const { percentiles } = await forecastOf(request);
+      const { usage, attempts } = await execute(request);
+      for (const name of Object.keys(covered))
+        if ({ ...usage, attempts }[name] <= percentiles[name].p95 * (1 + 1e-9)) covered[name]++;
+      errors.push(Math.abs(percentiles.tokens.p50 / usage.tokens - 1));
+    }
+    const medianError = errors.sort((a, b) => a - b)[50];
+    expect(Math.min(...Object.values(covered))).toBeGreaterThanOrEqual(90);
+    expect(medianError).toBeLessThan(0.3);
+  },
+);

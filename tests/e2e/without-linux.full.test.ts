@@ -5,7 +5,7 @@ import { findProgram, isProcessAlive, operatingSystem, pidIn } from '../../host/
 import { laptop } from '../support/laptop.ts';
 import { manifestOf } from '../support/packages.ts';
 import { root } from '../support/skein-command.ts';
-import { FULL } from '../support/tiers.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 
 const WARNING = /without Linux, the sandbox lacks: kernel memory limit, .*the fs capability/g;
@@ -84,7 +84,7 @@ it.runIf(operatingSystem.name === 'linux')('these tests would notice a use of Li
   expect(uses).toEqual(['/proc/sys/kernel/random/boot_id']);
 });
 
-describe('without Linux', FULL, () => {
+describe('without Linux', () => {
   it('an embedded node runs a workflow and an actor, and enforces every limit', async () => {
     const shop = mac.start(['shop.js']);
     await shop.prints(/charged 12 counted 5/);
@@ -111,7 +111,7 @@ describe('without Linux', FULL, () => {
     expect(output).toMatch(/SANDBOX_LEVEL_UNREACHED.*run the node on Linux/s);
   });
 
-  it('the demo and a test of a workflow pass', async () => {
+  it('the demo and a test of a workflow pass', NIGHTLY, async () => {
     const demo = await outputOf('demo', '--once');
     expect(demo).toMatch(/exit code 0$/);
     expect(demo.match(WARNING)).toHaveLength(1);
@@ -127,16 +127,20 @@ describe('without Linux', FULL, () => {
     await dev.ended;
   });
 
-  it.skipIf(!nats.ok)('three nodes run a skill, and end with their supervisor', async () => {
-    const up = mac.skein('up', '--nodes', '3', '--threads', '1');
-    await up.prints(/Ctrl-C to stop/);
-    expect(await outputOf('run', './answer')).toMatch(/42042[\s\S]*exit code 0$/);
-    expect(await outputOf('up', '--nodes', '3')).toContain('NODE_RUNNING');
-    const { nodes } = JSON.parse((await mac.skein('status', '--json').ended).stdout);
-    const server = pidIn(join(mac.project, '.skein/nats/nats-server.pid'));
-    const pids = [server, ...nodes.map(({ pid }) => pid)];
-    expect(pids.filter(isProcessAlive)).toHaveLength(4);
-    up.child.kill('SIGKILL');
-    await until('the nodes and the server have exited', () => !pids.some(isProcessAlive), 90_000);
-  });
+  it.skipIf(!nats.ok)(
+    'three nodes run a skill, and end with their supervisor',
+    NIGHTLY,
+    async () => {
+      const up = mac.skein('up', '--nodes', '3', '--threads', '1');
+      await up.prints(/Ctrl-C to stop/);
+      expect(await outputOf('run', './answer')).toMatch(/42042[\s\S]*exit code 0$/);
+      expect(await outputOf('up', '--nodes', '3')).toContain('NODE_RUNNING');
+      const { nodes } = JSON.parse((await mac.skein('status', '--json').ended).stdout);
+      const server = pidIn(join(mac.project, '.skein/nats/nats-server.pid'));
+      const pids = [server, ...nodes.map(({ pid }) => pid)];
+      expect(pids.filter(isProcessAlive)).toHaveLength(4);
+      up.child.kill('SIGKILL');
+      await until('the nodes and the server have exited', () => !pids.some(isProcessAlive), 90_000);
+    },
+  );
 });

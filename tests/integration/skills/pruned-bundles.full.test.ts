@@ -6,7 +6,6 @@ import { scriptOf, withoutMap } from '../../../sandbox/index.ts';
 import { sourceOf } from '../../../sandbox/run/source-positions.ts';
 import { GLOBALS } from '../../../skills/bundler/platform.ts';
 import { projectOf, resultOf } from '../../support/built-project.ts';
-import { FULL } from '../../support/tiers.ts';
 
 /** `lib` is a namespace that its package re-exports, which esbuild keeps whole. */
 async function built(skill: string, library: string) {
@@ -93,21 +92,17 @@ it('evaluates a platform module when the code first uses it', async () => {
   expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
 });
 
-it(
-  'has each global ready if it is the first that the code reads, even with an extended prototype',
-  FULL,
-  async () => {
-    const names = Object.values(GLOBALS).flat();
-    const readers = names.map((name) => `${name}: () => ${name}`);
-    const { text } = await built(
-      `export default (name) => {
+it('has each global ready if it is the first that the code reads, even with an extended prototype', async () => {
+  const names = Object.values(GLOBALS).flat();
+  const readers = names.map((name) => `${name}: () => ${name}`);
+  const { text } = await built(
+    `export default (name) => {
       Object.prototype.extra = 1;
       return ({ ${readers} })[name]() !== undefined && lib.isLazy;
     };`,
-      'const root = globalThis; export const isLazy = root.unknown ? root.fetch : true;',
-    );
-    expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
-    const script = new Script(scriptOf({ source: text, entry: 'skill' }).text);
-    for (const name of names) expect((await script.runInNewContext()())(name), name).toBe(true);
-  },
-);
+    'const root = globalThis; export const isLazy = root.unknown ? root.fetch : true;',
+  );
+  expect(text).toMatch(/"skein:globals"\(\) \{\s*\}/);
+  const script = new Script(scriptOf({ source: text, entry: 'skill' }).text);
+  for (const name of names) expect((await script.runInNewContext()())(name), name).toBe(true);
+});

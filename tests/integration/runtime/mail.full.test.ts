@@ -15,7 +15,7 @@ import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { actionHash } from '../../../sandbox/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { decide, pendingApprovals, writePolicy } from '../../support/approver.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 
 const POLICY = `
 permit (principal, action, resource);
@@ -221,7 +221,7 @@ it.each<[Record<string, Json>, string]>([
   expect(inbox).toEqual([]);
 });
 
-it('an attachment of 23 MiB arrives whole', { ...FULL, timeout: 180_000 }, async () => {
+it('an attachment of 23 MiB arrives whole', { ...NIGHTLY, timeout: 180_000 }, async () => {
   const bytes = Buffer.alloc(23 * 1024 * 1024, BYTES);
   const attachments = [{ name: 'a.bin', data: bytes.toString('base64') }];
   const { ok, error } = await send({ attachments });

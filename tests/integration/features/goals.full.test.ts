@@ -12,7 +12,6 @@ import { type Planner, planGoal, runGoal, startNode } from '../../../entry/index
 import { type ModelRequest, startModelServer } from '../../../entry/testing.ts';
 import { planGoal as planOnHost } from '../../../features/planning/goals.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const example = (path: string): string =>
   fileURLToPath(new URL(`../../../examples/${path}`, import.meta.url));
@@ -113,7 +112,7 @@ describe('a profile', () => {
     });
   });
 
-  it('grants a planner skill the model that it names, and counts its tokens', FULL, async () => {
+  it('grants a planner skill the model that it names, and counts its tokens', async () => {
     const manifest = {
       name: 'asking_planner',
       version: '1.0.0',
@@ -156,7 +155,7 @@ describe('a profile', () => {
     });
   });
 
-  it('selects the memory that the run writes and that a later planner is shown', FULL, async () => {
+  it('selects the memory that the run writes and that a later planner is shown', async () => {
     const memoryOf = (agent: string) => ({ name: agent, memory: { agent } });
     valueIn(await runGoal(node, { goal: 'remember "Ada likes tea."', profile: memoryOf('clerk') }));
     says = () => JSON.stringify(planOf([greet('a')]));
@@ -193,23 +192,19 @@ describe('a planner', () => {
     });
   });
 
-  it(
-    'cannot call a skill that the profile excludes, even by changing its request',
-    FULL,
-    async () => {
-      const planner = async (request) => {
-        request.skills.push(valueIn(await node.describe('hello')).manifest);
-        return proposing(planOf([greet('a')]))();
-      };
-      const skills = ['summarize'];
-      expect(await runWith(planner, { skills })).toMatchObject({ error: { code: 'PLAN_INVALID' } });
-      const hidden = coding('return (tools as any)["hel" + "lo"]({ name: "Ada" })');
-      expect(await runWith(hidden, { skills: ['hello'] })).toMatchObject({ ok: true });
-      expect(await runWith(hidden, { skills })).toMatchObject({ ok: false });
-    },
-  );
+  it('cannot call a skill that the profile excludes, even by changing its request', async () => {
+    const planner = async (request) => {
+      request.skills.push(valueIn(await node.describe('hello')).manifest);
+      return proposing(planOf([greet('a')]))();
+    };
+    const skills = ['summarize'];
+    expect(await runWith(planner, { skills })).toMatchObject({ error: { code: 'PLAN_INVALID' } });
+    const hidden = coding('return (tools as any)["hel" + "lo"]({ name: "Ada" })');
+    expect(await runWith(hidden, { skills: ['hello'] })).toMatchObject({ ok: true });
+    expect(await runWith(hidden, { skills })).toMatchObject({ ok: false });
+  });
 
-  it('cannot exceed the grants or the limits of the profile with code', FULL, async () => {
+  it('cannot exceed the grants or the limits of the profile with code', async () => {
     expect(await runWith(coding(`await fetch('${model.url}')`))).toMatchObject({
       error: { code: 'CAPABILITY_DENIED' },
     });
@@ -337,7 +332,7 @@ describe('a planner', () => {
 });
 
 describe('the model planner', () => {
-  it('repairs its code, which then runs with the budget that planning has left', FULL, async () => {
+  it('repairs its code, which then runs with the budget that planning has left', async () => {
     const replies = [
       'return tools.hello({ name: ',
       'return tools.hello({ nam: "Ada" })',
@@ -383,38 +378,34 @@ describe('the model planner', () => {
   });
 });
 
-it(
-  'experience has the costs of model calls and the failures that code has caught',
-  FULL,
-  async () => {
-    says = () => 'Hi';
-    const of = { tenant: 'west' };
-    const profile = { grants: { llm: { models: ['small'] } } };
-    const { run } = await runWith(proposing(planOf([ASK, greet('b')])), profile, of);
-    const caught = 'await tools.guard_text({ text: "a", forbidden: ["a"] }).catch(() => null)';
-    valueIn(await runWith(coding(caught), {}, of));
-    let seen: unknown;
-    const plan = async ({ experience }) => {
-      seen = experience;
-      return coding('return 1')();
-    };
-    const options = {
-      goal: 'x',
-      profile: { name: 'test', planner: 'own' },
-      planners: { own: { plan } },
-    };
-    valueIn(await planGoal(node, { ...options, ...of }));
-    const { tokens, cost } = run.usage;
-    expect(tokens).toBeGreaterThan(0);
-    expect(seen).toMatchObject([
-      { skill: 'ask_model', steps: 1, meanTokens: tokens, meanCost: expect.closeTo(cost, 9) },
-      { skill: 'guard_text', steps: 1, failures: { SKILL_THREW: 1 } },
-      { skill: 'hello', steps: 1, meanTokens: 0, meanCost: 0 },
-    ]);
-  },
-);
+it('experience has the costs of model calls and the failures that code has caught', async () => {
+  says = () => 'Hi';
+  const of = { tenant: 'west' };
+  const profile = { grants: { llm: { models: ['small'] } } };
+  const { run } = await runWith(proposing(planOf([ASK, greet('b')])), profile, of);
+  const caught = 'await tools.guard_text({ text: "a", forbidden: ["a"] }).catch(() => null)';
+  valueIn(await runWith(coding(caught), {}, of));
+  let seen: unknown;
+  const plan = async ({ experience }) => {
+    seen = experience;
+    return coding('return 1')();
+  };
+  const options = {
+    goal: 'x',
+    profile: { name: 'test', planner: 'own' },
+    planners: { own: { plan } },
+  };
+  valueIn(await planGoal(node, { ...options, ...of }));
+  const { tokens, cost } = run.usage;
+  expect(tokens).toBeGreaterThan(0);
+  expect(seen).toMatchObject([
+    { skill: 'ask_model', steps: 1, meanTokens: tokens, meanCost: expect.closeTo(cost, 9) },
+    { skill: 'guard_text', steps: 1, failures: { SKILL_THREW: 1 } },
+    { skill: 'hello', steps: 1, meanTokens: 0, meanCost: 0 },
+  ]);
+});
 
-it('the guard recipe filters what a model receives and what it returns', FULL, async () => {
+it('the guard recipe filters what a model receives and what it returns', async () => {
   const file = example('agents/guarded.yaml');
   const target = { kind: 'plan-text', text: readFileSync(file, 'utf8'), file };
   const ask = (said: string) => node.execute({ target, input: { said } });

@@ -7,7 +7,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, onTestFinished } from 'vitest';
 import { valueIn } from '../../contracts/index.ts';
 import { NatsNodes } from '../support/nats-nodes.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 import { workflowFiles } from '../support/workflows.ts';
@@ -70,7 +69,7 @@ async function startReplica(nats: NatsNodes, name: string, release: Release) {
 
 withNats.it(
   'a rolling deploy and its rollback fail no run, repeat no effect and need no operator',
-  { ...NIGHTLY, timeout: 600_000 },
+  { timeout: 600_000 },
   async () => {
     await using nats = await NatsNodes.open();
     const replicas = [];

@@ -7,7 +7,6 @@ import { PLANTED_BUGS } from '../drills/lifecycle/planted-bugs.ts';
 import { buildReleases, type Releases } from '../drills/lifecycle/releases.ts';
 import { RULES } from '../drills/lifecycle/rules/index.ts';
 import type { Scenario, Step } from '../drills/lifecycle/scenario.ts';
-import { FULL } from '../support/tiers.ts';
 
 let releases: Releases;
 beforeAll(async () => {
@@ -19,7 +18,7 @@ const violatedBy = async (scenario: Scenario, options?: ExecutionOptions) =>
 
 describe('the run lifecycle', () => {
   for (const seed of [1, 2, 3, 4])
-    it(`violates no rule in seed ${seed}`, seed === 1 ? {} : FULL, async () => {
+    it(`violates no rule in seed ${seed}`, async () => {
       const scenario = generateScenario(seed);
       const { history, violations } = await execute(releases, scenario);
       if (violations[0]) expect.fail(await explain(releases, scenario, violations[0]));

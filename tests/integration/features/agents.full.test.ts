@@ -21,7 +21,6 @@ import { readEffects, type SkeinNode } from '../../../runtime/index.ts';
 import { startSandbox } from '../../../sandbox/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { handlerOf } from '../../support/sandbox.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const base = mkdtempSync(join(tmpdir(), 'skein-agents-'));
 let respond: (asked: ModelRequest) => ModelResponse;
@@ -372,30 +371,26 @@ it("an operator can supply the output of a tool with an unknown outcome, if it f
   expect(outcome).toMatchObject({ ok: true, value: { text: '[{"paid":7}]' } });
 });
 
-it(
-  'a mayFail call does not fail its run, and a tool rejects unknown input fields',
-  FULL,
-  async () => {
-    const step = (id: string, more: object) => ({ id, skill: 'price_of', ...more });
-    const forEach = { items: ['tea', 'gold'] };
-    const plan = {
-      plan: 'p',
-      steps: [step('a', { forEach, mayFail: true, input: { item: '${item}' } })],
-    };
-    const outcome = await node.execute({ target: { kind: 'plan', plan } });
-    expect(outcome).toMatchObject({ value: [{ price: 3 }, { error: { code: 'SKILL_THREW' } }] });
-    const report = valueIn(await node.query({ kind: 'run', run: outcome.runId }));
-    expect(report.steps).toMatchObject([{ state: 'succeeded', done: 2, failed: 1 }]);
-    const files = { encoding: 'base64', items: [import.meta.filename, join(base, 'nowhere')] };
-    const reads = { id: 'a', skill: 'file_parse', forEach: files, mayFail: true, input: '${item}' };
-    expect(
-      await node.execute({ target: { kind: 'plan', plan: { plan: 'p', steps: [reads] } } }),
-    ).toMatchObject({
-      value: [{ kind: 'txt' }, { error: { code: 'FILE_UNREADABLE' } }],
-    });
-    const misspelt = [{ skill: 'book', input: { custmer: 'Ada' } }];
-    expect(await agent('openai', { tools: misspelt })).toMatchObject({
-      error: { code: 'INPUT_INVALID', message: expect.stringContaining('unknown field custmer') },
-    });
-  },
-);
+it('a mayFail call does not fail its run, and a tool rejects unknown input fields', async () => {
+  const step = (id: string, more: object) => ({ id, skill: 'price_of', ...more });
+  const forEach = { items: ['tea', 'gold'] };
+  const plan = {
+    plan: 'p',
+    steps: [step('a', { forEach, mayFail: true, input: { item: '${item}' } })],
+  };
+  const outcome = await node.execute({ target: { kind: 'plan', plan } });
+  expect(outcome).toMatchObject({ value: [{ price: 3 }, { error: { code: 'SKILL_THREW' } }] });
+  const report = valueIn(await node.query({ kind: 'run', run: outcome.runId }));
+  expect(report.steps).toMatchObject([{ state: 'succeeded', done: 2, failed: 1 }]);
+  const files = { encoding: 'base64', items: [import.meta.filename, join(base, 'nowhere')] };
+  const reads = { id: 'a', skill: 'file_parse', forEach: files, mayFail: true, input: '${item}' };
+  expect(
+    await node.execute({ target: { kind: 'plan', plan: { plan: 'p', steps: [reads] } } }),
+  ).toMatchObject({
+    value: [{ kind: 'txt' }, { error: { code: 'FILE_UNREADABLE' } }],
+  });
+  const misspelt = [{ skill: 'book', input: { custmer: 'Ada' } }];
+  expect(await agent('openai', { tools: misspelt })).toMatchObject({
+    error: { code: 'INPUT_INVALID', message: expect.stringContaining('unknown field custmer') },
+  });
+});

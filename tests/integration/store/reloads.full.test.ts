@@ -18,7 +18,6 @@ import {
 import { dialTest, openTestLog, openTestState } from '../../support/jetstream.ts';
 import { startTestNats } from '../../support/nats.ts';
 import { recordingLog } from '../../support/systems.ts';
-import { FULL } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 /** `refuse(count)` sends the next requests to a subject without subscribers, which the server answers as in a reload. */
@@ -124,9 +123,7 @@ withNats.describe('a managed nats-server', () => {
     expect(reloads).toEqual([0, 1, 1, 2]);
   });
 
-  it('refuses no request while members come and go', { ...FULL, timeout: 120_000 }, async ({
-    skip,
-  }) => {
+  it('refuses no request while members come and go', { timeout: 120_000 }, async ({ skip }) => {
     const { server, access, dial } = await managedServer();
     await openTestState(await dial(adminSeedOf(access)), BUCKETS.runs);
     const nats = await dial(access.keySeed);

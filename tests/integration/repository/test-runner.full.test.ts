@@ -6,7 +6,6 @@ import { ProcessTracker } from '../../../dev/test-runner/process-tracker.ts';
 import { TestReport } from '../../../dev/test-runner/report.ts';
 import { runVitest } from '../../../dev/test-runner/run-vitest.ts';
 import { processesWith } from '../../support/processes.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const FOLDER = 'tests/fixtures/test-runner';
@@ -71,7 +70,7 @@ describe('a run with misbehaving tests', () => {
   });
 });
 
-it('prints a command that repeats only the failed test', FULL, async () => {
+it('prints a command that repeats only the failed test', async () => {
   const first = await run([`${FOLDER}/fails.test.ts`]);
   const words = first.summary.split('npm test -- ')[1];
   const args = execFileSync('sh', ['-c', `printf '%s\\n' ${words}`], { encoding: 'utf8' });
@@ -81,7 +80,7 @@ it('prints a command that repeats only the failed test', FULL, async () => {
   expect(second.summary).toMatch(/^all +0 passed +1 failed +0 skipped/m);
 });
 
-it('leaves no process when it is interrupted', FULL, async () => {
+it('leaves no process when it is interrupted', async () => {
   const leakName = crypto.randomUUID();
   const interrupt = new AbortController();
   const env = { LEAK_NAME: leakName, NEVER_END: '1' };

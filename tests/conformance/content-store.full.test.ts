@@ -15,7 +15,7 @@ import { skeinInProcess } from '../support/in-process-command.ts';
 import { dataDir } from '../support/skein-command.ts';
 import { STORES, type TestStore } from '../support/stores.ts';
 import { recordingLog } from '../support/systems.ts';
-import { FULL } from '../support/tiers.ts';
+import { NIGHTLY } from '../support/tiers.ts';
 import { valueIn } from './journal-suite.ts';
 
 const secret = seededRandom(1).bytes(32);
@@ -25,7 +25,7 @@ const failed = (code: string, words: RegExp) => ({
 });
 
 for (const { kind, isThere, make } of STORES)
-  describe.skipIf(!isThere)(kind, kind === 'S3' ? FULL : {}, () => {
+  describe.skipIf(!isThere)(kind, () => {
     const folder = dataDir();
     const { log } = recordingLog();
     let server: TestStore;
@@ -46,7 +46,7 @@ for (const { kind, isThere, make } of STORES)
       folder.remove();
     });
 
-    it('returns what was put, stores it encrypted, and deletes it on remove', async () => {
+    it('returns what was put, stores it encrypted, and deletes it on remove', NIGHTLY, async () => {
       const content = { name: 'values/n-a/large', secret };
       const bytes = Buffer.alloc(3_000_000, 'canary');
       valueIn(await store.put(content, bytes));
@@ -99,7 +99,10 @@ for (const { kind, isThere, make } of STORES)
       expect(JSON.stringify([backedUp, restored, lacking])).not.toContain('hunter2');
     });
 
-    it('is unavailable while stopped, hides the password, and keeps its data across a restart', async () => {
+    it('is unavailable while stopped, hides the password, and keeps its data across a restart', {
+      ...NIGHTLY,
+      timeout: 180_000,
+    }, async () => {
       const content = { name: 'values/n-a/kept', secret };
       valueIn(await store.put(content, Buffer.from('kept')));
       await server.stop();
@@ -112,7 +115,7 @@ for (const { kind, isThere, make } of STORES)
       await server.start();
       expect(`${valueIn(await fresh.get(content, 4))}`).toBe('kept');
       await fresh.close();
-    }, 180_000);
+    });
   });
 
 it('a hanging store gets one request, and the other callers fail fast', async () => {

@@ -1,7 +1,6 @@
 /** The workflows of one deployment share sandbox hosts, and nothing else. */
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { workflowNode } from '../../support/workflows.ts';
 import { built, folderWith, removeFolders, WORKFLOW } from './shop.ts';
@@ -78,7 +77,6 @@ it.each([
   ['grow', 'SKILL_HEAP_EXCEEDED'],
 ])(
   'fails only the run that is told to %s, and then keeps its workflow apart',
-  FULL,
   async (input, code) => {
     const { run, together, starts } = await open();
     expect(await together([['a'], ['b', input], ['c']])).toEqual(['a 1 a', code, 'c 1 c']);
@@ -89,7 +87,7 @@ it.each([
   },
 );
 
-it('halts one workflow, and finishes the others', FULL, async () => {
+it('halts one workflow, and finishes the others', async () => {
   const { node, run, together } = await open();
   const order = { scope: { kind: 'skill', name: 'b' }, reach: 'local', ...cause };
   const halt = async () => valueIn(await node.halts.order(order, 20_000));
@@ -97,7 +95,7 @@ it('halts one workflow, and finishes the others', FULL, async () => {
   expect(await Promise.all(NAMES.map((name) => run(name)))).toEqual(['a 1 a', 'HALTED', 'c 1 c']);
 });
 
-it('sends the code again after its host has been evicted', FULL, async () => {
+it('sends the code again after its host has been evicted', async () => {
   const { deploy, together } = await open({ slotsPerThread: 1 });
   await deploy('other');
   const runs = ['default', 'other'].flatMap((tenant) => NAMES.map((name) => [name, null, tenant]));

@@ -16,7 +16,7 @@ import type { Receipt, SkeinNode } from '../../../runtime/index.ts';
 import { keyText, newSeed, nodeKeyOf } from '../../../transport/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { startTestNats } from '../../support/nats.ts';
-import { FULL } from '../../support/tiers.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -164,7 +164,7 @@ it('names the part in which an exported run differs', () => {
   expect(() => verifyReceipt(receipt, { record: null })).toThrow();
 });
 
-it('exists for a failed run and for its failed step', FULL, async () => {
+it('exists for a failed run and for its failed step', async () => {
   const steps = [
     { id: 'good', skill: 'hello', input: { name: 'Ada' } },
     { id: 'bad', skill: 'file_parse', input: { name: 'a.pdf', text: 'x' }, needs: ['good'] },
@@ -179,7 +179,7 @@ it('exists for a failed run and for its failed step', FULL, async () => {
   expect(bad.predicate.calls).toMatchObject([{ step: 'bad', outcome: 'SKILL_THREW' }]);
 });
 
-it('is identical on every request, and exists for a single step', FULL, async () => {
+it('is identical on every request, and exists for a single step', async () => {
   const step = valueIn(await node.query({ kind: 'receipt', run, step: 'two' }));
   expect(verifyReceipt(step)).toMatchObject({
     predicate: { calls: [{ step: 'two' }] },
@@ -198,7 +198,7 @@ it('is identical on every request, and exists for a single step', FULL, async ()
   );
 });
 
-it('states the CPU time of a failed call that the plan tolerates', FULL, async () => {
+it('states the CPU time of a failed call that the plan tolerates', async () => {
   const input = { name: 'a.pdf', text: 'x' };
   const steps = [{ id: 'bad', skill: 'file_parse', input, mayFail: true }];
   const target = { kind: 'plan', plan: { plan: 'tolerant', steps } } as const;
@@ -210,7 +210,7 @@ it('states the CPU time of a failed call that the plan tolerates', FULL, async (
 
 withNats.it(
   'is witnessed by the other nodes of a cluster, which refuse to cosign a forked log',
-  FULL,
+  NIGHTLY,
   async () => {
     const startMember = async (name: string, from?: SkeinNode) => {
       const member = valueIn(
@@ -256,7 +256,6 @@ withNats.it(
 
 withNats.it(
   'is signed by the executing node while it is reachable, and otherwise says that it is not',
-  FULL,
   async () => {
     const nats = await startTestNats();
     open.push(nats.close);

@@ -11,7 +11,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { billOfMaterials, writeRelease } from '../../../dev/release-files.ts';
 import { keyText, nodeKeyOf } from '../../../transport/index.ts';
 import { root, skein } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const folder = fs.mkdtempSync(join(tmpdir(), 'skein-releases-'));
 afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
@@ -99,51 +98,47 @@ it('does not accept another key through --key', () => {
   expect(output).toMatch(/^1 .*trusts a different key/s);
 });
 
-it('skein self verify applies the same checks', FULL, async () => {
+it('skein self verify applies the same checks', async () => {
   const verify = (at: string) => skein(['self', 'verify', at, `--key=${KEY}`, '--json'], fresh());
   expect(JSON.parse((await verify(next)).stdout)).toMatchObject({ version: '1.10.0', key: KEY });
   const older = await verify(release('0.0.1'));
   expect([older.code, JSON.parse(older.stdout).error.code]).toEqual([1, 'RELEASE_REFUSED']);
 });
 
-it(
-  'installs a release next to the previous one without running its scripts, and detects later changes',
-  FULL,
-  () => {
-    const holder = join(into, 'changed-by.pid');
-    fs.symlinkSync(`${process.pid}`, holder);
-    expect(installer(next)).toMatch(/^2 .*already installing or upgrading/s);
-    fs.rmSync(holder);
-    // A killed installer leaves these behind.
-    fs.symlinkSync('99999999', holder);
-    fs.mkdirSync(join(into, 'releases/1.10.0.partial-x'));
-    expect(installer(next)).toMatch(/^0 installed/);
-    expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual([
-      '1.10.0',
-      ['1.10.0', '1.9.0'],
-    ]);
-    expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
-    expect(installer('--check')).toMatch(/^0 The installation is valid/);
-    for (const name of ['bin/node', 'node_modules', 'releases/node_modules']) {
-      fs.writeFileSync(join(into, name), '');
-      expect(installer('--check')).toContain(`${name} is not part of the installation`);
-      fs.rmSync(join(into, name));
-    }
-    fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
-    fs.writeFileSync(join(into, 'current/node_modules/pino/index.js'), '');
-    fs.appendFileSync(join(into, 'current/bin/skein.js'), ';');
-    fs.rmSync(join(into, 'current/package.json'));
-    expect(installer('--check')).toMatch(
-      /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino is not part of the release/,
-    );
-    expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(
-      /^1 .*trusts a different key/,
-    );
-    fs.rmSync(join(into, 'bin/skein'));
-    fs.writeFileSync(join(into, 'bin/skein'), 'echo mine');
-    expect(installer('--check')).toMatch(/^1 .*bin\/skein has been changed/);
-  },
-);
+it('installs a release next to the previous one without running its scripts, and detects later changes', () => {
+  const holder = join(into, 'changed-by.pid');
+  fs.symlinkSync(`${process.pid}`, holder);
+  expect(installer(next)).toMatch(/^2 .*already installing or upgrading/s);
+  fs.rmSync(holder);
+  // A killed installer leaves these behind.
+  fs.symlinkSync('99999999', holder);
+  fs.mkdirSync(join(into, 'releases/1.10.0.partial-x'));
+  expect(installer(next)).toMatch(/^0 installed/);
+  expect([inUse(), fs.readdirSync(join(into, 'releases'))]).toEqual([
+    '1.10.0',
+    ['1.10.0', '1.9.0'],
+  ]);
+  expect(fs.existsSync(join(folder, 'ran'))).toBe(false);
+  expect(installer('--check')).toMatch(/^0 The installation is valid/);
+  for (const name of ['bin/node', 'node_modules', 'releases/node_modules']) {
+    fs.writeFileSync(join(into, name), '');
+    expect(installer('--check')).toContain(`${name} is not part of the installation`);
+    fs.rmSync(join(into, name));
+  }
+  fs.mkdirSync(join(into, 'current/node_modules/pino'), { recursive: true });
+  fs.writeFileSync(join(into, 'current/node_modules/pino/index.js'), '');
+  fs.appendFileSync(join(into, 'current/bin/skein.js'), ';');
+  fs.rmSync(join(into, 'current/package.json'));
+  expect(installer('--check')).toMatch(
+    /^1 .*skein.js has been changed, package.json is missing, node_modules\/pino is not part of the release/,
+  );
+  expect(installer('--check', `--key=${keyText(theirs.publicKey)}`)).toMatch(
+    /^1 .*trusts a different key/,
+  );
+  fs.rmSync(join(into, 'bin/skein'));
+  fs.writeFileSync(join(into, 'bin/skein'), 'echo mine');
+  expect(installer('--check')).toMatch(/^1 .*bin\/skein has been changed/);
+});
 
 it('the SBOM lists installed and bundled packages, but no development tools', () => {
   const lock = JSON.parse(fs.readFileSync(join(root, 'package-lock.json'), 'utf8'));

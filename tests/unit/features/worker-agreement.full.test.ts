@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { failure, sleep, valueIn } from '../../../contracts/index.ts';
 import { DEFAULT_RESOURCES } from '../../../contracts/schemas.ts';
-import { FULL } from '../../support/tiers.ts';
 import { withOutput, workerHarness } from '../../support/worker-harness.ts';
 
 const SKILLS = {
@@ -53,7 +52,7 @@ describe('a call that needs the agreement of operators', () => {
     for (const { id } of workers) expect(await balance(`earned:${id}`)).toBe(10);
   });
 
-  it('samples the operators, however many workers each has', FULL, async () => {
+  it('samples the operators, however many workers each has', async () => {
     const many = range(10).map(() => ({ operator: 'large' }));
     const { workers, make } = await network([{}, {}, {}, ...many]);
     const all = [];

@@ -21,7 +21,6 @@ import { makeSignerKey } from '../../../skills/index.ts';
 import { treeOf } from '../../../supervisor/index.ts';
 import { keyText } from '../../../transport/index.ts';
 import { handlerOf } from '../../support/sandbox.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-supervision-'));
@@ -284,7 +283,7 @@ it('a halt order still holds after the actors that enforce it are killed', async
   expect(await fullRun()).toMatchObject({ ok: true });
 });
 
-it('a run whose actor fails is resumed from its history', FULL, async () => {
+it('a run whose actor fails is resumed from its history', async () => {
   const outcome = run('reader');
   await until('the call has reached the service', () => held.length === 1);
   const [actor] = node.system.cells.find('root/skein-node/runs')?.localChildren() ?? [];
@@ -347,7 +346,7 @@ it('restarts are counted in a metric, and an unknown actor is refused by name', 
   });
 });
 
-it('a node ends with a clear error when an actor keeps failing', FULL, async () => {
+it('a node ends with a clear error when an actor keeps failing', async () => {
   const own = valueIn(await startNode({ dataDir: 'memory', threads: 1, warmHosts: 0, log }));
   const kv = valueIn(own.system.refAt(`skein://${own.id}/main/root/kv`));
   for (let at = 0; at <= 20; at++) own.system.tell(kv, 'put', undefined);

@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { root } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const COPIED = [
   '.githooks',
@@ -69,20 +68,16 @@ it('refuses a commit with a lint error, and names it', () => {
   expect(read('bad.ts')).toBe('debugger;\nexport const later = 2;\n');
 });
 
-it(
-  'refuses a commit whose formatting conflicts with unstaged changes, and restores the file',
-  FULL,
-  () => {
-    const { git, prepare, write, read } = checkout();
-    prepare();
-    write('a.ts', 'export const a = "x"\n');
-    git('add', 'a.ts');
-    write('a.ts', 'export const a = "x"\nexport const later = 2;\n');
-    expect(git('commit', '--message=second').status).toBe(1);
-    expect(git('show', ':a.ts').stdout).toBe('export const a = "x"\n');
-    expect(read('a.ts')).toBe('export const a = "x"\nexport const later = 2;\n');
-  },
-);
+it('refuses a commit whose formatting conflicts with unstaged changes, and restores the file', () => {
+  const { git, prepare, write, read } = checkout();
+  prepare();
+  write('a.ts', 'export const a = "x"\n');
+  git('add', 'a.ts');
+  write('a.ts', 'export const a = "x"\nexport const later = 2;\n');
+  expect(git('commit', '--message=second').status).toBe(1);
+  expect(git('show', ':a.ts').stdout).toBe('export const a = "x"\n');
+  expect(read('a.ts')).toBe('export const a = "x"\nexport const later = 2;\n');
+});
 
 it('is not set up in a repository that only contains a copy of Skein', () => {
   const { git, prepare } = checkout('vendor/skein');

@@ -14,7 +14,6 @@ import { startS3Mock } from '../support/s3-mock.ts';
 import { metricAt } from '../support/scrape.ts';
 import { hasSeaweed, seaweedIn } from '../support/seaweed.ts';
 import { dataDir, skein, startSkeinUp } from '../support/skein-command.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { withNats } from '../support/with-nats.ts';
 
 const root = dataDir();
@@ -66,7 +65,7 @@ async function backUpAndRestore(name: string, flags: readonly string[]): Promise
 }
 
 it('restores a busy node from S3', () => backUpAndRestore('one', []), TEST_MS);
-withNats.it('restores a busy group from S3', { ...NIGHTLY, timeout: TEST_MS }, () =>
+withNats.it('restores a busy group from S3', { timeout: TEST_MS }, () =>
   backUpAndRestore('group', ['--nodes', '2']),
 );
 

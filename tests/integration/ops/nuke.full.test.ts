@@ -20,7 +20,6 @@ import { realPorts } from '../../../host/index.ts';
 import { nuke, refuseInUse } from '../../../ops/nuke/index.ts';
 import { planNuke } from '../../../ops/nuke/plan.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
-import { FULL } from '../../support/tiers.ts';
 import { beginNode, tempFolder, use } from '../../support/used-data-dir.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -54,44 +53,33 @@ const filesIn = async (folder: string): Promise<readonly string[]> =>
     .map((entry) => join(entry.parentPath, entry.name));
 
 withNats.describe('nuke', () => {
-  it(
-    'recognises every file that a real node creates, running or stopped, and removes them all',
-    FULL,
-    async () => {
-      const { path, remove } = await tempFolder();
-      open.push(remove);
-      const data = join(path, 'data');
-      const node = await beginNode(data);
-      open.push(node.close);
-      await use(node, data);
-      const keyOptions = { name: 'shop', tenant: 'shop', role: ROLES[0], expiresAtMs: null };
-      valueIn(new ApiKeys(data, realPorts).create(keyOptions));
-      const during = valueIn(await planNuke(data));
-      expect(during.foreign).toEqual([]);
-      expect(codeIn(await refuseInUse(during))).toBe('NODE_RUNNING');
-      await node.close();
-      const plan = valueIn(await planNuke(data));
-      expect(plan.foreign).toEqual([]);
-      expect(plan.files.map((file) => file.path).sort()).toEqual([...(await filesIn(data))].sort());
-      for (const made of [
-        'journal.db',
-        'kv.db',
-        'node.key',
-        'users.conf',
-        '.blk',
-        'own@1.0.0.json',
-      ])
-        expect(
-          plan.files.some((file) => file.path.endsWith(made)),
-          made,
-        ).toBe(true);
-      expect((await refuseInUse(plan)).ok).toBe(true);
-      const done = await nuke(data, plan);
-      expect(done).toMatchObject({ left: [], failed: [], sizeBytes: plan.sizeBytes });
-      expect(existsSync(data)).toBe(false);
-      expect(await readdir(path)).toEqual([]);
-    },
-  );
+  it('recognises every file that a real node creates, running or stopped, and removes them all', async () => {
+    const { path, remove } = await tempFolder();
+    open.push(remove);
+    const data = join(path, 'data');
+    const node = await beginNode(data);
+    open.push(node.close);
+    await use(node, data);
+    const keyOptions = { name: 'shop', tenant: 'shop', role: ROLES[0], expiresAtMs: null };
+    valueIn(new ApiKeys(data, realPorts).create(keyOptions));
+    const during = valueIn(await planNuke(data));
+    expect(during.foreign).toEqual([]);
+    expect(codeIn(await refuseInUse(during))).toBe('NODE_RUNNING');
+    await node.close();
+    const plan = valueIn(await planNuke(data));
+    expect(plan.foreign).toEqual([]);
+    expect(plan.files.map((file) => file.path).sort()).toEqual([...(await filesIn(data))].sort());
+    for (const made of ['journal.db', 'kv.db', 'node.key', 'users.conf', '.blk', 'own@1.0.0.json'])
+      expect(
+        plan.files.some((file) => file.path.endsWith(made)),
+        made,
+      ).toBe(true);
+    expect((await refuseInUse(plan)).ok).toBe(true);
+    const done = await nuke(data, plan);
+    expect(done).toMatchObject({ left: [], failed: [], sizeBytes: plan.sizeBytes });
+    expect(existsSync(data)).toBe(false);
+    expect(await readdir(path)).toEqual([]);
+  });
 
   it('keeps foreign files at any depth, and the folders that contain them', async () => {
     const data = await copy();

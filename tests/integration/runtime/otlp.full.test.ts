@@ -8,7 +8,6 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { LOG_FOLDER, readLogs } from '../../../telemetry/index.ts';
 import { type OtlpReceiver, startOtlpReceiver } from '../../support/otlp-receiver.ts';
 import { dataDir as commandData, skein, startSkeinUp } from '../../support/skein-command.ts';
-import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-otlp-'));
@@ -59,7 +58,7 @@ it('exports each span of a trace once, as well as metrics and logs', async () =>
   expect(receiver.logs.filter((line) => line === 'greeting someone')).toHaveLength(1);
 });
 
-it('exports stored traces once after a collector outage and a node restart', FULL, async () => {
+it('exports stored traces once after a collector outage and a node restart', async () => {
   receiver.status = 503;
   const missed = [await greet({ name: 'you' }), await greet({ name: '' })];
   await until('the collector has rejected a request', () => receiver.refused() > 0);
@@ -97,7 +96,7 @@ it.each(['traces', 'metrics'])('logs what the collector rejected of accepted %s'
   expect(line).toMatchObject({ reason: 'old', rejectedItems: 2 });
 });
 
-it('drops a batch on which the collector keeps failing, and sends the next', FULL, async () => {
+it('drops a batch on which the collector keeps failing, and sends the next', async () => {
   receiver.status = 500;
   await greet({ name: 'you' });
   await until('the batch is dropped', () =>
@@ -108,7 +107,7 @@ it('drops a batch on which the collector keeps failing, and sends the next', FUL
   await until('the next trace has arrived', () => received(correlationId));
 });
 
-it('exports traces from the bundled command', { ...FULL, timeout: 120_000 }, async () => {
+it('exports traces from the bundled command', { timeout: 120_000 }, async () => {
   const data = commandData();
   const { up, ended } = await startSkeinUp(data.path, ['--threads', '1']);
   const { stdout } = await skein(['run', 'hello', '--json', '--input', '{"name":"me"}'], data.path);

@@ -6,7 +6,6 @@ import { type RunId, valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
 import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 import { runWorkflow, workflowFiles } from '../../support/workflows.ts';
@@ -55,7 +54,6 @@ withNats.it(
 
 withNats.it(
   'the nodes restore the runs from their journals when the data of NATS is deleted',
-  NIGHTLY,
   async () => {
     await using cluster = await NatsNodes.open();
     const [a, b] = [await cluster.start('a'), await cluster.start('b')];

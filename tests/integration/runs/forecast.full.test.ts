@@ -9,7 +9,6 @@ import { startNode } from '../../../entry/start.ts';
 import type { Forecast, SkeinNode } from '../../../runtime/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { manifestOf } from '../../support/packages.ts';
-import { FULL } from '../../support/tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skein-simulate-'));
 let node: SkeinNode;
@@ -102,31 +101,27 @@ it('predicts usage from earlier runs of the plan, and the next run is within the
   expect(expected.egressBytes?.[1]).toBeGreaterThanOrEqual(outcome.usage.egressBytes);
 });
 
-it(
-  'takes the percentiles of time from all runs of the day, and reads a stated cost',
-  FULL,
-  async () => {
-    const skill = join(folder, 'paid');
-    const manifest = { ...manifestOf('paid', '1.0.0'), cost: { amount: 0.25 } };
-    mkdirSync(skill);
-    writeFileSync(join(skill, 'skill.json'), JSON.stringify(manifest));
-    writeFileSync(join(skill, 'index.js'), 'export default () => 1;');
-    const plan = {
-      plan: 'busy',
-      steps: [{ id: 'a', skill, forEach: { items: '${input.items}' } }],
-    };
-    expect(await forecastOf(plan)).toMatchObject({ runs: 0, stated: { amount: 0.75 } });
-    const times: number[] = [];
-    for (let run = 0; run < 60; run++) times.push((await node.execute(requestOf(plan))).elapsedMs);
-    const sorted = times.toSorted((a, b) => a - b);
-    const { wallMs, attempts } = (await forecastOf(plan)).percentiles ?? {};
-    expect(attempts).toEqual({ p50: 3, p95: 3, runs: 39 });
-    expect(wallMs?.runs).toBe(60);
-    expect([wallMs.p50 / sorted[29], wallMs.p95 / sorted[57]]).toEqual(
-      Array(2).fill(expect.closeTo(1, 1)),
-    );
-  },
-);
+it('takes the percentiles of time from all runs of the day, and reads a stated cost', async () => {
+  const skill = join(folder, 'paid');
+  const manifest = { ...manifestOf('paid', '1.0.0'), cost: { amount: 0.25 } };
+  mkdirSync(skill);
+  writeFileSync(join(skill, 'skill.json'), JSON.stringify(manifest));
+  writeFileSync(join(skill, 'index.js'), 'export default () => 1;');
+  const plan = {
+    plan: 'busy',
+    steps: [{ id: 'a', skill, forEach: { items: '${input.items}' } }],
+  };
+  expect(await forecastOf(plan)).toMatchObject({ runs: 0, stated: { amount: 0.75 } });
+  const times: number[] = [];
+  for (let run = 0; run < 60; run++) times.push((await node.execute(requestOf(plan))).elapsedMs);
+  const sorted = times.toSorted((a, b) => a - b);
+  const { wallMs, attempts } = (await forecastOf(plan)).percentiles ?? {};
+  expect(attempts).toEqual({ p50: 3, p95: 3, runs: 39 });
+  expect(wallMs?.runs).toBe(60);
+  expect([wallMs.p50 / sorted[29], wallMs.p95 / sorted[57]]).toEqual(
+    Array(2).fill(expect.closeTo(1, 1)),
+  );
+});
 
 it('detects a reference to an output that a sub-plan does not have', async () => {
   const inner = join(folder, 'inner.yaml');

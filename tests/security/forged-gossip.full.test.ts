@@ -13,7 +13,6 @@ import type { Statement } from '../../cluster/membership/statement.ts';
 import type { NodeId, ThreadName } from '../../contracts/index.ts';
 import { RefusedPackets, SealedDatagrams, WIRE_VERSIONS } from '../../transport/index.ts';
 import { recordingLog } from '../support/systems.ts';
-import { FULL } from '../support/tiers.ts';
 
 const CLUSTER = 'test';
 const subjectOf = (to: string): string => `skein.${CLUSTER}.gossip.${to}`;
@@ -135,7 +134,7 @@ describe('an attacker with bus access but no key', () => {
     }
   });
 
-  it('cannot disrupt membership by flooding', FULL, async () => {
+  it('cannot disrupt membership by flooding', async () => {
     const { time, outside, seen, changes, viewOf } = world(3, 'flood');
     await time.advance(5_000);
     const hello = seen.find(({ subject }) => subject === subjectOf('all'));

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { RecordedEvent } from '../../../contracts/index.ts';
 import type { SqliteJournal } from '../../../store/index.ts';
 import { rounds } from '../../support/rounds.ts';
-import { FULL } from '../../support/tiers.ts';
 import {
   codeIn,
   copyJournal,
@@ -191,7 +190,7 @@ describe('flipped bits', () => {
     expect(seen).toContain('recovered');
   });
 
-  test('in any header byte never yield wrong events', FULL, async () => {
+  test('in any header byte never yield wrong events', async () => {
     for (let byte = 0; byte < 100; byte++) {
       const file = closedCopy();
       flipBit(file, { byte, bit: byte % 8 });
