@@ -38,6 +38,7 @@ export {
   type WorkerDelegations,
 } from './delegation/workers-hook.ts';
 export { type ActorMessage, readActorMessage } from './durable/actor-message.ts';
+export { sandboxedTurns } from './durable/complete-turn.ts';
 export { ActorWaits } from './durable/deadlock-detection.ts';
 export {
   causeOf,
@@ -46,11 +47,11 @@ export {
   type KindOptions,
   type TurnRunner,
 } from './durable/durable-actor-type.ts';
+export type { TurnDependencies } from './durable/execute-turn.ts';
 export { inspectionOfDurableActor } from './durable/inspection.ts';
 export { turnMsOf } from './durable/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './durable/read-only-turn.ts';
 export { type RunMessage, runRequestsIn } from './durable/run-messages.ts';
-export { sandboxedTurns } from './durable/sandboxed-turn.ts';
 export {
   type ActorName,
   type IsSharedKind,
@@ -61,7 +62,6 @@ export {
   storedName,
 } from './durable/stored-address.ts';
 export { trustedTurns } from './durable/trusted-turn.ts';
-export type { TurnDependencies } from './durable/turn.ts';
 export type { KindDependencies, TurnServices } from './durable/turn-calls.ts';
 export {
   checkMessages,

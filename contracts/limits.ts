@@ -237,7 +237,7 @@ export const LIMITS = {
   queuedRuns: 200_000,
   /** The total in-memory size of the requests whose runs have not started or been queued yet. */
   givenBytes: 512 * MIB,
-  /** Signals to one run that no step has consumed yet. */
+  /** Signals to one run of a plan that no step has consumed yet. */
   untakenSignals: 100,
   /** This many active runs saturate a node's CPUs, so they count as a load of 1. */
   busyRuns: 64,

@@ -11,7 +11,7 @@ export {
   serviceLevelOf,
 } from './alerts/service-levels.ts';
 export { DEFAULT_TARGETS, type Targets } from './alerts/targets.ts';
-export { archiveAt } from './backup/archive.ts';
+export { archiveAt } from './backup/archive-location.ts';
 export type { BlobObjects } from './backup/blobs.ts';
 export { createBackup } from './backup/create-backup.ts';
 export {

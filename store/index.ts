@@ -42,7 +42,7 @@ export {
 export { liftHistoryLimits } from './jetstream/history-limit.ts';
 export { type JetStreamProbeResult, probeJetStream } from './jetstream/probe.ts';
 export { ReplicaMonitor } from './jetstream/replica-monitor.ts';
-export { type Replication, readReplication } from './jetstream/replication.ts';
+export { type Replication, readReplication } from './jetstream/replication-report.ts';
 export {
   readStreamExport,
   type StreamExport,

@@ -3,7 +3,11 @@ import { defineConfig } from 'vitest/config';
 import { bundledPackages } from '../dev/bundle-packages.ts';
 import { root } from '../dev/run.ts';
 
-const SETUP = ['tests/support/report-status.ts', 'tests/support/property-seed.ts'];
+const SETUP = [
+  'tests/support/report-status.ts',
+  'tests/support/property-seed.ts',
+  'tests/support/restore-environment.ts',
+];
 /**
  * These run one at a time, after all other files. A chaos experiment judges a cluster by its response times, and a sandbox host that
  * computes for many seconds lowers its priority, so that busy neighbours starve it.

@@ -26,10 +26,10 @@ import {
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
+import type { StoredActorState } from './execute-turn.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { type IsSharedKind, moduleKey, namesOfStored, storedName } from './stored-address.ts';
-import type { StoredActorState } from './turn.ts';
 import { failureOfStopped } from './turn-output.ts';
 import type { DurableActorTurn, EndedTurn, QueuedTurn } from './turn-request.ts';
 

@@ -19,7 +19,7 @@ import { remoteKeyValue } from '../effects/kv-actor.ts';
 import { contractOf } from '../resource-contract.ts';
 import { httpClientOf, secretsOfCall } from '../skill/execute-call.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
-import type { TurnDependencies } from './turn.ts';
+import type { TurnDependencies } from './execute-turn.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
 /** The policy and the backends of a node's capabilities. */

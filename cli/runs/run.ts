@@ -109,7 +109,7 @@ export async function runCommand(
   const profile =
     options.profile === undefined
       ? success(undefined)
-      : await (await import('../skills/contract.ts')).profileOf(options.profile);
+      : await (await import('../skills/add.ts')).profileOf(options.profile);
   if (!profile.ok) return reportError(withGoalHint(profile.error), options.json);
   const wanted = {
     ...allowed.value,

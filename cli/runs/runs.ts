@@ -39,8 +39,8 @@ import { userName } from '../shared/user-name.ts';
 import { runsToRetry } from './bulk-retry.ts';
 import type { DrawnStep } from './picture.ts';
 import { inState, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
+import { commandLines, sourceLines, workflowFields } from './show-workflow.ts';
 import { signalCommandLine } from './signal-hint.ts';
-import { commandLines, sourceLines, workflowFields } from './workflow-lines.ts';
 
 export interface RunsOptions
   extends GlobalOptions,

@@ -59,7 +59,7 @@ function addPackages(skills: CliCommand): void {
     .example('skein skills dev ./greeter')
     .argument('[folder]', 'skill folder', '.')
     .handle(async (options, folder: string) =>
-      (await import('./watch.ts')).watchCommand(folder, options),
+      (await import('./test-on-save.ts')).watchCommand(folder, options),
     );
   skills
     .add('types', 'Generate skill-types.d.ts from skill.json')
@@ -131,7 +131,7 @@ function addRegistry(program: CliCommand, skills: CliCommand): void {
     .example('skein skills add ./greeter')
     .argument('<folders...>', 'skill folders, or actor or workflow files')
     .handle(async (options, folders: string[]) =>
-      (await import('./contract.ts')).addSkillsCommand(folders, options),
+      (await import('./add.ts')).addSkillsCommand(folders, options),
     );
   skills
     .add('import', 'Generate a skill for each tool of an MCP server')
@@ -156,7 +156,7 @@ function addRegistry(program: CliCommand, skills: CliCommand): void {
     .argument('<skill>', 'name, name@range or folder')
     .option('--profile <file>', "YAML file with the caller's resource limits")
     .handle(async (options: GlobalOptions & { readonly profile?: string }, skill: string) =>
-      (await import('./contract.ts')).contractCommand(skill, options),
+      (await import('./add.ts')).contractCommand(skill, options),
     );
   const describe = (command: CliCommand): CliCommand =>
     command
@@ -240,7 +240,7 @@ function addActors(program: CliCommand): void {
     .example('skein actors add counter.ts')
     .argument('<files...>', 'actor files')
     .handle(async (options, files: string[]) =>
-      (await import('./contract.ts')).addSkillsCommand(files, options),
+      (await import('./add.ts')).addSkillsCommand(files, options),
     );
   actors
     .add('ask', 'Send a message to an actor and print its reply')

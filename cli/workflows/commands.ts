@@ -38,7 +38,7 @@ export function addWorkflowCommands(program: CliCommand): void {
     .example('skein workflows add order.ts')
     .argument('<files...>', 'workflow files, or folders of them')
     .handle(async (options, files: string[]) =>
-      (await import('../skills/contract.ts')).addSkillsCommand(files, options),
+      (await import('../skills/add.ts')).addSkillsCommand(files, options),
     );
 }
 

@@ -149,7 +149,7 @@ export const DESCRIBED_LIMITS: Readonly<
     examples: ['Examples of `skein skills evolve`', 'CONFIG_INVALID'],
     examplesBytes: ['A file of examples', 'FILE_UNREADABLE'],
     runWallMs: ['Execution time of a plan', 'BUDGET_EXCEEDED'],
-    untakenSignals: ['Signals that a run has not consumed', 'ARGUMENT_INVALID'],
+    untakenSignals: ['Signals that a plan has not consumed', 'ARGUMENT_INVALID'],
     spansPerTrace: ['Spans of a trace', 'further spans are dropped'],
   },
   Workflows: {

@@ -27,7 +27,7 @@ export interface Stage {
 const SUPPORTED_MAJORS = [24, 26];
 /** The tests whose results depend on the behaviour of nats-server. */
 const STORAGE_TESTS =
-  /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.)?test\.ts$/;
+  /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.|nightly\.)?test\.ts$/;
 
 export const testFiles = (): readonly string[] =>
   globSync('tests/**/*.test.ts', { cwd: root, exclude: ['tests/fixtures'] }).sort();
@@ -92,11 +92,14 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     soak = [],
     runbooks = [],
     drills = [],
+    e2e = [],
+    integration = [],
     long = [],
   } = Object.groupBy(
     filesOf('nightly'),
     (file) =>
       /\/(install|sweeps|lifecycle-model|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ??
+      /^tests\/(e2e|integration)\//.exec(file)?.[1] ??
       'long',
   );
   const sandbox = [...filesOf('gate'), ...filesOf('full')].filter(
@@ -119,7 +122,10 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
       files: testFiles().filter((file) => STORAGE_TESTS.test(file)),
       nats,
     })),
-    long: [stage('long tests in shared files', filesTagged('nightly')), stage('long tests', long)],
+    variants: [stage('long tests in shared files', filesTagged('nightly'))],
+    integration: [stage('long integration tests', integration)],
+    e2e: [stage('long end-to-end tests', e2e)],
+    long: [stage('other long tests', long)],
     rounds: [{ title: 'randomized tests with all rounds', files: randomized, allRounds: true }],
     sweeps: [stage('simulator sweeps', sweeps)],
     'lifecycle-model': [stage('the lifecycle model', lifecycle)],

@@ -1,5 +1,5 @@
 /** Copies the objects of a blob store into a backup and back. They stay encrypted. Functions throw on failure. */
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import { BLOB_NAME, type BlobPart, STREAMS_FOLDER } from './manifest.ts';
 import { readPart, writePart } from './parts.ts';
 

@@ -11,7 +11,7 @@ import {
   StreamReader,
 } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import { type BlobObjects, storeBlobs } from './blobs.ts';
 import { refuseInside } from './data-directory.ts';
 import { FileUploads } from './file-uploads.ts';

@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import Type from 'typebox';
 import { checker, failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { realRandom } from '../../host/index.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import {
   ENCRYPTED_FORMAT,
   MANIFEST_FILE,

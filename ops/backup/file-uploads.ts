@@ -1,7 +1,7 @@
 /** Stores files in an archive part by part, and lists them for the manifest. Methods throw on failure. */
 import { createHash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import type { BackedUpFile, Part } from './manifest.ts';
 import { PART_BYTES, writePart } from './parts.ts';
 

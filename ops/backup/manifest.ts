@@ -1,7 +1,7 @@
 /** `backup.json` lists everything in a backup with its checksum. It is written last, so a backup without it is incomplete. */
 import Type, { type Static } from 'typebox';
 import { checker, reasonOf } from '../../contracts/index.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 
 export const MANIFEST_FILE = 'backup.json';
 /** The folder of a backup that holds the messages of its streams, and the objects of its blob store. */

@@ -5,7 +5,7 @@ import { open, readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { Packr } from 'msgpackr';
 import type { StreamMessage } from '../../store/index.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import { type BackedUpFile, type Part, READ_ATTEMPTS, STREAMS_FOLDER } from './manifest.ts';
 
 export const PART_BYTES = 8 * 1024 * 1024;

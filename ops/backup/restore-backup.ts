@@ -13,7 +13,7 @@ import {
   type StreamSource,
 } from '../../store/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import type { Archive } from './archive.ts';
+import type { Archive } from './archive-location.ts';
 import { type BlobObjects, restoreBlobs } from './blobs.ts';
 import { unlock } from './encryption.ts';
 import {

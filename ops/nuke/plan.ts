@@ -4,7 +4,7 @@ import { lstat, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { failure, type Result, reasonOf, success } from '../../contracts/index.ts';
 import { readMarker } from '../../runtime/data-directory/index.ts';
-import { DATA_DIRECTORY, type ManifestEntry } from './manifest.ts';
+import { DATA_DIRECTORY, type ManifestEntry } from './known-files.ts';
 
 export interface PlannedFile {
   readonly path: string;

@@ -24,7 +24,7 @@ import type { RunControl } from '../engine/run-control.ts';
 import type { RevokedAnswer } from '../engine/run-controller.ts';
 import type { NewRun } from '../engine/run-placement.ts';
 import { checkSent } from '../engine/signals.ts';
-import type { QueuedRuns } from '../flow/claims.ts';
+import type { QueuedRuns } from '../flow/gate-messages.ts';
 import { isTransient, type RunEvent } from '../history/events.ts';
 import { type RunTotals, sumBuckets } from '../history/run-statistics.ts';
 import type { RunSummary } from '../history/run-summary.ts';

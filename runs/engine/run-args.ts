@@ -24,7 +24,7 @@ import type {
 import { CURRENT_BEHAVIOUR } from '../../contracts/index.ts';
 import type { ActorRef } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
-import type { Claim, ClaimAnswer, FlowScope } from '../flow/claims.ts';
+import type { Claim, ClaimAnswer, FlowScope } from '../flow/gate-messages.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';

@@ -22,7 +22,7 @@ import {
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Contents, StoredValue } from '../../store/index.ts';
-import type { QueuedRuns } from '../flow/claims.ts';
+import type { QueuedRuns } from '../flow/gate-messages.ts';
 import { inviteRun } from '../flow/invite-run.ts';
 import { isStreamOnly, type RunEvent } from '../history/events.ts';
 import { type Forked, type ForkParts, type ForkRun, forkRun } from '../history/fork-run.ts';

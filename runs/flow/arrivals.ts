@@ -6,7 +6,7 @@ import { keepNewest, type Ports, RequestCoalescer, type Result } from '../../con
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunFilter, RunSummary } from '../history/run-summary.ts';
 import type { AcceptanceClock } from './acceptance-clock.ts';
-import type { FlowScope } from './claims.ts';
+import type { FlowScope } from './gate-messages.ts';
 
 export interface ArrivalsParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;

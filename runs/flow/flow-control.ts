@@ -7,6 +7,7 @@ import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import { FLOW_LABEL } from '../workflow/definition.ts';
 import { Arrivals, type ArrivalsParts } from './arrivals.ts';
+import { gateActor } from './gate-actor.ts';
 import {
   type Claim,
   type ClaimAnswer,
@@ -14,8 +15,7 @@ import {
   gateKeyOf,
   laterRun,
   type QueuedRuns,
-} from './claims.ts';
-import { gateActor } from './gate-actor.ts';
+} from './gate-messages.ts';
 import { recordedGates } from './read-gates.ts';
 
 export interface FlowControlParts extends ArrivalsParts {

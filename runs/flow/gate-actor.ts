@@ -1,7 +1,7 @@
 /** The virtual actor of one flow control gate: one kind of limit, of one workflow and tenant, for one key. */
 import { defineVirtualActor } from '../../cluster/index.ts';
-import type { Claim } from './claims.ts';
 import { Gate, type GateRuns, type GateState } from './gate.ts';
+import type { Claim } from './gate-messages.ts';
 
 /** The actor type of all gates. */
 export const GATE_KIND = 'workflow-gate';

@@ -8,7 +8,7 @@
  */
 import type { VirtualContext } from '../../cluster/index.ts';
 import type { RunId } from '../../contracts/index.ts';
-import type { Claim } from './claims.ts';
+import type { Claim } from './gate-messages.ts';
 
 export type Rows = NonNullable<VirtualContext['storage']>;
 

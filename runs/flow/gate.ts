@@ -4,7 +4,7 @@
  */
 import type { VirtualContext } from '../../cluster/index.ts';
 import { type FlowGate, limitConcurrency, type RunId } from '../../contracts/index.ts';
-import type { Claim, ClaimAnswer, InvitationAnswer } from './claims.ts';
+import type { Claim, ClaimAnswer, InvitationAnswer } from './gate-messages.ts';
 import { GateNotices, ROWS_PER_TURN, remindBy } from './gate-notices.ts';
 import { GateQueue, padded, positionOf, type QueueCounts, type Rows, runIn } from './gate-queue.ts';
 

@@ -3,7 +3,7 @@ import { type Journal, type Result, type RunId, success } from '../../contracts/
 import type { NodeRuns } from '../engine/node-runs.ts';
 import { readRun } from '../history/load-run.ts';
 import { recordOf } from '../history/run-record.ts';
-import { gateKeyOf, type InvitationAnswer } from './claims.ts';
+import { gateKeyOf, type InvitationAnswer } from './gate-messages.ts';
 
 export interface InviteParts {
   readonly journal: Journal;

@@ -7,7 +7,7 @@ import type { FlowGates } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { type AdmissionRecord, gateSignal } from '../history/admission-record.ts';
 import { codeOf } from '../workflow/definition.ts';
-import { type ClaimAnswer, laterRun } from './claims.ts';
+import { type ClaimAnswer, laterRun } from './gate-messages.ts';
 
 /** A run that waits only for other runs to reach their gates checks for this long, and is then suspended. */
 const EARLY_WAIT_MS = 30_000;

@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { openBucket } from '../jetstream/bucket.ts';
-import { managerOf } from '../jetstream/replication.ts';
+import { managerOf } from '../jetstream/replication-report.ts';
 import { findStream } from '../jetstream/streams.ts';
 import { openJetStreamLog } from '../log/jetstream-log.ts';
 import { readStorageRecord } from '../loss/read-storage-record.ts';

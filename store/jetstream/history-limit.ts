@@ -7,7 +7,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import { managerOf } from './replication.ts';
+import { managerOf } from './replication-report.ts';
 import { findStream } from './streams.ts';
 
 /**

@@ -12,7 +12,12 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import { managerOf, type Replication, readReplication, streamNamesOf } from './replication.ts';
+import {
+  managerOf,
+  type Replication,
+  readReplication,
+  streamNamesOf,
+} from './replication-report.ts';
 import { DEFAULT_REPLICAS, findStream, scaleStream } from './streams.ts';
 import { describeUnsafeServers } from './unsafe-servers.ts';
 

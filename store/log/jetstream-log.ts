@@ -24,7 +24,7 @@ import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts
 import { newStreamLimits } from '../budget/new-stream-limits.ts';
 import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
 import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
-import { managerOf } from '../jetstream/replication.ts';
+import { managerOf } from '../jetstream/replication-report.ts';
 import { ensureStream } from '../jetstream/streams.ts';
 import { isWriteRefused, streamReasonOf } from '../jetstream/write-errors.ts';
 import type { SealedValues } from '../state/sealed-values.ts';

@@ -15,7 +15,7 @@ import {
   within,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
-import { managerOf, streamNamesOf } from '../jetstream/replication.ts';
+import { managerOf, streamNamesOf } from '../jetstream/replication-report.ts';
 import { inspectStream } from './inspect-stream.ts';
 import { readStorageRecord, type StorageRecord } from './read-storage-record.ts';
 import { changeStorageRecord } from './storage-record.ts';

@@ -9,7 +9,7 @@ import type { Nats } from '../../transport/index.ts';
 import type { LastBackup } from '../backup/last-backup.ts';
 import { openBucket } from '../jetstream/bucket.ts';
 import { writeIfLast } from '../jetstream/conditional-write.ts';
-import { managerOf } from '../jetstream/replication.ts';
+import { managerOf } from '../jetstream/replication-report.ts';
 import { untilSubscribed } from '../jetstream/streams.ts';
 import { readStorageRecord, type StorageRecord, subjectOf } from './read-storage-record.ts';
 

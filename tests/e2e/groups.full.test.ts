@@ -370,7 +370,8 @@ withNats.describe('a group of three node processes', () => {
     expect((await ended).code).toBe(0);
     const other = await skein(['up', '--nodes', '3', '--cluster', 'other'], data.path);
     expect(other).toMatchObject({ code: 2, stderr: expect.stringContaining('expected default') });
-    expect(processesWith(data.path)).toEqual([]);
+    // The startup checks have the lowest priority, so on a busy machine they are slow to die.
+    await until('no process is left', () => processesWith(data.path).length === 0, 120_000);
     expect((await skein(['status'], data.path)).code).toBe(3);
   });
 });

@@ -85,26 +85,30 @@ it.runIf(operatingSystem.name === 'linux')('these tests would notice a use of Li
 });
 
 describe('without Linux', () => {
-  it('an embedded node runs a workflow and an actor, and enforces every limit', async () => {
-    const shop = mac.start(['shop.js']);
-    await shop.prints(/charged 12 counted 5/);
-    expect(await outputOf('run', './runaway')).toContain('SKILL_CPU_EXCEEDED');
-    expect(await outputOf('run', './hog')).toContain('SKILL_HEAP_EXCEEDED');
-    expect(await outputOf('run', './wasm_hog')).toContain('SKILL_HEAP_EXCEEDED');
-    expect(await outputOf('run', './writer', '--yes')).toContain('CAPABILITY_DENIED');
-    // This path has a symbolic link, and the node's own has none.
-    const data = ['--data', join(mac.project, '.skein')];
-    expect(await outputOf('status', ...data)).toContain(
-      'without network namespace: run the node on Linux',
-    );
-    expect(await outputOf('doctor', ...data)).toMatch(
-      /warn +sandbox .*without\s+kernel memory limit/,
-    );
-    shop.child.stdin.end();
-    const { code, stdout, stderr } = await shop.ended;
-    expect(`${stdout}${stderr}`.match(WARNING)).toHaveLength(1);
-    expect(code).toBe(0);
-  });
+  it(
+    'an embedded node runs a workflow and an actor, and enforces every limit',
+    NIGHTLY,
+    async () => {
+      const shop = mac.start(['shop.js']);
+      await shop.prints(/charged 12 counted 5/);
+      expect(await outputOf('run', './runaway')).toContain('SKILL_CPU_EXCEEDED');
+      expect(await outputOf('run', './hog')).toContain('SKILL_HEAP_EXCEEDED');
+      expect(await outputOf('run', './wasm_hog')).toContain('SKILL_HEAP_EXCEEDED');
+      expect(await outputOf('run', './writer', '--yes')).toContain('CAPABILITY_DENIED');
+      // This path has a symbolic link, and the node's own has none.
+      const data = ['--data', join(mac.project, '.skein')];
+      expect(await outputOf('status', ...data)).toContain(
+        'without network namespace: run the node on Linux',
+      );
+      expect(await outputOf('doctor', ...data)).toMatch(
+        /warn +sandbox .*without\s+kernel memory limit/,
+      );
+      shop.child.stdin.end();
+      const { code, stdout, stderr } = await shop.ended;
+      expect(`${stdout}${stderr}`.match(WARNING)).toHaveLength(1);
+      expect(code).toBe(0);
+    },
+  );
 
   it('a node refuses the strict sandbox level', async () => {
     const output = await outputOf('up', '--threads', '1', '--sandbox-level', 'strict');
@@ -118,7 +122,7 @@ describe('without Linux', () => {
     expect(await mac.start(['order.test.js']).ended).toMatchObject({ code: 0, stdout: 'faked\n' });
   });
 
-  it('skein dev notices an edit', async () => {
+  it('skein dev notices an edit', NIGHTLY, async () => {
     const dev = mac.skein('dev', './answer', '--yes');
     await dev.prints(/42042[\s\S]*ok answer/);
     mac.write({ 'answer/index.js': 'export default () => 7 * 7007;' });

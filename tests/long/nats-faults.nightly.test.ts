@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../contracts/index.ts';
 import { LogObjects } from '../../store/index.ts';
-import { managerOf } from '../../store/jetstream/replication.ts';
+import { managerOf } from '../../store/jetstream/replication-report.ts';
 import { untilSubscribed } from '../../store/jetstream/streams.ts';
 import { skeinInProcess } from '../support/in-process-command.ts';
 import { dialTest, openTestLog } from '../support/jetstream.ts';

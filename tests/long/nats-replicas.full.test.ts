@@ -5,7 +5,7 @@ import { afterEach, expect } from 'vitest';
 import type { Timers } from '../../contracts/index.ts';
 import { realTimers } from '../../host/index.ts';
 import { openJetStreamState, ReplicaMonitor, type Replication } from '../../store/index.ts';
-import { managerOf } from '../../store/jetstream/replication.ts';
+import { managerOf } from '../../store/jetstream/replication-report.ts';
 import { untilSubscribed } from '../../store/jetstream/streams.ts';
 import { dialNats } from '../../transport/index.ts';
 import { valueIn } from '../conformance/journal-suite.ts';

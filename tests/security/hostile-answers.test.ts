@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readExecution, readTask, type Task, whyUnsendable } from '../../actors/delegation/task.ts';
-import { runTurn, type TurnDependencies } from '../../actors/durable/turn.ts';
+import { runTurn, type TurnDependencies } from '../../actors/durable/execute-turn.ts';
 import { readActorRecord } from '../../cluster/virtual-actors/actor-record.ts';
 import type { Json, SkillManifest, TenantId } from '../../contracts/index.ts';
 import type { HttpSend } from '../../host/http-client.ts';

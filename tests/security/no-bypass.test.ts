@@ -250,7 +250,7 @@ const STAGES: readonly Rule[] = [
         'sends it to the sandbox, in a call whose packages the pool verifies',
       'runs/history/stored-packages.ts': 'measures its length',
       'api/http/run-views.ts': 'reads the source line of a step, not a skill',
-      'cli/runs/workflow-lines.ts': 'reads the source line of a step, not a skill',
+      'cli/runs/show-workflow.ts': 'reads the source line of a step, not a skill',
       'chaos/environment/simulated-host.ts': 'selects one of the simulator’s built-in functions',
       'entry/test-kit/planner-check.ts':
         'searches a planner’s code for a name, and executes nothing',

@@ -3,8 +3,8 @@
  * anything but a plain computation leaves the batch without an effect.
  */
 import { expect, onTestFinished, test } from 'vitest';
+import { runTurn, type StoredActorState } from '../../actors/durable/execute-turn.ts';
 import { laneOf } from '../../actors/durable/resident-turns.ts';
-import { runTurn, type StoredActorState } from '../../actors/durable/turn.ts';
 import type { Invocation } from '../../actors/index.ts';
 import {
   type Json,

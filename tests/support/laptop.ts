@@ -48,7 +48,7 @@ export function laptop(programs: readonly string[] = []) {
           if (text.test(output)) return true;
           if (child.exitCode !== null) throw new Error(`The command has exited:\n${output}`);
         },
-        60_000,
+        180_000,
       );
     return { child, ended: finished(child), prints };
   };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runTurn } from '../../../actors/durable/turn.ts';
+import { runTurn } from '../../../actors/durable/execute-turn.ts';
 import { simulatedTime } from '../../../chaos/environment/index.ts';
 import { success, type TenantId } from '../../../contracts/index.ts';
 import { counterModule } from '../../support/counter-module.ts';

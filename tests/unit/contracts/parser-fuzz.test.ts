@@ -16,7 +16,7 @@ import { formatAddress, parseAddress } from '../../../contracts/actors/address.t
 import { settingNames, settingOf, timeSpan } from '../../../contracts/config/settings.ts';
 import { cursorAfter, parseCursor } from '../../../contracts/runs/run-cursor.ts';
 import { formatSize, parseSize } from '../../../contracts/values/size.ts';
-import { archiveAt } from '../../../ops/backup/archive.ts';
+import { archiveAt } from '../../../ops/backup/archive-location.ts';
 import { conditionProblem, holds, referencesOf } from '../../../runs/plan/conditions.ts';
 import { referencesIn, resolveReferences } from '../../../runs/plan/references.ts';
 import { headRecord, parseHeadRecord } from '../../../store/journal/head-file.ts';

@@ -76,7 +76,7 @@ const sources = new Map(
   }).map((file) => [file, readFileSync(`${ROOT}${file}`, 'utf8')]),
 );
 /** The expensive half of a test file has the same reason as the cheap half. */
-const listedName = (file: string): string => file.replace('.full.test.', '.test.');
+const listedName = (file: string): string => file.replace(/\.(full|nightly)\.test\./, '.test.');
 
 it.each([
   ["get('http://169.254.169.254/')", ['169.254.169.254']],

@@ -77,7 +77,7 @@ describe('the tiers', () => {
       expect(files).toEqual(
         expect.arrayContaining([
           'tests/conformance/shared-state.test.ts',
-          'tests/e2e/durability.full.test.ts',
+          'tests/e2e/durability.nightly.test.ts',
           'tests/long/nats-replicas.full.test.ts',
         ]),
       );

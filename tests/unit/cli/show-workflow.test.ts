@@ -1,6 +1,6 @@
 /** The steps that `skein runs show` lists for a workflow. */
 import { expect, it } from 'vitest';
-import { commandLines } from '../../../cli/runs/workflow-lines.ts';
+import { commandLines } from '../../../cli/runs/show-workflow.ts';
 
 it.for([
   ["ctx.signal('back', { timeout: '1d' })", 'succeeded', /signal back +succeeded/],

@@ -15,7 +15,6 @@ import { startPeerCluster } from '../../support/peer-clusters.ts';
 import { handlerOf } from '../../support/sandbox.ts';
 import { skillFolders } from '../../support/skill-folder.ts';
 import { FALSE_HELLO, tamperedNode } from '../../support/tampered-node.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -108,49 +107,43 @@ withNats.it(
   },
 );
 
-withNats.it(
-  'the next owner of a failed run cancels its work on a peer cluster',
-  NIGHTLY,
-  async () => {
-    await using cluster = await NatsNodes.open();
-    const mill = await startPeerCluster('mill');
-    await using _ = { [Symbol.asyncDispose]: mill.close };
-    const key = peerKeyOf(
-      valueIn(keySeedOf(cluster.dataDir('a'), realPorts.random, PEER_KEY_FILE)),
-    );
-    mill.says({ offers: ['sleep'], peers: { home: { key: key.text } } });
-    const millAt = (url: string) => ({
-      [PEERS_FILE]: JSON.stringify({ name: 'home', peers: { mill: { key: mill.key.text, url } } }),
-    });
-    const keyFile = readFileSync(join(cluster.dataDir('a', millAt(mill.url)), PEER_KEY_FILE));
-    cluster.dataDir('b', { ...millAt(mill.url), [PEER_KEY_FILE]: keyFile });
-    await cluster.start('a');
-    const b = await cluster.start('b');
-    const run = await startSuspended(
-      b,
-      plan([{ id: 'nap', skill: 'mill:sleep', input: { for: '1h' } }]),
-    );
-    cluster.dataDir('b', millAt(`http://${await refusingHost()}`));
-    await until('the node cannot reach the peer', async () => {
-      const probe = { id: 'nap', skill: 'mill:sleep', input: { for: '1ms' } };
-      const types = new Set<string>();
-      const left = new AbortController();
-      const hear = ({ type }: { readonly type: string }) =>
-        types.add(type) && type === 'run.parked' && left.abort();
-      await b.execute(plan([probe]), hear, left.signal);
-      return !types.has('peer.event');
-    });
-    valueIn(await b.runs.cancel(run, 'ada'));
-    expect(valueIn(await b.runs.follow(run))).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
-    const there = async () => (await mill.runs()).at(-1);
-    expect(await there()).toMatchObject({ state: 'waiting' });
-    await cluster.wipe('b');
-    await until(
-      'the run is cancelled on the peer',
-      async () => (await there())?.code === 'RUN_CANCELLED',
-    );
-  },
-);
+withNats.it('the next owner of a failed run cancels its work on a peer cluster', async () => {
+  await using cluster = await NatsNodes.open();
+  const mill = await startPeerCluster('mill');
+  await using _ = { [Symbol.asyncDispose]: mill.close };
+  const key = peerKeyOf(valueIn(keySeedOf(cluster.dataDir('a'), realPorts.random, PEER_KEY_FILE)));
+  mill.says({ offers: ['sleep'], peers: { home: { key: key.text } } });
+  const millAt = (url: string) => ({
+    [PEERS_FILE]: JSON.stringify({ name: 'home', peers: { mill: { key: mill.key.text, url } } }),
+  });
+  const keyFile = readFileSync(join(cluster.dataDir('a', millAt(mill.url)), PEER_KEY_FILE));
+  cluster.dataDir('b', { ...millAt(mill.url), [PEER_KEY_FILE]: keyFile });
+  await cluster.start('a');
+  const b = await cluster.start('b');
+  const run = await startSuspended(
+    b,
+    plan([{ id: 'nap', skill: 'mill:sleep', input: { for: '1h' } }]),
+  );
+  cluster.dataDir('b', millAt(`http://${await refusingHost()}`));
+  await until('the node cannot reach the peer', async () => {
+    const probe = { id: 'nap', skill: 'mill:sleep', input: { for: '1ms' } };
+    const types = new Set<string>();
+    const left = new AbortController();
+    const hear = ({ type }: { readonly type: string }) =>
+      types.add(type) && type === 'run.parked' && left.abort();
+    await b.execute(plan([probe]), hear, left.signal);
+    return !types.has('peer.event');
+  });
+  valueIn(await b.runs.cancel(run, 'ada'));
+  expect(valueIn(await b.runs.follow(run))).toMatchObject({ error: { code: 'RUN_CANCELLED' } });
+  const there = async () => (await mill.runs()).at(-1);
+  expect(await there()).toMatchObject({ state: 'waiting' });
+  await cluster.wipe('b');
+  await until(
+    'the run is cancelled on the peer',
+    async () => (await there())?.code === 'RUN_CANCELLED',
+  );
+});
 
 withNats.it('a suspended run goes back to its workspace after a restart of its node', async () => {
   await using cluster = await NatsNodes.open();

@@ -12,7 +12,6 @@ import later from '../../fixtures/memory/held-out-questions.json' with { type: '
 import memory from '../../fixtures/memory/questions.json' with { type: 'json' };
 import { expectDialoguesToReplace, memoryHarness } from '../../support/agent-memory-harness.ts';
 import { memoriesOver, stateBackend } from '../../support/memories.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 
 const owner = { tenant: DEFAULT_TENANT, agent: 'clerk' };
 const YEAR_MS = 365 * 86_400_000;
@@ -29,7 +28,6 @@ async function embedderOf(texts: readonly string[]): Promise<Embedder> {
 const percent = (share: number): string => `${(100 * share).toFixed(0)} %`;
 
 it('shows the model every outdated fact when 60 users update one agent', {
-  ...NIGHTLY,
   timeout: 480_000,
 }, async () => {
   const world = memoryHarness();
@@ -41,7 +39,7 @@ it('shows the model every outdated fact when 60 users update one agent', {
 
 it(
   'finds most relevant facts in the top ten for paraphrased questions, and hybrid search beats either part',
-  { ...NIGHTLY, timeout: 480_000 },
+  { timeout: 480_000 },
   async () => {
     const { facts, questions } = memory;
     // The other half of the questions was used to tune the search parameters.
@@ -160,7 +158,6 @@ it('finds the evidence in a conversation more often than keywords alone, however
 });
 
 it('ranks a new fact above an outdated one that nothing has replaced more often with recency', {
-  ...NIGHTLY,
   timeout: 480_000,
 }, async () => {
   // The other half of the dialogues was used to tune the rules for conflicts.

@@ -1,6 +1,6 @@
 import type { PeerInfo, StreamConfig } from '@nats-io/jetstream';
 import { describe, expect, it } from 'vitest';
-import { copiesOf, replicationOf } from '../../../store/jetstream/replication.ts';
+import { copiesOf, replicationOf } from '../../../store/jetstream/replication-report.ts';
 
 const config = (name: string, replicas: number) =>
   ({ name, num_replicas: replicas }) as StreamConfig;

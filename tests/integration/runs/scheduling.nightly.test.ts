@@ -3,7 +3,6 @@ import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { nodeLines } from '../../../cli/cluster/node-status.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { NatsNodes, startSuspended } from '../../support/nats-nodes.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 import {
@@ -18,7 +17,6 @@ afterAll(files.remove);
 const HELLO = { input: { name: 'Ada' } };
 
 it('lets 10,000 runs wait for a slow tool while another tenant works', {
-  ...NIGHTLY,
   timeout: 600_000,
 }, async () => {
   const count = 10_000;

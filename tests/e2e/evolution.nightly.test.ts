@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
 import { dataDir, skein, startSkeinUp, type Up } from '../support/skein-command.ts';
 import { skillFolders } from '../support/skill-folder.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -35,7 +34,7 @@ const absolute = (inputs: readonly number[]) =>
   inputs.map((input) => ({ input, output: Math.abs(input) }));
 const verdicts = ({ candidates }) => candidates.map(({ verdict }) => verdict);
 
-it('the example promotes the fix without a running node', NIGHTLY, async () => {
+it('the example promotes the fix without a running node', async () => {
   const example = (name: string) => `examples/evolution/${name}`;
   const evolve = (...more: string[]) =>
     ask('', 'skills', 'evolve', 'slug', ...more, '--examples', example('slugs.jsonl'));
@@ -111,53 +110,49 @@ withNats.describe('in a cluster', { timeout: 600_000 }, () => {
     server.close();
   });
 
-  it(
-    'promotes the best candidate on every node, records why, and rolls back',
-    NIGHTLY,
-    async () => {
-      await ask('alpha', 'skills', 'add', version('abs', '1.0.0', '(n) => n'));
-      const examples = examplesFile('abs', [
-        ...absolute(range(-120, 240)),
-        { input: 'x', error: 'not a number' },
-        { input: 'y', output: { error: { code: 'SKILL_THREW', message: 'y' } } },
-      ]);
-      const strict = `(n) => {
+  it('promotes the best candidate on every node, records why, and rolls back', async () => {
+    await ask('alpha', 'skills', 'add', version('abs', '1.0.0', '(n) => n'));
+    const examples = examplesFile('abs', [
+      ...absolute(range(-120, 240)),
+      { input: 'x', error: 'not a number' },
+      { input: 'y', output: { error: { code: 'SKILL_THREW', message: 'y' } } },
+    ]);
+    const strict = `(n) => {
       if (n === 'y') return { error: { code: 'SKILL_THREW', message: 'y' } };
       if (typeof n !== 'number') throw new Error('not a number');
       return Math.abs(n);
     }`;
-      const result = await evolve(
-        'abs',
-        version('abs', '1.1.0', '(n) => (n < -100 ? -n : n)'),
-        version('abs', '1.1.0', '(n) => -n'),
-        version('abs', '1.1.0', strict),
-        version('abs', '1.1.0', '(n) => }'),
-        version('abs', '9.0.0', strict, { capabilities: { fs: 'read' } }),
-        '--examples',
-        examples,
-      );
-      expect(verdicts(result), result.stderr).toEqual(['better', 'worse', 'better', 'refused']);
-      expect(result.skipped).toMatchObject([{ error: { code: 'SKILL_BUILD_FAILED' } }]);
-      expect(result.stderr).toContain('In effect on 3 of 3 nodes');
-      expect(await runOn('beta', 'abs', -3)).toBe(3);
-      const [first, { said }] = await lineageOf('beta', 'abs');
-      expect(said).toMatchObject({
-        parent: first.hash,
-        evaluation: { examples: 242, correct: 242, correctBefore: 120, replicas: 3 },
-      });
+    const result = await evolve(
+      'abs',
+      version('abs', '1.1.0', '(n) => (n < -100 ? -n : n)'),
+      version('abs', '1.1.0', '(n) => -n'),
+      version('abs', '1.1.0', strict),
+      version('abs', '1.1.0', '(n) => }'),
+      version('abs', '9.0.0', strict, { capabilities: { fs: 'read' } }),
+      '--examples',
+      examples,
+    );
+    expect(verdicts(result), result.stderr).toEqual(['better', 'worse', 'better', 'refused']);
+    expect(result.skipped).toMatchObject([{ error: { code: 'SKILL_BUILD_FAILED' } }]);
+    expect(result.stderr).toContain('In effect on 3 of 3 nodes');
+    expect(await runOn('beta', 'abs', -3)).toBe(3);
+    const [first, { said }] = await lineageOf('beta', 'abs');
+    expect(said).toMatchObject({
+      parent: first.hash,
+      evaluation: { examples: 242, correct: 242, correctBefore: 120, replicas: 3 },
+    });
 
-      const [run = ''] = Object.keys(said.receipts);
-      await ask('beta', 'receipt', run, at('receipt'));
-      const { predicate } = await ask('beta', 'verify', at('receipt'));
-      expect(predicate.calls[0].hashes.package).toBe(said.contentHash);
-      expect(predicate.verified).toEqual(Array(20).fill(expect.objectContaining({ agreeing: 3 })));
+    const [run = ''] = Object.keys(said.receipts);
+    await ask('beta', 'receipt', run, at('receipt'));
+    const { predicate } = await ask('beta', 'verify', at('receipt'));
+    expect(predicate.calls[0].hashes.package).toBe(said.contentHash);
+    expect(predicate.verified).toEqual(Array(20).fill(expect.objectContaining({ agreeing: 3 })));
 
-      await ask('beta', 'skills', 'rollback', 'abs');
-      expect(await runOn('alpha', 'abs', -3)).toBe(-3);
-      expect(await evolve('abs', 'abs@1.1.0', '--examples', examples)).toMatchObject({ code: 0 });
-      expect(await runOn('beta', 'abs', -3)).toBe(3);
-    },
-  );
+    await ask('beta', 'skills', 'rollback', 'abs');
+    expect(await runOn('alpha', 'abs', -3)).toBe(-3);
+    expect(await evolve('abs', 'abs@1.1.0', '--examples', examples)).toMatchObject({ code: 0 });
+    expect(await runOn('beta', 'abs', -3)).toBe(3);
+  });
 
   it("forecasts a plan from another node's runs", async () => {
     const steps = [{ id: 'greet', skill: 'hello', input: { name: 'Ada' } }];

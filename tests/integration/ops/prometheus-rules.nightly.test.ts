@@ -5,7 +5,6 @@ import { afterAll, expect, it } from 'vitest';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { promtool } from '../../support/prometheus.ts';
 import { dataDir } from '../../support/skein-command.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 
 const folder = dataDir();
 afterAll(() => folder.remove());
@@ -257,7 +256,7 @@ it.each<[string, Series, Expected]>([
   check(series, expected),
 );
 
-it('asks a cluster for its first backup, but not a single node', NIGHTLY, async () => {
+it('asks a cluster for its first backup, but not a single node', async () => {
   const node = { skein_ready: '1x1600', skein_last_backup_timestamp_seconds: '0x1570 94200x20' };
   await check(node, { 1565: [] });
   await check(

@@ -8,7 +8,6 @@ import {
 } from '../drills/durability/faults.ts';
 import { runDrill } from '../drills/durability/scenario.ts';
 import { root } from '../support/skein-command.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { isNatsUnsafe, withNats } from '../support/with-nats.ts';
 
 async function expectNoViolation(faults: readonly FaultKind[], signal: AbortSignal): Promise<void> {
@@ -36,13 +35,13 @@ withNats.it(
 
 withNats.it(
   'three nodes lose nothing to a lost machine or to crashes after a trim',
-  { ...NIGHTLY, timeout: 600_000 },
+  { timeout: 600_000 },
   ({ signal }) => expectNoViolation(LEADER_CRASHES, signal),
 );
 
 withNats.it(
   'three nodes lose nothing to a partition of NATS',
-  { ...NIGHTLY, timeout: 600_000 },
+  { timeout: 600_000 },
   ({ signal, skip }) => {
     skip(isNatsUnsafe(), 'this nats-server loses acknowledged writes in a partition');
     return expectNoViolation(LEADER_PARTITIONS, signal);

@@ -5,7 +5,6 @@ import type { SkeinNode } from '../../../runtime/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
 import { dataDir } from '../../support/skein-command.ts';
-import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 import {
@@ -45,7 +44,7 @@ async function failOne(node, input: number) {
   expect(outcome).toMatchObject({ step: 'decline-101', error: { code: 'TOOL_THREW' } });
 }
 
-const LONG = { ...NIGHTLY, timeout: 600_000 };
+const LONG = { timeout: 600_000 };
 const SIZES = [
   [10_001, {}],
   [LIMITS.workflowEvents, LONG],
@@ -77,7 +76,6 @@ describe('on a standalone node', () => {
   }
 
   it('more children than a default mailbox holds finish, fail and are cancelled', {
-    ...NIGHTLY,
     timeout: 300_000,
   }, async () => {
     const file = files.make(

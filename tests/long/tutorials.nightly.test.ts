@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
 import { postgresFolder, startPostgres } from '../support/postgres.ts';
 import { root } from '../support/skein-command.ts';
-import { NIGHTLY } from '../support/tiers.ts';
 import { followPage } from '../support/tutorial.ts';
 import { withNats } from '../support/with-nats.ts';
 
@@ -19,7 +18,7 @@ beforeAll(() => void execFileSync(process.execPath, ['dev/build.ts'], { cwd: roo
 for (const page of readdirSync(join(root, 'docs/tutorials'))) {
   if (TESTED_ELSEWHERE.includes(page)) continue;
   const test = NEED_NATS.includes(page) ? withNats.it : it;
-  test(`the tutorial ${page} works as written`, NIGHTLY, async () => {
+  test(`the tutorial ${page} works as written`, async () => {
     expect(await followPage(`docs/tutorials/${page}`, { packages: [] })).toBeGreaterThan(5);
   });
 }
@@ -30,7 +29,7 @@ it('the README and getting-started.md, which continues it, work as written', asy
 });
 
 withNats.describe('with NATS', () => {
-  it.skipIf(!postgresFolder())('the tutorial shop.md works as written', NIGHTLY, async () => {
+  it.skipIf(!postgresFolder())('the tutorial shop.md works as written', async () => {
     const postgres = await startPostgres();
     try {
       const commands = await followPage('docs/tutorials/shop.md', {
