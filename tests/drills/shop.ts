@@ -3,7 +3,7 @@
  * replicas and three nodes take orders through a rolling deploy, a rollback, and SIGKILL of a replica
  * and of a node, which also loses its disk. No operator acts, and only PostgreSQL is believed.
  *
- *     --orders=2000      the number of orders
+ *     --orders=4000      the number of orders, which must outlast two rolling deploys
  *     --clients=24       how many are placed at once
  *     --source=FOLDER    an installed package to test instead of the checkout
  *
@@ -23,7 +23,7 @@ import { SoakCluster } from './soak/cluster.ts';
 
 const { values } = parseArgs({
   options: {
-    orders: { type: 'string', default: '2000' },
+    orders: { type: 'string', default: '4000' },
     clients: { type: 'string', default: '24' },
     source: { type: 'string', default: root },
   },
