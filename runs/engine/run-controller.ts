@@ -412,16 +412,17 @@ export class RunController implements RunControl {
     // The actor of a workflow makes all checks itself, which saves reading a long history.
     const live = runs.handles.get(runId);
     const isChecked = live?.ref !== undefined && live.isWorkflow === true;
-    if (signal.idempotency && !isChecked) {
-      const events = await readRun(journal, runId);
-      const repeat = events.ok ? answerToRepeat(recordOf(events.value), signal) : events;
-      if (repeat) return repeat;
-    }
     const found = await this.#find(
       runId,
       ['running', 'waiting', 'paused'],
       signal.isUpdate ? 'update' : 'signal',
     );
+    // A run that has just finished may still have its actor, which is then not asked.
+    if (signal.idempotency && !(isChecked && found.ok)) {
+      const events = await readRun(journal, runId);
+      const repeat = events.ok ? answerToRepeat(recordOf(events.value), signal) : events;
+      if (repeat) return repeat;
+    }
     if (!found.ok) return found;
     const wrong = isChecked ? undefined : await this.#checkSignal(runId, signal);
     if (wrong) return wrong;

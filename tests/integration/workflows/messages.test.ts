@@ -1,7 +1,8 @@
 /** Handlers, updates, abort signals, shields and timers, on virtual time. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { sleep, valueIn } from '../../../contracts/index.ts';
 import { readRun } from '../../../runs/history/load-run.ts';
+import { RunIndex } from '../../../runs/index.ts';
 import { loadSkillPackage, packageOf } from '../../../skills/index.ts';
 import { simulatedEngine } from '../../support/simulated-engine.ts';
 import { runOn } from '../../support/virtual-run.ts';
@@ -702,4 +703,18 @@ describe('timers', () => {
       'refreshed',
     ]);
   });
+});
+
+const doomed = code("await ctx.signal('end'); await ctx.call('slow'); throw new Error('no');");
+it('acknowledges a repeated signal whose run fails while it is looked up', async () => {
+  const run = await start(doomed);
+  const send = () => run.act('signal', 'end', { by, idempotencyKey: 'k' });
+  valueIn(await send());
+  // The first of the two lookups finds the run active, and the second finds it failed.
+  const { find } = RunIndex.prototype;
+  using _slow = vi.spyOn(RunIndex.prototype, 'find').mockImplementation(function (...args) {
+    return sleep(run.engine.time.timers, 600).then(() => find.apply(this, args));
+  });
+  expect(await send()).toMatchObject({ ok: true });
+  expect((await run.outcome()).ok).toBe(false);
 });
