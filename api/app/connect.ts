@@ -4,7 +4,7 @@ import type { Workflow } from '../../entry/workflow.ts';
 import { Connection } from '../client/connection.ts';
 import { embedNode } from './embedded-node.ts';
 import { publishWithReload } from './hot-reload.ts';
-import { type ConnectOptions, checkOptions } from './options.ts';
+import { type ConnectOptions, checkOptions, urlsIn } from './options.ts';
 import { publish } from './publication.ts';
 import { listTenants } from './tenant-admin.ts';
 import { TenantClients } from './tenant-clients.ts';
@@ -62,7 +62,8 @@ export async function connect<Workflows = Workflow>(
 }
 
 async function endpointOf(options: ConnectOptions) {
-  if (options.url !== undefined) return { url: options.url, key: options.key?.trim() ?? '' };
+  if (options.url !== undefined)
+    return { url: urlsIn(options.url), key: options.key?.trim() ?? '' };
   const node = await embedNode(options);
   return { url: node.url, key: node.key, node };
 }

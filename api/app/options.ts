@@ -21,7 +21,7 @@ interface CommonOptions {
 
 /** Connects to a node or a cluster. */
 export interface RemoteOptions extends CommonOptions {
-  /** The base URL of the HTTP API, or those of several nodes of one cluster. */
+  /** The base URL of the HTTP API, or those of several nodes of one cluster, as an array or separated by commas. */
   readonly url: string | readonly string[];
   /** An API key from `skein keys create`. `undefined`, as from a variable that is not set, is an error. */
   readonly key: string | undefined;
@@ -87,7 +87,7 @@ function checkEmbedded(options: EmbeddedOptions): void {
 function checkRemote(options: RemoteOptions): void {
   refuseUnknown('connect with url', options, [...COMMON, 'url', 'key']);
   const { url, key } = options;
-  if (![url].flat().every(isBaseUrl)) {
+  if (!urlsIn(url).every(isBaseUrl)) {
     const expected = 'a URL such as https://skein.example.com, or an array of them';
     throw invalidArgument('url', 'a value that is not a plain HTTP or HTTPS URL', expected);
   }
@@ -96,6 +96,10 @@ function checkRemote(options: RemoteOptions): void {
     throw invalidArgument('key', found, 'an API key from `skein keys create`');
   }
 }
+
+/** `SKEIN_URL` lists several nodes with commas. */
+export const urlsIn = (url: RemoteOptions['url']): readonly string[] =>
+  typeof url === 'string' ? url.split(',').map((each) => each.trim()) : [url].flat();
 
 const isBaseUrl = (url: unknown): boolean =>
   typeof url === 'string' && /^https?:\/\/[^\s@?#,]+$/i.test(url) && URL.canParse(url);
