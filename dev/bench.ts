@@ -14,7 +14,7 @@
  *                  without a suite or --record, it measures nothing
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import os from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -26,18 +26,18 @@ import {
   currentMachine,
   gate,
   merged,
+  RECORDED_FILE,
   readRecorded,
   sourceHash,
   writeRecorded,
 } from './bench/harness/record.ts';
 import { writeReport } from './bench/harness/report.ts';
 import type { Line } from './bench/harness/statistics.ts';
-import { FOLDERS, SINGLE } from './bench/harness/suites.ts';
+import { benchmarkFiles, isPackable } from './bench/harness/suites.ts';
 import { plainTable } from './bench/harness/table.ts';
 import { root } from './run.ts';
 
 const bench = join(root, 'dev/bench');
-const recordedFile = join(bench, 'recorded.json');
 const FILE_LIMIT_MS = 60 * 60_000;
 
 if (process.argv[2] === 'profile') {
@@ -79,10 +79,9 @@ if (options.smoke) {
 
 function chosenFiles(): readonly string[] {
   if (options.report && !options.record && positionals.length === 0) return [];
-  const inFolders = FOLDERS.flatMap((folder) => filesOf(folder));
-  const all = [...inFolders, ...SINGLE];
-  const wanted = positionals.length > 0 ? positionals : [...FOLDERS, ...SINGLE];
-  const chosen = wanted.map((name) => ({
+  const all = benchmarkFiles();
+  if (positionals.length === 0) return all;
+  const chosen = positionals.map((name) => ({
     name,
     files: all.filter((file) => file === name || file.startsWith(`${name}/`)),
   }));
@@ -101,7 +100,7 @@ function installBaselines(): void {
   if (status !== 0) printStatus('The installation failed. Missing baselines will be skipped.');
 }
 
-const isPacked = (file: string): boolean => options.packed && /^(runs|scheduling)\//.test(file);
+const isPacked = (file: string): boolean => options.packed && isPackable(file);
 
 /** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
@@ -149,7 +148,7 @@ for (const file of files) {
 }
 if (!options.json && found.length > 0) process.stdout.write(`\n${plainTable(found)}`);
 
-const before = readRecorded(recordedFile);
+const before = readRecorded(RECORDED_FILE);
 if (options.gate) {
   const { isPassed, report } = gate(before, found);
   for (const line of report) printStatus(line);
@@ -167,12 +166,6 @@ if (options.record || options.report) {
     machine: currentMachine(),
     ...(options.rounds !== undefined && { rounds: Number(options.rounds) }),
   });
-  if (options.record) writeRecorded(recordedFile, lines);
+  if (options.record) writeRecorded(RECORDED_FILE, lines);
   if (options.report) writeReport(root, lines);
-}
-
-function filesOf(folder: string): readonly string[] {
-  return readdirSync(join(bench, folder))
-    .filter((name) => name.endsWith('.ts'))
-    .map((name) => `${folder}/${name.slice(0, -3)}`);
 }

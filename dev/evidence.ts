@@ -5,36 +5,44 @@
  *     --list           lists the steps and their states, and only writes the page
  *     --again          repeats the named steps; the page still shows an earlier failure
  *     --explain=TEXT   records why the named step has failed
+ *     --record         replaces the recorded benchmark results and their page with those of this evidence
  */
 import { parseArgs } from 'node:util';
 import { reasonOf } from '../contracts/index.ts';
+import { RECORDED_FILE, writeRecorded } from './bench/harness/record.ts';
+import { writeReport } from './bench/harness/report.ts';
 import { EvidenceFolder } from './evidence/folder.ts';
 import { pageOf } from './evidence/page.ts';
+import { benchmarkRecord, measuredCommit } from './evidence/published.ts';
 import { runStep } from './evidence/run-step.ts';
 import { allSteps, chooseSteps, stateOf } from './evidence/steps.ts';
-import { output } from './release-files.ts';
 import { root } from './run.ts';
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
-/** @throws if a tracked file has changed, because the results would then belong to no commit */
-function cleanCommit(): string {
-  const changed = output(root, 'git', 'status', '--porcelain', '--untracked-files=no');
-  if (changed !== '') throw new Error(`these files have uncommitted changes:\n${changed}`);
-  return output(root, 'git', 'rev-parse', 'HEAD');
-}
-
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
-    options: { list: { type: 'boolean' }, again: { type: 'boolean' }, explain: { type: 'string' } },
+    options: {
+      list: { type: 'boolean' },
+      again: { type: 'boolean' },
+      explain: { type: 'string' },
+      record: { type: 'boolean' },
+    },
   });
-  const commit = cleanCommit();
+  const commit = measuredCommit(root);
   const folder = new EvidenceFolder(commit);
   const steps = allSteps();
   const chosen = chooseSteps(steps, positionals);
   const recorded = (some = steps) => some.map((step) => ({ step, ...folder.read(step) }));
   const writePage = () => folder.writePage(pageOf(commit, recorded()));
+  if (values.record) {
+    const lines = benchmarkRecord(commit, recorded());
+    writeRecorded(RECORDED_FILE, lines);
+    writeReport(root, lines);
+    print(`Recorded ${lines.length} results. Update the figures in the README, and commit.`);
+    return 0;
+  }
   if (values.explain !== undefined) {
     const [only, ...others] = recorded(chosen);
     if (!only || others.length > 0 || only.attempts.every(({ isPassed }) => isPassed))
@@ -45,7 +53,8 @@ async function main(): Promise<number> {
     for (const [at, step] of due.entries()) {
       print(`[${at + 1}/${due.length}] ${step.id}: ${step.command}`);
       const attempt = await runStep(step, folder.nextLogOf(step), print);
-      if (cleanCommit() !== commit) throw new Error(`the commit has changed during ${step.id}`);
+      if (measuredCommit(root) !== commit)
+        throw new Error(`the commit has changed during ${step.id}`);
       folder.add(step, attempt);
       print(`  ${attempt.isPassed ? 'passed' : 'FAILED'} in ${attempt.seconds} s`);
       writePage();

@@ -15,6 +15,7 @@ import { VERSION } from '../host/index.ts';
 import { readSignerKey } from '../skills/index.ts';
 import { keyText } from '../transport/index.ts';
 import { EvidenceFolder } from './evidence/folder.ts';
+import { measuredCommit } from './evidence/published.ts';
 import { build, output, writeRelease } from './release-files.ts';
 import { root } from './run.ts';
 
@@ -52,7 +53,7 @@ async function release(): Promise<void> {
   const files = new Map(first.files);
   if (!values.untested) {
     execFileSync('npm', ['run', 'evidence'], { cwd: root, stdio: 'inherit' });
-    files.set('evidence.html', readFileSync(new EvidenceFolder(commit).pageFile));
+    files.set('evidence.html', readFileSync(new EvidenceFolder(measuredCommit(root)).pageFile));
   }
   writeRelease(folder, { ...first, files }, { key: key.value, isTested: !values.untested });
   print(`Two builds of ${first.commit.slice(0, 12)} are identical. The release is in ${folder}`);

@@ -11,6 +11,7 @@ import {
   PREVIOUS_RELEASE,
   PROFILE_SEEDS,
   type RecordedStep,
+  resultsOf,
   stateOf,
 } from './steps.ts';
 
@@ -23,9 +24,6 @@ interface Attainment {
   readonly percent: number | null;
 }
 
-/** Tests may print other objects, so results are recognised by one of their fields. */
-const resultsOf = <T>(attempt: Attempt | undefined, field: keyof T & string): readonly T[] =>
-  (attempt?.results ?? []).filter((result) => field in Object(result)) as T[];
 const latest = <T>({ attempts }: RecordedStep, field: keyof T & string): readonly T[] =>
   resultsOf<T>(attempts.at(-1), field);
 const summaryOf = (attempt: Attempt | undefined): TestSummary | undefined =>

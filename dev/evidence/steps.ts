@@ -1,7 +1,7 @@
 /** What a release must show, as commands that anyone can repeat. */
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { FOLDERS, SINGLE } from '../bench/harness/suites.ts';
+import { benchmarkFiles, isPackable } from '../bench/harness/suites.ts';
 import { RELEASES } from '../compatibility/baselines.ts';
 import { root } from '../run.ts';
 import { nightlyParts } from '../test-runner/tiers.ts';
@@ -71,15 +71,16 @@ export function allSteps(): readonly Step[] {
     ...steps('objectives', ['group'], () => 'npm run drill -- objectives --json'),
     ...steps(
       'benchmarks',
-      [...FOLDERS, ...SINGLE],
-      (name) => `npm run bench -- ${name} --against=${PREVIOUS_RELEASE} --json`,
+      benchmarkFiles(),
+      (name) =>
+        `npm run bench -- ${name}${isPackable(name) ? ' --packed' : ''} --against=${PREVIOUS_RELEASE} --json`,
     ),
   ];
 }
 
 /** No names choose all steps. @throws if a name is neither a part nor a step */
 export function chooseSteps(steps: readonly Step[], names: readonly string[]): readonly Step[] {
-  const isNamed = ({ part, id }: Step, name: string): boolean => name === part || name === id;
+  const isNamed = ({ id }: Step, name: string): boolean => `${id}/`.startsWith(`${name}/`);
   const unknown = names.find((name) => !steps.some((step) => isNamed(step, name)));
   if (unknown !== undefined)
     throw new Error(
@@ -87,6 +88,10 @@ export function chooseSteps(steps: readonly Step[], names: readonly string[]): r
     );
   return steps.filter((step) => names.length === 0 || names.some((name) => isNamed(step, name)));
 }
+
+/** Tests may print other objects, so results are recognised by one of their fields. */
+export const resultsOf = <T>(attempt: Attempt | undefined, field: keyof T & string): readonly T[] =>
+  (attempt?.results ?? []).filter((result) => field in Object(result)) as T[];
 
 export type State = 'not run' | 'passed' | 'explained' | 'unstable' | 'failed';
 

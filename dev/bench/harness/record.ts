@@ -16,14 +16,16 @@ import { isRate, type Line } from './statistics.ts';
  */
 const ALLOWED = 0.7;
 
+export const RECORDED_FILE: string = join(ROOT, 'dev/bench/recorded.json');
+
 /** The ratios of tail latencies and of values near zero vary too much to be checked. */
 const UNGATED = /^idle CPU time|p99/;
 
 export interface Conditions {
   /** The measured commit, with `-dirty` appended if there were uncommitted changes. */
   readonly commit: string;
-  /** The one-minute load average before the run. */
-  readonly loadBefore: number;
+  /** The one-minute load average before the run. It would say nothing about a step of the evidence, which follows another. */
+  readonly loadBefore?: number;
   /** The hardware, operating system and Node version. */
   readonly machine: string;
   /** The value of `--rounds`, if it was given. */

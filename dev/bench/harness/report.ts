@@ -67,8 +67,9 @@ the shortest benchmarks. Absolute results on a shared virtual machine vary by a 
 function conditionsOf({ suite, isPacked, rounds, commit, machine, loadBefore }: Recorded): string {
   const flags = `${isPacked ? ' --packed' : ''}${rounds ? ` --rounds=${rounds}` : ''}`;
   const [processor] = machine.split(', ');
-  const load = `load average ${loadBefore.toFixed(1)} before the run`;
-  return `\`npm run bench -- ${suite}${flags}\` at commit ${commit}, on ${processor}, ${load}.`;
+  const load =
+    loadBefore === undefined ? '' : `, load average ${loadBefore.toFixed(1)} before the run`;
+  return `\`npm run bench -- ${suite}${flags}\` at commit ${commit}, on ${processor}${load}.`;
 }
 
 /** States the conditions once if all rows share them, and otherwise wherever they change. */

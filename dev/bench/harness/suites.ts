@@ -1,9 +1,9 @@
-/** The names of the benchmark suites. */
+/** The names of the benchmark suites and their files. */
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 
-/**
- * Each of these suites is a folder of benchmark files. The suites in `SINGLE` are one file each.
- */
-export const FOLDERS = [
+/** Each of these suites is a folder of benchmark files. The suites in `SINGLE` are one file each. */
+const FOLDERS = [
   'messaging',
   'threads',
   'remote',
@@ -18,5 +18,16 @@ export const FOLDERS = [
   'api',
   'agents',
   'accounts',
-] as const;
-export const SINGLE = ['journal'] as const;
+];
+const SINGLE = ['journal'];
+
+const filesOf = (folder: string): readonly string[] =>
+  readdirSync(join(import.meta.dirname, '..', folder))
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => `${folder}/${name.slice(0, -3)}`);
+
+/** Returns every benchmark as `SUITE/FILE`, or as `SUITE` if that is one file. */
+export const benchmarkFiles = (): readonly string[] => [...FOLDERS.flatMap(filesOf), ...SINGLE];
+
+/** Whether the file can measure the packed package. */
+export const isPackable = (file: string): boolean => /^(runs|scheduling)\//.test(file);

@@ -5,9 +5,11 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { lineOf, medianInterval } from '../../../dev/bench/harness/statistics.ts';
 import { EvidenceFolder } from '../../../dev/evidence/folder.ts';
 import { pageOf } from '../../../dev/evidence/page.ts';
+import { benchmarkRecord, measuredCommit } from '../../../dev/evidence/published.ts';
 import { verdictOf } from '../../../dev/evidence/ratio-plot.ts';
 import { runStep } from '../../../dev/evidence/run-step.ts';
-import { allSteps, chooseSteps, stateOf } from '../../../dev/evidence/steps.ts';
+import { allSteps, chooseSteps, PREVIOUS_RELEASE, stateOf } from '../../../dev/evidence/steps.ts';
+import { output } from '../../../dev/release-files.ts';
 import { withNats } from '../../support/with-nats.ts';
 
 const parent = fs.mkdtempSync(join(tmpdir(), 'skein-evidence-'));
@@ -29,6 +31,10 @@ const textOf = (folder) =>
 
 it('chooses steps by part or by name, and refuses any other', () => {
   expect(chooseSteps(steps, ['stability', 'full/all'])).toHaveLength(11);
+  expect(chooseSteps(steps, ['stability/1'])).toHaveLength(1);
+  expect(chooseSteps(steps, ['benchmarks/remote']).map(({ name }) => name)).toContain(
+    'remote/tell',
+  );
   expect(() => chooseSteps(steps, ['soak'])).toThrow('soak is not a step');
 });
 
@@ -64,6 +70,42 @@ it('shows the pass rate, unstable tests, failed seeds and the steps that have no
     '|npm run test:nightly -- soak --json|not run|',
   ])
     expect(textOf(folder)).toContain(text);
+});
+
+it('keeps the evidence of a commit until more than its published results changes', () => {
+  const checkout = fs.mkdtempSync(join(parent, 'checkout-'));
+  const git = (...args) =>
+    output(checkout, 'git', '-c', 'user.name=test', '-c', 'user.email=test@example.com', ...args);
+  const commit = (file) => {
+    fs.appendFileSync(join(checkout, file), 'more');
+    git('add', '.');
+    expect(() => measuredCommit(checkout)).toThrow(file);
+    git('commit', '--message', file);
+    return git('rev-parse', 'HEAD');
+  };
+  git('init', '--quiet');
+  fs.mkdirSync(join(checkout, 'dev/bench'), { recursive: true });
+  const measured = commit('index.ts');
+  commit('dev/bench/recorded.json');
+  expect(measuredCommit(checkout)).toBe(measured);
+  const later = commit('dev/bench/tell.ts');
+  expect(measuredCommit(checkout)).toBe(later);
+});
+
+it('records the benchmarks against the peers, once all have passed on one machine', () => {
+  const lines = ['Erlang', PREVIOUS_RELEASE].map((baseline) => ({ baseline, ratio: 1 }));
+  const record = (...attempts) =>
+    benchmarkRecord('0123456789', [
+      { step: stepOf('benchmarks/journal'), attempts: [attempt(true, ...lines)] },
+      { step: stepOf('benchmarks/remote/tell'), attempts },
+      { step: stepOf('full/all'), attempts: [] },
+    ]);
+  expect(record(attempt(false), attempt(true))).toEqual([
+    { baseline: 'Erlang', ratio: 1, commit: '01234567', machine: 'm' },
+  ]);
+  expect(() => record()).toThrow('benchmarks/remote/tell has not passed');
+  expect(() => record(attempt(false))).toThrow('has not passed');
+  expect(() => record({ ...attempt(true), machine: 'other' })).toThrow('several machines');
 });
 
 withNats.it('records the exit code, the log and the lines of JSON of a command', async () => {
