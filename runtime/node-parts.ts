@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import { type RunMessage, VERIFIER_WORKER, verifierActor } from '../actors/index.ts';
 import type { MemberReport, NameRegistry } from '../cluster/index.ts';
+import { isInCluster } from '../cluster/index.ts';
 import {
   failure,
   type Journal,
@@ -188,7 +189,15 @@ export class NodeParts {
     const { rules } = this.services;
     this.health = this.#openHealth();
     const { cluster, stores } = opened;
-    this.upgrade = new RollingUpgrade({ cluster, stores, timers, log: system.log });
+    this.upgrade = new RollingUpgrade({
+      cluster,
+      stores,
+      node: system.node,
+      isMember: dataDir !== 'memory' && isInCluster(groupDirOf(dataDir) ?? dataDir),
+      halts: this.services.halts,
+      timers,
+      log: system.log,
+    });
     this.faults = new NodeFaults(dataDir, system, journal, rules.refs);
     this.faultRelay = new FaultRelay({
       self: system.node,

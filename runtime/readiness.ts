@@ -1,6 +1,7 @@
 /** Decides whether a node is ready for work, and why not. A pure function. */
 import type { MembershipReport } from '../cluster/index.ts';
 import { counted } from '../contracts/index.ts';
+import { isFormatOrder } from '../sandbox/index.ts';
 import { describeLoss, NOT_LOADED, STATE_LOST } from '../store/index.ts';
 
 export interface ReadinessFacts {
@@ -67,6 +68,7 @@ const NATS_REJECTS = 'NATS rejects the node: it is no longer a member of the clu
 const NOT_A_MEMBER = 'the node is not a member of the cluster: ';
 const SUPERSEDED =
   "another process has started with this node's key, so other nodes reject this one; stop one of the two, and restart the other";
+const OUTDATED = 'the node is halted until it is upgraded: the cluster has a newer data format';
 const STATE_UNAVAILABLE = 'the cluster state in JetStream is unavailable';
 /** The reason of a node that has given up its partitions and virtual actors. */
 export const ISOLATED =
@@ -91,6 +93,7 @@ export const isOutOfService = (reason: string): boolean =>
     NATS_REJECTS,
     NOT_A_MEMBER,
     SUPERSEDED,
+    OUTDATED,
     STATE_LOST,
     NOT_LOADED,
     STATE_UNAVAILABLE,
@@ -103,7 +106,8 @@ export function judgeReadiness(facts: ReadinessFacts): Readiness {
   const { fault, storeProblem, actorsDown = [], hasGivenUp } = facts;
   const { refusal, warning } = facts.membership ?? {};
   const troubles: string[] = [];
-  if (haltedBy !== undefined) troubles.push(`the node is halted by order ${haltedBy}`);
+  if (haltedBy !== undefined)
+    troubles.push(isFormatOrder(haltedBy) ? OUTDATED : `the node is halted by order ${haltedBy}`);
   if (hasGivenUp)
     troubles.push(`${ACTORS_DOWN}a restart limit was exceeded and the node has stopped`);
   else if (actorsDown.length > 0)

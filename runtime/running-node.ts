@@ -355,6 +355,7 @@ export class RunningNode implements SkeinNode {
       dataDir: this.#options.dataDir,
       stores,
       failedStarts,
+      dataFormats: () => parts.upgrade.formats(),
       isStateLost: () => isDataLost(cluster?.lossMonitor?.loss),
       place: parts.membership,
       partitions: () => parts.partitioned?.status(),

@@ -79,6 +79,7 @@ export {
   type HaltRecord,
   type HaltScope,
   HaltScopeSchema,
+  isFormatOrder,
   isOwnOrder,
   LEASE,
   OLDER_RELEASES_ORDER,

@@ -37,6 +37,10 @@ export const METRICS = {
     'node_name',
     'node_id',
   ),
+  skein_data_format: gauge(
+    'The data format that the node writes (active), and the newest that its release can write (newest).',
+    'kind',
+  ),
   skein_ready: gauge('Whether the node is ready to accept work (1) or not (0).'),
   skein_degraded: gauge(
     'Whether the node works despite a problem, such as an unreachable blob store (1), or not (0).',

@@ -45,7 +45,7 @@ export const STATE_ERRORS = {
     (d) =>
       d.isUnfinalised
         ? `the cluster writes data format ${d.format} until its upgrade is finalised, and the data directory of ${d.node} has format ${d.known}`
-        : `node ${d.node} still runs a release of data format ${d.format} in this cluster, and this release writes format ${d.known}`,
+        : `node ${d.node} still runs a release of data format ${d.format} in this cluster, which is being upgraded to format ${d.known}`,
     'Upgrade or stop every node of the older release. If the cluster has a rolling upgrade in progress, then run `skein upgrade finalize`. See docs/guides/upgrading.md.',
   ),
   RUN_HISTORY_INCOMPLETE: runError<{ runId: string; format: number; lacks: string }>(

@@ -2,10 +2,13 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { errors } from '@nats-io/transport-node';
 import { gossipSubject } from '../../cluster/index.ts';
-import { failure, type Result, success } from '../../contracts/index.ts';
+import { DATA_FORMAT, failure, type Result, success } from '../../contracts/index.ts';
 import { makeFolder, realClock } from '../../host/index.ts';
+import { FORMAT_FILE } from '../../runtime/data-directory/index.ts';
+import { FORMAT_ORDER_PREFIX } from '../../sandbox/index.ts';
 import {
   type LastBackup,
   type RestoreStreamsOptions,
@@ -58,9 +61,12 @@ export class Backup {
     return { atMs, maxAgeMs };
   }
 
-  /** Reads everything and compares it with its checksum. Fails with BACKUP_UNUSABLE. */
+  /** Reads everything and compares it with its checksum. Fails with BACKUP_UNUSABLE or DATA_TOO_NEW. */
   async check(onProgress: OnProgress): Promise<Result<void>> {
     try {
+      const format = await this.#dataFormat();
+      if (format > DATA_FORMAT)
+        return failure('DATA_TOO_NEW', { file: this.#archive.shown, format, known: DATA_FORMAT });
       for (const file of this.#manifest.files)
         for await (const _ of contentOf(this.#archive, file)) onProgress(`checking ${file.path}`);
       const parts = partsOf(this.#manifest);
@@ -72,6 +78,17 @@ export class Backup {
     } catch (thrown) {
       return failure('BACKUP_UNUSABLE', { source: this.#archive.shown, reason: causeOf(thrown) });
     }
+  }
+
+  /** Returns the newest format that the data directory or the cluster's halt orders name, or 0. */
+  async #dataFormat(): Promise<number> {
+    const { files, jetStream } = this.#manifest;
+    const marker = files.find(({ path }) => path === FORMAT_FILE);
+    let format = marker ? Number(Object(await json(contentOf(this.#archive, marker))).format) : 0;
+    const halts = jetStream?.streams.find(({ config }) => config.name.endsWith('_HALTS'));
+    for await (const { subject } of messagesIn(this.#archive, halts?.parts ?? []))
+      format = Math.max(format, Number(subject.split(FORMAT_ORDER_PREFIX)[1] ?? 0));
+    return format;
   }
 
   /** Restores the streams, if there are any, and reads each back. Fails with RESTORE_FAILED. */

@@ -126,7 +126,7 @@ export interface Cluster {
   /** Returns whether another process has started with this node's key. */
   readonly isSuperseded?: () => boolean;
   /** Keeps older releases out of the cluster from now on. Fails with CLUSTER_NOT_UPGRADED, or as NATS does. */
-  readonly commitFormat?: () => Promise<Result<void>>;
+  readonly commitFormat?: (isBehind?: boolean) => Promise<Result<void>>;
   /** Creates an invitation. */
   readonly invite: (name: string) => Result<string>;
   readonly close: () => Promise<void>;
@@ -335,16 +335,19 @@ function openSharedParts(
     options,
     id,
     lossMonitor: guard.monitor,
-    commitFormat: () =>
-      commitClusterFormat({
-        dataDir: dirname(memberKeysFile),
-        cluster: name,
-        access: { ...natsAccessOf(options), keySeed: options.keySeed },
-        replicas,
-        log,
-        journal: undefined,
-        recovers: false,
-      }),
+    commitFormat: (isBehind) =>
+      commitClusterFormat(
+        {
+          dataDir: dirname(memberKeysFile),
+          cluster: name,
+          access: { ...natsAccessOf(options), keySeed: options.keySeed },
+          replicas,
+          log,
+          journal: undefined,
+          recovers: false,
+        },
+        isBehind,
+      ),
     book: new KnownKeys(members),
     tokenKey: tokenKeyFrom(secret),
     operatorOf: (node) => members.operatorOf(node),

@@ -2,13 +2,19 @@
 
 export { IGNORE_TEXT, makeDataDir } from './create-directory.ts';
 export { type FailedStarts, StartAttempt } from './failed-starts.ts';
-export { FINALISED_KEY, isInterimFormat, readClusterFormat } from './formats/cluster-format.ts';
+export {
+  FINALISED_KEY,
+  isInterimFormat,
+  readClusterFormat,
+  readReleases,
+} from './formats/cluster-format.ts';
 export { describeFormat } from './formats/describe.ts';
 export { detectFormat } from './formats/detect.ts';
 export { isClaimedWith } from './formats/format-1/claim.ts';
 export { withAdoptedSpaces } from './formats/format-1/folder-values.ts';
 export { readOwnNames, unmigratedRegistry } from './formats/format-1/registries.ts';
 export {
+  FORMAT_FILE,
   markedFormat,
   pendingFormat,
   readMarker,

@@ -29,6 +29,7 @@ import {
   type HaltRecord,
   type HaltRequest,
   haltsActor,
+  isFormatOrder,
   KillSwitch,
   LEASE,
   NOTHING_STOPPED,
@@ -201,7 +202,8 @@ export class NodeHalts implements HaltControl {
     timeoutMs: number,
   ): Promise<Result<HaltReleased>> {
     const standing = this.#killSwitch.standing().map(({ id }) => id);
-    const ids = order === 'all' ? standing.filter((id) => id !== LEASE) : [order];
+    const ids =
+      order === 'all' ? standing.filter((id) => id !== LEASE && !isFormatOrder(id)) : [order];
     const released: HaltRecord[] = [];
     const setAside: string[] = [];
     for (const id of ids) {

@@ -21,6 +21,7 @@ import { supervisorReportOf, threadCounts } from '../node-threads.ts';
 import type { NodePolicy } from '../policy/node-policy.ts';
 import { type Readiness, warningsOf } from '../readiness.ts';
 import type { SkeinNode } from '../skein-node.ts';
+import type { DataFormats } from '../upgrade/data-formats.ts';
 import { poolCounts } from './node-activity.ts';
 
 /** The current value of one metric. */
@@ -260,6 +261,7 @@ export interface ObservedParts {
     | 'members'
   >;
   readonly failedStarts: FailedStarts | undefined;
+  readonly dataFormats: () => DataFormats;
   readonly isStateLost: () => boolean;
   readonly index: RunTable;
   readonly queuedRuns: () => number;
@@ -288,6 +290,9 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const actors = parts.tree.report().branches.flatMap((branch) => branch.actors);
   return [
     ['skein_ready', parts.readiness().isReady ? 1 : 0],
+    ...Object.entries(parts.dataFormats()).map(
+      ([kind, format]): Reading => ['skein_data_format', format, { kind }],
+    ),
     ['skein_degraded', parts.readiness().degraded === undefined ? 0 : 1],
     ...Object.entries(parts.degradedBy()).map(
       ([cause, isSo]): Reading => ['skein_degraded_by', isSo ? 1 : 0, { cause }],

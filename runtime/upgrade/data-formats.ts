@@ -8,4 +8,8 @@ export interface DataFormats {
 
 /** Reminds the operator of an upgrade that is not finalised. */
 export const upgradeWarnings = ({ active, newest }: DataFormats): readonly string[] =>
-  active < newest ? [`the upgrade to data format ${newest} awaits \`skein upgrade finalize\``] : [];
+  active < newest
+    ? [
+        `upgraded, but writes data format ${active}; once all nodes show this, run \`skein upgrade finalize\``,
+      ]
+    : [];

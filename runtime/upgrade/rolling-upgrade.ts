@@ -4,6 +4,8 @@
  */
 import {
   DATA_FORMAT,
+  type Failure,
+  failure,
   type Log,
   limitConcurrency,
   type Result,
@@ -12,18 +14,25 @@ import {
   success,
   type Timers,
 } from '../../contracts/index.ts';
+import { FORMAT_ORDER_PREFIX, isFormatOrder } from '../../sandbox/index.ts';
 import type { Cluster } from '../cluster/open-cluster.ts';
 import {
   FINALISED_KEY,
   isInterimFormat,
   readClusterFormat,
+  readReleases,
   type Stores,
 } from '../data-directory/index.ts';
+import type { NodeHalts } from '../halt/node-halts.ts';
 import type { DataFormats } from './data-formats.ts';
 
 export interface RollingUpgradeParts {
   readonly cluster: Pick<Cluster, 'openState' | 'commitFormat'> | undefined;
   readonly stores: Pick<Stores, 'activeFormat' | 'commitFormat'>;
+  readonly node: string;
+  /** Whether the data directory belongs to a cluster, even if the node has started without it. */
+  readonly isMember: boolean;
+  readonly halts: Pick<NodeHalts, 'status'>;
   readonly timers: Timers;
   readonly log: Log;
 }
@@ -47,13 +56,15 @@ export class RollingUpgrade {
   /** Moves to the new format at once, unless the cluster writes the previous one. Fails as `finalize` does. */
   async start(): Promise<Result<unknown>> {
     const { cluster, log } = this.#parts;
-    if (!cluster || !isInterimFormat(this.formats().active)) return this.finalize();
+    const outdated = this.#refuseNewerFormat();
+    if (outdated) return outdated;
+    if (!cluster || !isInterimFormat(this.formats().active)) return this.#commit();
     const halts = await cluster.openState('halts', log);
     if (!halts.ok) return halts;
     const format = await readClusterFormat(halts.value);
     if (format.ok && !isInterimFormat(format.value)) {
       await halts.value.close();
-      return this.finalize();
+      return this.#commit();
     }
     this.#halts = halts.value;
     log.info('writing the previous data format until the upgrade is finalised', {
@@ -66,17 +77,52 @@ export class RollingUpgrade {
 
   /**
    * Makes the whole cluster write the new format, after which the previous release refuses its data. Fails with CLUSTER_NOT_UPGRADED
-   * while a node of that release is running, or as NATS and the disk do.
+   * while a node of that release is running, with DATA_TOO_NEW if the cluster has left this release behind, or as NATS and the disk do.
    */
-  finalize(): Promise<Result<DataFormats>> {
-    const { cluster, stores } = this.#parts;
+  async finalize(): Promise<Result<DataFormats>> {
+    return this.#refuseNewerFormat() ?? (await this.#refuseNewerNodes()) ?? this.#commit();
+  }
+
+  #refuseNewerFormat(): Failure | undefined {
+    const order = this.#parts.halts.status().standing.find(({ id }) => isFormatOrder(id));
+    if (order === undefined) return undefined;
+    const format = Number(order.id.slice(FORMAT_ORDER_PREFIX.length));
+    return failure('DATA_TOO_NEW', { file: "the cluster's data", format, known: DATA_FORMAT });
+  }
+
+  /** If others run the next release, this node is one that keeps their upgrade from being finalised. */
+  async #refuseNewerNodes(): Promise<Failure | undefined> {
+    const { cluster, node, log } = this.#parts;
+    const runs = await cluster?.openState('runs', log);
+    if (!runs?.ok) return runs;
+    const releases = await readReleases(runs.value).finally(() => runs.value.close());
+    if (!releases.ok) return releases;
+    const known = Math.max(...releases.value.map(({ format }) => format));
+    if (known <= DATA_FORMAT) return undefined;
+    return failure('CLUSTER_NOT_UPGRADED', { node, format: DATA_FORMAT, known });
+  }
+
+  #commit(): Promise<Result<DataFormats>> {
+    const { cluster, stores, isMember } = this.#parts;
     return this.#oneAtATime(async () => {
-      for (const part of [cluster, stores]) {
-        const committed = await part?.commitFormat?.();
-        if (committed?.ok === false) return committed;
-      }
-      return success(this.formats());
+      // A temporary node on a member's directory must not decide for the cluster.
+      if (!cluster && isMember && isInterimFormat(this.formats().active))
+        return success(this.formats());
+      const shared = await cluster?.commitFormat?.(await this.#isClusterBehind());
+      if (shared?.ok === false) return shared;
+      const own = await stores.commitFormat?.();
+      return own?.ok === false ? own : success(this.formats());
     });
+  }
+
+  /** A backup from before the finalisation may have been restored under a directory from after it. */
+  async #isClusterBehind(): Promise<boolean> {
+    const { cluster, halts: own, log } = this.#parts;
+    if (own.status().channel !== 'heard') return false;
+    const halts = await cluster?.openState('halts', log);
+    if (!halts?.ok) return false;
+    const format = await readClusterFormat(halts.value).finally(() => halts.value.close());
+    return format.ok && format.value > 0 && format.value < DATA_FORMAT;
   }
 
   /** Waits for a finalisation that is in progress. */
@@ -89,7 +135,7 @@ export class RollingUpgrade {
   async #follow(): Promise<void> {
     const { log, timers } = this.#parts;
     while (!this.#isClosed) {
-      const done = await this.finalize();
+      const done = await this.#commit();
       if (done.ok) return log.info('the upgrade is finalised', { format: DATA_FORMAT });
       log.error('cannot move to the data format of the cluster; will retry', { error: done.error });
       await sleep(timers, RETRY_MS);

@@ -7,7 +7,7 @@
 
 import { canonicalJson, type SkeinError, skeinError } from '../../contracts/index.ts';
 import { describeScope } from './describe-scope.ts';
-import type { HaltOrder, HaltRecord } from './halt-order.ts';
+import { type HaltOrder, type HaltRecord, isFormatOrder } from './halt-order.ts';
 
 /** Orders and their releases by ID. */
 export type HaltRecords = ReadonlyMap<string, HaltRecord>;
@@ -79,9 +79,11 @@ export const orderCovering = (
     return false;
   });
 
-/** Creates the HALTED error for an order. */
-export const haltedError = ({ id, scope, reason, by, atMs }: HaltOrder): SkeinError =>
-  skeinError('HALTED', { order: id, scope: describeScope(scope), reason, by, atMs });
+/** Creates the HALTED error for an order. If only this node's release is too old, a client should try another node. */
+export function haltedError({ id, scope, reason, by, atMs }: HaltOrder): SkeinError {
+  const error = skeinError('HALTED', { order: id, scope: describeScope(scope), reason, by, atMs });
+  return isFormatOrder(id) ? { ...error, retryable: true } : error;
+}
 
 /**
  * Returns the IDs of released records beyond the newest `keep`. Deleting one fails safe: a replayed

@@ -56,14 +56,19 @@ const RELEASE_DOMAIN = 'skein halt release 1\0';
 export const LEASE = 'lease';
 /** The ID prefix of the synthetic order for an unreadable order file. */
 export const DAMAGED = 'damaged-';
-/** Whether the node issued the order to itself. Such an order does not apply to other nodes. */
-export const isOwnOrder = (id: string): boolean => id === LEASE || id.startsWith(DAMAGED);
 
 /** The ID of the order that halts older releases is this, followed by the number of a data format. */
 export const FORMAT_ORDER_PREFIX = 'h-da7af0a7da7a';
 
 const orderOfFormat = (format: number): string =>
   `${FORMAT_ORDER_PREFIX}${String(format).padStart(4, '0')}`;
+
+/** Whether the order halts older releases. It cannot be released. */
+export const isFormatOrder = (id: string): boolean => id.startsWith(FORMAT_ORDER_PREFIX);
+
+/** Whether the node is halted because of its own condition, and not by an operator. Other nodes can then do its work. */
+export const isOwnOrder = (id: string): boolean =>
+  id === LEASE || id.startsWith(DAMAGED) || isFormatOrder(id);
 
 /** The ID of the order that halts the releases of earlier data formats in an upgraded cluster. */
 export const OLDER_RELEASES_ORDER = orderOfFormat(DATA_FORMAT);

@@ -38,6 +38,7 @@ import {
   type HaltOrder,
   type HaltRecord,
   type HaltScope,
+  isFormatOrder,
   signOrder,
   signRelease,
 } from './halt-order.ts';
@@ -211,6 +212,10 @@ export class KillSwitch {
     id: string,
     statement: Pick<HaltOrder, 'reason' | 'by'>,
   ): Result<HaltRecord | { readonly setAside: string }> {
+    if (isFormatOrder(id)) {
+      const expected = 'an order of an operator. This one ends when the node is upgraded';
+      return failure('ARGUMENT_INVALID', { argument: 'order', found: id.slice(0, 100), expected });
+    }
     if (id.startsWith(DAMAGED) && this.#folder?.quarantine(id)) {
       this.#damage = this.#folder.read().damage;
       this.transientOrdersChanged();

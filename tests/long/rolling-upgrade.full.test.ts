@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { DATA_FORMAT, valueIn } from '../../contracts/index.ts';
 import { connect } from '../../entry/app.ts';
 import { realPorts } from '../../host/index.ts';
+import { FORMAT_ORDER_PREFIX } from '../../sandbox/index.ts';
 import { openSqliteJournal } from '../../store/index.ts';
 import { startTestNats } from '../support/nats.ts';
 import { installNextRelease } from '../support/next-release.ts';
@@ -48,6 +49,7 @@ function machine(name: string, start: readonly string[]) {
     data,
     stop,
     run,
+    kill: (signal) => running?.child.kill(signal),
     skein: (...args: string[]) => run(running.release, ...args),
     /** Resolves once the node is ready, or with its output if it exits. */
     async switchTo(release: number) {
@@ -103,24 +105,100 @@ function startLoad(app) {
   };
 }
 
+/** Starts the first two machines on the current release, and connects an application to all. */
+async function startCluster(name: string, size: number) {
+  const nats = await startTestNats();
+  onTestFinished(nats.close);
+  const [secret, workflows] = ['secret', 'workflows'].map((file) => join(folder.path, file));
+  fs.writeFileSync(secret, 'a join secret of more than thirty-two characters', { mode: 0o600 });
+  fs.mkdirSync(workflows, { recursive: true });
+  for (const [file, text] of Object.entries(CODE)) fs.writeFileSync(join(workflows, file), text);
+  const ports = await Promise.all(Array.from({ length: size }, freePort));
+  const flags = ['node', '--threads=1', `--nats=${nats.url}`, `--join-secret-file=${secret}`];
+  const machines = ports.map((port, at) =>
+    machine(`${name}-${at}`, [...flags, `--http-port=${port}`]),
+  );
+  onTestFinished(() => Promise.all(machines.map((each) => each.stop())));
+  for (const each of machines.slice(0, 2)) expect(await each.switchTo(OLD)).toBeUndefined();
+  const key = (await machines[0].skein('keys', 'create', 'ops', '--role=admin')).stdout.trim();
+  const url = ports.map((port) => `http://127.0.0.1:${port}`);
+  const app = await connect({ url: url.join(), key, workflows, timeoutMs: START_MS });
+  onTestFinished(app.close);
+  return { machines, url, key, flags, app, nats };
+}
+
+withNats.it(
+  'an old node that was cut off during the finalisation leaves its work to the others',
+  async () => {
+    const { machines, url, key, app } = await startCluster('cut-off', 3);
+    const [old, ...upgraded] = machines;
+    for (const each of upgraded) expect(await each.switchTo(NEW)).toBeUndefined();
+    expect((await old.skein('upgrade', 'finalize')).stderr).toContain('CLUSTER_NOT_UPGRADED');
+    const runs = await Promise.all(
+      Array.from({ length: 12 }, () => app.start('order', { waits: true })),
+    );
+    old.kill('SIGSTOP');
+    const finalized = await upgraded[0]
+      .skein('upgrade', 'finalize')
+      .finally(() => old.kill('SIGCONT'));
+    expect(finalized).toMatchObject({ code: 0 });
+
+    const health = async () => (await fetch(`${url[0]}/v1/health`)).json();
+    await until(
+      'the node is out of service',
+      async () => /upgraded/.test((await health()).reason),
+      START_MS,
+    );
+    expect(
+      (await old.skein('halt', '--release', `${FORMAT_ORDER_PREFIX}000${NEW}`)).stderr,
+    ).toContain('upgraded');
+    expect((await old.skein('upgrade', 'finalize')).stderr).toContain('DATA_TOO_NEW');
+    await using late = await connect({ url, key, timeoutMs: START_MS });
+    const started = await late.start('order', {});
+    await Promise.all(runs.map((run) => run.signal('go', null)));
+    const sums = await Promise.all([started, ...runs].map((run) => run.result()));
+    expect(sums.sort((x, y) => x - y)).toEqual(sums.map((_, at) => at + 1));
+
+    expect((await old.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
+    expect(await old.switchTo(NEW)).toBeUndefined();
+    expect(old.format()).toBe(NEW);
+  },
+);
+
+withNats.it(
+  'only an operator finalises, and a restore does not bring the previous release back',
+  async () => {
+    const { machines, app, nats } = await startCluster('restore', 3);
+    const [a, b, empty] = machines;
+    await app.close();
+    await b.stop();
+    expect(await b.run(NEW, 'run', 'hello', '--input={"name":"Ada"}')).toMatchObject({ code: 0 });
+    expect(b.format()).toBe(OLD);
+
+    const [before, after] = ['before', 'after'].map((name) => join(folder.path, name));
+    expect(await a.switchTo(NEW)).toBeUndefined();
+    for (const args of [
+      ['backup', before],
+      ['upgrade', 'finalize'],
+      ['backup', after],
+    ])
+      expect(await a.skein(...args)).toMatchObject({ code: 0 });
+    await a.stop();
+    const restore = (backup) =>
+      empty.run(OLD, 'restore', backup, `--nats=${nats.url}`, '--replace');
+    expect((await restore(after)).stderr).toContain('DATA_TOO_NEW');
+    expect(await restore(before)).toMatchObject({ code: 0 });
+    expect(await a.switchTo(NEW)).toBeUndefined();
+    expect((await empty.switchTo(OLD))?.stderr).toContain('DATA_TOO_NEW');
+  },
+);
+
 withNats.it(
   'a cluster under load rolls forward, back and forward again, and changes its format only when that is finalised',
   NIGHTLY,
   async () => {
-    const nats = await startTestNats();
-    onTestFinished(nats.close);
-    const [secret, workflows] = ['secret', 'workflows'].map((name) => join(folder.path, name));
-    fs.writeFileSync(secret, 'a join secret of more than thirty-two characters', { mode: 0o600 });
-    fs.mkdirSync(workflows);
-    for (const [name, text] of Object.entries(CODE)) fs.writeFileSync(join(workflows, name), text);
-    const ports = [await freePort(), await freePort(), await freePort()];
-    const flags = ['node', '--threads=1', `--nats=${nats.url}`, `--join-secret-file=${secret}`];
-    const [a, b, c] = ports.map((port, at) => machine(`n${at}`, [...flags, `--http-port=${port}`]));
-    onTestFinished(() => Promise.all([a, b, c].map((each) => each.stop())));
-    for (const each of [a, b]) expect(await each.switchTo(OLD)).toBeUndefined();
-    const key = (await a.skein('keys', 'create', 'ops', '--role=admin')).stdout.trim();
-    const url = ports.map((port) => `http://127.0.0.1:${port}`);
-    await using app = await connect({ url, key, workflows, timeoutMs: START_MS });
+    const { machines, url, key, flags, app } = await startCluster('load', 3);
+    const [a, b, c] = machines;
     const waiting = await app.start('order', { waits: true });
     const load = startLoad(app);
     onTestFinished(load.stop);
@@ -161,6 +239,7 @@ withNats.it(
       stdout: `The cluster writes data format ${NEW}.\n`,
     });
     await until('the running nodes have followed', () => a.format() === NEW && b.format() === NEW);
+    expect((await c.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
     await roll(NEW, c);
     expect(c.format()).toBe(NEW);
     expect((await b.skein('status')).stdout).not.toContain('finalize');
@@ -198,6 +277,9 @@ withNats.it(
       expect(await alone.switchTo(release)).toBeUndefined();
       expect(alone.format()).toBe(release);
     }
+    const backup = join(folder.path, 'backup');
+    expect(await alone.skein('backup', backup)).toMatchObject({ code: 0 });
+    expect((await alone.run(OLD, 'restore', backup, '--check')).stderr).toContain('DATA_TOO_NEW');
   },
 );
 

@@ -13,6 +13,8 @@ import { FORMAT_ORDER_PREFIX, OLDER_RELEASES_ORDER } from '../../../sandbox/inde
 
 const KEY_PREFIX = `order.${FORMAT_ORDER_PREFIX}`;
 
+const LEASE_PREFIX = 'lease.';
+
 /** The key in the bucket of halt orders that says that the cluster writes this release's format. */
 export const FINALISED_KEY = `order.${OLDER_RELEASES_ORDER}`;
 
@@ -32,4 +34,26 @@ export async function readClusterFormat(halts: SharedState): Promise<Result<numb
     if (entry.value?.value && Number.isInteger(format)) return success(format);
   }
   return success(0);
+}
+
+export interface LeasedRelease {
+  readonly node: string;
+  /** The newest format that the node's release can write. */
+  readonly format: number;
+  readonly revision: number;
+}
+
+/** Returns the release of each node that has a lease, which a killed node leaves behind. Fails with STATE_UNAVAILABLE. */
+export async function readReleases(runs: SharedState): Promise<Result<readonly LeasedRelease[]>> {
+  const keys = await runs.keys(LEASE_PREFIX);
+  if (!keys.ok) return keys;
+  const releases: LeasedRelease[] = [];
+  for (const key of keys.value) {
+    const lease = await runs.get(key);
+    if (!lease.ok) return lease;
+    if (!lease.value?.value) continue;
+    const { format = 3 } = lease.value.value as { readonly format?: number };
+    releases.push({ node: key.slice(LEASE_PREFIX.length), format, revision: lease.value.revision });
+  }
+  return success(releases);
 }

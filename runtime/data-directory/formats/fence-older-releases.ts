@@ -22,12 +22,16 @@ import {
 } from '../../../sandbox/index.ts';
 import { liftHistoryLimits } from '../../../store/index.ts';
 import { nodeDirsIn } from '../last-start.ts';
-import { FINALISED_KEY, isInterimFormat, readClusterFormat } from './cluster-format.ts';
+import {
+  FINALISED_KEY,
+  isInterimFormat,
+  readClusterFormat,
+  readReleases,
+} from './cluster-format.ts';
 import { openBucket } from './format-1/shared-state.ts';
 import { pendingFormat } from './marker.ts';
 import type { ClusterContext, DiskContext, Migration, StepContext } from './migration.ts';
 
-const LEASE_PREFIX = 'lease.';
 /** A node renews its lease every second, and the others expire it after this time. */
 const LEASE_MS = 4_000;
 const POLL_MS = 250;
@@ -122,24 +126,15 @@ async function refuseOlderLeases(
   const firstSeen = new Map<string, number>();
   for (;;) {
     const isLastLook = ports.clock.monotonicMs() >= endMs;
-    const keys = await state.keys(LEASE_PREFIX);
-    if (!keys.ok) return keys;
-    let isInDoubt = false;
-    for (const key of keys.value) {
-      const lease = await state.get(key);
-      if (!lease.ok) return lease;
-      // A value that this node cannot decrypt was not written by a member.
-      if (!lease.value?.value) continue;
-      const { format = 3 } = lease.value.value as { readonly format?: number };
-      if (format >= oldest) continue;
-      const node = key.slice(LEASE_PREFIX.length);
-      const { revision } = lease.value;
-      if ((firstSeen.get(key) ?? revision) !== revision)
+    const releases = await readReleases(state);
+    if (!releases.ok) return releases;
+    const older = releases.value.filter(({ format }) => format < oldest);
+    for (const { node, format, revision } of older) {
+      if ((firstSeen.get(node) ?? revision) !== revision)
         return failure('CLUSTER_NOT_UPGRADED', { node, format, known: DATA_FORMAT });
-      firstSeen.set(key, revision);
-      isInDoubt = true;
+      firstSeen.set(node, revision);
     }
-    if (!isInDoubt || isLastLook) return success(undefined);
+    if (older.length === 0 || isLastLook) return success(undefined);
     progress('checking that the nodes of the older release have stopped');
     await sleep(ports.timers, POLL_MS);
   }

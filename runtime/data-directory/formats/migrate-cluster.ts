@@ -57,11 +57,19 @@ export async function prepareClusterState(
   return mayWait ? success(undefined) : checked;
 }
 
-/** Halts the older releases in the cluster, once a node is certain to start. Fails as `prepareClusterState` does. */
-export async function commitClusterFormat(options: MigrateClusterOptions): Promise<Result<void>> {
+/**
+ * Halts the older releases in the cluster, once a node is certain to start. Fails as `prepareClusterState` does.
+ * @param isBehind the cluster is known to have an earlier format, whatever the directory says
+ */
+export async function commitClusterFormat(
+  options: MigrateClusterOptions,
+  isBehind = false,
+): Promise<Result<void>> {
   const { dataDir } = options;
   const marker = readMarker(dataDir);
-  if (!marker.ok || !marker.value?.needsFence) return migrateClusterState(options);
+  if (!marker.ok) return marker;
+  const { format, clusterFormat = format, needsFence = isBehind } = marker.value ?? {};
+  if (!needsFence || clusterFormat !== DATA_FORMAT) return migrateClusterState(options);
   const fenced = await withRetries('fenceOlderReleases', options);
   if (fenced.ok) return mark(dataDir, { format: DATA_FORMAT });
   const { error } = fenced;
