@@ -370,10 +370,15 @@ export class ActorSystem {
 
   /** @internal */
   deliver(envelope: Envelope, sender: Cell | undefined): SendResult {
-    const { target } = envelope;
-    const known = target.cell;
+    const known = envelope.target.cell;
     if (known !== undefined && known.system === this && known.lifecycle !== 'stopped')
       return known.deliver(envelope, sender);
+    return this.#route(envelope, sender);
+  }
+
+  /** Separate from `deliver`, which is then small enough for V8 to inline. */
+  #route(envelope: Envelope, sender: Cell | undefined): SendResult {
+    const { target } = envelope;
     if (target.thread !== this.thread || target.node !== this.node) {
       return this.#remote.send(envelope);
     }

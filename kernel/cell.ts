@@ -105,7 +105,7 @@ export class Cell extends TurnScheduler {
     if (!this.isFastPath && !this.takesMessages()) return refuseStopped(this, envelope);
     if (envelope.trace?.sampled) envelope.enqueuedAtMs = this.system.clock.wallMs();
     if (!this.mailbox.offer(envelope)) return overflow(this, envelope, sender);
-    if (!this.isReady) this.wake();
+    if (!this.isReady) this.wakeForMessage();
     return ACCEPTED;
   }
 
@@ -207,28 +207,44 @@ export class Cell extends TurnScheduler {
     return isInTurn ? this.system.clock.monotonicMs() - this.#turnSinceMs : null;
   }
 
+  /** The rare cases have methods of their own, so that V8 can inline a whole turn within its budget. */
   protected receive(envelope: Envelope): void {
-    const { deadlineMs } = envelope;
-    if (deadlineMs !== NO_DEADLINE && isExpired(this, envelope, deadlineMs)) return;
     const handler = this.#handlers?.[envelope.type];
-    if (!handler) return refuseUnhandled(this, envelope);
-    if (envelope.fromNode !== undefined && isRefusedRemote(this, this.#state, envelope)) return;
+    const isPlain = envelope.deadlineMs === NO_DEADLINE && envelope.fromNode === undefined;
+    if (handler === undefined) return this.#refuseUnhandled(envelope);
+    if (!isPlain && this.#isRefused(envelope)) return;
     this.system.counters.delivered++;
     this.current = envelope;
     this.#isStashed = false;
-    if (envelope.trace?.sampled) this.#tracedTurn(envelope, handler);
-    else this.#plainTurn(envelope, handler);
-  }
-
-  #plainTurn(envelope: Envelope, handler: Handler<unknown>): void {
-    this.trace = envelope.trace;
+    const { trace } = envelope;
+    if (trace?.sampled) return this.#tracedTurn(envelope, handler);
+    this.trace = trace;
     try {
       const result = handler(this.#state, envelope.payload, this.context);
-      if (isThenable(result)) this.#await(envelope, result);
-      else this.#complete(envelope, result);
+      if (result === undefined && envelope.asker === undefined) this.#endTurn();
+      else this.#returned(envelope, result);
     } catch (thrown) {
       this.#threw(envelope, thrown);
     }
+  }
+
+  #refuseUnhandled(envelope: Envelope): void {
+    if (!this.#isExpired(envelope)) refuseUnhandled(this, envelope);
+  }
+
+  #isRefused(envelope: Envelope): boolean {
+    if (this.#isExpired(envelope)) return true;
+    return envelope.fromNode !== undefined && isRefusedRemote(this, this.#state, envelope);
+  }
+
+  #isExpired(envelope: Envelope): boolean {
+    const { deadlineMs } = envelope;
+    return deadlineMs !== NO_DEADLINE && isExpired(this, envelope, deadlineMs);
+  }
+
+  #returned(envelope: Envelope, result: unknown): void {
+    if (isThenable(result)) this.#await(envelope, result);
+    else this.#complete(envelope, result);
   }
 
   #tracedTurn(envelope: Envelope, handler: Handler<unknown>): void {

@@ -23,26 +23,29 @@ export class RemoteAsker {
   }
 }
 
+/**
+ * The fields are only declared. Field definitions would add an initializer function, which V8 must inline into every `tell` as well.
+ */
 export class Envelope {
-  readonly target: ActorRef;
-  readonly sender: ActorRef | undefined;
-  readonly type: string;
-  readonly payload: unknown;
+  declare readonly target: ActorRef;
+  declare readonly sender: ActorRef | undefined;
+  declare readonly type: string;
+  declare readonly payload: unknown;
   /** The ask that is waiting for a reply, or undefined for a tell. */
-  readonly asker: PendingAsk | RemoteAsker | undefined;
+  declare readonly asker: PendingAsk | RemoteAsker | undefined;
   /**
    * The deadline on this thread's monotonic clock. An expired message is dropped without being
    * processed.
    */
-  readonly deadlineMs: number | undefined;
-  readonly trace: TraceContext | undefined;
+  declare readonly deadlineMs: number | undefined;
+  declare readonly trace: TraceContext | undefined;
   /**
    * The wall-clock time at which the message entered the mailbox. It is set only for sampled
    * traces.
    */
-  enqueuedAtMs: number | undefined = undefined;
+  declare enqueuedAtMs: number | undefined;
   /** The other node that sent this message, as its link proved. Unlike `sender`, the peer cannot set or omit it. */
-  fromNode: NodeId | undefined = undefined;
+  declare fromNode: NodeId | undefined;
 
   constructor(
     target: ActorRef,
@@ -60,5 +63,7 @@ export class Envelope {
     this.asker = asker;
     this.deadlineMs = deadlineMs;
     this.trace = trace;
+    this.enqueuedAtMs = undefined;
+    this.fromNode = undefined;
   }
 }

@@ -73,13 +73,14 @@ export class Mailbox {
 
   take(): Envelope | undefined {
     const envelope = this.#queue.shift();
-    if (this.#parked === undefined) return envelope;
-    const next = this.#parked.shift();
-    if (next) {
-      this.#queue.push(next.envelope);
-      next.admitted();
-    }
+    if (this.#parked !== undefined) this.#admit(this.#parked.shift());
     return envelope;
+  }
+
+  #admit(next: Parked | undefined): void {
+    if (next === undefined) return;
+    this.#queue.push(next.envelope);
+    next.admitted();
   }
 
   /**

@@ -144,7 +144,7 @@ export class NodeLinks {
 
   /** Keeps a tell until its link has connected, so that it becomes a dead letter if the link never does. */
   keepUntilConnected(link: Link, tell: Envelope): void {
-    this.#unsent.get(link)?.push(tell);
+    if (this.#unsent.size > 0) this.#unsent.get(link)?.push(tell);
   }
 
   linkTo({ node, thread }: Peer): Link | undefined {

@@ -72,7 +72,16 @@ export abstract class TurnScheduler extends Child implements Runnable {
 
   /** Adds the actor to the run queue if it has work and is not already queued. */
   wake(): void {
-    if (this.isReady || !this.#hasWork()) return;
+    if (!this.isReady && this.#hasWork()) this.#schedule();
+  }
+
+  /** Like `wake`, for an actor that is not queued and has just been given a message. */
+  protected wakeForMessage(): void {
+    if (this.isFastPath) this.#schedule();
+    else this.wake();
+  }
+
+  #schedule(): void {
     this.isReady = true;
     this.#dispatcher.schedule(this);
   }

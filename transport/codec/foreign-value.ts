@@ -15,6 +15,7 @@ export interface RefText {
 }
 
 const REF_KEY = '$actor';
+const ORDINARY_KEY_LENGTH_MAX = 32;
 
 /**
  * Flags returned by `inspect`: a value is encodable as it is, or has undefined parts to drop,
@@ -114,18 +115,27 @@ function inspectObject(value: object, refs: RefText, depth: number): number {
   let keys = 0;
   for (const key in value) {
     if (++keys > LIMITS.foreignKeys) refuse(`a map of more than ${LIMITS.foreignKeys} keys`);
-    if (key.length > LIMITS.foreignKeyBytes / 3) checkKey(key);
-    if (key === REF_KEY || key === '__proto__' || key.includes('\0') || !key.isWellFormed())
-      refuse(`the key ${JSON.stringify(key)}`);
+    if (!isOrdinaryKey(key)) checkKey(key);
     found |= inspectPart(key, (value as Readonly<Record<string, unknown>>)[key], refs, depth);
   }
   return found;
 }
 
-function checkKey(key: string): void {
-  if (Buffer.byteLength(key) > LIMITS.foreignKeyBytes) {
-    refuse(`a key of more than ${LIMITS.foreignKeyBytes} bytes`);
+/** A short ASCII key that is not reserved. For such keys, a loop is faster than the built-ins of `checkKey`. */
+function isOrdinaryKey(key: string): boolean {
+  if (key.length > ORDINARY_KEY_LENGTH_MAX || key === REF_KEY || key === '__proto__') return false;
+  for (let at = 0; at < key.length; at++) {
+    const code = key.charCodeAt(at);
+    if (code === 0 || code > 0x7f) return false;
   }
+  return true;
+}
+
+function checkKey(key: string): void {
+  if (Buffer.byteLength(key) > LIMITS.foreignKeyBytes)
+    refuse(`a key of more than ${LIMITS.foreignKeyBytes} bytes`);
+  if (key === REF_KEY || key === '__proto__' || key.includes('\0') || !key.isWellFormed())
+    refuse(`the key ${JSON.stringify(key)}`);
 }
 
 function replaced(value: unknown, refs: RefText): unknown {

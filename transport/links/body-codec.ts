@@ -80,6 +80,14 @@ function fill(written: Written, packed: Packed, hasRefs: boolean): Written {
   return written;
 }
 
+/**
+ * All packers of a thread append to one buffer, and replace it when it is full. Only the last body
+ * in it can be overwritten.
+ */
+function rewind(packr: Packr, { start, end }: Written): void {
+  if (packr.position === end) packr.position = start;
+}
+
 class ThreadWriter implements BodyWriter {
   readonly messageBytesMax = LIMITS.messageBytes;
   readonly isForeign = false;
@@ -145,12 +153,8 @@ class ThreadWriter implements BodyWriter {
     return fill(this.#plain, plainPackr.pack(value) as Packed, false);
   }
 
-  /**
-   * All packers of a thread append to one buffer, and replace it when it is full. Only the last body
-   * in it can be overwritten.
-   */
-  release({ start, end }: Written): void {
-    if (this.#packr.position === end) this.#packr.position = start;
+  release(body: Written): void {
+    rewind(this.#packr, body);
   }
 }
 
@@ -216,6 +220,10 @@ class ForeignWriter implements BodyWriter {
   writePlain(value: unknown): Written {
     const portable = toPortable(value, this.#refs);
     return fill(this.#plain, encodeForeign(portable.value ?? null) as Packed, portable.hasRefs);
+  }
+
+  release(body: Written): void {
+    if (body.bytes !== NO_BODY) rewind(foreignPackr, body);
   }
 }
 

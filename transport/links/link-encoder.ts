@@ -146,7 +146,7 @@ export class LinkEncoder {
     const isFull = this.#end + bytes > LIMITS.frameBytes || this.#messages >= LIMITS.frameEnvelopes;
     if (isFull) this.flush();
     if (bytes > this.#frame.byteLength) this.#useFrame(bytes);
-    if (this.#writer.isForeign) this.#frame.fill(0, this.#end, this.#end + headBytes);
+    if (this.#writer.isForeign) this.#clear(this.#end, this.#end + headBytes);
     return this.#end;
   }
 
@@ -159,8 +159,14 @@ export class LinkEncoder {
     this.#words.copy(bytes, start, bodyBytes, this.#frame, at + headBytes);
     const padding = at + headBytes + bodyBytes;
     this.#end = aligned(padding);
-    if (this.#writer.isForeign) this.#frame.fill(0, padding, this.#end);
+    if (this.#writer.isForeign) this.#clear(padding, this.#end);
     this.#messages++;
+  }
+
+  /** For a few bytes, a loop is faster than the native call of `fill`. */
+  #clear(start: number, end: number): void {
+    const frame = this.#frame;
+    for (let at = start; at < end; at++) frame[at] = 0;
   }
 
   #useFrame(bytes: number): void {
