@@ -6,7 +6,8 @@ import { shareClusterAlerts } from './alerts/cluster-alerts-actor.ts';
 import { backUp } from './backup/data-directory.ts';
 
 export const feature: FeatureModule = {
-  attach: ({ node, options: { dataDir, alertsTo }, ports, membership, notify, stopping }) => {
+  attach: ({ node, options, ports, membership, notify, stopping, isAssembled }) => {
+    const { dataDir, alertsTo } = options;
     const { clock, timers } = ports;
     const ask = membership && shareClusterAlerts(node.system, () => alerts.ofCluster());
     const alerts: Alerts = new Alerts({
@@ -17,6 +18,7 @@ export const feature: FeatureModule = {
       notify,
       channel: alertsTo,
       names: () => node.members.names(),
+      canObserve: isAssembled,
       observe: alertObserver({ node, clock, place: membership, dataDir }),
       fromObserver: async () => {
         const observer = clusterObserverOf(node.id, membership);

@@ -488,6 +488,7 @@ export class NodeParts {
       local: { journal: opened.stores.journal, runs: this.localIndex },
       runControl: this.clusterRuns ?? this.#localControl,
       halted: halts.judge,
+      isAssembled: () => this.schedules !== undefined,
       policy: rules,
       isDecidedHere: (invocation) => isDecidedHere(rules, invocation),
       delegationGuard: () => this.features.load('delegationGuard'),

@@ -38,6 +38,8 @@ export interface AlertsParts {
     readonly shortMs: number;
     readonly longMs: number;
   }) => Promise<Omit<AlertFacts, 'down'>>;
+  /** Evaluations are skipped while this is false, as it is early in a node's start. */
+  readonly canObserve?: () => boolean;
   /**
    * Returns the alerts about the cluster, if another node evaluates them. Returns undefined if that
    * node cannot be asked.
@@ -120,6 +122,7 @@ export class Alerts {
   #scheduleEvaluation(): void {
     this.#parts.timers.after(EVALUATION_INTERVAL_MS, () => {
       if (this.#isClosed) return;
+      if (this.#parts.canObserve?.() === false) return this.#scheduleEvaluation();
       const evaluated = this.evaluate().catch((thrown: unknown) => {
         this.#parts.log.warn('alert evaluation failed', {
           reason: reasonOf(thrown),

@@ -91,6 +91,8 @@ export interface FeatureContext {
   readonly key: NodeKey;
   /** Aborted as soon as the node begins to stop. */
   readonly stopping: AbortSignal;
+  /** Whether `node` has its actors and schedules, which it opens after the features. */
+  readonly isAssembled: () => boolean;
   readonly journal: Journal;
   /** Replicates the journal streams that belong to the node. Undefined outside a cluster. */
   readonly nodeLog: NodeLog | undefined;

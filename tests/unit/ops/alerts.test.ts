@@ -131,13 +131,20 @@ function setUp(members: readonly { node: NodeId; name: string }[] = []) {
   const time = simulatedTime();
   const notes: { readonly subject: string; readonly id?: string }[] = [];
   const elsewhere = [] as StandingAlert[] | undefined;
-  const now = { facts: HEALTHY, isUnavailable: false, isPartial: false, elsewhere };
+  const now = {
+    facts: HEALTHY,
+    isUnavailable: false,
+    isPartial: false,
+    isStarting: false,
+    elsewhere,
+  };
   const alerts = new Alerts({
     node: A,
     ...time,
     log: recordingLog().log,
     channel: 'ops',
     names: () => members,
+    canObserve: () => !now.isStarting,
     observe: async () => now.facts,
     fromObserver: async () => now.elsewhere,
     notify: {
@@ -192,6 +199,18 @@ it('ignores a transient condition, and retries while the channel is unavailable'
   await time.advance(60_000);
   now.isUnavailable = false;
   await time.advance(15_000);
+  expect(notes).toHaveLength(1);
+  alerts.close();
+});
+
+it('evaluates nothing until a slow start has opened the node', async () => {
+  const { time, now, notes, alerts } = setUp();
+  now.isStarting = true;
+  now.facts = { ...HEALTHY, troubles: ['NATS is unreachable'] };
+  await time.advance(120_000);
+  expect(notes).toEqual([]);
+  now.isStarting = false;
+  await time.advance(120_000);
   expect(notes).toHaveLength(1);
   alerts.close();
 });
