@@ -69,7 +69,7 @@ const ACTORS: readonly Mutant[] = [
   {
     name: 'the deadline is not checked when a message leaves the mailbox',
     file: 'kernel/cell.ts',
-    from: 'if (deadlineMs !== NO_DEADLINE && isExpired(this, envelope, deadlineMs)) return;',
+    from: 'if (this.#isExpired(envelope)) return true;',
     to: '',
   },
   {
