@@ -26,6 +26,7 @@ jobs:
             soak,
             runbooks,
             drills,
+            deployment,
           ]
     steps:
       - uses: actions/checkout@v4
@@ -34,4 +35,9 @@ jobs:
       - run: |
           npm ci --no-audit --no-fund
           source .ci/install-programs
-          npm run test:nightly -- ${{ matrix.part }}
+          if [ ${{ matrix.part }} = deployment ]; then
+            sudo apt-get install -y debootstrap qemu-system-x86
+            sudo env "PATH=$PATH" npm run test:nightly -- deployment
+          else
+            npm run test:nightly -- ${{ matrix.part }}
+          fi

@@ -92,13 +92,16 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     soak = [],
     runbooks = [],
     drills = [],
+    deployment = [],
     e2e = [],
     integration = [],
     long = [],
   } = Object.groupBy(
     filesOf('nightly'),
     (file) =>
-      /\/(install|sweeps|lifecycle-model|profiles|soak|runbooks|drills)\b/.exec(file)?.[1] ??
+      /\/(install|sweeps|lifecycle-model|profiles|soak|runbooks|drills|deployment)\b/.exec(
+        file,
+      )?.[1] ??
       /^tests\/(e2e|integration)\//.exec(file)?.[1] ??
       'long',
   );
@@ -130,8 +133,9 @@ export function nightlyParts(): Readonly<Record<string, readonly Stage[]>> {
     sweeps: [stage('simulator sweeps', sweeps)],
     'lifecycle-model': [stage('the lifecycle model', lifecycle)],
     profiles: [stage('fault profiles', profiles)],
-    soak: [stage('delegation soak', soak)],
+    soak: [stage('soak tests', soak)],
     runbooks: [stage('runbooks', runbooks)],
     drills: [stage('drills', drills)],
+    deployment: [stage('deployment drills', deployment)],
   };
 }

@@ -46,6 +46,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
   'the test starts the server itself, on a documented port or in its own network namespace': [
     'examples/recipes/anchor_root/index.ts',
     'tests/drills/anchor.ts',
+    'tests/drills/guest.ts',
     'tests/drills/network/bridge.ts',
     'tests/drills/network/topology.ts',
     'tests/drills/production/clients.ts',
