@@ -79,7 +79,8 @@ export async function listenForControl(
   if (await isListening(controlSocket(dataDir).path))
     return failure('NODE_RUNNING', { dataDir, pid: 0 });
   await unlink(path).catch(() => undefined);
-  const server = createServer((request, response) => {
+  // Only clients close idle connections. A timeout here would reset a request that arrived while either process was busy.
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
     if (request.url === ALIVE_PATH) return sendValue(response, null);
     serve(request, response).catch((thrown: unknown) => sendError(response, errorOf(thrown)));
   });

@@ -72,7 +72,8 @@ export interface HttpServer {
 const LIMITS = {
   headersTimeout: 10_000,
   requestTimeout: 60_000,
-  keepAliveTimeout: 5_000,
+  // Node's clients close an idle connection after 5 s. The margin keeps a stall of either process from resetting a request.
+  keepAliveTimeout: 75_000,
   connectionsCheckingInterval: 2_000,
   maxHeaderSize: 16_384,
 } as const;

@@ -66,8 +66,10 @@ describe('on a standalone node', () => {
     it(`${input} calls complete, and the commands show the run`, tier, async () => {
       const { runId, ...outcome } = await runWorkflow(node, calls, { input });
       expect(outcome).toMatchObject({ ok: true, value: input });
-      for (const command of [['trace'], ['trace', '--all'], ['runs', 'show'], ['runs', 'follow']])
-        expect(await cli(...command, runId), command.join(' ')).toMatchObject({ code: 0 });
+      for (const command of [['trace'], ['trace', '--all'], ['runs', 'show'], ['runs', 'follow']]) {
+        const { code, stderr } = await cli(...command, runId);
+        expect(code, `${command.join(' ')}: ${stderr}`).toBe(0);
+      }
     });
 
     it(`one of ${input} calls fails the run`, tier, () => failOne(node, input));
