@@ -9,10 +9,15 @@ const SETUP = [
   'tests/support/restore-environment.ts',
 ];
 /**
- * These run one at a time, after all other files. A chaos experiment judges a cluster by its response times, and a sandbox host that
- * computes for many seconds lowers its priority, so that busy neighbours starve it.
+ * These run one at a time, after all other files. A chaos experiment judges a cluster by its response times. The start-up checks, and
+ * a sandbox host that computes for many seconds, lower their priority, so that busy neighbours starve them.
  */
-const ALONE = ['tests/e2e/chaos.nightly.test.ts', 'tests/security/pictures.nightly.test.ts'];
+const ALONE = [
+  'tests/e2e/chaos.nightly.test.ts',
+  'tests/e2e/chaos-machines.nightly.test.ts',
+  'tests/e2e/startup-checks.nightly.test.ts',
+  'tests/security/pictures.nightly.test.ts',
+];
 
 const fastImports = new URL('./support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
