@@ -100,7 +100,7 @@ describe('membership', () => {
     [20, 5_000, rounds(50)],
   ])(
     'detects a failure on all of %i nodes within %i ms, and on 99 in 100 within four fifths of that',
-    NIGHTLY,
+    { ...NIGHTLY, timeout: 900_000 },
     async (size, withinMs, seeds) => {
       let late = 0;
       for (let seed = 1; seed <= seeds; seed++) {

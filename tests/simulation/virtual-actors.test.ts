@@ -118,14 +118,15 @@ describe('an actor under continuous load', NIGHTLY, () => {
     },
   );
 
-  it('keeps responding, and backs off its hand-over, when the preferred node does not take it', async () => {
-    for (let seed = 1; seed <= 6; seed++) {
+  it.each([1, 2, 3, 4, 5, 6])(
+    'keeps responding, and backs off its hand-over, when the preferred node does not take it (seed %i)',
+    async (seed) => {
       const { activations, outcomes } = await handOver(seed, { isRefused: true, forMs: 40_000 });
       expect(outcomes).toEqual(['answered']);
       // Attempts come after 1, 2, 4, 8 and 16 s, plus one more if the actor moves to n-3 first.
       expect(activations).toBeLessThanOrEqual(7);
-    }
-  });
+    },
+  );
 });
 
 it('a node that starts draining while it loads a partition releases it without activating', async () => {

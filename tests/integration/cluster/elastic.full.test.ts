@@ -171,6 +171,8 @@ withNats.describe('a cluster with a join secret', () => {
     ...NIGHTLY,
     timeout: SLOW_MS,
   }, async () => {
+    await Promise.all(['a', 'd'].filter((name) => !running.has(name)).map(start));
+    await balanced();
     const key = fs.readFileSync(join(root, 'd', 'node.key'));
     const withKey = (name: string): Promise<SkeinNode> => {
       fs.mkdirSync(join(root, name), { mode: 0o700 });

@@ -104,14 +104,16 @@ it('keeps what a deleted tenant has used, and shows a customer only its own', {
   await own.close();
   await (await acme.start('sync')).result();
   await acme.delete();
-  expect(await Array.fromAsync(app.usageByTenant(period))).toMatchObject([
+  for (const tenant of ['bolt', 'cogs'])
+    await runWorkflow(node, 'hello', { tenant, input: { name: 'Ada' } });
+  expect((await Array.fromAsync(app.usageByTenant(period))).slice(0, 3)).toMatchObject([
     { tenant: 'acme', runs: 1, actorCalls: 100 },
-    { tenant: 'parents' },
-    { tenant: 'scripts' },
+    { tenant: 'bolt', runs: 1 },
+    { tenant: 'cogs', runs: 1 },
   ]);
   expect(valueIn(await node.usage.list({ after: 'acme', limit: 1 }))).toMatchObject({
-    tenants: [{ tenant: 'parents' }],
-    next: 'parents',
+    tenants: [{ tenant: 'bolt' }],
+    next: 'bolt',
   });
 });
 

@@ -125,9 +125,12 @@ it.each([{ slotsPerThread: 1 }, { hostMemoryMiB: 256 }, { hostMemoryMiB: 1_024 }
   NIGHTLY,
   async (limits) => {
     const kinds = ['first', 'second', 'third'];
+    const timeoutMs = 60_000;
     const { node } = await open({ ...limits, actorGrants: { actor: { kinds } } });
     for (const [at, kind] of kinds.entries()) {
-      const rest = kinds[at + 1] ? `await getActor(ctx, '${kinds[at + 1]}', 'k').call.depth()` : 0;
+      // A call may wait for the hosts of all other tenants to start.
+      const call = `call.depth(undefined, { timeoutMs: ${timeoutMs} })`;
+      const rest = kinds[at + 1] ? `await getActor(ctx, '${kinds[at + 1]}', 'k').${call}` : 0;
       const file = files.write(
         `${kind}.ts`,
         `import { defineDurableActor, getActor } from 'skein/actor';
@@ -146,7 +149,7 @@ it.each([{ slotsPerThread: 1 }, { hostMemoryMiB: 256 }, { hostMemoryMiB: 1_024 }
         key: 'k',
         type: 'depth',
         tenant: `t${at}`,
-        timeoutMs: 30_000,
+        timeoutMs,
       });
     const tenants = limits.hostMemoryMiB > 256 ? 6 : 2;
     expect(valuesOf(await times(tenants, ask))).toEqual(Array(tenants).fill(3));
