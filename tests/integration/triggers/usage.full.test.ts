@@ -72,10 +72,7 @@ it('counts the CPU time of a script that calls nothing', async () => {
   expect(usage.cpuMs).toBeGreaterThan(5);
 }, 60_000);
 
-it('keeps what a deleted tenant has used, and shows a customer only its own', {
-  ...NIGHTLY,
-  timeout: 180_000,
-}, async () => {
+it('keeps what a deleted tenant has used, and shows a customer only its own', NIGHTLY, async () => {
   await using app = await admin();
   const acme = app.tenant('acme');
   await acme.configure();

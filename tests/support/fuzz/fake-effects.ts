@@ -88,12 +88,13 @@ export function fuzzEffects(): FuzzEffects {
     const lines: LogLine[] = [];
     let usedFiles = false;
     let pending = 0;
-    // The node reads the clock once for each HTTP response, to interpret a date in Retry-After.
-    let responses = 0;
+    // The node reads the clock to sign each HTTP request, and to interpret a date in each response's Retry-After.
+    let clockReads = 0;
     const effects: HostEffects = {
       http: {
         resolve: async () => {
           granted('http');
+          clockReads++;
           mayFail();
           return Array.from({ length: draw.below(3) }, () =>
             draw.chance(0.7) ? PUBLIC : draw.pick(ADDRESSES),
@@ -114,7 +115,7 @@ export function fuzzEffects(): FuzzEffects {
           const answer = {
             location: draw.pick(['/b', 'https://api.example.com/c', 'http://[', '']),
           };
-          responses++;
+          clockReads++;
           return { kind: 'answered', status: draw.below(600), headers: answer, body, bytes };
         },
       },
@@ -208,7 +209,7 @@ export function fuzzEffects(): FuzzEffects {
       },
       clock: {
         wallMs: () => {
-          if (responses > 0) responses--;
+          if (clockReads > 0) clockReads--;
           else granted('clock');
           return 1_700_000_000_000;
         },
