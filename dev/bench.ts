@@ -33,7 +33,7 @@ import {
 } from './bench/harness/record.ts';
 import { writeReport } from './bench/harness/report.ts';
 import type { Line } from './bench/harness/statistics.ts';
-import { benchmarkFiles, isPackable } from './bench/harness/suites.ts';
+import { benchmarkFiles, isContest, isPackable } from './bench/harness/suites.ts';
 import { plainTable } from './bench/harness/table.ts';
 import { root } from './run.ts';
 
@@ -105,12 +105,13 @@ const isPacked = (file: string): boolean => options.packed && isPackable(file);
 /** Runs one benchmark file, and returns its results and whether it succeeded. */
 async function measure(file: string): Promise<{ lines: readonly Line[]; isComplete: boolean }> {
   printStatus(`${file} ...`);
-  const passed = (['rounds', 'only', 'against'] as const).flatMap((name) =>
-    options[name] === undefined ? [] : [`--${name}=${options[name]}`],
+  const against = isContest(file) ? options.against : undefined;
+  if (against !== options.against) printStatus(`  It has no comparison with ${options.against}.`);
+  const passed = Object.entries({ rounds: options.rounds, only: options.only, against }).flatMap(
+    ([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]),
   );
-  const isContest = file.includes('/');
   const args = ['--disable-warning=ExperimentalWarning', join(bench, `${file}.ts`)];
-  const child = spawn(process.execPath, [...args, ...(isContest ? passed : [])], {
+  const child = spawn(process.execPath, [...args, ...passed], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: FILE_LIMIT_MS,

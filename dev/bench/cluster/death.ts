@@ -19,7 +19,8 @@ const { values } = parseArgs({
 });
 const ROUNDS = Number(values.rounds);
 const BUDGETS_MS = { 5: 3_000, 20: 5_000 } as const;
-const WAIT_MS = 30_000;
+/** Twenty processes can take a minute to start on two cores. */
+const WAIT_MS = 180_000;
 const MEMBER = new URL('./parts/member.ts', import.meta.url);
 
 interface Process {

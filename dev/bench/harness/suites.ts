@@ -1,5 +1,5 @@
 /** The names of the benchmark suites and their files. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Each of these suites is a folder of benchmark files. The suites in `SINGLE` are one file each. */
@@ -31,3 +31,9 @@ export const benchmarkFiles = (): readonly string[] => [...FOLDERS.flatMap(files
 
 /** Whether the file can measure the packed package. */
 export const isPackable = (file: string): boolean => /^(runs|scheduling)\//.test(file);
+
+/** Whether the file runs its contestants in alternating rounds, which an earlier release can join. */
+export const isContest = (file: string): boolean =>
+  /\bawait (contest|messaging)\(/.test(
+    readFileSync(join(import.meta.dirname, '..', `${file}.ts`), 'utf8'),
+  );

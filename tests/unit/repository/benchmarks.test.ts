@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { gate, merged, readRecorded, regressions } from '../../../dev/bench/harness/record.ts';
 import { reportFiles } from '../../../dev/bench/harness/report.ts';
+import { benchmarkFiles, isContest } from '../../../dev/bench/harness/suites.ts';
 import { ROOT } from '../../support/sources.ts';
 
 const recorded = readRecorded(join(ROOT, 'dev/bench/recorded.json'));
@@ -63,4 +64,12 @@ it('records a new result after the one that was measured before it', () => {
     ['b', 'new'],
     ['c', sample.commit],
   ]);
+});
+
+it('passes --against to each benchmark that uses the shared harness, and to no other, which would refuse it', () => {
+  const usesHarness = (file) =>
+    /harness\/(contest|scenario)\.ts/.test(
+      readFileSync(join(ROOT, `dev/bench/${file}.ts`), 'utf8'),
+    );
+  expect(benchmarkFiles().filter(isContest)).toEqual(benchmarkFiles().filter(usesHarness));
 });
