@@ -126,7 +126,8 @@ export async function startThrough(
   request: RunStart,
   options: StartOptions,
 ): Promise<Result<StartedRun>> {
-  const answer = options.admit || options.onEvent ? undefined : await send(node, request);
+  const answer =
+    options.admit || options.onEvent ? undefined : await send(node, request, options.signal);
   if (answer && (answer.ok || !isUnknownRoute(answer.error))) return answer;
   const starter: RunStarter = {
     query: (query) => node.postFrequent('/v1/queries', query),
@@ -135,7 +136,11 @@ export async function startThrough(
   return startWith(starter, request, options);
 }
 
-async function send(node: ControlClient, request: RunStart): Promise<Result<StartedRun>> {
+async function send(
+  node: ControlClient,
+  request: RunStart,
+  left: AbortSignal,
+): Promise<Result<StartedRun>> {
   const { clock } = realPorts;
   const { once, waitMs } = request.start;
   const untilMs = clock.monotonicMs() + waitMs;
@@ -144,7 +149,10 @@ async function send(node: ControlClient, request: RunStart): Promise<Result<Star
   const onSent = (): void => {
     isSent = true;
   };
+  // The node drops a waiting repeat whose caller has left. Without a key, only the answer names the run.
+  const signal = once && !left.aborted ? left : undefined;
   const sent = await node.lines(RUN_STARTS_PATH, request, (line) => Object.assign(heard, line), {
+    signal,
     onSent,
     isFrequent: true,
   });

@@ -25,6 +25,10 @@ export function limitConcurrency(atOnce: number): <T>(work: () => Promise<T>) =>
 export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>();
 
+  isTaken(name: string): boolean {
+    return this.#last.has(name);
+  }
+
   take<T>(name: string, act: () => Promise<T>): Promise<T> {
     const before = this.#last.get(name);
     const turn = (async () => {

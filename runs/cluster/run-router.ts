@@ -60,6 +60,12 @@ export interface Coverage<T> {
 /** How long a request waits for a partition to have a working owner. A failover takes about 5 s. */
 const WAIT_MS = 15_000;
 const RETRY_MS = 100;
+/**
+ * With more waiting requests than this, each backs off. Their retries would otherwise take the time
+ * that the nodes need to finish the failover.
+ */
+const EAGER_REQUESTS_MAX = 32;
+const BACKOFF_MAX_MS = 3_000;
 const OUTAGE_RETRY_MS = 1_000;
 /** A try that lasted this long had reached a working owner, so the wait starts again after it. */
 const WORKED_MS = 1_000;
@@ -75,6 +81,7 @@ export const clusterUnavailable = (reason: string): Result<never> =>
 
 export class RunRouter {
   readonly #parts: RunRouterParts;
+  #waiting = 0;
 
   constructor(parts: RunRouterParts) {
     this.#parts = parts;
@@ -107,7 +114,7 @@ export class RunRouter {
       const what = owner
         ? `${owner}, the owner of partition ${partition}, does not serve it`
         : `partition ${partition} has no owner`;
-      const refused = await this.#waitToRetry(untilMs, what);
+      const refused = await this.#waitToRetry(untilMs, waitMs, what);
       if (!refused) continue;
       if (!request.isPatient?.() || this.#parts.isStopping()) return ended(refused);
       await sleep(this.#parts.timers, OUTAGE_RETRY_MS);
@@ -138,6 +145,7 @@ export class RunRouter {
         return success(values);
       const refused = await this.#waitToRetry(
         untilMs,
+        WAIT_MS,
         isRepeated
           ? 'partitions are changing owners'
           : `${(partitions?.count ?? 0) - covered.size} partitions have no responding owner`,
@@ -175,13 +183,23 @@ export class RunRouter {
     return promise.finally(stopWatching);
   }
 
-  async #waitToRetry(untilMs: number, what: string): Promise<Result<never> | undefined> {
+  /** The request has `waitMs` in all, which end at `untilMs`. Returns a failure if it must not be tried again. */
+  async #waitToRetry(
+    untilMs: number,
+    waitMs: number,
+    what: string,
+  ): Promise<Result<never> | undefined> {
     const { clock, timers, partitions, outage, isStopping } = this.#parts;
     if (isStopping()) return failure('NODE_AWAY', { reason: 'the node is stopping' });
-    const reason = outage() ?? (clock.monotonicMs() >= untilMs ? what : undefined);
+    const leftMs = untilMs - clock.monotonicMs();
+    const reason = outage() ?? (leftMs <= 0 ? what : undefined);
     if (reason !== undefined) return clusterUnavailable(reason);
-    const changed = partitions()?.changed();
-    await (changed ? within(timers, RETRY_MS, changed) : sleep(timers, RETRY_MS));
+    const isEager = ++this.#waiting <= EAGER_REQUESTS_MAX;
+    const changed = isEager ? partitions()?.changed() : undefined;
+    const backoffMs = isEager ? 0 : Math.min((waitMs - leftMs) / 2, BACKOFF_MAX_MS, leftMs);
+    const pauseMs = Math.max(RETRY_MS, Math.ceil(backoffMs));
+    await (changed ? within(timers, pauseMs, changed) : sleep(timers, pauseMs));
+    this.#waiting--;
     return undefined;
   }
 }

@@ -64,6 +64,7 @@ export interface KeyedStart {
     runId: RunId,
     labels: Readonly<Record<string, string>>,
   ) => Promise<Result<unknown>>;
+  /** Aborts when the caller has left. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -79,8 +80,9 @@ export class IdempotentStarts {
 
   /**
    * Returns the ID of the new or existing run. Fails with IDEMPOTENCY_KEY_REUSED if the body
-   * differs, with JOURNAL_UNAVAILABLE while an earlier start is not stored yet, or with the error
-   * of `find` or `start`.
+   * differs, with JOURNAL_UNAVAILABLE while an earlier start is not stored yet, with
+   * RUN_INTERRUPTED if the caller has left while an earlier request was being served, or with the
+   * error of `find` or `start`.
    */
   async startOnce({
     tenant,
@@ -99,7 +101,11 @@ export class IdempotentStarts {
       const isRepeat = marks.some((mark) => found.value.labels.includes(mark));
       return isRepeat ? success(runId) : keyReused(key);
     };
+    const isQueued = this.#mutex.isTaken(runId);
     return this.#mutex.take(runId, async (): Promise<Result<RunId>> => {
+      // During an outage, a client that times out adds repeats faster than they fail.
+      if (isQueued && signal?.aborted)
+        return failure('RUN_INTERRUPTED', { runId, reason: 'the client has detached' });
       const found = await existing();
       if (found) return found;
       const started = await start(runId, { [REQUEST_LABEL]: digest });

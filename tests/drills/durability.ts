@@ -61,7 +61,8 @@ try {
   process.exitCode = report.kept === undefined ? 0 : 1;
 } catch (thrown) {
   process.stderr.write(`${(thrown as Error).message}\n`);
-  process.exitCode = 2;
+  // A fault that was being repaired may still be polling.
+  process.exit(2);
 }
 
 function printReport({ summary, violations, crashes, kept }: DrillReport): void {

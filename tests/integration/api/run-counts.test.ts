@@ -106,6 +106,40 @@ it('commits at most twice for a run, and twice for each call', async () => {
   }
 });
 
+it('does no work for the repeats of a delayed start whose clients have disconnected', async () => {
+  const outage = Promise.withResolvers();
+  const { query } = node;
+  const asked = { permit: 0, run: 0 };
+  using _ = vi.spyOn(node, 'query').mockImplementation(async (request) => {
+    asked[request.kind]++;
+    if (request.kind === 'run') await outage.promise;
+    return query.call(node, request);
+  });
+  using lines = vi.spyOn(ControlClient.prototype, 'lines');
+  const start = (signal) =>
+    fetch(`${gateway.url}/v1/runs`, {
+      method: 'POST',
+      headers: {
+        authorization: `Bearer ${key}`,
+        'idempotency-key': 'impatient',
+        prefer: 'return=minimal',
+      },
+      body: JSON.stringify({ skill: 'count', input: 1 }),
+      signal,
+    });
+  const timeout = new AbortController();
+  const abandoned = Array.from({ length: 5 }, () => start(timeout.signal));
+  await vi.waitFor(() => expect(asked).toEqual({ permit: 5, run: 1 }), 30_000);
+  timeout.abort();
+  await Promise.allSettled([...abandoned, ...lines.mock.results.map(({ value }) => value)]);
+  const last = start();
+  await vi.waitFor(() => expect(asked.permit).toBe(6), 30_000);
+  outage.resolve();
+  const { id } = await (await last).json();
+  expect(asked.run).toBe(2);
+  expect(await http(gateway.url, key).result(id)).toBe(1);
+});
+
 it('performs the steps of a start in the gateway if the node is of an earlier release', async () => {
   const { lines } = ControlClient.prototype;
   using _ = vi.spyOn(ControlClient.prototype, 'lines').mockImplementation(async function (...args) {
