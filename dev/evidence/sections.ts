@@ -70,6 +70,16 @@ function stability(steps: Steps): Content {
   return [runs.length > 0 ? element('p', verdict) : [], tests(steps)];
 }
 
+const drills = (steps: Steps): Content =>
+  table(
+    ['Command', 'State', 'Seconds'],
+    steps.map((recorded) => [
+      code(recorded.step.command),
+      badgeOf(recorded),
+      recorded.attempts.at(-1)?.seconds ?? '',
+    ]),
+  );
+
 function profiles(steps: Steps): Content {
   const rows = steps.map((recorded) => {
     const { name } = recorded.step;
@@ -156,7 +166,8 @@ export const SECTIONS: Readonly<Record<Part, readonly [title: string, (steps: St
     stability: ['Repeated runs of the fast tests', stability],
     full: ['Full tier', tests],
     nightly: ['Nightly tier', tests],
-    profiles: ['Fault profiles', profiles],
+    drills: ['Nightly tier: drills', drills],
+    profiles: ['Nightly tier: fault profiles', profiles],
     objectives: ['Service level objectives', objectives],
     benchmarks: ['Benchmarks', benchmarks],
   };

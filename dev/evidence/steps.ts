@@ -4,13 +4,14 @@ import { basename, join } from 'node:path';
 import { benchmarkFiles, isPackable } from '../bench/harness/suites.ts';
 import { RELEASES } from '../compatibility/baselines.ts';
 import { root } from '../run.ts';
-import { nightlyParts } from '../test-runner/tiers.ts';
+import { NIGHTLY_DRILLS, nightlyParts } from '../test-runner/tiers.ts';
 
 export const PARTS = [
   'gate',
   'stability',
   'full',
   'nightly',
+  'drills',
   'profiles',
   'objectives',
   'benchmarks',
@@ -51,8 +52,8 @@ export function allSteps(): readonly Step[] {
   const steps = (part: Part, names: readonly string[], commandOf: (name: string) => string) =>
     names.map((name) => ({ part, name, id: `${part}/${name}`, command: commandOf(name) }));
   const runs = Array.from({ length: STABILITY_RUNS }, (_, at) => String(at + 1));
-  // The part `profiles` runs more seeds than the nightly part of that name.
-  const nightly = Object.keys(nightlyParts()).filter((name) => name !== 'profiles');
+  // The nightly parts `drills` and `profiles` take hours, so each is a part of its own, with many steps.
+  const nightly = Object.keys(nightlyParts()).filter((name) => !PARTS.includes(name as Part));
   const profiles = readdirSync(join(root, 'chaos/profiles')).map((file) => basename(file, '.yaml'));
   return [
     ...steps('gate', ['check'], () => 'npm run check -- --no-tests'),
@@ -62,6 +63,7 @@ export function allSteps(): readonly Step[] {
     ...steps('stability', runs, () => 'npm test -- --json'),
     ...steps('full', ['all'], () => 'npm run test:full -- --json'),
     ...steps('nightly', nightly, (name) => `npm run test:nightly -- ${name} --json`),
+    ...steps('drills', NIGHTLY_DRILLS, (name) => `npm run drill -- ${name}`),
     ...steps(
       'profiles',
       profiles,

@@ -24,6 +24,23 @@ export interface Stage {
   readonly allRounds?: boolean;
 }
 
+/** The drills of the nightly part `drills`. Each checks its own results. */
+export const NIGHTLY_DRILLS: readonly string[] = [
+  'ten-nodes',
+  'durability',
+  'transfers',
+  'crashes',
+  'replays',
+  'egress',
+  'path-jail',
+  'workflows',
+  'long-workflows',
+  'workers',
+  'clients',
+  'shop',
+  'tenants',
+];
+
 const SUPPORTED_MAJORS = [24, 26];
 /** The tests whose results depend on the behaviour of nats-server. */
 const STORAGE_TESTS =

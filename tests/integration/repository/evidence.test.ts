@@ -68,6 +68,7 @@ it('shows the pass rate, unstable tests, failed seeds and the steps that have no
     '|a &lt;b&gt; test|1|',
     '|99 of 100|2|f00|node bin/skein.js sim replay 17 --profile slow-disks|',
     '|npm run test:nightly -- soak --json|not run|',
+    '|npm run drill -- shop|not run|',
   ])
     expect(textOf(folder)).toContain(text);
 });
