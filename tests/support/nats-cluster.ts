@@ -173,14 +173,14 @@ interface Jsz {
 const jszAt = async (port: number): Promise<Jsz> =>
   (await (await fetch(`http://127.0.0.1:${port}/jsz?streams=true`)).json()) as Jsz;
 
-/** A new cluster sometimes elects a leader that does not count the server which started last. */
+/** A new cluster sometimes elects no leader, or one that does not count the server which started last. */
 async function hasFormed(monitorPorts: readonly number[]): Promise<boolean> {
   const followers = async (): Promise<number> => {
     const all = await Promise.all(monitorPorts.map(jszAt));
     const leader = all.find(({ meta_cluster }, at) => meta_cluster?.leader === `s${at}`);
     return leader?.meta_cluster?.replicas?.length ?? 0;
   };
-  await until('the servers have a leader', followers, 60_000);
+  if (!(await until('the servers have a leader', followers, 60_000).catch(() => 0))) return false;
   const hasAll = async (): Promise<boolean> => (await followers()) === monitorPorts.length - 1;
   return until('it counts every server', hasAll, SETTLE_MS).catch(() => false);
 }
