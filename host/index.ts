@@ -36,6 +36,7 @@ export { breakableLogs, breakableState } from './faults/state.ts';
 export { fileStamp } from './file-stamp.ts';
 export { findProgram } from './find-program.ts';
 export { hasProgram } from './has-program.ts';
+export { limitHeapGrowth } from './heap-growth.ts';
 export {
   type HttpClient,
   type HttpHead,

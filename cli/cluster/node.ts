@@ -10,7 +10,7 @@ import {
   success,
   type TimerHandle,
 } from '../../contracts/index.ts';
-import { isContained, openParentPipe, realPorts } from '../../host/index.ts';
+import { isContained, limitHeapGrowth, openParentPipe, realPorts } from '../../host/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/index.ts';
 import type { NodeEndpoints, SkeinNode } from '../../runtime/index.ts';
 import { type FromNode, lineOf, readToNode, type ToNode } from '../../supervisor/index.ts';
@@ -70,6 +70,7 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
   for (const note of node.recovered) printNote(`recovered: ${note}`);
   if (link) link.begin(node);
   else await printReady(node, options);
+  limitHeapGrowth();
   await node.ended;
   await node.close();
   return 0;

@@ -13,6 +13,7 @@ import {
   shownStore,
   skeinError,
 } from '../../contracts/index.ts';
+import { limitHeapGrowth } from '../../host/index.ts';
 import {
   type LastStart,
   persistentSettingsOf,
@@ -152,6 +153,7 @@ export async function upCommand(given: UpOptions): Promise<number> {
   }
   const stopMonitors = startFeatureMonitors(options.data);
   const stopChecks = startChecks(options, timeline);
+  limitHeapGrowth();
   await node.ended;
   stopChecks();
   stopMonitors();

@@ -58,12 +58,18 @@ async function startRuns(node: NodeProcess, key: string, count: number): Promise
 
 /** Waits until every run sleeps, prints the node's memory, stops the node and returns its peak. */
 async function settle(node: NodeProcess, count: number, title: string): Promise<number> {
+  // The node accepts starts faster than it executes them, so most runs may still be queued.
+  for (let asleep = 0; asleep < count; ) {
+    const next = Math.min(count, asleep + 10_000);
+    const haveSlept = async (): Promise<boolean> => {
+      asleep = (await delay(1_000).then(node.waitingRuns)) ?? 0;
+      return asleep >= next;
+    };
+    await until(`${next} runs are waiting`, haveSlept, 300_000);
+    console.log(`${asleep} asleep: ${megabytes(node.residentBytes())}`);
+  }
   await until('no run is active and the idle sandbox hosts have ended', node.isIdle, 180_000);
-  await until(
-    `${count} runs are waiting`,
-    async () => (await node.waitingRuns()) === count,
-    180_000,
-  );
+  assert.equal(await node.waitingRuns(), count);
   const [settled, peak] = [node.residentBytes(), node.peakBytes()];
   console.log(
     `${title}: 0 sandbox processes in use; node memory ${megabytes(peak)} at its peak, ${megabytes(settled)} settled; gateway and warm hosts ${megabytes(node.childrenBytes())}`,
