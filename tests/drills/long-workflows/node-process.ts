@@ -36,8 +36,8 @@ export async function startNodeProcess(data: string) {
     activeRuns === 0 && sandboxes.every(({ living, warm }) => living === warm);
   return {
     url: `http://127.0.0.1:${http}`,
-    /** Whether no run is active and no sandbox process is in use. It takes a second, so that it can be polled. */
-    isIdle: async (): Promise<boolean> => delay(1_000, isIdle(await status())),
+    /** Whether no run is active and no sandbox process is in use. It takes some seconds, so that it can be polled. */
+    isIdle: async (): Promise<boolean> => delay(5_000, isIdle(await status())),
     waitingRuns: () =>
       metricAt(`http://127.0.0.1:${metrics}/metrics`, 'skein_unfinished_runs', {
         state: 'waiting',

@@ -68,7 +68,8 @@ async function settle(node: NodeProcess, count: number, title: string): Promise<
     await until(`${next} runs are waiting`, haveSlept, 300_000);
     console.log(`${asleep} asleep: ${megabytes(node.residentBytes())}`);
   }
-  await until('no run is active and the idle sandbox hosts have ended', node.isIdle, 180_000);
+  console.log('waiting for the sandbox hosts, which stay resident for ten idle minutes');
+  await until('no run is active and the idle sandbox hosts have ended', node.isIdle, 780_000);
   assert.equal(await node.waitingRuns(), count);
   const [settled, peak] = [node.residentBytes(), node.peakBytes()];
   console.log(
