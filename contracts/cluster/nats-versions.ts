@@ -12,6 +12,8 @@ export const NATS_VERSIONS = {
   syncInterval: '2.10.0',
   /** Can start a replicated stream at a given sequence, as a restore does. */
   startSequence: '2.10.0',
+  /** Earlier servers can diverge when they catch up on a log that has been trimmed (#6194). */
+  safeCatchUp: '2.12.0',
   /** The oldest version on which replicated streams are tested. */
   supported: '2.10.27',
 } as const;

@@ -44,7 +44,7 @@ export const NIGHTLY_DRILLS: readonly string[] = [
 const SUPPORTED_MAJORS = [24, 26];
 /** The tests whose results depend on the behaviour of nats-server. */
 const STORAGE_TESTS =
-  /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.|nightly\.)?test\.ts$/;
+  /\/(shared-state|log-store|jetstream-[\w-]+|nats-[\w-]+|loss-monitor|lagging-replica|backup-streams|replicas-setting|doctor|nuke|durability)\.(full\.|nightly\.)?test\.ts$/;
 
 export const testFiles = (): readonly string[] =>
   globSync('tests/**/*.test.ts', { cwd: root, exclude: ['tests/fixtures'] }).sort();

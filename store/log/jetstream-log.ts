@@ -22,6 +22,7 @@ import {
 } from '../../contracts/index.ts';
 import { logStreamOf, type Nats, payloadBytesOf } from '../../transport/index.ts';
 import { newStreamLimits } from '../budget/new-stream-limits.ts';
+import { protectLaggingReplicas } from '../jetstream/lagging-replicas.ts';
 import { deleteMessages, isPurgeSafe } from '../jetstream/purge.ts';
 import { SequencedStream, sequenceOf } from '../jetstream/renumbering.ts';
 import { managerOf } from '../jetstream/replication-report.ts';
@@ -129,6 +130,7 @@ function logStoreOver(jsm: JetStreamManager, options: JetStreamLogOptions): LogS
         const before = await records.positionOf(filter, sequence);
         // The server reads a sequence of 0 or 1 as "all records".
         if (before <= 1) return success(undefined);
+        await protectLaggingReplicas(nats.connection, jsm, { stream, subject: filter });
         if (await isPurgeSafe(nats.connection))
           await jsm.streams.purge(stream, { filter, seq: before });
         else await deleteMessages(jsm, stream, await sequencesBefore(filter, before));

@@ -2,7 +2,7 @@
  * `npm run drill -- durability`: Checks that a cluster loses no acknowledged run and repeats no
  * effect. Clients send keyed payments with duplicates to three nodes on three nats-servers, while
  * nodes are killed, wiped and paused, and one nats-server at a time is killed or partitioned. Only
- * the logs of the clients and of the payment service are checked.
+ * the logs of the clients and of the payment service are checked, and that the replicas end alike.
  *
  *     --for=10m       the duration of the load
  *     --seed=1        decides the faults and the requests, but not their interleaving

@@ -52,12 +52,14 @@ export interface NatsClusterOptions {
   readonly storage?: () => string;
   /** Sends the routes through this process, which `isolate` needs. */
   readonly isPartitionable?: boolean;
+  /** Receives what the servers log. */
+  readonly onLog?: (at: number, bytes: Uint8Array) => void;
 }
 
 /** Resolves when the servers have elected a leader. */
 export async function startNatsCluster(
   servers = SERVERS,
-  { config: added = '', isPartitionable = false, storage }: NatsClusterOptions = {},
+  { config: added = '', isPartitionable = false, storage, onLog }: NatsClusterOptions = {},
 ): Promise<NatsCluster> {
   const found = await findProgram({ program: 'nats-server', debianPackage: 'nats-server' });
   if (!found.ok) throw new Error(found.error.message);
@@ -91,6 +93,7 @@ export async function startNatsCluster(
     const handle = realProcesses.start({ file: program, args: ['-c', file], env: {} });
     let output = '';
     handle.onStderr((bytes) => {
+      onLog?.(at, bytes);
       output = (output + Buffer.from(bytes).toString('utf8')).slice(-10_000);
     });
     exits[at] = new Promise((resolve) => handle.onExit(() => resolve()));

@@ -35,6 +35,7 @@ const LENGTHEN_EVERY_MS = 200;
 const BRIEF_PARTITION_MS = 4_000;
 /** The node gets this long to finish the runs that the partition held up, before it loses its copy. */
 const AFTER_PARTITION_MS = 5_000;
+const AGREE_WITHIN_MS = 60_000;
 
 /** At most one node and one nats-server are down at a time. */
 export async function injectFaults(schedule: readonly Fault[], targets: Targets): Promise<void> {
@@ -52,6 +53,15 @@ export async function injectFaults(schedule: readonly Fault[], targets: Targets)
     } else await injected;
   }
   await overlapping;
+}
+
+/** A replica that has diverged reports that it is current, and clients notice only if it is elected. */
+export async function untilReplicasAgree(nats: NatsCluster): Promise<void> {
+  for (const stream of [LOG_STREAM, DATA_STREAM]) {
+    const haveSameCount = async (): Promise<boolean> =>
+      new Set(await nats.messagesIn(stream)).size === 1;
+    await until(`the replicas of ${stream} agree`, haveSameCount, AGREE_WITHIN_MS);
+  }
 }
 
 class Injector {

@@ -9,7 +9,7 @@ import { check, type Violation } from './checker.ts';
 import { Clients } from './clients.ts';
 import { CLUSTER_SIZE, type FaultKind, scheduleFaults } from './faults.ts';
 import { type Entry, nowMs, type Recorder } from './history.ts';
-import { injectFaults } from './injector.ts';
+import { injectFaults, untilReplicasAgree } from './injector.ts';
 import { DrillNode } from './nodes.ts';
 import { grantsFor, startPaymentService, writePaySkill } from './payments.ts';
 import { type Summary, summarise } from './summary.ts';
@@ -49,7 +49,10 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     history.push(entry);
     appendFileSync(join(folder, 'history.jsonl'), `${JSON.stringify(entry)}\n`);
   };
-  const nats = await startNatsCluster(CLUSTER_SIZE, { isPartitionable: true });
+  const nats = await startNatsCluster(CLUSTER_SIZE, {
+    isPartitionable: true,
+    onLog: (at, bytes) => appendFileSync(join(folder, `s${at + 1}.log`), bytes),
+  });
   const service = await startPaymentService(record);
   const skill = join(folder, 'pay');
   writePaySkill(skill, service.host);
@@ -90,6 +93,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     await clients.readAll();
     print('sending every key once more');
     await clients.repeatAll();
+    await untilReplicasAgree(nats);
   };
   // The nodes have their own process groups, so they would outlive a drill that crashes.
   const killNodes = (): void => {
