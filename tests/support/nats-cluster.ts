@@ -25,6 +25,8 @@ export interface NatsCluster {
    * start in 25 on a busy machine leaves the server's Raft messages undelivered, so that start is repeated.
    */
   readonly rejoin: (at: number) => Promise<void>;
+  /** Restarts each server that fails its health check, as one does after a start of that kind. */
+  readonly repair: () => Promise<void>;
   /** Partitions a server from the others, but not from its clients. Returns a function that heals it. */
   readonly isolate: (at: number) => () => void;
   /** Returns the server that leads a stream, waiting for an election. */
@@ -109,6 +111,17 @@ export async function startNatsCluster(
     await kill(at);
     await start(at);
   };
+  const restartUntil = async (
+    at: number,
+    hasJoined: (monitorPort: number) => Promise<unknown>,
+  ): Promise<void> => {
+    const isMember = () => hasJoined(monitorPorts[at] ?? 0);
+    for (let tries = 1; tries <= FORM_TRIES; tries++) {
+      if (await until('the server has joined', isMember, ELECTIONS_MS).catch(() => false)) return;
+      await restart(at);
+    }
+    throw new Error(`server ${at} did not rejoin its cluster`);
+  };
   for (let tries = 1; ; tries++) {
     await Promise.all(ports.map((_, at) => start(at)));
     if (servers === 1 || (await hasFormed(monitorPorts))) break;
@@ -134,12 +147,15 @@ export async function startNatsCluster(
     kill,
     restart,
     rejoin: async (at) => {
-      const hasLeader = async () => (await jszAt(monitorPorts[at] ?? 0)).meta_cluster?.leader;
-      for (let tries = 1; tries <= FORM_TRIES; tries++) {
-        await restart(at);
-        if (await until('a leader is elected', hasLeader, ELECTIONS_MS).catch(() => false)) return;
-      }
-      throw new Error(`server ${at} did not rejoin its cluster`);
+      await restart(at);
+      await restartUntil(at, async (port) => (await jszAt(port)).meta_cluster?.leader);
+    },
+    repair: async () => {
+      for (let at = 0; at < servers; at++)
+        await restartUntil(
+          at,
+          async (port) => (await fetch(`http://127.0.0.1:${port}/healthz`)).ok,
+        );
     },
     isolate: (at) => {
       if (!proxies) throw new Error('isolate needs the option isPartitionable');

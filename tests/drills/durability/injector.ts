@@ -57,6 +57,7 @@ export async function injectFaults(schedule: readonly Fault[], targets: Targets)
 
 /** A replica that has diverged reports that it is current, and clients notice only if it is elected. */
 export async function untilReplicasAgree(nats: NatsCluster): Promise<void> {
+  await nats.repair();
   for (const stream of [LOG_STREAM, DATA_STREAM]) {
     const haveSameCount = async (): Promise<boolean> =>
       new Set(await nats.messagesIn(stream)).size === 1;
