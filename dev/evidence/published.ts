@@ -4,6 +4,8 @@ import type { Line } from '../bench/harness/statistics.ts';
 import { output } from '../release-files.ts';
 import { PREVIOUS_RELEASE, type RecordedStep, resultsOf } from './steps.ts';
 
+/** Committed records let another machine resume the evidence. */
+const RECORDS = 'release/evidence';
 /** The README repeats some figures. */
 const PUBLISHED = [
   'README.md',
@@ -18,10 +20,11 @@ const PUBLISHED = [
  * @throws if a tracked file has changed, because the results would then belong to no commit
  */
 export function measuredCommit(checkout: string): string {
-  const changed = output(checkout, 'git', 'status', '--porcelain', '--untracked-files=no');
+  const git = (...args: readonly string[]): string => output(checkout, 'git', ...args);
+  const changed = git('status', '--porcelain', '--untracked-files=no', '--', '.', `:!${RECORDS}`);
   if (changed !== '') throw new Error(`these files have uncommitted changes:\n${changed}`);
-  const excluded = PUBLISHED.map((path) => `:!${path}`);
-  return output(checkout, 'git', 'log', '-1', '--format=%H', '--', '.', ...excluded);
+  const excluded = [RECORDS, ...PUBLISHED].map((path) => `:!${path}`);
+  return git('log', '-1', '--format=%H', '--', '.', ...excluded);
 }
 
 /** Returns the results against the peers. @throws unless every benchmark has passed on one machine */

@@ -32,7 +32,7 @@ export interface DrillOptions {
 export interface DrillReport {
   readonly summary: Summary;
   readonly violations: readonly Violation[];
-  /** Nodes that exited by themselves. */
+  /** Nodes that exited by themselves, and replicas that have diverged. */
   readonly crashes: readonly string[];
   /** The folder with the history, the nodes' logs and their data. It is kept only on failure. */
   readonly kept: string | undefined;
@@ -93,7 +93,7 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     await clients.readAll();
     print('sending every key once more');
     await clients.repeatAll();
-    await untilReplicasAgree(nats);
+    await untilReplicasAgree(nats).catch(({ message }: Error) => onCrash(message));
   };
   // The nodes have their own process groups, so they would outlive a drill that crashes.
   const killNodes = (): void => {

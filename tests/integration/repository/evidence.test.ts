@@ -89,6 +89,13 @@ it('keeps the evidence of a commit until more than its published results changes
   const measured = commit('index.ts');
   commit('dev/bench/recorded.json');
   expect(measuredCommit(checkout)).toBe(measured);
+  const record = join(checkout, 'release/evidence/step.json');
+  fs.mkdirSync(join(record, '..'), { recursive: true });
+  fs.writeFileSync(record, 'first attempt');
+  git('add', '.');
+  git('commit', '--message', 'records');
+  fs.writeFileSync(record, 'second attempt');
+  expect(measuredCommit(checkout)).toBe(measured);
   const later = commit('dev/bench/tell.ts');
   expect(measuredCommit(checkout)).toBe(later);
 });
