@@ -43,7 +43,7 @@ $ skein redeploy n9
 \`\`\`console
 $ skein chaos run noop --for 10m --yes &
 $ skein drain n2
-$ printf damaged | dd of=.skein/nodes/n2/journal.db-wal bs=1 seek=30000 conv=notrunc
+$ rm .skein/nodes/n2/journal.db
 $ kill -9 $(pgrep -f "$PWD/.skein/nodes/n2")
 \`\`\`
 `;
