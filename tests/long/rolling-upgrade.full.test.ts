@@ -9,7 +9,8 @@ import { FORMAT_ORDER_PREFIX } from '../../sandbox/index.ts';
 import { openSqliteJournal } from '../../store/index.ts';
 import { startTestNats } from '../support/nats.ts';
 import { installNextRelease } from '../support/next-release.ts';
-import { freePort } from '../support/ports.ts';
+import { freePort, freePortRange } from '../support/ports.ts';
+import { metricAt } from '../support/scrape.ts';
 import { dataDir, finished, root, startSkein } from '../support/skein-command.ts';
 import { NIGHTLY } from '../support/tiers.ts';
 import { until } from '../support/until.ts';
@@ -258,7 +259,10 @@ withNats.it(
 withNats.it(
   'a group keeps its format until it is finalised, and a standalone node does not',
   async () => {
-    const group = machine('group', ['up', '--nodes=2', '--threads=1']);
+    const port = await freePortRange(2);
+    const group = machine('group', ['up', '--nodes=2', '--threads=1', `--metrics-port=${port}`]);
+    const exported = (kind: string) =>
+      metricAt(`http://127.0.0.1:${port}/metrics`, 'skein_data_format', { kind });
     const alone = machine('alone', ['up', '--threads=1']);
     onTestFinished(() => Promise.all([group.stop(), alone.stop()]));
     for (const release of [OLD, NEW, OLD, NEW]) {
@@ -267,10 +271,12 @@ withNats.it(
         code: 0,
       });
       expect(group.format()).toBe(OLD);
+      expect([await exported('active'), await exported('newest')]).toEqual([OLD, release]);
     }
     expect((await group.skein('doctor')).stdout).toContain(`until the upgrade to ${NEW}`);
     expect(await group.skein('upgrade', 'finalize')).toMatchObject({ code: 0 });
     expect(group.format()).toBe(NEW);
+    await expect.poll(() => exported('active'), { timeout: 30_000 }).toBe(NEW);
     expect((await group.switchTo(OLD)).stderr).toContain('DATA_TOO_NEW');
 
     for (const release of [OLD, NEW]) {
