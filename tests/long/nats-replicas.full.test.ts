@@ -38,11 +38,12 @@ withNats.it(
     open.push(servers.close);
     // The restarts make the servers forget the third, and leave them in an election.
     await servers.kill(2);
-    for (const at of [0, 1]) await servers.restart(at);
+    await servers.restart(0);
+    const rejoined = servers.rejoin(1);
     const url = servers.urls.join(',');
     const nats = await dialTest(url);
     open.push(nats.close);
-    const state = await openTestState(nats, 'RUNS');
+    const [, state] = await Promise.all([rejoined, openTestState(nats, 'RUNS')]);
     await untilSubscribed(await managerOf(nats), '$KV.SKEIN_test_RUNS.key');
     valueIn(await state.put('key', 'kept'));
     const dial = () => dialNats({ url, name: 'monitor', log });
