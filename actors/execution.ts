@@ -74,6 +74,8 @@ export interface ExecutionRequest {
   readonly sortsKeys?: true;
   /** See `RunRequest.isAudit`. */
   readonly isAudit?: true;
+  /** See `RunRequest.isDelegated`. */
+  readonly isDelegated?: true;
   /** See `RunRequest.mayReuseContext`. */
   readonly mayReuseContext?: true;
   /** See `RunRequest.yieldsHost`. */

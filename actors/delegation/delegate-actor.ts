@@ -280,7 +280,8 @@ function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promi
   const relay = arrival.system.refAt(delegateAddress(kv.node));
   const attempt = { step: task.task, call: 0, attempt: request.attempt };
   const emits = relay.ok && !request.tape && { outputTo: { run: relay.value, ...attempt } };
-  const invocation = { ...request, ...contract.value, ...spends, ...emits, skill, tenant, kv };
+  const call = { ...request, ...contract.value, ...spends, ...emits };
+  const invocation = { ...call, skill, tenant, kv, isDelegated: true } as const;
   const pool = state.pool as RefOf<typeof skillPoolActor>;
   const answer = arrival.ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
   const execution = answer.then((result) => {

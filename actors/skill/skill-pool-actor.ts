@@ -188,7 +188,7 @@ export const skillPoolActor = defineActor({
       const prefix = `${run}/`;
       state.direct.abort(prefix);
       const isOfRun = ({ invocation }: QueuedCall): boolean =>
-        invocation.task?.startsWith(prefix) === true;
+        !invocation.isDelegated && invocation.task?.startsWith(prefix) === true;
       refuseAll(state.queued.remove(isOfRun), CALL_DEADLINE_PASSED);
       for (const { calls } of state.slots)
         for (const call of calls) if (isOfRun(call)) call.untilMs = Number.NEGATIVE_INFINITY;

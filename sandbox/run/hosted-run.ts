@@ -393,9 +393,10 @@ export class HostedRun implements HostJob {
     return this.#facts.skill;
   }
 
-  /** Whether this call belongs to the given workflow run. */
+  /** Whether this node made the call for the given workflow run. */
   isOf(run: string): boolean {
-    return this.request.task?.startsWith(`${run}/`) ?? false;
+    const { task, isDelegated } = this.request;
+    return !isDelegated && task?.startsWith(`${run}/`) === true;
   }
 
   /** Ends the run for a halt order and aborts its in-flight host calls. Returns their number. */

@@ -81,6 +81,8 @@ export interface RunRequest {
   readonly timeLeftMs?: number;
   /** Identifies the call across attempts. Idempotency keys of host calls are derived from it. */
   readonly task?: string;
+  /** Another node waits for the call, so it continues when this node abandons the calls of its run. */
+  readonly isDelegated?: true;
   /**
    * An effect log that answers host calls instead of `effects`. A replay has no side effects and
    * writes no log lines.

@@ -21,6 +21,7 @@ export type Rule =
   | 'detail-missing'
   | 'two-run-ids'
   | 'two-outcomes'
+  | 'failure-unexpected'
   | 'effect-repeated'
   | 'effect-missing'
   | 'effect-unordered'
@@ -34,6 +35,9 @@ export interface Violation {
   readonly key: string;
   readonly what: string;
 }
+
+/** A fault may fail a run only by leaving it unknown whether a payment was made. */
+const EXPECTED_FAILURES: readonly unknown[] = ['EFFECT_UNKNOWN', 'DELEGATION_UNKNOWN'];
 
 type Finding = readonly [rule: Rule, what: string];
 
@@ -90,6 +94,9 @@ function* checkOutcome(
     .map(({ state, code, output }) => ({ state, code, output }));
   const other = outcomes.find((outcome) => !isDeepStrictEqual(outcome, outcomes[0]));
   if (other) yield ['two-outcomes', `${JSON.stringify(outcomes[0])} and ${JSON.stringify(other)}`];
+
+  const failed = outcomes.find(({ code }) => code && !EXPECTED_FAILURES.includes(code));
+  if (failed) yield ['failure-unexpected', `the run ended with ${failed.code}`];
 
   const succeeded = outcomes.find(({ state }) => state === 'succeeded');
   for (const step of steps) {

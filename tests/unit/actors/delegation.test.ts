@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type CallSite, nodesFor } from '../../../actors/delegation/placement.ts';
 import { verifierActor } from '../../../actors/index.ts';
+import { sandboxOf } from '../../../actors/skill/skill-actor.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';
 import { BUILT_IN_HASHES, type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
@@ -49,6 +50,28 @@ describe('a skill call', () => {
       mayReuseContext: true,
     });
     expect(await outcome(harness, asked)).toMatchObject({ value: 2 });
+  });
+
+  it('continues on a former owner of its run, which abandons only its own calls', async () => {
+    const slow: SimulatedSkill = async (input, { work }) => work(200).then(() => input);
+    const harness = await delegationHarness({ slow: { body: slow } }, { cores: 1 });
+    const { system } = harness.cluster.node('n-2');
+    const send = (from: string, step: string) =>
+      harness.call(from, 'slow', { input: step, task: `run/${step}/0`, place: only('n-2') });
+    await outcome(harness, send('n-2', 'first'));
+    const sandbox = await settled(harness.cluster, sandboxOf(system, 0));
+    const steps = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const delegated = steps.map((step) => send('n-1', step));
+    await harness.cluster.advance(50);
+    const own = send('n-2', 'own');
+    await harness.cluster.advance(5);
+
+    system.tell(harness.node('n-2').pool, 'giveUp', 'run');
+    sandbox.value.giveUp('run');
+
+    expect(await outcome(harness, own)).not.toHaveProperty('value');
+    for (const [at, asked] of delegated.entries())
+      expect(await outcome(harness, asked)).toEqual({ value: steps[at], thread: 'n-2/main' });
   });
 
   it('runs on its own node by default', async () => {

@@ -85,6 +85,11 @@ describe('the checker', () => {
         ...readEverywhere(ok(SUCCEEDED)),
       ],
     ],
+    [
+      'failure-unexpected',
+      'a run is cancelled',
+      [...STARTED, ...readEverywhere(ok({ ...FAILED, code: 'RUN_CANCELLED' }))],
+    ],
     ['effect-repeated', 'a step pays twice', [...GOOD, paid('b', 'p3')]],
     [
       'effect-repeated',
