@@ -37,6 +37,7 @@ export class RunIndex extends RunTable {
   readonly #journal: JournalReader;
   readonly #statements = new Map<string, StatementSync>();
   #following: Promise<Result<void>> | undefined;
+  #followingNext: Promise<Result<void>> | undefined;
   /** The journal sequence number up to which events are indexed. */
   #indexedUpTo: number | undefined;
 
@@ -181,8 +182,20 @@ export class RunIndex extends RunTable {
     return this.#database.isOpen ? success(query()) : unavailable('the run index is closed');
   }
 
-  /** Indexes the journal's new events. Concurrent callers share one catch-up. */
+  /**
+   * Indexes the journal's new events. A catch-up that is under way may have read the end of the
+   * journal before the caller's write, so the callers that arrive meanwhile share the next one.
+   */
   #follow(): Promise<Result<void>> {
+    if (!this.#following) return this.#followNow();
+    this.#followingNext ??= this.#following.then(() => {
+      this.#followingNext = undefined;
+      return this.#followNow();
+    });
+    return this.#followingNext;
+  }
+
+  #followNow(): Promise<Result<void>> {
     this.#following ??= this.#catchUp()
       .catch((thrown: unknown) => {
         if (!this.#database.isOpen) return unavailable(reasonOf(thrown));

@@ -33,6 +33,22 @@ it('answers queries while its file is not writable, as on a full disk', async ()
   rmSync(folder, { recursive: true });
 });
 
+it.for([0, 1, 2, 3, 4, 5, 6, 7, 8])(
+  'finds a run that was written %i microtasks after another query had begun',
+  async (microtasks) => {
+    const time = simulatedTime();
+    const journal = memoryJournal(time);
+    const index = new RunIndex(journal, time.timers);
+    await index.unfinished();
+    const earlier = index.unfinished();
+    for (let count = 0; count < microtasks; count++) await undefined;
+    const body = { correlationId: 'one', tenant: 't', node: 'n', plan: 'p', skills: [] };
+    valueIn(await journal.append('run/one', [{ type: 'run.started', body }]));
+    expect(valueIn(await index.unfinished())).toEqual(['one']);
+    await earlier;
+  },
+);
+
 it('finds the runs that started in a time range, excluding its end', async () => {
   const time = simulatedTime();
   const journal = memoryJournal(time);
