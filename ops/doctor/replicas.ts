@@ -35,7 +35,7 @@ export const replicasCheck: Check = {
     if (configured === 1 && nats.connection.info?.cluster)
       return warn(
         found,
-        'Losing one NATS server loses data. Run three JetStream servers, and remove --replicas 1.',
+        'Losing one NATS server loses data. Run three JetStream servers, and remove --replicas 1. If three are running, restart them one at a time.',
       );
     const [old] =
       configured === 1 ? [] : await serversOlderThan(nats.connection, NATS_VERSIONS.supported);

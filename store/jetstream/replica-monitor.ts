@@ -37,6 +37,11 @@ const SCALE_INTERVAL_MS = 30_000;
 /** Status has to answer while NATS does not. */
 const REPORT_WAIT_MS = 500;
 
+const UNPLACED =
+  'the NATS cluster has not placed three replicas, so losing one server can lose data; run three JetStream servers, and if three are running, restart them one at a time';
+const RELIES_ON_MISSING =
+  '--separate-replicas is set, or mayLoseWrites is false, without three replicas, so an actor may run twice after a power loss; remove the setting, or run three NATS servers';
+
 /** Adjusts the replicas of a cluster's streams periodically, and reports their copies. */
 export class ReplicaMonitor {
   readonly #options: ReplicaMonitorOptions;
@@ -115,15 +120,14 @@ export class ReplicaMonitor {
   }
 
   async #warnOfTooFewCopies(nats: Nats): Promise<void> {
-    const { reliesOnReplicas, cluster, log } = this.#options;
-    if (!reliesOnReplicas || this.#hasWarned) return;
+    const { reliesOnReplicas, replicas, cluster, log } = this.#options;
+    const expectsThree = replicas === undefined && Boolean(nats.connection.info?.cluster);
+    if (!(reliesOnReplicas || expectsThree) || this.#hasWarned) return;
     const copies = (await readReplication(nats, cluster))?.configured;
     if (!copies || copies >= DEFAULT_REPLICAS) return;
     this.#hasWarned = true;
-    log.warn(
-      '--separate-replicas is set, or mayLoseWrites is false, without three replicas, so an actor may run twice after a power loss; remove the setting, or run three NATS servers',
-      { copies },
-    );
+    if (expectsThree) log.warn(UNPLACED, { copies });
+    if (reliesOnReplicas) log.warn(RELIES_ON_MISSING, { copies });
   }
 
   async #scale(nats: Nats, stream: string): Promise<void> {

@@ -19,6 +19,7 @@ import { Network } from './network/bridge.ts';
 import type { Findings, Order } from './production/clients.ts';
 import { type Step, stepsOf } from './production/guide.ts';
 import { Machine } from './production/machine.ts';
+import { restartLeftOut } from './production/nats-members.ts';
 import { Service } from './production/services.ts';
 
 const { values } = parseArgs({
@@ -73,6 +74,12 @@ async function execute(machine: Machine, command: string, expected: string): Pro
   Object.assign(words, matched);
 }
 
+const completeNats = (): Promise<void> =>
+  restartLeftOut(NATS.map(machineOf), async ({ name }) => {
+    print(`NATS has left out ${name}`);
+    await services.get(name)?.control('restart');
+  });
+
 async function follow(step: Exclude<Step, { kind: 'section' }>): Promise<void> {
   if (step.kind === 'file') {
     const home = join(machineOf('skein-1').folder, 'home', step.path);
@@ -82,6 +89,7 @@ async function follow(step: Exclude<Step, { kind: 'section' }>): Promise<void> {
   await Promise.all(
     step.machines.map((name) => execute(machineOf(name), fill(step.command), fill(step.expected))),
   );
+  if (step.command === 'systemctl start nats-server') await completeNats();
 }
 
 let clients: ReturnType<Machine['spawn']> | undefined;
@@ -116,6 +124,7 @@ const BEFORE: Readonly<Record<string, () => Promise<unknown>>> = {
 
 try {
   for (const name of NATS) await services.get(name)?.control('start');
+  await completeNats();
   for (const step of stepsOf(readFileSync(join(root, 'docs/guides/production.md'), 'utf8'))) {
     if (step.kind === 'section') await BEFORE[step.title]?.();
     else await follow(step);

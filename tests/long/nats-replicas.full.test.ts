@@ -47,10 +47,14 @@ withNats.it(
     await untilSubscribed(await managerOf(nats), '$KV.SKEIN_test_RUNS.key');
     valueIn(await state.put('key', 'kept'));
     const dial = () => dialNats({ url, name: 'monitor', log });
-    const monitor = new ReplicaMonitor({ dial, cluster: 'test', replicas: undefined, timers, log });
+    const own = recordingLog();
+    const monitor = new ReplicaMonitor({ dial, cluster: 'test', timers, log: own.log });
     open.push(() => monitor.close());
     const report = () => expect.poll(() => monitor.report(), { timeout: WAIT_MS });
     await report().toMatchObject({ configured: 1, current: 1 });
+    await expect
+      .poll(() => JSON.stringify(own.lines), { timeout: WAIT_MS })
+      .toContain('has not placed three replicas');
 
     await servers.restart(2);
     await report().toMatchObject({ configured: 3, current: 3, warnings: [] });

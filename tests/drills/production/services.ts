@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { root } from '../../../dev/run.ts';
 import type { Machine } from './machine.ts';
+import { NATS_MONITOR } from './nats-members.ts';
 
 interface Launch {
   readonly command: readonly string[];
@@ -33,6 +34,7 @@ function natsLaunch(machine: Machine): Launch {
   const routes = [1, 2, 3].map((at) => `nats://nats-${at}:6222`).join(', ');
   const config = [
     `server_name: ${machine.name}`,
+    `http: ${NATS_MONITOR}`,
     'jetstream { store_dir: "/var/lib/nats", max_file_store: 20GB }',
     `cluster { name: shop, port: 6222, routes: [${routes}] }`,
   ];
