@@ -79,6 +79,9 @@ export async function callActor(
         mayBeProcessed ||= error
           ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
           : !wasNotSent(thrown);
+        // An attempt that the deadline has cut off explains less than an earlier answer.
+        const isCutOff = attempt.signal.aborted && !mayReport;
+        if (isCutOff && lastError instanceof SkeinHttpError && lastError.retryable) break;
         lastError = error ?? connectionError(url, thrown, attempt.signal);
       }
     const delayMs = backoffMs(failures);

@@ -1,5 +1,6 @@
 /** The typed client over HTTP: what reaches a method, and what a caller learns about a failure. */
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
@@ -113,6 +114,21 @@ it('reports a call that never reached a node as not processed, with the cause', 
   await expect(mirrorAt('c', { token }).call.see(1, options)).rejects.toThrow(
     /^VIRTUAL_UNREACHABLE: .*token function threw TypeError: offline/,
   );
+});
+
+it('names the error of an earlier attempt if the deadline cuts off the last', async () => {
+  const problem = { code: 'DEADLOCK', status: 504, detail: 'a waits for a', retryable: true };
+  let requests = 0;
+  const server = createHttpServer((_request, response) => {
+    if (++requests > 1) return;
+    response.writeHead(504, { 'content-type': 'application/problem+json' });
+    response.end(JSON.stringify(problem));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  const stuck = mirrorAt('c', { url: `http://127.0.0.1:${server.address().port}`, key });
+  await expect(stuck.call.see(1, { timeoutMs: 2_000 })).rejects.toThrow(/^ASK_TIMEOUT: .*DEADLOCK/);
+  expect(requests).toBe(2);
 });
 
 it('reports each loss and recovery of a subscription', async () => {
