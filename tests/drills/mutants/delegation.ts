@@ -35,8 +35,8 @@ const BUGS: readonly Omit<Mutant, 'profile'>[] = [
   {
     name: "delegation: a step uses the worker's key-value store",
     file: 'actors/delegation/delegate-actor.ts',
-    from: 'skill, tenant, kv };',
-    to: 'skill, tenant };',
+    from: 'skill, tenant, kv, isDelegated',
+    to: 'skill, tenant, isDelegated',
   },
 ];
 

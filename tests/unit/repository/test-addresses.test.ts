@@ -50,6 +50,7 @@ const NEVER_DIALLED: Readonly<Record<string, readonly string[]>> = {
     'tests/drills/network/bridge.ts',
     'tests/drills/network/topology.ts',
     'tests/drills/production/clients.ts',
+    'tests/drills/production/nats-members.ts',
     'tests/drills/production/services.ts',
   ],
 };
