@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { dialTest, openTestLog } from '../../support/jetstream.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
+import { until } from '../../support/until.ts';
 
 const STREAM = 'SKEIN_test_LOG';
 /** A server replaces its Raft log with a snapshot when the log exceeds 8 MiB. */
@@ -37,6 +38,9 @@ it('a server that missed a trim has every later record when it leads the stream'
   valueIn(await store.trim('a', last));
   await servers.restart(2);
   await append('after the restart');
+  // The leader sometimes hears nothing from a restarted server of 2.10.27, until its next restart.
+  const hasBegun = async () => ((await servers.messagesIn(STREAM))[2] ?? 0) > 2;
+  await until('the server copies the stream', hasBegun, 20_000).catch(() => servers.restart(2));
 
   await expect
     .poll(() => servers.messagesIn(STREAM), { timeout: 20_000 })
