@@ -22,7 +22,13 @@ import {
   type Usage,
 } from '../contracts/index.ts';
 import type { ActorRef, AskResult } from '../kernel/index.ts';
-import type { EffectTape, HeldExecution, RunEntry, Withheld } from '../sandbox/index.ts';
+import {
+  type EffectTape,
+  type HeldExecution,
+  isDelivered,
+  type RunEntry,
+  type Withheld,
+} from '../sandbox/index.ts';
 import type { AttemptOfRun } from './run-protocol.ts';
 
 export interface ExecutionRequest {
@@ -132,6 +138,13 @@ export interface Execution {
   /** An offered call had no effect and must be sent again. The pool does that itself. */
   readonly isDeclined?: true;
 }
+
+/**
+ * Returns whether a call was held for approval or an outage before its code saw the error. An earlier
+ * release, on another node, lets the skill handle the error and aborts its other calls.
+ */
+export const isHeldInTime = ({ tape }: Execution): boolean =>
+  tape.effects.some((effect) => effect.answer !== undefined && !isDelivered(effect));
 
 /** Returns the execution of a call that failed without running. */
 export const failedExecution = (

@@ -91,6 +91,7 @@ export {
   failedWith,
   hashOf,
   type Invocation,
+  isHeldInTime,
   type PeerAnswered,
 } from './execution.ts';
 export {

@@ -1,7 +1,7 @@
 /**
  * Executes calls for other nodes. It accepts or rejects each offer, then runs the task with this
  * node's own copy of the skill and under this node's own policy. A task that arrives twice is
- * executed once.
+ * executed once, unless a fault or an approval has interrupted it.
  */
 
 import { createHash } from 'node:crypto';
@@ -9,7 +9,9 @@ import { isTransfer, receiveText, sendText } from '../../cluster/index.ts';
 import {
   type Failure,
   failure,
+  isOutageBeforeEffect,
   LIMITS,
+  mayBeProcessed,
   type NodeId,
   type ResourceLimits,
   type Result,
@@ -25,8 +27,9 @@ import {
   keptAcrossRestarts,
   type RefOf,
 } from '../../kernel/index.ts';
-import { type Execution, failedExecution } from '../execution.ts';
+import { type Execution, executionOf, failedExecution, isHeldInTime } from '../execution.ts';
 import { contractOf } from '../resource-contract.ts';
+import { isOnce } from '../side-effects.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { DelegationGuards } from './accounts-hook.ts';
 import { OutputRelay } from './output-relay.ts';
@@ -257,7 +260,7 @@ function perform(state: DelegateState, task: Task, arrival: Arrival): Promise<st
   const known = task.request.tape ? undefined : state.answers.get(key);
   // Every signature requires an offer, because offers are what is rate-limited.
   if (known && (isReserved || !task.job)) return known;
-  const began = begin(state, task, arrival);
+  const began = begin(state, task, arrival, () => state.answers.delete(key));
   if (!began.ok) {
     state.refused++;
     return failed(began);
@@ -266,7 +269,12 @@ function perform(state: DelegateState, task: Task, arrival: Arrival): Promise<st
   return began.value;
 }
 
-function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promise<string>> {
+function begin(
+  state: DelegateState,
+  task: Task,
+  arrival: Arrival,
+  onInterrupted: () => void,
+): Result<Promise<string>> {
   const { node } = arrival.system;
   if (!arrival.isReserved) return refuse(node, 'the task has no reservation');
   if (!state.takesWork()) return refuse(node, DRAINING);
@@ -284,11 +292,23 @@ function begin(state: DelegateState, task: Task, arrival: Arrival): Result<Promi
   const invocation = { ...call, skill, tenant, kv, isDelegated: true } as const;
   const pool = state.pool as RefOf<typeof skillPoolActor>;
   const answer = arrival.ask(pool, 'invoke', invocation, { timeoutMs: ASK_MS });
-  const execution = answer.then((result) => {
-    if (result.kind === 'answered') return answerOf(result.value, task);
-    return answerOf(failedExecution({ ok: false, error: result.error }, request, ''), task);
+  const reply = answer.then((result) => {
+    const execution = executionOf(result, invocation);
+    if (isInterrupted(execution, skill)) onInterrupted();
+    return answerOf(execution, task);
   });
-  return success(execution);
+  return success(reply);
+}
+
+/**
+ * Returns whether the caller may resume a call. It does so with the same request, which a cached
+ * result would answer with the same error forever.
+ */
+function isInterrupted(execution: Execution, skill: SkillPackage): boolean {
+  const { result } = execution;
+  if (result.ok) return false;
+  if (isHeldInTime(execution) || isOutageBeforeEffect(result.error)) return true;
+  return !isOnce(skill) && mayBeProcessed(result.error);
 }
 
 /**

@@ -25,6 +25,10 @@ export class ResultCache {
     );
   }
 
+  delete(key: string): void {
+    this.#entries.delete(key);
+  }
+
   #evictAllBut(latest: string): void {
     let total = [...this.#entries.values()].reduce((sum, { length }) => sum + length, 0);
     for (const [key, { length }] of this.#entries) {

@@ -1,5 +1,5 @@
 /** Keeps what a skill had done when it was held for approval or an outage, so that it resumes from there. */
-import { type Execution, isOnce } from '../../actors/index.ts';
+import { type Execution, isHeldInTime, isOnce } from '../../actors/index.ts';
 import { type Json, type Result, success } from '../../contracts/index.ts';
 import {
   type HeldExecution,
@@ -37,10 +37,6 @@ export function mayWait({ skill, isSingleEffect }: Attempt, execution: Execution
     resumableLog(execution).isComplete
   );
 }
-
-/** An earlier release, on another node, lets the skill handle the error and aborts its other calls. */
-export const isHeldInTime = ({ tape }: Execution): boolean =>
-  tape.effects.some((effect) => effect.answer !== undefined && !isDelivered(effect));
 
 /** Stores the effect log from which a call resumes. An unsandboxed skill is not deterministic, so it starts over. */
 export function storeHeld(

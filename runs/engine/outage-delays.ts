@@ -1,5 +1,5 @@
 /** Decides whether an attempt that an infrastructure fault has stopped can wait, and from where it resumes. */
-import { type Execution, hasSideEffects, isOnce } from '../../actors/index.ts';
+import { type Execution, hasSideEffects, isHeldInTime, isOnce } from '../../actors/index.ts';
 import {
   isOutage,
   isOutageBeforeEffect,
@@ -12,7 +12,7 @@ import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
 import { isInterruption, placeOf } from './attempt.ts';
-import { isHeldInTime, mayWait, storeHeld } from './held-calls.ts';
+import { mayWait, storeHeld } from './held-calls.ts';
 import type { LiveCall } from './live-step.ts';
 import { FREE_RETRIES } from './retry-policy.ts';
 import type { RunContext } from './run-context.ts';

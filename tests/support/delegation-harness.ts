@@ -27,6 +27,7 @@ import {
 } from '../../chaos/environment/index.ts';
 import type { MemberReport } from '../../cluster/index.ts';
 import type {
+  KeyValue,
   NodeId,
   SkillManifest,
   SkillPackage,
@@ -88,6 +89,7 @@ export async function delegationHarness(
     operators,
     deviceOf = (node) => node,
     workersOf,
+    storeOf = (store) => store,
     ...more
   }: Partial<Pick<DelegateArgs, 'tasksMax'>> & {
     readonly replyBytes?: () => number;
@@ -100,6 +102,8 @@ export async function delegationHarness(
     readonly operators?: Readonly<Record<string, string>>;
     readonly deviceOf?: (node: string) => string;
     readonly workersOf?: (node: string) => WorkerDelegations;
+    /** Wraps the key-value store of each node. */
+    readonly storeOf?: (store: KeyValue) => KeyValue;
   } = {},
 ) {
   const cluster = testCluster({ nodes: count, seed });
@@ -137,7 +141,7 @@ export async function delegationHarness(
       }),
     );
     httpClientOf(system, clientOf(name));
-    const kv = system.spawn(kvActor, memoryKeyValue(cluster.time.clock), { name: 'kv' });
+    const kv = system.spawn(kvActor, storeOf(memoryKeyValue(cluster.time.clock)), { name: 'kv' });
     const pool = system.spawn(skillPoolActor, {
       kv,
       warmHosts: 0,

@@ -5,7 +5,13 @@ import { verifierActor } from '../../../actors/index.ts';
 import { sandboxOf } from '../../../actors/skill/skill-actor.ts';
 import type { SimulatedSkill } from '../../../chaos/environment/index.ts';
 import type { MemberReport } from '../../../cluster/index.ts';
-import { BUILT_IN_HASHES, type Json, LIMITS, type NodeId } from '../../../contracts/index.ts';
+import {
+  BUILT_IN_HASHES,
+  type Json,
+  LIMITS,
+  type NodeId,
+  outageBeforeEffect,
+} from '../../../contracts/index.ts';
 import { settled } from '../../../entry/testing.ts';
 import type { ActorRef } from '../../../kernel/index.ts';
 import { packageOf } from '../../../skills/index.ts';
@@ -309,6 +315,38 @@ describe('a skill call', () => {
     const twice = [1, 2].map(() => harness.call('n-1', 'pay', { place: only('n-2') }));
     for (const asked of twice)
       expect(await outcome(harness, asked)).toMatchObject({ value: 'paid' });
+    expect(harness.requests).toHaveLength(1);
+  });
+
+  it.each(['idempotent', 'once'])('resumes after an outage, with effects: %s', async (effects) => {
+    let isDown = true;
+    const harness = await delegationHarness(
+      { count: { body: count, manifest: effects === 'once' ? {} : { effects } } },
+      {
+        storeOf: (store) => ({
+          ...store,
+          get: async (...args) => (isDown ? outageBeforeEffect('no quorum') : store.get(...args)),
+        }),
+      },
+    );
+    const resumes = { effects: [], logBytes: 0 };
+    const resume = () =>
+      outcome(harness, harness.call('n-1', 'count', { place: only('n-2'), resumes }));
+    expect(await resume()).toMatchObject({ code: 'NODE_AWAY' });
+    isDown = false;
+    expect(await resume()).toMatchObject({ value: 1 });
+    expect(await resume()).toMatchObject({ value: 1 });
+  });
+
+  it('is not repeated after a failure of its own', async () => {
+    const body: SimulatedSkill = async (input, ctx) => {
+      await pay(input, ctx);
+      throw new Error('declined');
+    };
+    const harness = await delegationHarness({ pay: { body, manifest: { effects: 'idempotent' } } });
+    const send = () => outcome(harness, harness.call('n-1', 'pay', { place: only('n-2') }));
+    expect(await send()).toMatchObject({ code: 'SKILL_THREW' });
+    expect(await send()).toMatchObject({ code: 'SKILL_THREW' });
     expect(harness.requests).toHaveLength(1);
   });
 
