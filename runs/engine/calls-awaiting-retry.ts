@@ -8,7 +8,7 @@ import type { ActorContext } from '../../kernel/index.ts';
 import { isLost } from '../history/run-record.ts';
 import { keepsFailing } from './call-notes.ts';
 import type { LiveCall } from './live-step.ts';
-import { SUSPEND_MIN_MS } from './plan-waits.ts';
+import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from './plan-waits.ts';
 import type { RunContext } from './run-context.ts';
 import { isLong } from './workflow-call-options.ts';
 
@@ -35,6 +35,8 @@ export class Backoffs {
       const leftMs = dueMs - this.#ctx.clock.monotonicMs();
       // The history does not say which calls the code has cancelled.
       if (leftMs < SUSPEND_MIN_MS || call.live.cancellation) return true;
+      // The recorded deadline comes from a clock that was ahead, so a suspended run would wake late.
+      if (this.#recordedLeftMs(call) > leftMs + CLOCK_CHECK_MS) return true;
       const wantsToStay = keepsFailing(call) && leftMs <= OMITTED_BACKOFF_MS_MAX;
       if (wantsToStay && budget.callLeftMs === Infinity && !args.lease.isScarce) return true;
       // The time budget of submitted code includes its waits, and only an actor enforces it.
@@ -45,8 +47,8 @@ export class Backoffs {
 
   /** Continues the recorded backoff of a call, or makes its next attempt if that is due. */
   resume(call: LiveCall): void {
-    const { retryAtMs = 0 } = this.#run.recordOf(call.step.id, call.call) ?? {};
-    const leftMs = Math.ceil(retryAtMs - this.#run.nowMs);
+    const { retryInMs = Infinity } = this.#run.recordOf(call.step.id, call.call) ?? {};
+    const leftMs = Math.min(this.#recordedLeftMs(call), retryInMs);
     if (leftMs > 0 && !call.live.cancellation) this.start(call, leftMs);
     else this.#retry(call);
   }
@@ -61,6 +63,11 @@ export class Backoffs {
     this.#dueMs.set(call, this.#ctx.clock.monotonicMs() + delayMs);
     call.live.interruptWait = end;
     this.#ctx.after(`retry ${call.step.id}/${call.call}`, delayMs, 'due', end);
+  }
+
+  #recordedLeftMs({ step, call }: LiveCall): number {
+    const { retryAtMs = 0 } = this.#run.recordOf(step.id, call) ?? {};
+    return Math.ceil(retryAtMs - this.#run.nowMs);
   }
 
   /** A cancelled call is repeated only if it was cut off, to learn whether it took effect. */

@@ -76,6 +76,8 @@ export interface CallRecord {
   readonly error?: SkeinError;
   /** The wall-clock time at which the backoff of a `retrying` call ends. */
   readonly retryAtMs?: number | undefined;
+  /** The length of that backoff. The history may not tell it for omitted attempts. */
+  readonly retryInMs?: number | undefined;
   /** When the first failed attempt of a workflow's call started. A manual retry resets it. */
   readonly failingSinceMs?: number | undefined;
   readonly progress?: CallProgress;
@@ -311,7 +313,15 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
     case 'attempt.omitted': {
       const { attempt, count, usage, error, retryAtMs, lost, excused } = event;
       spend(record, event.step, { attempts: count, usage });
-      return change(record, event, { attempt, error, retryAtMs, lost, excused, state: 'retrying' });
+      const backoff = { retryAtMs, retryInMs: undefined };
+      return change(record, event, {
+        attempt,
+        error,
+        ...backoff,
+        lost,
+        excused,
+        state: 'retrying',
+      });
     }
     case 'step.noted':
       return change(record, event, { isNoted: true, progress: event.progress });
@@ -384,6 +394,7 @@ function applyFailure(
     state,
     error,
     retryAtMs,
+    retryInMs: retryInMs ?? undefined,
     ...counts,
     ...(record.workflow && { failingSinceMs }),
   });
@@ -402,7 +413,14 @@ function applyDelay(
   }
   const delays = (callIn(record, event)?.delays ?? 0) + 1;
   const retryAtMs = Math.ceil(atMs + retryInMs);
-  change(record, event, { state: 'retrying', isDelayed: true, delays, error, retryAtMs });
+  change(record, event, {
+    state: 'retrying',
+    isDelayed: true,
+    delays,
+    error,
+    retryAtMs,
+    retryInMs,
+  });
 }
 
 /** An imported run records only the end of each attempt. */

@@ -356,6 +356,38 @@ describe('a started run', () => {
     expect(await state(runId)).toBe('succeeded');
   });
 
+  describe('that resumes during a backoff from a clock that was ahead', () => {
+    const failsOnce = (minMs: number) =>
+      ({ id: 'a', skill: 'tries', input: 1, retry: { attempts: 2, minMs, maxMs: minMs } }) as const;
+
+    it('waits for one backoff on its next node', async () => {
+      const { runs, live, begin, on, state, time } = setUp();
+      time.clock.jump(3_600_000);
+      const { runId } = await begin([failsOnce(1_000)]);
+      await on(runs.suspend(() => true));
+      time.clock.jump(0);
+      live().recover([runId]);
+      await time.advance(100);
+      expect(await state(runId)).not.toBe('succeeded');
+      await time.advance(2_000);
+      expect(await state(runId)).toBe('succeeded');
+    });
+
+    it('is not suspended until the recorded deadline again', async () => {
+      const { runs, begin, on, state, time } = setUp();
+      time.clock.jump(3_600_000);
+      const wait = { id: 'b', skill: 'signal', input: { name: 'go' } };
+      const { runId } = await begin([failsOnce(60_000), wait]);
+      await time.advance(1_000);
+      time.clock.jump(0);
+      await on(runs.signal(runId, 'go', { by: 'ada', value: 1 }));
+      await time.advance(10_000);
+      expect(await state(runId)).not.toBe('succeeded');
+      await time.advance(52_000);
+      expect(await state(runId)).toBe('succeeded');
+    });
+  });
+
   it('continues if it is woken before it has suspended, and runs once if it is resumed twice', async () => {
     const { runs, begin, on, outside } = setUp();
     const { runId, ended } = await begin(chain('mails', 'mails', 'mails'));
