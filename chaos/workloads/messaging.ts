@@ -81,9 +81,12 @@ const guest = defineActor({
   signals: { stopped: (state) => terms.emit({ kind: 'ended', actor: state?.self ?? '' }) },
 });
 
-/** A slow child, so that asks expire in its mailbox. */
+const SLEEPER_IDLE_MS = 100;
+
+/** A slow child, so that asks expire in its mailbox. Between asks it is passivated. */
 const sleeper = defineActor({
   kind: 'sleeper',
+  passivateAfterIdleMs: SLEEPER_IDLE_MS,
   initial: () => undefined,
   receive: {
     nap: async (_state, { ask, napMs }: { readonly ask: string; readonly napMs: number }) => {

@@ -18,6 +18,19 @@ it(
   },
 );
 
+it('a simulation passivates and reactivates actors', async () => {
+  const { violations, transitions } = await simulate({
+    seed: 1,
+    nodes: 1,
+    forMs: 3_000,
+    schedule: [],
+  });
+  expect(violations).toEqual([]);
+  expect([...transitions]).toEqual(
+    expect.arrayContaining(['running passivate', 'passivated wake', 'passivated stop']),
+  );
+});
+
 it('a node that is cut off before its links have connected loses no message silently', async () => {
   const isolation = { atMs: 0, fault: 'isolate', target: 'n-2', attributes: {}, forMs: 7_000 };
   const { violations, lines } = await simulate({
