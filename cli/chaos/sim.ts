@@ -212,7 +212,9 @@ async function simulationOptionsOf({
 function progressOf(report: SweepProgress, seeds: number, elapsedMs: number): string {
   const rate = ((report.seeds * 1_000) / elapsedMs).toFixed(1);
   const hours = report.virtualHours.toFixed(1);
-  return `${report.seeds} of ${seeds} seeds, ${rate}/s, ${hours} virtual hours, ${report.failed.length} failed`;
+  const first = report.failed.slice(0, FAILURES_SHOWN).map(({ seed }) => `seed ${seed}`);
+  const which = first.length > 0 ? ` (${first.join(', ')})` : '';
+  return `${report.seeds} of ${seeds} seeds, ${rate}/s, ${hours} virtual hours, ${report.failed.length} failed${which}`;
 }
 
 function show(report: SweepReport, options: SimOptions, ratio: number): void {
