@@ -19,8 +19,11 @@ interface Ask {
  * queueing time.
  */
 const TRANSIT_MS = 20;
-/** The timers of a hung thread fire only when it resumes. */
-const LATE_MS = 15_000;
+/** How late an ask may settle, after its deadline or the last hang of the node that sent it. */
+const LATE_MS = 2_000;
+
+/** The name of an actor's ask starts with the actor's address. */
+const senderOf = (ask: string): string => /^skein:\/\/([^/]+)/.exec(ask)?.[1] ?? '';
 
 export function askChecker(report: Report): Checker {
   const asks = new Map<string, Ask>();
@@ -29,6 +32,8 @@ export function askChecker(report: Report): Checker {
    * hang.
    */
   let isHanging = false;
+  /** When each node was last hung. The timers of a hung thread fire only when it resumes. */
+  const hungAtMs = new Map<string, number>();
   /** The largest relative clock error so far: 0.01 is 1%. */
   let drift = 0;
   let transitMs = TRANSIT_MS;
@@ -47,6 +52,7 @@ export function askChecker(report: Report): Checker {
   return {
     observe: (fact, nowMs) => {
       if (fact.kind === 'loss' && fact.what.includes('hangs')) isHanging = true;
+      if (fact.kind === 'hung') hungAtMs.set(fact.node, nowMs);
       if (fact.kind === 'clock drift') drift = Math.max(drift, 1.1 * Math.abs(1 - fact.rate));
       if (fact.kind === 'transit') transitMs = TRANSIT_MS + fact.ms;
       if (fact.kind === 'asked') {
@@ -69,7 +75,8 @@ export function askChecker(report: Report): Checker {
       } else {
         if (ask.settled) report('asks', `${fact.ask} settled twice`);
         ask.settled = fact;
-        if (nowMs > ask.untilMs + LATE_MS) {
+        const dueMs = Math.max(ask.untilMs, hungAtMs.get(senderOf(fact.ask)) ?? 0);
+        if (nowMs > dueMs + drift * ask.timeoutMs + LATE_MS) {
           report(
             'asks',
             `${fact.ask} settled ${Math.round(nowMs - ask.untilMs)} ms after its deadline`,

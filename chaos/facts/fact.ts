@@ -115,6 +115,8 @@ export type Fact =
   | { readonly kind: 'child failed'; readonly group: string; readonly place: number }
   /** A packet took longer to arrive than any before it. */
   | { readonly kind: 'transit'; readonly ms: number }
+  /** A thread of the node is hung. The fact is repeated for as long as that lasts. */
+  | { readonly kind: 'hung'; readonly node: string }
   /** From now on a machine's clocks run at this rate. */
   | { readonly kind: 'clock drift'; readonly rate: number }
   /** Something was killed or permanently disconnected, so messages may be lost from now on. */

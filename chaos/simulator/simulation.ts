@@ -184,7 +184,11 @@ class Simulation {
       emit: (fact) => this.#emit(fact),
       places,
       uniform,
-      sleep: (ms) => sleep(this.#time.timers, ms),
+      sleep: async ({ node, thread }, ms) => {
+        const life = this.#nodes.get(node)?.lifeOf(thread);
+        await sleep(this.#time.timers, ms);
+        await new Promise<void>((resolve) => life?.act(resolve));
+      },
       traffic: () => (this.#isQuiet ? 0 : this.#isHealing ? HEALING_TRAFFIC : 1),
     });
     for (const id of this.#nodeIds) this.#start(id);
@@ -316,11 +320,14 @@ class Simulation {
     for (const checker of this.#checkers) checker.observe(fact, nowMs);
   }
 
-  /** Periodically checks resource bounds and unexpected failures of system actors. */
+  /** Periodically checks resource bounds and unexpected failures of system actors, and reports hangs. */
   #watchBounds(): void {
     for (const node of this.#nodes.values()) {
-      for (const what of node.isAlive ? node.exceeded() : []) this.violate('bounds', what);
-      for (const what of node.isAlive ? node.defects() : []) this.violate('restarts', what);
+      if (!node.isAlive) continue;
+      for (const what of node.exceeded()) this.violate('bounds', what);
+      for (const what of node.defects()) this.violate('restarts', what);
+      if (node.places().some((thread) => node.lifeOf(thread)?.isHung))
+        this.#emit({ kind: 'hung', node: node.id });
     }
     this.#time.timers.after(BOUNDS_MS, () => this.#watchBounds());
   }

@@ -25,8 +25,8 @@ export interface MessagingOptions {
   /** Every thread of the cluster, running or not. */
   readonly places: readonly Place[];
   readonly uniform: () => number;
-  /** Sleeps in virtual time. */
-  readonly sleep: (ms: number) => Promise<void>;
+  /** Sleeps on a timer of that thread, which hangs and dies with it. */
+  readonly sleep: (place: Place, ms: number) => Promise<void>;
   /** Returns the fraction of normal traffic to generate, from 0 to 1. */
   readonly traffic: () => number;
 }
@@ -89,9 +89,13 @@ const sleeper = defineActor({
   passivateAfterIdleMs: SLEEPER_IDLE_MS,
   initial: () => undefined,
   receive: {
-    nap: async (_state, { ask, napMs }: { readonly ask: string; readonly napMs: number }) => {
+    nap: async (
+      _state,
+      { ask, napMs }: { readonly ask: string; readonly napMs: number },
+      ctx: ActorContext,
+    ) => {
       terms.emit({ kind: 'ran', ask });
-      await terms.sleep(napMs);
+      await terms.sleep(ctx.self, napMs);
       return napMs;
     },
   },

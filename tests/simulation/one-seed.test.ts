@@ -43,3 +43,19 @@ it('a node that is cut off before its links have connected loses no message sile
   expect(lines.some((line) => line.includes('did not respond within'))).toBe(true);
   expect(violations).toEqual([]);
 });
+
+it('the actors of a paused node do nothing, and its asks may settle when it resumes', async () => {
+  const pause = { atMs: 2_000, fault: 'pause-node', target: 'n-1', attributes: {}, forMs: 20_000 };
+  const { violations, lines } = await simulate({
+    seed: 1,
+    nodes: 1,
+    forMs: 23_000,
+    schedule: [pause],
+  });
+  const [from, to] = lines.flatMap((line, at) => (/FAULT +pause-node/.test(line) ? at : []));
+  const paused = lines.slice(from, to);
+  expect(paused.filter((line) => / hung n-1/.test(line)).length).toBeGreaterThan(30);
+  expect(paused.filter((line) => / (ran|settled) /.test(line))).toEqual([]);
+  expect(lines.slice(to).some((line) => / settled .* ASK_TIMEOUT/.test(line))).toBe(true);
+  expect(violations).toEqual([]);
+});

@@ -24,6 +24,7 @@ const sent = (id: number): Fact => ({ kind: 'sent', stream: 's', id, isAccepted:
 const received = (id: number): Fact => ({ kind: 'received', stream: 's', id });
 const LOSS: Fact = { kind: 'loss', what: 'a crash' };
 const asked = (isLocal = false): Fact => ({ kind: 'asked', ask: 'a', timeoutMs: 100, isLocal });
+const ASK_OF_N2 = 'skein://n-2/t1/root/hub#1/1 ask 1 of skein://n-1/main/root/hub';
 const RAN: Fact = { kind: 'ran', ask: 'a' };
 const settled = (result: 'answered' | 'not-delivered' | 'unknown', isRight = true): Fact => ({
   kind: 'settled',
@@ -455,6 +456,22 @@ const CASES: readonly (readonly [
     ],
     'after its deadline',
   ],
+  ...(
+    [
+      ['when its hung node resumed', 'n-2', 60_400, undefined],
+      ['long after its hung node resumed', 'n-2', 63_000, 'after its deadline'],
+      ['when another node resumed', 'n-1', 60_400, 'after its deadline'],
+    ] as const
+  ).map(([when, node, atMs, violation]) => [
+    `an ask that settled ${when}`,
+    askChecker,
+    [
+      [1, { ...asked(), ask: ASK_OF_N2 }],
+      [60_000, { kind: 'hung', node }],
+      [atMs, { ...settled('unknown'), ask: ASK_OF_N2 }],
+    ],
+    violation,
+  ]),
   [
     'a remote ask handled after its deadline',
     askChecker,
