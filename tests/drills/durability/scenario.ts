@@ -78,7 +78,9 @@ export async function runDrill(options: DrillOptions): Promise<DrillReport> {
     print(`${nodes.length} nodes are ready; seed ${seed}; logs in ${folder}`);
     const progress = (): void => {
       const { keys, acknowledgedKeys, payments } = summarise(history, []);
-      print(`${keys} keys, ${acknowledgedKeys} acknowledged, ${payments} payments`);
+      const reads = history.filter(({ type }) => type === 'read').length;
+      const read = reads > 0 ? `, ${reads} of ${acknowledgedKeys * nodes.length} reads` : '';
+      print(`${keys} keys, ${acknowledgedKeys} acknowledged, ${payments} payments${read}`);
     };
     const load = setInterval(() => clients.order(), 1_000 / options.keysPerSecond);
     timers.push(load, setInterval(progress, PROGRESS_MS));
