@@ -5,6 +5,7 @@
  *     --json       prints JSON lines instead of a table
  *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling`)
  *     --only=A,B   measures only Skein and these baselines
+ *     --complete   fails if a baseline is missing or fails, instead of leaving it out
  *     --against=C  also measures Skein at the commit C, in the same rounds
  *     --packed     measures `runs` and `scheduling` on the packed package, installed outside the checkout
  *     --smoke      checks that the benchmarks work, with one round and shorter loads
@@ -52,6 +53,7 @@ const { values: options, positionals } = parseArgs({
     json: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     only: { type: 'string' },
+    complete: { type: 'boolean', default: false },
     against: { type: 'string' },
     packed: { type: 'boolean', default: false },
     smoke: { type: 'boolean', default: false },
@@ -76,6 +78,7 @@ if (options.smoke) {
   options.rounds ??= '1';
   process.env.BENCH_SMOKE = '1';
 }
+if (options.complete) process.env.BENCH_COMPLETE = '1';
 
 function chosenFiles(): readonly string[] {
   if (options.report && !options.record && positionals.length === 0) return [];

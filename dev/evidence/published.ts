@@ -6,12 +6,13 @@ import { PREVIOUS_RELEASE, type RecordedStep, resultsOf } from './steps.ts';
 
 /** Committed records let another machine resume the evidence. */
 const RECORDS = 'release/evidence';
-/** The README repeats some figures. */
+/** The recorded results, and the pages that state figures or draw conclusions from them. */
 const PUBLISHED = [
-  'README.md',
   'dev/bench/recorded.json',
-  'docs/internals/benchmarks.md',
-  'docs/internals/benchmarks',
+  'README.md',
+  'docs/comparison.md',
+  'docs/internals',
+  'docs/status.md',
 ];
 
 /**
@@ -27,13 +28,14 @@ export function measuredCommit(checkout: string): string {
   return git('log', '-1', '--format=%H', '--', '.', ...excluded);
 }
 
-/** Returns the results against the peers. @throws unless every benchmark has passed on one machine */
+/** Returns the results against the peers. @throws unless every benchmark ran on one machine, and passed or is explained */
 export function benchmarkRecord(commit: string, steps: readonly RecordedStep[]): Recorded[] {
   const latest = steps
     .filter(({ step }) => step.part === 'benchmarks')
-    .map(({ step, attempts }) => {
+    .map(({ step, attempts, explanation }) => {
       const attempt = attempts.at(-1);
-      if (!attempt?.isPassed) throw new Error(`${step.id} has not passed`);
+      if (!attempt || (!attempt.isPassed && explanation === undefined))
+        throw new Error(`${step.id} has not passed`);
       return attempt;
     });
   const machines = new Set(latest.map(({ machine }) => machine));

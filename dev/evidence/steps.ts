@@ -75,7 +75,7 @@ export function allSteps(): readonly Step[] {
       'benchmarks',
       benchmarkFiles(),
       (name) =>
-        `npm run bench -- ${name}${isPackable(name) ? ' --packed' : ''} --against=${PREVIOUS_RELEASE} --json`,
+        `npm run bench -- ${name}${isPackable(name) ? ' --packed' : ''} --complete --against=${PREVIOUS_RELEASE} --json`,
     ),
   ];
 }

@@ -141,7 +141,7 @@ interface Rounds {
 function runRounds(file: string, session: Session, { rounds, only, against }: Rounds): void {
   const [own = '', ...names] = Object.keys(session.contestants);
   const running = new Set([own, ...names.filter((name) => only?.includes(name) ?? true)]);
-  const entered = running.size;
+  const entered = [...running];
   const earlierFile = against && fileAt(against, file);
   if (against && earlierFile) {
     names.push(against);
@@ -160,7 +160,8 @@ function runRounds(file: string, session: Session, { rounds, only, against }: Ro
     }
   }
   const { suite, units, isSeries = false } = session;
-  if (!running.has(own) || (isSeries && running.size < entered)) process.exitCode = 1;
+  const required = isSeries || process.env.BENCH_COMPLETE ? entered : [own];
+  if (required.some((name) => !running.has(name))) process.exitCode = 1;
   const print = (pair: Pair): boolean => process.stdout.write(`${JSON.stringify(lineOf(pair))}\n`);
   for (const [metric, unit] of Object.entries(units)) {
     const of = (name: string): readonly Measured[] =>

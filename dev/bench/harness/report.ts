@@ -28,7 +28,7 @@ const SUITES: Readonly<Record<string, string>> = {
   codec:
     'Serialisation. Skein is the codec between threads and includes the header and addresses of each message. JSON, msgpackr and v8.serialize encode only the value.',
   cluster:
-    'Start-up and idle memory with a real nats-server (`dev/bench/cluster/footprint.ts`). The baseline is a fixed budget. The other files of the suite measure [failure detection](cluster.md#membership) and [large numbers of runs](partitions.md).',
+    'Nodes and gossip members on a real nats-server. Each baseline is a fixed budget, and the files in `dev/bench/cluster/` state their methods. See also [failure detection](cluster.md#membership) and [large numbers of runs](partitions.md).',
   journal:
     'Appends to the journal, against a bare loop of SQLite inserts with the same durability.',
   policy:

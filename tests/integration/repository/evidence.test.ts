@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -87,7 +88,9 @@ it('keeps the evidence of a commit until more than its published results changes
   git('init', '--quiet');
   fs.mkdirSync(join(checkout, 'dev/bench'), { recursive: true });
   const measured = commit('index.ts');
+  fs.mkdirSync(join(checkout, 'docs/internals'), { recursive: true });
   commit('dev/bench/recorded.json');
+  commit('docs/internals/performance.md');
   expect(measuredCommit(checkout)).toBe(measured);
   const record = join(checkout, 'release/evidence/step.json');
   fs.mkdirSync(join(record, '..'), { recursive: true });
@@ -114,6 +117,27 @@ it('records the benchmarks against the peers, once all have passed on one machin
   expect(() => record()).toThrow('benchmarks/remote/tell has not passed');
   expect(() => record(attempt(false))).toThrow('has not passed');
   expect(() => record({ ...attempt(true), machine: 'other' })).toThrow('several machines');
+});
+
+it('records the results of a failed benchmark once the failure is explained', () => {
+  const attempts = [attempt(false, { baseline: 'Erlang', ratio: 2 })];
+  const step = { step: stepOf('benchmarks/remote/tell'), attempts, explanation: 'why' };
+  expect(benchmarkRecord('0123456789', [step])).toMatchObject([{ baseline: 'Erlang', ratio: 2 }]);
+});
+
+it('fails a benchmark without one of its baselines only if it must be complete', () => {
+  const file = join(parent, 'benchmark.mjs');
+  const harness = new URL('../../../dev/bench/harness/contest.ts', import.meta.url);
+  fs.writeFileSync(
+    file,
+    `import { contest } from '${harness}';
+    const contestants = { Skein: async () => ({ value: 1 }), peer: () => import('not-installed') };
+    await contest(import.meta.filename, [{ suite: 's', metric: 'm', unit: 'ms', contestants }]);`,
+  );
+  const run = (env) => spawnSync(process.execPath, [file, '--rounds=1'], { env, encoding: 'utf8' });
+  const stderr = expect.stringContaining('peer is skipped');
+  expect(run({})).toMatchObject({ status: 0, stderr });
+  expect(run({ BENCH_COMPLETE: '1' })).toMatchObject({ status: 1, stderr });
 });
 
 withNats.it('records the exit code, the log and the lines of JSON of a command', async () => {
