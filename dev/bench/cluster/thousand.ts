@@ -6,7 +6,7 @@
  * 1,000 members takes two cores more than a minute, and members that lack CPU time declare each
  * other dead. `--members` therefore defaults to 50 per core, and at most 1,000.
  *
- *     node dev/bench/cluster/thousand.ts [--members=1000] [--processes=4] [--spread=60]
+ *     node dev/bench/cluster/thousand.ts [--members=1000] [--processes=4] [--spread=300]
  */
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -20,14 +20,14 @@ const { values } = parseArgs({
     members: { type: 'string', default: String(Math.min(1_000, 50 * cpus().length)) },
     processes: { type: 'string', default: '4' },
     /** The interval between two starts, in milliseconds. */
-    spread: { type: 'string', default: '60' },
+    spread: { type: 'string', default: '300' },
     rounds: { type: 'string' },
     only: { type: 'string' },
   },
 });
 const members = Number(values.members);
 const KILLED = Math.round(members / 20);
-/** Starts are spread out, because a few processes verify the signatures of all members. */
+/** A start costs a handshake with every member. Two slow cores need over 100 ms for 100 of them. */
 const SPREAD_MS = Number(values.spread) * members;
 const MEET_MS = 60_000 + SPREAD_MS + 120 * members;
 const PROGRESS_MS = 5_000;
