@@ -26,6 +26,8 @@ export interface HostWatchdogOptions {
   readonly onEnd: (kind: 'cpu' | 'wall' | 'machine') => void;
 }
 
+type Phase = 'withCallsMs' | 'withoutMs';
+
 /** How long an overdue host is sampled before the watchdog decides. */
 const WINDOW_MS = 50;
 /** How long a busy machine can take to report that a process has exited. */
@@ -34,13 +36,18 @@ const EXIT_NOTICE_MS = 1_000;
 const STARVED_RATIO = 0.2;
 /** The longest that a run can hold its host beyond its limits, whatever the machine's load. */
 const ADDED_MS_MAX = 60_000;
+/** The share of a budget after which starvation counts. Reading the statistics costs more than a short run. */
+const BASELINE_RATIO = 0.1;
 
 export class HostWatchdog {
   readonly #options: HostWatchdogOptions;
-  #remainingMs: { withCallsMs: number; withoutMs: number };
-  #phase: 'withCallsMs' | 'withoutMs' = 'withoutMs';
+  readonly #budgetMs: Readonly<Record<Phase, number>>;
+  #remainingMs: Record<Phase, number>;
+  #phase: Phase = 'withoutMs';
   #sinceMs: number;
   #timer: TimerHandle;
+  /** The time that the host had waited for a CPU early in this run. */
+  #baselineDelayedMs: number | undefined;
   #addedMs = 0;
   #ranMs = 0;
   #wasStopped = false;
@@ -49,7 +56,8 @@ export class HostWatchdog {
 
   constructor(options: HostWatchdogOptions) {
     this.#options = options;
-    this.#remainingMs = watchdogTimeouts(options.resources);
+    this.#budgetMs = watchdogTimeouts(options.resources);
+    this.#remainingMs = { ...this.#budgetMs };
     this.#sinceMs = options.clock.monotonicMs();
     this.#timer = this.#arm();
   }
@@ -57,17 +65,20 @@ export class HostWatchdog {
   /** Switches budgets when the first call starts or the last one is answered. */
   callsAreOpen(areOpen: boolean): void {
     const phase = areOpen ? 'withCallsMs' : 'withoutMs';
-    if (phase === this.#phase) return;
-    const nowMs = this.#options.clock.monotonicMs();
-    this.#remainingMs[this.#phase] -= nowMs - this.#sinceMs;
-    [this.#phase, this.#sinceMs] = [phase, nowMs];
-    this.#timer.cancel();
-    this.#timer = this.#arm();
+    if (phase !== this.#phase) this.#continueIn(phase);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#timer.cancel();
+  }
+
+  #continueIn(phase: Phase): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#remainingMs[this.#phase] -= nowMs - this.#sinceMs;
+    [this.#phase, this.#sinceMs] = [phase, nowMs];
+    this.#timer.cancel();
+    this.#timer = this.#arm();
   }
 
   /** Lets pending frames be read first, because the host may already have finished. */
@@ -87,13 +98,20 @@ export class HostWatchdog {
   }
 
   #arm(): TimerHandle {
-    const remainingMs = Math.max(0, this.#remainingMs[this.#phase]);
-    return this.#options.timers.after(remainingMs, () => this.#sample());
+    const { timers, processorTimes } = this.#options;
+    const remainingMs = this.#remainingMs[this.#phase];
+    if (this.#baselineDelayedMs !== undefined)
+      return timers.after(Math.max(0, remainingMs), () => this.#sample());
+    const restMs = this.#budgetMs[this.#phase] * (1 - BASELINE_RATIO);
+    return timers.after(Math.max(0, remainingMs - restMs), () => {
+      this.#baselineDelayedMs = processorTimes()?.delayedMs ?? Number.POSITIVE_INFINITY;
+      this.#continueIn(this.#phase);
+    });
   }
 
   /** Restarts the budgets after the process was stopped for an unknown time. */
   #restart(): void {
-    this.#remainingMs = watchdogTimeouts(this.#options.resources);
+    this.#remainingMs = { ...this.#budgetMs };
     this.#sinceMs = this.#options.clock.monotonicMs();
     this.#timer = this.#arm();
   }
@@ -125,9 +143,11 @@ export class HostWatchdog {
       // A host that has a CPU again may have used little of its time so far.
       const isCatchingUp = this.#wasStarved && isComputing;
       this.#wasStarved ||= isStarved;
+      // The host may have been starved only before this sample, and gets that time back.
+      const isOwedTime = this.#addedMs < after.delayedMs - (this.#baselineDelayedMs ?? 0);
       // If this thread was itself delayed, the host may be waiting for it, so the sample is
       // repeated.
-      const isConclusive = !isStarved && !isCatchingUp && tookMs < 2 * WINDOW_MS;
+      const isConclusive = !isStarved && !isCatchingUp && !isOwedTime && tookMs < 2 * WINDOW_MS;
       if (isConclusive) return this.#end(isWaiting ? 'wall' : 'cpu');
       this.#sample();
     });

@@ -70,9 +70,7 @@ const flow = (name: string, more = {}) =>
     options: JSON.stringify({ capabilities, ...more }),
   });
 const manifest = { name: 'skill', version: '1.0.0', description: 'd', input: true, output: true };
-// A skill copies 32 MiB in one call, whose CPU time would exceed the default on a busy machine.
-const resources = { cpuMs: 60_000 };
-files.write('skill.json', JSON.stringify({ ...manifest, capabilities, resources }));
+files.write('skill.json', JSON.stringify({ ...manifest, capabilities }));
 files.write('index.ts', `${before} export default use;`);
 const actor = files.write(
   'actor.ts',

@@ -69,6 +69,31 @@ it('a starved host that gets a whole CPU again may still use its CPU time', asyn
   expect(kinds).toEqual(['cpu']);
 });
 
+it.each([
+  ['computes', 1],
+  ['waits for its node', 0],
+])('a host that was starved until its deadline and then %s gets that time back', async (_, ran) => {
+  const { time, ended, kinds, share } = world({ delayed: 1 });
+  await time.advance(499);
+  share.onLook = () => {
+    share.delayed = 499 / time.clock.monotonicMs();
+    share.ran = ran * (1 - share.delayed);
+  };
+  await time.advance(390);
+  expect(ended).toEqual([]);
+  await time.advance(120);
+  expect(kinds).toEqual(['cpu']);
+});
+
+it('a host gets no time back for being starved before its run', async () => {
+  const { time, ended, share } = world({});
+  share.onLook = () => {
+    share.delayed = 20_000 / time.clock.monotonicMs();
+  };
+  await time.advance(2_000);
+  expect(ended).toEqual([550]);
+});
+
 it('a host in one unbroken run-queue wait also counts as starved', async () => {
   const { time, ended, kinds, share } = world({});
   share.isRunnable = true;
