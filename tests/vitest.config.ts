@@ -22,6 +22,9 @@ const ALONE = [
 const fastImports = new URL('./support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
 
+/** It catches hangs, and is far above what a busy machine needs. The nightly tier runs all rounds. */
+const TIMEOUT_MS = process.env.SKEIN_ALL_ROUNDS === undefined ? 300_000 : 900_000;
+
 /**
  * Each project starts its own workers, which load all sources again, so tests share one unless they need other settings.
  * `dev/test-runner/tiers.ts` divides them into tiers. `long` holds tests of several minutes each. A set-up file of `unit` forbids
@@ -46,9 +49,8 @@ const project = (name: string, options: object = {}) => ({
       { name: 'nightly', description: 'Runs in `npm run test:nightly`.' },
     ],
     setupFiles: SETUP,
-    // These limits catch hangs, and are far above what a busy machine needs.
-    testTimeout: 300_000,
-    hookTimeout: 300_000,
+    testTimeout: TIMEOUT_MS,
+    hookTimeout: TIMEOUT_MS,
     ...options,
   },
 });

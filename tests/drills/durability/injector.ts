@@ -61,7 +61,12 @@ export async function untilReplicasAgree(nats: NatsCluster): Promise<void> {
   for (const stream of [LOG_STREAM, DATA_STREAM]) {
     const haveSameCount = async (): Promise<boolean> =>
       new Set(await nats.messagesIn(stream)).size === 1;
-    await until(`the replicas of ${stream} agree`, haveSameCount, AGREE_WITHIN_MS);
+    try {
+      await until(`the replicas of ${stream} agree`, haveSameCount, AGREE_WITHIN_MS);
+    } catch (cause) {
+      const counts = await nats.messagesIn(stream);
+      throw new Error(`the replicas of ${stream} have ${counts.join(', ')} messages`, { cause });
+    }
   }
 }
 
