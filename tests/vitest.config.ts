@@ -22,8 +22,10 @@ const ALONE = [
 const fastImports = new URL('./support/fast-imports.js', import.meta.url);
 fastImports.searchParams.set('packages', pathToFileURL(await bundledPackages()).href);
 
-/** It catches hangs, and is far above what a busy machine needs. The nightly tier runs all rounds. */
-const TIMEOUT_MS = process.env.SKEIN_ALL_ROUNDS === undefined ? 300_000 : 900_000;
+/** The nightly tier runs all rounds. */
+const IS_NIGHTLY = process.env.SKEIN_ALL_ROUNDS !== undefined;
+/** It catches hangs, and is far above what a busy machine needs. */
+const TIMEOUT_MS = IS_NIGHTLY ? 900_000 : 300_000;
 
 /**
  * Each project starts its own workers, which load all sources again, so tests share one unless they need other settings.
@@ -62,6 +64,8 @@ export default defineConfig({
       project('unit', { setupFiles: [...SETUP, 'tests/support/no-sockets.ts'] }),
       project('system', {
         include: ['tests/{conformance,integration,security,simulation,e2e,smoke}/**/*.test.ts'],
+        // One nightly test with a cluster needs more than a core.
+        ...(IS_NIGHTLY && { maxWorkers: 2 }),
       }),
       project('alone', { include: ALONE, exclude: [], maxWorkers: 1, sequence: { groupOrder: 1 } }),
       project('install', {

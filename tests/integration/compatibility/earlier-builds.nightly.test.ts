@@ -45,7 +45,6 @@ it.each(STORED)(
     if (!path.endsWith('.ts')) changes.push(edited('"x"', '"y"'));
     for (const files of changes) expect(await kept(files)).not.toBe(skill.contentHash);
   },
-  120_000,
 );
 
 it('unused code is no change, but other compiler options or an edited bundle are', async () => {
