@@ -39,7 +39,8 @@ const project = (name: string, options: object = {}) => ({
     exclude: ALONE,
     pool: 'forks' as const,
     // Many tests wait for processes, so it takes four workers to keep two cores busy.
-    maxWorkers: 4,
+    // A nightly test with a cluster needs more than a core by itself.
+    maxWorkers: IS_NIGHTLY ? 2 : 4,
     // Loading the sources again for each file would take longer than most files do.
     isolate: false,
     // Node runs the sources itself, as it does for users, and its compile cache is shared by all workers.
@@ -64,8 +65,6 @@ export default defineConfig({
       project('unit', { setupFiles: [...SETUP, 'tests/support/no-sockets.ts'] }),
       project('system', {
         include: ['tests/{conformance,integration,security,simulation,e2e,smoke}/**/*.test.ts'],
-        // One nightly test with a cluster needs more than a core.
-        ...(IS_NIGHTLY && { maxWorkers: 2 }),
       }),
       project('alone', { include: ALONE, exclude: [], maxWorkers: 1, sequence: { groupOrder: 1 } }),
       project('install', {
