@@ -15,6 +15,7 @@ import { EvidenceFolder } from './evidence/folder.ts';
 import { pageOf } from './evidence/page.ts';
 import { benchmarkRecord, measuredCommit } from './evidence/published.ts';
 import { runStep } from './evidence/run-step.ts';
+import { skippedTests } from './evidence/sections.ts';
 import { allSteps, chooseSteps, stateOf } from './evidence/steps.ts';
 import { root } from './run.ts';
 
@@ -63,6 +64,7 @@ async function main(): Promise<number> {
   const states = recorded(chosen).map((each) => ({ id: each.step.id, state: stateOf(each) }));
   for (const { id, state } of states)
     if (values.list || state !== 'passed') print(`${state.padEnd(10)} ${id}`);
+  for (const test of skippedTests(recorded(chosen))) print(`${'skipped'.padEnd(10)} ${test}`);
   print(`The evidence is in ${writePage()}`);
   return states.every(({ state }) => state === 'passed' || state === 'explained') ? 0 : 1;
 }

@@ -1,7 +1,7 @@
 /** The evidence of a commit as one HTML file, which starts with what is missing or has failed. */
 import { VERSION } from '../../host/index.ts';
 import { type Content, code, element, render, table } from './html.ts';
-import { badgeOf, SECTIONS } from './sections.ts';
+import { badgeOf, SECTIONS, skippedTests } from './sections.ts';
 import { PARTS, type RecordedStep, stateOf } from './steps.ts';
 
 const STYLE = `
@@ -25,6 +25,7 @@ function overview(steps: readonly RecordedStep[]): Content {
       passed,
       own.length - passed - missing,
       missing,
+      skippedTests(own).length,
       code(`npm run evidence -- ${part}`),
     ];
   });
@@ -37,7 +38,7 @@ function overview(steps: readonly RecordedStep[]): Content {
     return [machine, all.length, [...new Set([days[0], days.at(-1)])].join(' to ')];
   });
   return [
-    table(['Part', 'Steps passed', 'Failed', 'Not run', 'Command'], parts),
+    table(['Part', 'Steps passed', 'Failed', 'Not run', 'Tests skipped', 'Command'], parts),
     table(['Step that failed', 'State', 'Explanation'], failures),
     table(['Machine', 'Steps', 'Date'], machines),
   ];

@@ -32,12 +32,14 @@ const summaryOf = (attempt: Attempt | undefined): TestSummary | undefined =>
 export const badgeOf = (recorded: RecordedStep): Content =>
   element(`span class="${stateOf(recorded).replace(' ', '-')}"`, stateOf(recorded));
 
-function testsBy(
-  outcome: 'failed' | 'skipped',
-  steps: Steps,
-): ReadonlyMap<string, readonly string[]> {
+/** Only the latest attempt counts, so installing a missing program and repeating the step completes it. */
+export const skippedTests = (steps: Steps): readonly string[] => [
+  ...new Set(steps.flatMap(({ attempts }) => summaryOf(attempts.at(-1))?.skipped ?? [])),
+];
+
+function failedTests(steps: Steps): ReadonlyMap<string, readonly string[]> {
   const names = steps.flatMap(({ attempts }) =>
-    attempts.flatMap((each) => summaryOf(each)?.[outcome] ?? []),
+    attempts.flatMap((each) => summaryOf(each)?.failed ?? []),
   );
   return Map.groupBy(names, (name) => name);
 }
@@ -53,11 +55,11 @@ function tests(steps: Steps): Content {
     table(['Command', 'State', 'Passed', 'Failed', 'Skipped', 'Seconds'], rows),
     table(
       ['Failed test', 'Times'],
-      [...testsBy('failed', steps)].map(([name, all]) => [name, all.length]),
+      [...failedTests(steps)].map(([name, all]) => [name, all.length]),
     ),
     table(
       ['Skipped test'],
-      [...testsBy('skipped', steps).keys()].map((name) => [name]),
+      skippedTests(steps).map((name) => [name]),
     ),
   ];
 }
@@ -65,7 +67,7 @@ function tests(steps: Steps): Content {
 function stability(steps: Steps): Content {
   const runs = steps.flatMap(({ attempts }) => attempts);
   const passed = runs.filter(({ isPassed }) => isPassed).length;
-  const unstable = [...testsBy('failed', steps).values()].filter((all) => all.length < runs.length);
+  const unstable = [...failedTests(steps).values()].filter((all) => all.length < runs.length);
   const verdict = `${passed} of ${runs.length} runs passed. Tests that failed in only some: ${unstable.length}.`;
   return [runs.length > 0 ? element('p', verdict) : [], tests(steps)];
 }

@@ -74,6 +74,17 @@ it('shows the pass rate, unstable tests, failed seeds and the steps that have no
     expect(textOf(folder)).toContain(text);
 });
 
+it('counts a skipped test in the overview until a repetition has run it', () => {
+  const folder = new EvidenceFolder('skipped', parent);
+  const skipping = (...skipped) => attempt(true, { passed: 1, failed: [], skipped });
+  folder.add(stepOf('full/all'), skipping('a test that needs runc'));
+  expect(textOf(folder)).toContain('|1|0|0|1|npm run evidence -- full|');
+  expect(textOf(folder)).toContain('needs runc');
+  folder.add(stepOf('full/all'), skipping());
+  expect(textOf(folder)).toContain('|1|0|0|0|npm run evidence -- full|');
+  expect(textOf(folder)).not.toContain('needs runc');
+});
+
 it('keeps the evidence of a commit until more than its published results changes', () => {
   const checkout = fs.mkdtempSync(join(parent, 'checkout-'));
   const git = (...args) =>
