@@ -39,6 +39,9 @@ export interface RollingUpgradeParts {
 
 const RETRY_MS = 2_000;
 
+const tooNew = (format: number): Failure =>
+  failure('DATA_TOO_NEW', { file: "the cluster's data", format, known: DATA_FORMAT });
+
 export class RollingUpgrade {
   readonly #parts: RollingUpgradeParts;
   readonly #oneAtATime = limitConcurrency(1);
@@ -85,9 +88,7 @@ export class RollingUpgrade {
 
   #refuseNewerFormat(): Failure | undefined {
     const order = this.#parts.halts.status().standing.find(({ id }) => isFormatOrder(id));
-    if (order === undefined) return undefined;
-    const format = Number(order.id.slice(FORMAT_ORDER_PREFIX.length));
-    return failure('DATA_TOO_NEW', { file: "the cluster's data", format, known: DATA_FORMAT });
+    return order && tooNew(Number(order.id.slice(FORMAT_ORDER_PREFIX.length)));
   }
 
   /** If others run the next release, this node is one that keeps their upgrade from being finalised. */
@@ -108,21 +109,25 @@ export class RollingUpgrade {
       // A temporary node on a member's directory must not decide for the cluster.
       if (!cluster && isMember && isInterimFormat(this.formats().active))
         return success(this.formats());
-      const shared = await cluster?.commitFormat?.(await this.#isClusterBehind());
+      const format = await this.#clusterFormat();
+      // The halt order alone is not enough, because it cannot be verified once its issuer has been removed.
+      if (format > DATA_FORMAT) return tooNew(format);
+      // A backup from before the finalisation may have been restored under a directory from after it.
+      const shared = await cluster?.commitFormat?.(format > 0 && format < DATA_FORMAT);
       if (shared?.ok === false) return shared;
       const own = await stores.commitFormat?.();
       return own?.ok === false ? own : success(this.formats());
     });
   }
 
-  /** A backup from before the finalisation may have been restored under a directory from after it. */
-  async #isClusterBehind(): Promise<boolean> {
+  /** Returns 0 if the cluster has no format, or if it cannot be read. */
+  async #clusterFormat(): Promise<number> {
     const { cluster, halts: own, log } = this.#parts;
-    if (own.status().channel !== 'heard') return false;
+    if (own.status().channel !== 'heard') return 0;
     const halts = await cluster?.openState('halts', log);
-    if (!halts?.ok) return false;
+    if (!halts?.ok) return 0;
     const format = await readClusterFormat(halts.value).finally(() => halts.value.close());
-    return format.ok && format.value > 0 && format.value < DATA_FORMAT;
+    return format.ok ? format.value : 0;
   }
 
   /** Waits for a finalisation that is in progress. */

@@ -166,6 +166,19 @@ withNats.it(
   },
 );
 
+withNats.it('the previous release stays out after the node that finalised is removed', async () => {
+  const { machines, app } = await startCluster('replaced', 2);
+  const [old, finaliser] = machines;
+  await app.close();
+  await old.stop();
+  expect(await finaliser.switchTo(NEW)).toBeUndefined();
+  expect(await finaliser.skein('upgrade', 'finalize')).toMatchObject({ code: 0 });
+  const { node } = JSON.parse((await finaliser.skein('status', '--json')).stdout);
+  await finaliser.stop();
+  expect(await old.run(OLD, 'members', 'remove', node)).toMatchObject({ code: 0 });
+  expect((await old.switchTo(OLD))?.stderr).toContain('DATA_TOO_NEW');
+});
+
 withNats.it(
   'only an operator finalises, and a restore does not bring the previous release back',
   async () => {
