@@ -225,7 +225,8 @@ export class MemberLists {
   /** The lists of trusted groups, by group key. */
   readonly #lists = new Map<string, SignedList>();
   readonly #seen: Map<string, number>;
-  readonly #caughtUp = Promise.withResolvers<void>();
+  readonly #firstRead = Promise.withResolvers<void>();
+  #hasCaughtUp = false;
   /** The version of the last published list. */
   #version = 0;
   #published: string | undefined;
@@ -236,6 +237,8 @@ export class MemberLists {
   #groups: ReadonlySet<string> = new Set();
   /** The groups whose lists have been requested. */
   readonly #requested = new Set<string>();
+  /** The requested lists that have not been read yet. One whose request has failed stays here until it is retried. */
+  readonly #unread = new Set<string>();
   #unwatch: () => void = () => undefined;
   #isClosed = false;
 
@@ -260,9 +263,9 @@ export class MemberLists {
     return this.#seen;
   }
 
-  /** Resolves once the existing lists have been read. */
+  /** Resolves once `onMembers` has reported the members of every trusted list that exists, however indirect the trust. */
   firstRead(): Promise<void> {
-    return this.#caughtUp.promise;
+    return this.#firstRead.promise;
   }
 
   /** Recomputes the members and republishes the local list if it has changed. */
@@ -282,8 +285,8 @@ export class MemberLists {
     if (change.kind === 'entry')
       this.#acceptList(change.key.slice(LIST_PREFIX.length), change.value);
     if (change.kind !== 'caught-up') return;
+    this.#hasCaughtUp = true;
     this.changed();
-    this.#caughtUp.resolve();
   }
 
   /**
@@ -334,6 +337,7 @@ export class MemberLists {
       this.#requested.delete(known);
     }
     this.#fetchMissingLists();
+    if (this.#hasCaughtUp && this.#unread.size === 0) this.#firstRead.resolve();
   }
 
   /** Fetches the lists of trusted groups that have not been received yet. */
@@ -341,10 +345,16 @@ export class MemberLists {
     for (const key of this.#groups) {
       if (key === this.#self || this.#lists.has(key) || this.#requested.has(key)) continue;
       this.#requested.add(key);
-      void this.#options.state.get(placeOf(key)).then((found) => {
-        if (found.ok && found.value && !this.#isClosed) this.#acceptList(key, found.value.value);
-      });
+      void this.#fetchList(key);
     }
+  }
+
+  async #fetchList(by: string): Promise<void> {
+    this.#unread.add(by);
+    const found = await this.#options.state.get(placeOf(by));
+    if (!found.ok || this.#isClosed) return;
+    if (found.value) this.#acceptList(by, found.value.value);
+    if (this.#unread.delete(by) && this.#unread.size === 0) this.#recompute();
   }
 
   async #publish(): Promise<void> {
@@ -374,6 +384,7 @@ export class MemberLists {
         this.#published = stored && textOf(stored.lines);
       }
       this.#requested.clear();
+      this.#unread.clear();
       this.changed();
       this.#scheduleRepublish();
     });

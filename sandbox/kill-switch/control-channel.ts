@@ -12,6 +12,7 @@ import {
   type Result,
   type SharedState,
   type StateChange,
+  sleep,
   success,
   type TimerHandle,
   type Timers,
@@ -47,6 +48,7 @@ export interface ControlChannelOptions {
 export const CONTROL_LEASE_MS = 60_000;
 /** How long node start-up waits for the cluster's halt orders. */
 const FIRST_READ_MS = 60_000;
+const ISSUER_WAIT_MS = 5_000;
 const RETRY_MS = 1_000;
 const LOG_INTERVAL_MS = 1_000;
 /**
@@ -105,9 +107,23 @@ export class ControlChannel {
   async firstRead(): Promise<void> {
     const { timers, leaseMs, log } = this.#options;
     await within(timers, FIRST_READ_MS, this.#caughtUp.promise);
-    if (this.#hasRead) return;
+    if (this.#hasRead) return this.#awaitIssuers();
     log.error('cluster halt orders could not be read', { leaseMs });
     this.#applyLease();
+  }
+
+  /**
+   * After an outage of JetStream, the orders can arrive before the member list. A record that would halt or release the node therefore
+   * delays its start. The delay is bounded, because the issuer may have been removed.
+   */
+  async #awaitIssuers(): Promise<void> {
+    const { killSwitch, timers } = this.#options;
+    const active = new Set(killSwitch.records().flatMap(({ id, release }) => (release ? [] : id)));
+    const hasEffect = ({ id, release }: HaltRecord): boolean =>
+      release ? active.has(id) : !active.has(id);
+    if (!this.#unverified.values().some(hasEffect)) return;
+    await sleep(timers, ISSUER_WAIT_MS);
+    this.#recheckUnverified();
   }
 
   /** Fails with STATE_UNAVAILABLE. The record is then published when the channel recovers. */
@@ -192,8 +208,7 @@ export class ControlChannel {
     if (FORMAT_ORDERS.includes(record.id)) return;
     const reason = verifyHaltRecord(record, trusts);
     if (reason === undefined) return void killSwitch.take(record);
-    // The member list may lag briefly, especially on a starting node, so the order is checked again
-    // later.
+    // The member list may lag briefly, so the order is checked again later.
     if (this.#unverified.size < UNVERIFIED_MAX) this.#unverified.set(record.id, record);
     else this.#logRejected(key.slice(0, 100), reason);
   }

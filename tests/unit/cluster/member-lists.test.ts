@@ -65,6 +65,7 @@ function world() {
     groups.push(lists);
     return Object.assign(shown, {
       changed: () => lists.changed(),
+      firstRead: () => lists.firstRead(),
       numbers: () => lists.numbers(),
       close: () => lists.close(),
     });
@@ -220,4 +221,15 @@ describe('groups of one cluster', () => {
     expect(group('c', line('group', 'b')).members).toEqual([]);
     await settle();
   });
+});
+
+it('the first read includes indirect members, and does not wait for a list that is missing', async () => {
+  const { group, settle } = world();
+  group('b', line('node', 'b1'), line('group', 'c'), line('group', 'unpublished'));
+  group('c', line('node', 'c1'));
+  await settle();
+  const a = group('a', line('group', 'b'));
+  const atFirstRead = a.firstRead().then(() => a.members);
+  await settle();
+  expect(await atFirstRead).toEqual(['b', 'b1', 'c', 'c1', 'unpublished']);
 });

@@ -239,3 +239,32 @@ it('applies an order once its issuer becomes a member', async () => {
   await time.advance(5_000);
   expect(haltedBy()).toEqual([order.id]);
 });
+
+it.each([
+  ['an order', [], recordOf(), [idNumber(1)]],
+  ['the release of a stored order', [recordOf()], releasedOf(), []],
+])('delays the start for %s whose issuer is not known yet', async (_, stored, record, expected) => {
+  let isKnown = false;
+  const { time, channel, killSwitch, haltedBy, caughtUp } = started({ trusts: () => isKnown });
+  for (const each of stored) void killSwitch.take(each);
+  const atStart = channel.firstRead().then(haltedBy);
+  await time.advance(10);
+  caughtUp([record]);
+  await time.advance(2_000);
+  isKnown = true;
+  await time.advance(3_000);
+  expect(await atStart).toEqual(expected);
+});
+
+it.each([
+  ['an active order', recordOf(), 5_000],
+  ['a released order', releasedOf(), 0],
+])('starts despite %s of a former member', async (_, record, delayMs) => {
+  const { time, channel, haltedBy, caughtUp } = started({ trusts: () => false });
+  await time.advance(10);
+  const beginMs = time.clock.monotonicMs();
+  const waitedMs = channel.firstRead().then(() => time.clock.monotonicMs() - beginMs);
+  caughtUp([record]);
+  await time.advance(10_000);
+  expect([await waitedMs, haltedBy()]).toEqual([delayMs, []]);
+});
