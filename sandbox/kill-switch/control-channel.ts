@@ -33,7 +33,7 @@ import { mergeInto } from './merge-into-state.ts';
 export interface ControlChannelOptions {
   readonly killSwitch: Pick<
     KillSwitch,
-    'lease' | 'transientOrdersChanged' | 'records' | 'take' | 'onChange'
+    'lease' | 'transientOrdersChanged' | 'records' | 'take' | 'onChange' | 'reissue'
   >;
   readonly openState: () => Promise<Result<SharedState>>;
   readonly trusts: TrustsKey;
@@ -79,6 +79,8 @@ export class ControlChannel {
    * Orders that failed verification on arrival. Their issuer may have joined the member list since.
    */
   readonly #unverified = new Map<string, HaltRecord>();
+  /** The IDs of the orders that this incarnation has verified in the shared state, without seeing any release since. */
+  readonly #witnessed = new Set<string>();
   /** The IDs of unverified orders that have already been logged. */
   readonly #loggedIds = new Set<string>();
   #loggedAtMs = Number.NEGATIVE_INFINITY;
@@ -129,7 +131,20 @@ export class ControlChannel {
   /** Fails with STATE_UNAVAILABLE. The record is then published when the channel recovers. */
   async publish(record: HaltRecord): Promise<Result<void>> {
     if (!isShared(record) || !this.#state) return success(undefined);
-    return mergeInto(this.#state, `${PREFIX}${record.id}`, record, this.#options.trusts);
+    const { trusts } = this.#options;
+    return mergeInto(this.#state, `${PREFIX}${record.id}`, this.#verifiable(record), trusts);
+  }
+
+  /**
+   * New nodes would reject an order whose issuer has been removed, so this node reissues it. An order that it knows only from its disk
+   * may have been released long ago, or come from another cluster.
+   */
+  #verifiable(record: HaltRecord): HaltRecord {
+    const { killSwitch, trusts } = this.#options;
+    const { id, order, release } = record;
+    if (!order?.signed || release || !this.#witnessed.has(id)) return record;
+    const { key, node } = order.signed;
+    return trusts(key, node) ? record : { ...record, order: killSwitch.reissue(order) };
   }
 
   async close(): Promise<void> {
@@ -202,26 +217,35 @@ export class ControlChannel {
   }
 
   #read(key: string, value: Json): void {
-    const { killSwitch, trusts } = this.#options;
+    const { trusts } = this.#options;
     const record = readHaltRecord(value);
     if (typeof record === 'string') return this.#logRejected(key.slice(0, 100), record);
     if (FORMAT_ORDERS.includes(record.id)) return;
+    if (record.release) this.#witnessed.delete(record.id);
     const reason = verifyHaltRecord(record, trusts);
-    if (reason === undefined) return void killSwitch.take(record);
+    if (reason === undefined) return this.#accept(record);
     // The member list may lag briefly, so the order is checked again later.
     if (this.#unverified.size < UNVERIFIED_MAX) this.#unverified.set(record.id, record);
     else this.#logRejected(key.slice(0, 100), reason);
   }
 
+  #accept(record: HaltRecord): void {
+    const { id, release } = record;
+    if (!release) this.#witnessed.add(id);
+    // An unverified release is kept, because its issuer may yet turn out to be a member.
+    if (release || !this.#unverified.get(id)?.release) {
+      this.#unverified.delete(id);
+      this.#loggedIds.delete(id);
+    }
+    void this.#options.killSwitch.take(record);
+  }
+
   #recheckUnverified(): void {
-    const { killSwitch, trusts } = this.#options;
+    const { trusts } = this.#options;
     for (const [id, record] of this.#unverified) {
       const reason = verifyHaltRecord(record, trusts);
-      if (reason === undefined) {
-        this.#unverified.delete(id);
-        this.#loggedIds.delete(id);
-        void killSwitch.take(record);
-      } else if (!this.#loggedIds.has(id)) {
+      if (reason === undefined) this.#accept(record);
+      else if (!this.#loggedIds.has(id)) {
         this.#loggedIds.add(id);
         this.#logRejected(id, reason);
       }

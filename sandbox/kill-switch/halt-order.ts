@@ -171,8 +171,10 @@ export function verifyHaltRecord(
   trusts: TrustsKey,
 ): string | undefined {
   if (order && order.reach !== 'cluster') return 'the order is local to one node';
+  // A released order has no effect, so its issuer need not be a member any more.
+  const trustsIssuer: TrustsKey = release ? () => true : trusts;
   return (
-    (order && verifyStatement(ORDER_DOMAIN, order, trusts)) ??
+    (order && verifyStatement(ORDER_DOMAIN, order, trustsIssuer)) ??
     (release && verifyStatement(RELEASE_DOMAIN, release, trusts)) ??
     undefined
   );

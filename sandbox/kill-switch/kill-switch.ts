@@ -204,6 +204,13 @@ export class KillSwitch {
     return success({ id: order.id, order, release: null });
   }
 
+  /** Returns a copy of an order, signed by this node. It is dated later, so a node that has the original keeps that. */
+  reissue({ signed: _, ...order }: HaltOrder): HaltOrder {
+    const { clock, key } = this.#options;
+    const atMs = Math.max(order.atMs + 1, Math.floor(clock.wallMs()));
+    return signOrder({ ...order, atMs }, key);
+  }
+
   /**
    * Creates a release signed by this node. Fails with ARGUMENT_INVALID if no such order is active
    * here.

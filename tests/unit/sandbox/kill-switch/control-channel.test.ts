@@ -268,3 +268,42 @@ it.each([
   await time.advance(10_000);
   expect([await waitedMs, haltedBy()]).toEqual([delayMs, []]);
 });
+
+it.each([
+  ['reissues an order whose issuer is removed', true, [], KEY],
+  ['does not reissue an order that it has never seen in this cluster', false, [], keyNumber(2)],
+  [
+    'does not reissue an order that a former member may have released',
+    true,
+    [releasedOf({ key: keyNumber(2) })],
+    keyNumber(2),
+  ],
+])('%s', async (_, wasShared, laterEntries, signer) => {
+  let isMember = wasShared;
+  const trusts = (key) => isMember || key === keyText(KEY.publicKey);
+  const { time, memory, killSwitch, caughtUp, wrote } = started({ trusts });
+  const record = recordOf({ key: keyNumber(2), scope: { kind: 'tenant', name: 'acme' } });
+  const name = `order.${record.id}`;
+  void killSwitch.take(record);
+  await time.advance(10);
+  caughtUp(wasShared ? [record] : []);
+  isMember = false;
+  for (const entry of laterEntries) wrote(name, entry);
+  await time.advance(5_000);
+  const stored = (await memory.get(name)).value.value;
+  expect(stored.order).toMatchObject({ scope: record.order.scope, signed: { node: signer.id } });
+  wrote(name, stored);
+  await time.advance(10_000);
+  expect((await memory.get(name)).value.value).toEqual(stored);
+  expect(killSwitch.records()).toEqual([record]);
+});
+
+it('accepts a member’s release of a former member’s order', async () => {
+  const trusts = (key) => key === keyText(KEY.publicKey);
+  const { time, killSwitch, caughtUp, haltedBy } = started({ trusts });
+  const record = recordOf({ key: keyNumber(2) });
+  void killSwitch.take(record);
+  await time.advance(10);
+  caughtUp([{ ...record, release: releasedOf().release }]);
+  expect(haltedBy()).toEqual([]);
+});
