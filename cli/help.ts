@@ -1,6 +1,7 @@
 /** The layout of the help: a first screen of common commands, and the list of all commands by task. */
 import { type Command, Help, type HelpConfiguration, type Option } from 'commander';
 import { CliCommand, HELP_GROUPS } from './shared/command.ts';
+import { foreignOptions } from './shared/flag-rules.ts';
 
 const GROUP_ORDER: readonly string[] = Object.values(HELP_GROUPS);
 
@@ -37,8 +38,19 @@ function describeOption(option: Option): string {
   return details.length === 0 ? description : `${description} (${details.join('; ')})`;
 }
 
+/** Lists the options of a command's ancestors that apply to it, except those that it describes itself. */
+function visibleGlobalOptions(this: Help, command: Command): Option[] {
+  const inherited = command instanceof CliCommand ? command.inheritedFlags : [];
+  const foreign = foreignOptions(command, inherited);
+  return Help.prototype.visibleGlobalOptions
+    .call(this, command)
+    .filter((option) => !foreign.includes(option))
+    .filter(({ long }) => !command.options.some((own) => own.long === long));
+}
+
 export const HELP: HelpConfiguration = {
   showGlobalOptions: true,
+  visibleGlobalOptions,
   minWidthToWrap: 20,
   optionDescription: describeOption,
   subcommandTerm: (command) => command.name(),

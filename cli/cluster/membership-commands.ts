@@ -1,14 +1,14 @@
 /** Declares the commands that administer a cluster's members and its join secret. */
 import { Option } from 'commander';
+import { flagOf } from '../../contracts/config/settings.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { addSettings, timeSpanOrNone } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import type { RotateOptions } from './join-secret.ts';
 import type { MembersOptions, RemoveOptions } from './members.ts';
 
-/** A subcommand inherits these options from its parent. */
-const withAccess = (command: CliCommand): CliCommand =>
-  addSettings(command, 'cluster', 'nats', 'natsCreds', 'natsCa', 'joinSecretFile', 'joinSecret');
+const ACCESS = ['cluster', 'nats', 'natsCreds', 'natsCa', 'joinSecretFile', 'joinSecret'] as const;
+const withAccess = (command: CliCommand): CliCommand => addSettings(command, ...ACCESS);
 
 export function addMembershipCommands(program: CliCommand): void {
   const members = program
@@ -22,6 +22,7 @@ export function addMembershipCommands(program: CliCommand): void {
     .add('remove', 'Remove members that have been stopped for good')
     .example('skein members remove skein-5')
     .argument('[member...]', 'name, ID or key of a member')
+    .inherits(...ACCESS.map(flagOf))
     .option('--stopped', 'remove every stopped member that joined with the secret')
     .option('--force', 'evict members even if they are running')
     .handle(async (options: RemoveOptions, names: readonly string[]) =>
@@ -44,6 +45,7 @@ export function addMembershipCommands(program: CliCommand): void {
     .add('rotate', "Replace the cluster's join secret")
     .example('skein join-secret rotate ./next-secret --grace 10m')
     .argument('<file>', 'file with the new secret')
+    .inherits(...ACCESS.map(flagOf))
     .addOption(
       new Option('--grace <time>', 'how long earlier secrets stay valid; 0s revokes them now')
         .default(3_600_000, '1h')

@@ -107,14 +107,18 @@ export function addObserveCommands(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.observe)
     .example('skein slo --objective 99.5')
     .handle(async (options: SloOptions) => (await import('./slo.ts')).sloCommand(options));
-  for (const option of targetOptions()) slo.addOption(option);
+  const targets = targetOptions();
+  for (const option of targets) slo.addOption(option);
+  const targetFlags = targets.flatMap(({ long }) => long ?? []);
   slo
     .add('rules', 'Print Prometheus alerting rules')
     .example('skein slo rules --objective 99.5')
+    .inherits(...targetFlags)
     .option('--legacy-names', 'name the alerts as release 7ea7b46b did, for existing routes')
     .handle(async (options: SloOptions) => (await import('./slo.ts')).rulesCommand(options));
   slo
     .add('dashboard', 'Print a Grafana dashboard')
     .example('skein slo dashboard')
+    .inherits(...targetFlags)
     .handle(async (options: SloOptions) => (await import('./slo.ts')).dashboardCommand(options));
 }

@@ -3,15 +3,8 @@ import { failure, type Result, success } from '../../contracts/index.ts';
 import type { RunFilter, RunSummary } from '../../runs/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { printNote } from '../shared/output.ts';
+import { type SelectionOptions, selectionAmong } from './run-selection.ts';
 import { inState } from './run-states.ts';
-
-export interface BulkSelection {
-  readonly data: string;
-  /** Unix time in milliseconds. */
-  readonly since?: number;
-  readonly until?: number;
-  readonly workflow?: string;
-}
 
 const PAGE = 1_000;
 const PARENT = 'skein/parent=';
@@ -30,17 +23,15 @@ function noteSkipped(what: string, runs: readonly RunSummary[] = []): void {
  * Returns the failed runs that are safe to retry in bulk, oldest first. A child is left to its parent,
  * which may have compensated its failure. Fails with ARGUMENT_INVALID without `since`.
  */
-export async function runsToRetry({
-  data,
-  since,
-  until,
-  workflow: plan,
-}: BulkSelection): Promise<Result<readonly string[]>> {
+export async function runsToRetry(options: SelectionOptions): Promise<Result<readonly string[]>> {
+  const { data, since, workflow: plan } = options;
   if (since === undefined) {
     const expected = 'run IDs, or --since 12h to retry all recent failures';
     return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
   }
-  const filter = { ...inState('failed'), untilMs: until, plan, withLabels: true };
+  const selection = selectionAmong(['failed'], options);
+  if (!selection.ok) return selection;
+  const filter = { ...selection.value, ...inState('failed'), sinceMs: undefined, withLabels: true };
   const failed: RunSummary[] = [];
   let after: RunFilter['after'];
   for (let isMore = true; isMore; ) {

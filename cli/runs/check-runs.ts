@@ -17,7 +17,6 @@ import { type Sandbox, startSandbox } from '../../sandbox/index.ts';
 import { loadSkillPackage } from '../../skills/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import {
-  type GlobalOptions,
   green,
   printJson,
   printLine,
@@ -29,6 +28,7 @@ import {
 import { openRuns } from './open-runs.ts';
 import { recordingOn } from './replay.ts';
 import { listed } from './replay-text.ts';
+import { type SelectionOptions, selectionOf } from './run-selection.ts';
 
 /** Each lane fetches a history while another replays one. */
 const LANES = 3;
@@ -42,14 +42,12 @@ interface Verdict {
 }
 
 /** Exits with 1 unless every unfinished run can move to the code in `file`. */
-export async function checkRunsCommand(
-  file: string,
-  { data, json }: GlobalOptions,
-): Promise<number> {
+export async function checkRunsCommand(file: string, options: SelectionOptions): Promise<number> {
+  const { data, json } = options;
   const code = await workflowIn(file);
   if (!code.ok) return reportError(code.error, json);
   const { name } = code.value.manifest;
-  const runs = await openRuns(data, { skill: name });
+  const runs = await openRuns(data, { ...selectionOf(options), skill: name });
   if (!runs.ok) return reportError(runs.error, json);
   const sandbox = await startSandbox({ ports: realPorts, processes: realProcesses, warmHosts: 0 });
   if (!sandbox.ok) return reportError(sandbox.error, json);
@@ -57,7 +55,7 @@ export async function checkRunsCommand(
   await sandbox.value.close();
   const refused = verdicts.flatMap(({ run, error }) => (error ? { run: run.runId, error } : []));
   if (json) printJson({ workflow: name, checked: verdicts.length, refused });
-  else if (verdicts.length === 0) await showNoRuns(name, data);
+  else if (verdicts.length === 0) await showNoRuns(name, options);
   else showVerdicts(verdicts);
   return refused.length === 0 ? 0 : 1;
 }
@@ -111,9 +109,10 @@ async function checkRun(
 }
 
 /** Runs are matched by name, so a workflow that has been renamed seems to have none. */
-async function showNoRuns(name: string, data: string): Promise<void> {
+async function showNoRuns(name: string, options: SelectionOptions): Promise<void> {
   printLine(`No unfinished run executes ${printable(name)}.`);
-  const open = await askJournals(data, { kind: 'runs', isOpen: true, limit: 1_000 });
+  const query = { kind: 'runs', ...selectionOf(options), isOpen: true, limit: 1_000 } as const;
+  const open = await askJournals(options.data, query);
   const names = [...new Set(open.ok ? open.value.map(({ plan }) => plan) : [])];
   if (names.length > 0)
     printNote(

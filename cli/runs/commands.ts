@@ -17,7 +17,9 @@ import type { GlobalOptions } from '../shared/output.ts';
 import type { PlanOptions } from './plan.ts';
 import type { ForkOptions, ReplayRunOptions } from './replay.ts';
 import type { RunOptions } from './run.ts';
-import type { RunAction, RunActionOptions, RunsOptions } from './runs.ts';
+import type { RunAction, RunActionOptions } from './run-actions.ts';
+import type { SelectionOptions } from './run-selection.ts';
+import type { RunsOptions } from './runs.ts';
 import type { SchedulesOptions } from './schedules.ts';
 import type { SimulateOptions } from './simulate.ts';
 
@@ -83,6 +85,18 @@ function addRun(program: CliCommand): void {
   );
 }
 
+/** The filters of `skein runs` that also select the runs of a bulk action. */
+const RUN_FILTERS = [
+  '--limit',
+  '--state',
+  '--workflow',
+  '--skill',
+  '--label',
+  '--since',
+  '--until',
+  '--min-duration',
+];
+
 function addRuns(program: CliCommand): void {
   const commands = () => import('./runs.ts');
   const runs: CliCommand = program
@@ -97,7 +111,7 @@ function addRuns(program: CliCommand): void {
     )
     .addOption(
       new Option('--limit <n>', 'maximum number of runs')
-        .default(20)
+        .default(20, '20 in a list')
         .argParser(wholeNumber(1, 1_000)),
     )
     .addOption(
@@ -125,6 +139,7 @@ function addRuns(program: CliCommand): void {
     .option('--min-duration <time>', 'only runs that have taken longer than this', timeSpan)
     .formerly('--longer')
     .option('--cursor <cursor>', 'list the next page, with the cursor that the last one printed')
+    .notWith('ids', [...RUN_FILTERS, '--cursor'])
     .handle(async (options: RunsOptions, ids: readonly string[]) => {
       const { runsCommand, showRuns } = await commands();
       const subcommands = runs.commands.map((command) => command.name());
@@ -133,11 +148,15 @@ function addRuns(program: CliCommand): void {
       return isList ? runsCommand(options) : showRuns(ids, subcommands, options);
     });
   const one = (name: string, description: string): CliCommand =>
-    runs.add(name, description).runArgument('<id>', "run ID, caller's ID or correlation ID");
+    runs
+      .add(name, description)
+      .inherits('--tenant')
+      .runArgument('<id>', "run ID, caller's ID or correlation ID");
   one('show', 'Show the state, steps and errors of a run')
     .example(`skein runs show RUN_ID`)
     .option('--picture <file.svg>', 'also draw the run as an SVG graph')
     .option('--step <id>', 'show the input and output of each call of this step')
+    .notWith('--step', ['--picture'])
     .handle(async (options: GlobalOptions & { picture?: string; step?: string }, id: string) =>
       options.step === undefined
         ? (await commands()).showCommand(id, options)
@@ -149,9 +168,12 @@ function addRuns(program: CliCommand): void {
     .option('--quiet', 'print only the result or the error')
     .handle(async (options, id: string) => (await commands()).followCommand(id, options));
   const apply = (action: RunAction) => async (options: RunActionOptions, ids: readonly string[]) =>
-    (await commands()).runActionCommand(action, ids, options);
+    (await import('./run-actions.ts')).runActionCommand(action, ids, options);
   const some = (name: string, description: string, argument = '<ids...>'): CliCommand =>
-    runs.add(name, description).runArgument(argument, "run IDs, callers' IDs or correlation IDs");
+    runs
+      .add(name, description)
+      .inherits('--tenant')
+      .runArgument(argument, "run IDs, callers' IDs or correlation IDs");
   some('cancel', 'Cancel runs and their active calls')
     .example(`skein runs cancel RUN_ID`)
     .handle(apply('cancel'));
@@ -187,14 +209,17 @@ function addRuns(program: CliCommand): void {
     .add('check', 'Check new workflow code against all unfinished runs')
     .example('skein runs check order.ts')
     .argument('<file>', 'the new version of the workflow; exits with 1 if a run cannot move to it')
-    .handle(async (options: GlobalOptions, file: string) =>
+    .inherits('--tenant', '--label', '--since', '--until')
+    .handle(async (options: SelectionOptions, file: string) =>
       (await import('./check-runs.ts')).checkRunsCommand(file, options),
     );
   some('upgrade', 'Move unfinished workflows to their current code', '[ids...]')
     .example(`skein runs upgrade --workflow order`)
     .option('--workflow <name>', 'instead of IDs: all unfinished runs of this workflow', oneValue)
     .formerly('--plan')
-    .handle(async (options, ids: readonly string[]) =>
+    .inherits('--limit', '--state', '--skill', '--label', '--since', '--until', '--min-duration')
+    .notWith('ids', RUN_FILTERS)
+    .handle(async (options: SelectionOptions, ids: readonly string[]) =>
       (await import('./upgrade-runs.ts')).upgradeRunsCommand(ids, options),
     );
   some('retry', 'Retry failed runs from the failed step', '[ids...]')
@@ -211,6 +236,8 @@ function addRuns(program: CliCommand): void {
     .option('--new-code', 'use the current code of the workflow and of its skills')
     .formerly('--new-skills')
     .option('--idempotency-key <key>', 'retry each run once, however often this key is repeated')
+    .inherits('--limit', '--state', '--skill', '--label', '--min-duration')
+    .notWith('ids', RUN_FILTERS)
     .handle(apply('retry'));
 }
 
@@ -278,6 +305,7 @@ function addSchedules(program: CliCommand): void {
       .add(action, description)
       .example(`skein schedules ${action} nightly`)
       .argument('<name>', 'schedule name')
+      .inherits('--tenant')
       .handle(async (options: SchedulesOptions, name: string) =>
         (await commands()).scheduleActionCommand(action as keyof typeof actions, name, options),
       );

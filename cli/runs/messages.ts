@@ -10,7 +10,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { userName } from '../shared/user-name.ts';
-import { warnIfNotReplicated } from './runs.ts';
+import { warnIfNotReplicated } from './run-actions.ts';
 
 export async function signalCommand(
   id: string,

@@ -1,7 +1,7 @@
 /** Lists all unfinished runs that match a filter, page by page. */
 import { existsSync } from 'node:fs';
 import { failure, type Result, success } from '../../contracts/index.ts';
-import type { RunFilter, RunSummary } from '../../runs/index.ts';
+import type { RunSelection, RunSummary } from '../../runs/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { remoteOf } from '../shared/remote.ts';
 
@@ -10,7 +10,7 @@ const PAGE_SIZE = 1_000;
 /** Fails with FILE_UNREADABLE if the data directory is missing, which would look like one without runs. */
 export async function openRuns(
   data: string,
-  filter: Pick<RunFilter, 'plan' | 'skill'>,
+  filter: RunSelection,
 ): Promise<Result<readonly RunSummary[]>> {
   if (!remoteOf() && !existsSync(data))
     return failure('FILE_UNREADABLE', { file: data, reason: 'the data directory does not exist' });

@@ -4,6 +4,7 @@ import type { RunFilter, RunState, RunSummary } from '../../runs/index.ts';
 export type ShownState = RunState | 'cancelled';
 
 const CANCELLED = 'RUN_CANCELLED';
+export const CLEANING_UP = 'cancellation requested; the run is still cleaning up';
 
 export const shownStateOf = ({ state, code }: Pick<RunSummary, 'state' | 'code'>): ShownState =>
   code === CANCELLED ? 'cancelled' : state;

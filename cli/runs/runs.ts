@@ -1,24 +1,17 @@
-/**
- * `skein runs`: lists and shows runs, and follows, signals, queries, cancels, pauses, resumes
- * or retries them.
- */
+/** `skein runs`: lists, shows and follows runs. */
 
 import {
   CALLER_ID_LABEL,
   cursorAfter,
   failure,
-  type Json,
   nearest,
   parseCursor,
   printable,
-  type Result,
   skeinError,
-  success,
 } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
-import type { RunFilter, RunReport, RunState, RunSummary } from '../../runs/index.ts';
-import { askJournals, askNode } from '../shared/ask-node.ts';
-import { readInput } from '../shared/input.ts';
+import type { RunReport, RunState, RunSummary } from '../../runs/index.ts';
+import { askJournals } from '../shared/ask-node.ts';
 import {
   bold,
   dim,
@@ -33,27 +26,16 @@ import {
   shortTime,
   wrap,
 } from '../shared/output.ts';
-import { clientOf, controlOf, findRunning, withNodeNames } from '../shared/running.ts';
+import { clientOf, withNodeNames } from '../shared/running.ts';
 import { printTable, type Row, table, truncate } from '../shared/table.ts';
-import { userName } from '../shared/user-name.ts';
-import { runsToRetry } from './bulk-retry.ts';
 import type { DrawnStep } from './picture.ts';
-import { inState, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
+import { type SelectionOptions, selectionOf } from './run-selection.ts';
+import { CLEANING_UP, outcomeText, type ShownState, shownStateOf } from './run-states.ts';
 import { commandLines, sourceLines, workflowFields } from './show-workflow.ts';
 import { signalCommandLine } from './signal-hint.ts';
 
-export interface RunsOptions
-  extends GlobalOptions,
-    Omit<RunFilter, 'sinceMs' | 'untilMs' | 'longer' | 'after' | 'state' | 'label' | 'plan'> {
-  readonly workflow?: string;
-  readonly state?: ShownState;
-  readonly label?: readonly string[];
+export interface RunsOptions extends SelectionOptions {
   readonly cursor?: string;
-  /** Unix time in milliseconds. */
-  readonly since?: number;
-  readonly until?: number;
-  /** In milliseconds. */
-  readonly minDuration?: number;
 }
 
 const COLOUR: Readonly<Record<ShownState, (text: string) => string>> = {
@@ -70,10 +52,7 @@ const STATE_WIDTH = 18;
 const NODE_WIDTH = 10;
 
 export async function runsCommand(options: RunsOptions): Promise<number> {
-  const { data, json, limit, state, workflow: plan, skill, label, tenant } = options;
-  const { since: sinceMs, until: untilMs, minDuration: thanMs } = options;
-  const atMs = realPorts.clock.wallMs();
-  const longer = thanMs === undefined ? undefined : { thanMs, atMs };
+  const { data, json, limit } = options;
   const after = options.cursor === undefined ? undefined : parseCursor(options.cursor);
   if (options.cursor !== undefined && !after) {
     const problem = {
@@ -85,22 +64,9 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
       json,
     );
   }
-  const filter = {
-    limit,
-    after,
-    ...(state && inState(state)),
-    plan,
-    skill,
-    labels: label,
-    tenant,
-    sinceMs,
-    untilMs,
-    longer,
-    ...(!json && { withLabels: true }),
-  } as RunFilter;
-  const isFiltered = [state, plan, skill, label, tenant, sinceMs, untilMs, longer, after].some(
-    (each) => each !== undefined,
-  );
+  const selection = { ...selectionOf(options), after };
+  const filter = { ...selection, limit, ...(!json && { withLabels: true }) };
+  const isFiltered = Object.values(selection).some((each) => each !== undefined);
   const runs = await askJournals(data, { kind: 'runs', ...filter });
   if (!runs.ok) return reportError(runs.error, json);
   if (json) printJson(runs.value);
@@ -143,7 +109,6 @@ export async function runsCommand(options: RunsOptions): Promise<number> {
 /** Only the newest runs of each unfinished state get a note, and only while a node is running. */
 const NOTES_SHOWN = 20;
 const UNFINISHED: readonly RunState[] = ['waiting', 'running', 'paused'];
-const CLEANING_UP = 'cancellation requested; the run is still cleaning up';
 
 async function notesOf(
   runs: readonly RunSummary[],
@@ -482,113 +447,4 @@ export async function followCommand(
   const answer = await followAcrossRestarts(client, follow, noteOnInterrupt(onEvent));
   await stream.finish();
   return answer.ok ? showAnswer(answer.value, options) : reportError(answer.error, json);
-}
-
-/** An action to send to a run's owner node. */
-export type RunAction = 'cancel' | 'pause' | 'resume' | 'retry';
-
-const DONE: Readonly<Record<RunAction, string>> = {
-  cancel: 'cancelled',
-  pause: 'will pause when its active calls finish; resume it with `skein runs resume`',
-  resume: 'resumed',
-  retry: 'is retrying from the failed step',
-};
-
-/**
- * Warns that a change made while NATS is unavailable is not replicated, so a failover could miss
- * it.
- */
-export async function warnIfNotReplicated(data: string): Promise<void> {
-  const client = controlOf(data, () => undefined);
-  const status = await client.get<{
-    readonly isNatsAnswering?: boolean;
-    readonly cluster?: unknown;
-  }>('/v1/status');
-  if (!status.ok) return;
-  const { isNatsAnswering, cluster } = status.value;
-  const { isConnected } = Object(cluster) as { readonly isConnected?: boolean };
-  if (isNatsAnswering === false || isConnected === false)
-    printNote(
-      wrap(
-        "warning: NATS is unavailable, so only the run's owner node has this change. If that node stops now, another may resume the run without the change until the owner is back.",
-        0,
-      ),
-    );
-}
-
-export interface RunActionOptions extends GlobalOptions {
-  readonly output?: string;
-  readonly newCode?: boolean;
-  readonly idempotencyKey?: string;
-  /** Unix time in milliseconds. */
-  readonly since?: number;
-  readonly until?: number;
-  readonly plan?: string;
-}
-
-/** Applies the action to each run. A failure for one run does not affect the others. */
-export async function runActionCommand(
-  action: RunAction,
-  ids: readonly string[],
-  options: RunActionOptions,
-): Promise<number> {
-  const { json, output } = options;
-
-  const value = await readInput(output, '--output');
-  if (!value.ok) return reportError(value.error, json);
-  const given = value.value === undefined ? {} : { output: value.value as Json };
-  const wanted = ids.length > 0 ? success(ids) : await runsToRetry(options);
-  if (!wanted.ok) return reportError(wanted.error, json);
-  const resumes = action === 'resume' || action === 'retry';
-  const isStopped =
-    resumes && (await findRunning(options.data, clientOf(options.data))) === undefined;
-  const done = isStopped
-    ? `${DONE[action]} (takes effect when a node is running: skein up)`
-    : DONE[action];
-  let exitCode = 0;
-  let count = 0;
-  const left = new Map<string, string[]>();
-  for (const id of wanted.value) {
-    const result = await applyAction(action, id, options, given);
-    // A bulk retry skips runs that were compensated or are already running.
-    if (!result.ok && ids.length === 0 && result.error.code === 'RUN_CONFLICT') {
-      const { state } = result.error.details as { readonly state: string };
-      left.set(state, [...(left.get(state) ?? []), id]);
-      continue;
-    }
-    if (!result.ok) {
-      exitCode = reportError(result.error, json);
-      continue;
-    }
-    count++;
-    if (json) printJson({ run: id, done: action });
-    else if (action === 'cancel' && (await isCleaningUp(id, options.data))) {
-      printLine(`${id}: ${CLEANING_UP}.`);
-      printLine(`To end it at once, cancel it again: skein runs cancel ${id}`);
-    } else printLine(`${id} ${done}`);
-  }
-  for (const [state, runs] of left)
-    printNote(`Skipped each run that is ${state}: ${runs.join(' ')}`);
-  if (count > 0) await warnIfNotReplicated(options.data);
-  return exitCode;
-}
-
-/** Returns whether a workflow, or its latest continuation, has yet to finish after a cancellation. */
-async function isCleaningUp(id: string, data: string): Promise<boolean> {
-  const report = await askJournals(data, { kind: 'run', run: id });
-  const { isCancelling = false, continuedAs } = (report.ok && report.value.workflow) || {};
-  return continuedAs ? isCleaningUp(continuedAs, data) : isCancelling;
-}
-
-async function applyAction(
-  action: RunAction,
-  id: string,
-  { data, newCode = false, idempotencyKey }: RunActionOptions,
-  given: { readonly output?: Json },
-): Promise<Result<unknown>> {
-  const by = userName();
-  const how = { by, newCode, idempotencyKey, ...given };
-  const body = action === 'retry' ? how : action === 'resume' ? {} : { by };
-  const path = `/v1/runs/${encodeURIComponent(id)}/${action}`;
-  return askNode<unknown>(data, { path, body });
 }

@@ -2,32 +2,32 @@
 import { counted, failure, printable, type Result, success } from '../../contracts/index.ts';
 import type { Upgraded } from '../../runs/index.ts';
 import { askNode } from '../shared/ask-node.ts';
-import {
-  type GlobalOptions,
-  printJson,
-  printLine,
-  printNote,
-  reportError,
-} from '../shared/output.ts';
+import { printJson, printLine, printNote, reportError } from '../shared/output.ts';
 import { userName } from '../shared/user-name.ts';
 import { openRuns } from './open-runs.ts';
-import { warnIfNotReplicated } from './runs.ts';
-
-interface UpgradeOptions extends GlobalOptions {
-  readonly workflow?: string;
-}
+import { warnIfNotReplicated } from './run-actions.ts';
+import {
+  actionLimitOf,
+  limitNote,
+  type SelectionOptions,
+  selectionAmong,
+} from './run-selection.ts';
 
 /** A run that is refused does not affect the others. */
 export async function upgradeRunsCommand(
   ids: readonly string[],
-  options: UpgradeOptions,
+  options: SelectionOptions,
 ): Promise<number> {
   const { data, json } = options;
   const runs = await selectedRuns(ids, options);
   if (!runs.ok) return reportError(runs.error, json);
   const counts = { upgraded: 0, unchanged: 0, refused: 0 };
   let exitCode = 0;
-  for (const run of runs.value) {
+  for (const [at, run] of runs.value.entries()) {
+    if (counts.upgraded === actionLimitOf(options)) {
+      printNote(limitNote(counts.upgraded, runs.value.length - at));
+      break;
+    }
     const path = `/v1/runs/${encodeURIComponent(run)}/upgrade`;
     const result = await askNode<Upgraded>(data, { path, body: { by: userName() } });
     if (result.ok) {
@@ -59,17 +59,17 @@ export async function upgradeRunsCommand(
   return exitCode;
 }
 
-/** Lists the oldest run first. Fails with ARGUMENT_INVALID unless there are either IDs or `--workflow`. */
+/** Lists the oldest run first. Fails with ARGUMENT_INVALID without IDs and without `--workflow`. */
 async function selectedRuns(
   ids: readonly string[],
-  { data, workflow: plan }: UpgradeOptions,
+  options: SelectionOptions,
 ): Promise<Result<readonly string[]>> {
-  if (ids.length > 0 === (plan !== undefined)) {
-    const found = plan === undefined ? 'none' : 'both IDs and --workflow';
+  if (ids.length > 0) return success(ids);
+  if (options.workflow === undefined) {
     const expected = 'run IDs, or --workflow NAME to upgrade all unfinished runs of a workflow';
-    return failure('ARGUMENT_INVALID', { argument: 'ids', found, expected });
+    return failure('ARGUMENT_INVALID', { argument: 'ids', found: 'none', expected });
   }
-  if (plan === undefined) return success(ids);
-  const found = await openRuns(data, { plan });
+  const selection = selectionAmong(['running', 'interrupted', 'waiting', 'paused'], options);
+  const found = selection.ok ? await openRuns(options.data, selection.value) : selection;
   return found.ok ? success(found.value.map(({ runId }) => runId).reverse()) : found;
 }

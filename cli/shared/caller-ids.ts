@@ -1,5 +1,6 @@
 /** Finds the runs that a command line names by the IDs which their callers gave them. */
 import { CALLER_ID_LABEL, failure, type Result, success } from '../../contracts/index.ts';
+import { isCallerId } from '../../contracts/runs/caller-id.ts';
 import type { RunSummary } from '../../runs/index.ts';
 import { askJournals } from './ask-node.ts';
 
@@ -8,13 +9,31 @@ const GENERATED = /^([0-9a-f]{16}){1,2}$/;
 const PAGE = 1_000;
 const TENANTS_SHOWN = 5;
 
+interface Scope {
+  readonly data: string;
+  readonly tenant?: string | undefined;
+}
+
+/** Like `resolveCallerId` for any ID of a run. Fails with ARGUMENT_INVALID if the run is another tenant's. */
+export async function resolveRun(id: string, scope: Scope): Promise<Result<string>> {
+  const { data, tenant } = scope;
+  const run = isCallerId(id) ? await resolveCallerId(id, scope) : success(id);
+  if (!run.ok || run.value !== id || tenant === undefined) return run;
+  const report = await askJournals(data, { kind: 'run', run: id });
+  if (!report.ok) return report;
+  const owner = report.value.run.tenant;
+  if (owner === tenant) return run;
+  const expected = `${owner}, which owns the run ${id}`;
+  return failure('ARGUMENT_INVALID', { argument: '--tenant', found: tenant, expected });
+}
+
 /**
  * Returns the ID of the latest run that has a caller's ID, or the text itself if none has. Fails with
  * ARGUMENT_INVALID if several tenants use the ID.
  */
 export async function resolveCallerId(
   id: string,
-  { data, tenant }: { readonly data: string; readonly tenant?: string | undefined },
+  { data, tenant }: Scope,
 ): Promise<Result<string>> {
   if (GENERATED.test(id)) {
     const run = await askJournals(data, { kind: 'run', run: id });

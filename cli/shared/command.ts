@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import type { Result } from '../../contracts/index.ts';
 import { isCallerId } from '../../contracts/runs/caller-id.ts';
 import { keepAlive } from '../../host/keep-alive.ts';
+import { attributeOf, brokenRule, type FlagRule, foreignOptions } from './flag-rules.ts';
 import type { GlobalOptions } from './output.ts';
 import { withRemote } from './remote.ts';
 
@@ -36,6 +37,8 @@ export class CliCommand extends Command {
   exampleLine = '';
   #hasUrlOption = false;
   #isLocal = false;
+  readonly #inherited: string[] = [];
+  readonly #rules: FlagRule[] = [];
   /** The positions of the arguments that name runs, each with a test for the texts that do not. */
   readonly #runArguments = new Map<number, (text: string) => boolean>();
 
@@ -71,6 +74,28 @@ export class CliCommand extends Command {
     return this;
   }
 
+  /** Accepts these flags of the parent command. A subcommand refuses those that it does not name. */
+  inherits(...flags: readonly string[]): this {
+    this.#inherited.push(...flags);
+    return this;
+  }
+
+  get inheritedFlags(): readonly string[] {
+    return this.#inherited;
+  }
+
+  /** Refuses these flags unless `subject` is given, which is a flag or the name of an argument. */
+  onlyWith(subject: string, flags: readonly string[]): this {
+    this.#rules.push({ subject, needsSubject: true, flags });
+    return this;
+  }
+
+  /** Refuses these flags if `subject` is given, which is a flag or the name of an argument. */
+  notWith(subject: string, flags: readonly string[]): this {
+    this.#rules.push({ subject, needsSubject: false, flags });
+    return this;
+  }
+
   /** Adds an argument that names runs. The handler gets the run ID in place of a caller's ID. */
   runArgument(name: string, description: string, isOther = (_text: string) => false): this {
     this.#runArguments.set(this.registeredArguments.length, isOther);
@@ -100,6 +125,7 @@ export class CliCommand extends Command {
       const typed = Object.keys(options).filter(
         (name) => this.getOptionValueSourceWithGlobals(name) === 'cli',
       );
+      this.#refuseUnusedFlags(typed);
       // Timers and connections may be unreferenced, which would let the process exit too early.
       const release = keepAlive();
       const run = async (data: string): Promise<number> => {
@@ -128,13 +154,31 @@ export class CliCommand extends Command {
     Reflect.get(Command.prototype, 'unknownOption').call(this, flag);
   }
 
+  /** A flag that is silently ignored could make a command act on more than was asked for. */
+  #refuseUnusedFlags(typed: readonly string[]): void {
+    const foreign = foreignOptions(this, this.#inherited).find((option) =>
+      typed.includes(option.attributeName()),
+    );
+    if (foreign) this.error(`error: ${foreign.long} has no effect on 'skein ${this.#path()}'`);
+    const broken = brokenRule(this.#rules, (name) =>
+      name.startsWith('--') ? typed.includes(attributeOf(this, name)) : this.#hasArgument(name),
+    );
+    if (broken) this.error(`error: ${broken}`);
+  }
+
+  #hasArgument(name: string): boolean {
+    const at = this.registeredArguments.findIndex((argument) => argument.name() === name);
+    const isOther = this.#runArguments.get(at) ?? (() => false);
+    return [this.processedArgs[at] ?? []].flat().some((text) => !isOther(text));
+  }
+
   async #resolvedArguments(scope: { data: string; tenant?: string }): Promise<Result<unknown[]>> {
     const args = [...this.processedArgs];
     for (const [at, isOther] of this.#runArguments) {
       const ids: string[] = [args[at]].flat();
       for (const [place, id] of ids.entries()) {
-        if (!isCallerId(id) || isOther(id)) continue;
-        const run = await (await import('./caller-ids.ts')).resolveCallerId(id, scope);
+        if (isOther(id) || (!isCallerId(id) && scope.tenant === undefined)) continue;
+        const run = await (await import('./caller-ids.ts')).resolveRun(id, scope);
         if (!run.ok) return run;
         ids[place] = run.value;
       }

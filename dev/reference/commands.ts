@@ -14,6 +14,7 @@ const INTRODUCTION = `\`skein help COMMAND\` prints the same information. In a p
   runs there.
 - \`skein run\` sends its work to the node or group that is running in that directory. If there is none, it starts a temporary
   node. In the directory of a stopped group, that needs \`--local\`.
+- A command refuses a flag that would have no effect, such as a filter beside run IDs.
 - Results go to stdout, and everything else to stderr.
 - The exit code is 0 for success, 1 for a failed outcome, 2 for invalid usage or input, and 3 if no node was reached.`;
 
@@ -50,6 +51,7 @@ const nameOf = (command: Command): string =>
 function describe(command: Command): string {
   const name = nameOf(command);
   const example = command instanceof CliCommand ? command.exampleLine : '';
+  const inherited = command instanceof CliCommand ? command.inheritedFlags : [];
   const aliases = command.aliases().map(code).join(', ');
   return blocks(
     `${command.parent?.parent ? '####' : '###'} ${name}`,
@@ -57,6 +59,8 @@ function describe(command: Command): string {
     prose(command.description().replace(/\.?$/, '.')),
     example && codeBlock('sh', example),
     inputsOf(command),
+    inherited.length > 0 &&
+      `It also takes these options of ${code(nameOf(command.parent ?? command))}: ${inherited.map(code).join(', ')}.`,
     ...subcommandsOf(command).map(describe),
   );
 }

@@ -53,6 +53,7 @@ function addAccounts(program: CliCommand): void {
     for (const end of ends) command.argument(`<${end}>`, ACCOUNT);
     command
       .argument('<amount>', 'whole units, split across the nodes of a group')
+      .inherits('--node')
       .option('--id <id>', 'idempotency key of the transfer (default: random)')
       .option('--note <text>', 'note to store in the entry')
       .handle(async (options: TransferOptions, ...given: string[]) => {
@@ -75,6 +76,8 @@ function addAccounts(program: CliCommand): void {
     .argument('<file>', 'ledger file from skein accounts export')
     .option('--after <file>', 'require the ledger to extend this earlier export')
     .option('--bills', "compare it with the bills sent by this data directory's nodes")
+    .inherits('--node')
+    .onlyWith('--bills', ['--node'])
     .handle(async (options: CheckOptions, file: string) =>
       (await settlement()).checkCommand(file, options),
     );
@@ -101,6 +104,7 @@ function addDisputes(program: CliCommand): void {
     .add('dismiss', 'Dismiss a dispute: refund the node and use it again')
     .example('skein dispute dismiss DISPUTE_ID')
     .argument('<id>', 'dispute ID, or node ID for all of its disputes')
+    .inherits('--node')
     .handle(async (options: EachNodeOptions, id: string) =>
       (await commands()).dismissCommand(id, options),
     );
