@@ -324,6 +324,8 @@ export type {
 export {
   type BuiltDeployment,
   DEPLOYMENT_LABEL,
+  DEPLOYMENT_PART_LENGTH,
+  type DeploymentPart,
   type DeploymentSummary,
   type DeploymentVersion,
   formatDeployment,

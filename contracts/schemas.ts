@@ -39,7 +39,11 @@ export {
   ManifestSchema,
   VersionSchema,
 } from './skills/manifest.ts';
-export { DeploymentIdSchema, DeployRequestSchema } from './tenants/deployment-schemas.ts';
+export {
+  DeployContentSchema,
+  DeploymentIdSchema,
+  DeployRequestSchema,
+} from './tenants/deployment-schemas.ts';
 export { OffersSchema } from './tenants/offers.ts';
 export {
   EventSchema,

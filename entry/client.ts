@@ -11,6 +11,7 @@ import {
   type ConnectionOptions,
 } from '../api/client/connection.ts';
 import { refuseUnknown, requestBody, SkeinHttpError } from '../api/client/http-error.ts';
+import { Patience } from '../api/client/patience.ts';
 import { keyHeader, queryOf } from '../api/client/request-parts.ts';
 import { type RunStreamOptions, runStream, type StreamToken } from '../api/client/run-stream.ts';
 import type {
@@ -537,11 +538,13 @@ export class SkeinClient {
     signal?: AbortSignal,
   ): AsyncGenerator<RunEventView, void, undefined> {
     let lastSeen = after;
+    const patience = new Patience(this.#connection);
     while (!signal?.aborted) {
       const last = { 'last-event-id': `${lastSeen}` };
       const path = `/v1/runs/${encodeURIComponent(id)}/events`;
       const response = await this.#send(path, undefined, last, signal).catch((thrown: unknown) => {
         if (thrown instanceof SkeinHttpError && !thrown.retryable) throw thrown;
+        patience.check(thrown);
         return undefined;
       });
       if (response?.status === 204) return;

@@ -97,6 +97,7 @@ export { fingerprintOf } from './fingerprint.ts';
 export { callKubo } from './kubo.ts';
 export { defaultHostMemoryMiB, type Machine, readMachine } from './machine.ts';
 export { moduleBeside, programBeside } from './module-beside.ts';
+export { proxyOfUrl, requestVia, webSocketAgent } from './proxy-agent.ts';
 export { S3Client } from './s3-client.ts';
 export { SharedValue } from './shared-value.ts';
 export { signalProcess } from './signal-process.ts';

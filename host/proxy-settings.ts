@@ -1,6 +1,11 @@
-/** Reads `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, and chooses the proxy for a destination. */
-import { BlockList, isIP } from 'node:net';
-import { unescape as percentDecoded } from 'node:querystring';
+/**
+ * Reads `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, and chooses the proxy for a destination. It has no
+ * imports, because `skein/client` loads it in browsers too.
+ */
+
+const isIP = (text: string): number => process.getBuiltinModule('node:net').isIP(text);
+const percentDecoded = (text: string): string =>
+  process.getBuiltinModule('node:querystring').unescape(text);
 
 /** The server at the other end of a connection. */
 export interface Origin {
@@ -100,7 +105,7 @@ function isInRange(address: string, range: string): boolean {
   if (version === 0 || isIP(first) !== version) return false;
   const [family, bits] = version === 6 ? (['ipv6', 128] as const) : (['ipv4', 32] as const);
   if (Number(prefix) > bits) return false;
-  const block = new BlockList();
+  const block = new (process.getBuiltinModule('node:net').BlockList)();
   block.addSubnet(first, Number(prefix ?? bits), family);
   return block.check(address, family);
 }

@@ -14,7 +14,7 @@ import { listUsage } from './usage.ts';
 /**
  * Connects to Skein with `url` and `key`, or starts a node in this process with `dataDir`. Resolves once
  * the workflows are deployed and the tools are served. Rejects with a `SkeinHttpError`, such as
- * ARGUMENT_INVALID, API_KEY_REFUSED, or API_UNREACHABLE after `timeoutMs`.
+ * ARGUMENT_INVALID, API_KEY_REFUSED, or after `timeoutMs` API_UNREACHABLE or, if another server answers, HTTP_STATUS.
  *
  * @example
  * await using app = await connect({ dataDir: '.skein' });
@@ -26,7 +26,9 @@ export async function connect<Workflows = Workflow>(
 ): Promise<App<Workflows>> {
   checkOptions(options);
   const { url, key, node } = await endpointOf(options);
-  const connection = new Connection({ url, key });
+  // The requests to an embedded node never go through a forward proxy.
+  const direct: typeof fetch = (input, init) => fetch(input, init);
+  const connection = new Connection({ url, key, ...(node && { fetch: direct }) });
   const publishOwn = () => publish(connection, key, options);
   const publishing =
     process.env.NODE_ENV === 'development' ? publishWithReload(options, publishOwn) : publishOwn();

@@ -6,6 +6,7 @@ import type { BuiltDeployment, DeploymentSummary } from '../../contracts/index.t
 import { invalidArgument, SkeinHttpError } from '../client/http-error.ts';
 import { BundlerProcess } from './bundler-process.ts';
 import type { Requests } from './requests.ts';
+import { isNotDeployed, uploadDeployment } from './upload.ts';
 
 export interface DeployOptions {
   /** A folder, the file that `skein workflows pack` has built from one, or that file's JSON. */
@@ -32,8 +33,8 @@ export async function deploy(
   const path = given instanceof URL ? fileURLToPath(given) : given;
   if (path === '') throw invalidArgument('workflows', 'an empty path', EXPECTED);
   const workflows = typeof path === 'string' ? resolve(path) : path;
-  const post = (body: object, holdMs = 0) =>
-    requests.send<DeploymentSummary>({ path: '/v1/deployments', body, holdMs });
+  const post = (body: object) =>
+    requests.send<DeploymentSummary>({ path: '/v1/deployments', body });
 
   async function upload(keepsCurrent: boolean): Promise<Deployed> {
     const source = await open(workflows);
@@ -42,7 +43,8 @@ export async function deploy(
       const request = { name: options.name ?? name, version, keepsCurrent };
       const summary = await post(request).catch(async (thrown: unknown) => {
         if (!isNotDeployed(thrown)) throw thrown;
-        return post({ ...request, code: (await source.build()).code }, UPLOAD_MS);
+        const { code } = await source.build();
+        return uploadDeployment(requests, { ...request, code }, UPLOAD_MS);
       });
       return { ...summary, redeploy };
     } finally {
@@ -59,10 +61,6 @@ export async function deploy(
   }
   return upload(false);
 }
-
-/** Returns whether a request has named a version that the cluster does not have. */
-export const isNotDeployed = (thrown: unknown): boolean =>
-  thrown instanceof SkeinHttpError && thrown.code === 'DEPLOYMENT_NOT_FOUND';
 
 async function open(
   given: string | object,

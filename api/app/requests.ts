@@ -13,7 +13,6 @@ const ATTEMPT_MAX_MS = 60_000;
 /** A burst waits in the application, because a gateway takes 1,000 open requests of a tenant. */
 const REQUESTS_MAX = 64;
 const HELD_REQUESTS_MAX = 256;
-const TOO_MANY_REQUESTS = 429;
 
 /** A request that is safe to repeat: it only reads, or it has an idempotency key or a caller's ID. */
 export interface AppRequest {
@@ -37,11 +36,6 @@ export const appClosed = (): SkeinHttpError =>
   });
 
 export const newIdempotencyKey = (): string => `auto-${crypto.randomUUID()}`;
-
-const mayRetry = (thrown: unknown): boolean =>
-  !(thrown instanceof SkeinHttpError) ||
-  thrown.retryable ||
-  (thrown.code === 'HTTP_STATUS' && thrown.status === TOO_MANY_REQUESTS);
 
 export class Requests {
   readonly timeoutMs: number;
@@ -119,7 +113,7 @@ export class Requests {
         const queuedMs = performance.now();
         return await (holdMs > 0 ? this.#heldSlots : this.#slots).use(() => attempt(queuedMs));
       } catch (thrown) {
-        if (until?.aborted || !(thrown instanceof SkeinHttpError) || !mayRetry(thrown))
+        if (until?.aborted || !(thrown instanceof SkeinHttpError) || !thrown.retryable)
           throw thrown;
         const delayMs = backoffMs(failures) + (thrown.retryAfterMs ?? 0);
         if (delayMs >= leftMs()) throw thrown;
@@ -132,7 +126,7 @@ export class Requests {
     // An update that is still being handled says nothing about the node.
     if (isNodeFailure(error) && error.code !== 'ASK_TIMEOUT') this.#connection.failOver(url);
     const sinceMs = this.#outage?.sinceMs ?? performance.now();
-    this.#outage = mayRetry(error) && error.code !== 'ASK_TIMEOUT' ? { error, sinceMs } : undefined;
+    this.#outage = error.retryable && error.code !== 'ASK_TIMEOUT' ? { error, sinceMs } : undefined;
     return error;
   }
 }

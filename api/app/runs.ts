@@ -6,13 +6,13 @@ import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import type { RunView } from '../http/run-views.ts';
 import { activeTrace } from './caller-trace.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
-import { isNotDeployed } from './deploy.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
 import { type AppRequest, newIdempotencyKey, type Requests } from './requests.ts';
 import { Results } from './results.ts';
 import type { Streams } from './streams.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
+import { isNotDeployed } from './upload.ts';
 import { decodeValue, encodeArgument, ownErrorOf } from './values.ts';
 
 /** An update that takes longer is sent again under its key, so that a silent node is noticed. */

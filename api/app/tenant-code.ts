@@ -2,9 +2,9 @@
 import type { BuiltDeployment, DeploymentSummary, SourceFiles } from '../../contracts/index.ts';
 import { queryOf } from '../client/request-parts.ts';
 import type { DeploymentView } from '../http/deployments.ts';
-import { isNotDeployed } from './deploy.ts';
 import { checkFields, checkText } from './options.ts';
 import type { Requests } from './requests.ts';
+import { isNotDeployed, uploadDeployment } from './upload.ts';
 
 /** The deployed workflows and actors of a tenant. */
 export interface TenantCode {
@@ -42,7 +42,7 @@ function pathOf(name: string): string {
 export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
   deploy: async (code) => {
     checkFields('deploy', code, ['name', 'files', 'version', 'code']);
-    return requests.send({ path, body: { ...code, name: code.name ?? 'main' }, holdMs: BUILD_MS });
+    return uploadDeployment(requests, { ...code, name: code.name ?? 'main' }, BUILD_MS);
   },
   deployments: {
     list: async () =>

@@ -1,6 +1,19 @@
 /** The nodes that a client talks to, and the credentials that it sends to them. */
-import { errorIn, invalidArgument, refuseUnknown, SkeinHttpError } from './http-error.ts';
+import { defaultFetch } from './default-fetch.ts';
+import {
+  errorIn,
+  invalidArgument,
+  isForeign,
+  refuseUnknown,
+  SkeinHttpError,
+} from './http-error.ts';
 import { TENANT_HEADER } from './protocol.ts';
+import {
+  REDIRECTS_MAX,
+  redirectedBase,
+  refusesIdInQuery,
+  withIdInQuery,
+} from './request-target.ts';
 
 /** The options of {@link SkeinClient}. */
 export interface ClientOptions {
@@ -8,7 +21,7 @@ export interface ClientOptions {
   readonly url: string;
   /** An API key from `skein keys create`. It determines the tenant and the role. */
   readonly key: string;
-  /** Defaults to the global `fetch`. */
+  /** Defaults to the global `fetch`, or in Node.js to the proxy that `HTTPS_PROXY` or `HTTP_PROXY` names. */
   readonly fetch?: typeof globalThis.fetch;
 }
 
@@ -33,7 +46,7 @@ export interface ConnectionOptions {
    * defaults to WebSockets and falls back to server-sent events, which are the default elsewhere.
    */
   readonly transport?: 'sse' | 'websocket';
-  /** Defaults to the global `fetch`. */
+  /** Defaults to the global `fetch`, or in Node.js to the proxy that `HTTPS_PROXY` or `HTTP_PROXY` names. */
   readonly fetch?: typeof globalThis.fetch;
 }
 
@@ -56,6 +69,7 @@ export interface OpenStream {
   readonly close: () => void;
 }
 
+const NO_CONTENT = 204;
 const TOKENS_CACHED = 1_000;
 /** A token function that returns this many unusable tokens in a row is not asked again. */
 const TOKEN_ATTEMPTS = 3;
@@ -68,6 +82,13 @@ export class Connection {
   /** The open subscriptions, each with its node and the time of its last message. */
   readonly streams = new Set<OpenStream>();
   #current = { index: 0 };
+  #learned = {
+    hasReachedSkein: false,
+    /** The HTTPS URLs to which proxies have redirected the given ones. */
+    upgrades: new Map<string, string>(),
+    /** The URLs whose answers arrive with the `Cache-Control` that Skein sets. */
+    marked: new Set<string>(),
+  };
 
   constructor(options: ConnectionOptions) {
     refuseUnknown('SkeinClient', options, ['url', 'key', 'tenant', 'token', 'transport', 'fetch']);
@@ -91,12 +112,28 @@ export class Connection {
   forTenant(tenant: string): Connection {
     const connection = new Connection({ ...this.#options, tenant });
     connection.#current = this.#current;
+    connection.#learned = this.#learned;
     return connection;
   }
 
   /** The node to use next. */
   get url(): string {
     return this.urls[this.#current.index] ?? '';
+  }
+
+  /** Whether Skein has answered any request. If not, the URL may be wrong. */
+  get hasReachedSkein(): boolean {
+    return this.#learned.hasReachedSkein;
+  }
+
+  /** Records an answer that did not pass through `sendTo`. */
+  markReached(): void {
+    this.#learned.hasReachedSkein = true;
+  }
+
+  /** Returns the base URL at which a node is reached, after any redirect to HTTPS. */
+  baseOf(url: string): string {
+    return this.#learned.upgrades.get(url) ?? url;
   }
 
   /** Moves to the next node, unless a concurrent request has done so already. */
@@ -141,7 +178,21 @@ export class Connection {
 
   /** Sends a request to one node. Rejects with a `SkeinHttpError`, or with the error of `fetch`. */
   async sendTo(url: string, credential: string, request: HttpRequest): Promise<Response> {
-    const { fetch = globalThis.fetch, tenant } = this.#options;
+    const path = withIdInQuery(request.path);
+    try {
+      return await this.#exchange(url, credential, { ...request, path });
+    } catch (thrown) {
+      const isOldNode =
+        path !== request.path &&
+        thrown instanceof SkeinHttpError &&
+        refusesIdInQuery({ code: thrown.code, detail: thrown.message });
+      if (!isOldNode) throw thrown;
+      return this.#exchange(url, credential, request);
+    }
+  }
+
+  async #exchange(url: string, credential: string, request: HttpRequest): Promise<Response> {
+    const { fetch = defaultFetch, tenant } = this.#options;
     const { path, body, signal = null } = request;
     const headers = {
       authorization: `Bearer ${credential}`,
@@ -149,9 +200,44 @@ export class Connection {
       ...request.headers,
     };
     const post = body === undefined ? {} : { method: 'POST', body };
-    const response = await fetch(`${url}${path}`, { headers, signal, ...post });
-    if (response.ok) return response;
-    throw await errorIn(response);
+    for (let base = this.baseOf(url), redirects = 0; ; redirects++) {
+      // `fetch` itself would follow a redirect with a GET, and without the credential.
+      const response = await fetch(`${base}${path}`, {
+        headers,
+        signal,
+        redirect: 'manual',
+        ...post,
+      });
+      const next = redirectedBase(base, path, response.status, response.headers.get('location'));
+      if (next === undefined || redirects === REDIRECTS_MAX)
+        return this.#checked(base, response, body);
+      await response.body?.cancel();
+      if (/^http:/i.test(base) && next.startsWith('https:')) this.#learned.upgrades.set(url, next);
+      base = next;
+    }
+  }
+
+  async #checked(base: string, response: Response, sent: string | undefined): Promise<Response> {
+    const answer = response.ok ? await this.#ownAnswer(base, response) : undefined;
+    const error = answer ? undefined : await errorIn(response, base, sent);
+    if (!isForeign(error)) this.markReached();
+    if (answer) return answer;
+    throw error;
+  }
+
+  /** Returns undefined for a success that is not from Skein, such as a proxy's maintenance page. */
+  async #ownAnswer(base: string, response: Response): Promise<Response | undefined> {
+    const { headers, status } = response;
+    const type = headers.get('content-type') ?? '';
+    if (status === NO_CONTENT || type.startsWith('text/event-stream')) return response;
+    const { marked } = this.#learned;
+    if (headers.get('cache-control')?.includes('no-store')) {
+      if (type.startsWith('application/json')) marked.add(base);
+    } else if (marked.has(base)) return undefined;
+    if (type.startsWith('application/json')) return response;
+    // A program's own `fetch` may leave out the type.
+    const text = await response.text();
+    return /^\s*(?:\{|(?:id|event|data):)/.test(text) ? new Response(text, response) : undefined;
   }
 
   /** Sends a request to the current node. If it is safe to repeat, each other node is tried once. */
@@ -178,8 +264,7 @@ export class Connection {
 
 /** An error of a proxy does not tell whether the node has acted on the request. */
 function withoutRetryAdvice(thrown: unknown): unknown {
-  if (!(thrown instanceof SkeinHttpError) || thrown.code !== 'HTTP_STATUS') return thrown;
-  return Object.assign(thrown, { retryable: false });
+  return isForeign(thrown) ? Object.assign(thrown, { retryable: false }) : thrown;
 }
 
 const nameOf = ({ kind, key }: ActorAddress): string => `${kind}/${key}`;
@@ -197,7 +282,8 @@ function checkedToken(token: unknown): string {
 
 /** Returns whether another node may succeed where this error occurred. */
 export const isNodeFailure = (thrown: unknown): boolean =>
-  !(thrown instanceof SkeinHttpError) || (thrown.retryable && thrown.status >= 500);
+  !(thrown instanceof SkeinHttpError) ||
+  (thrown.retryable && (thrown.status >= 500 || (isForeign(thrown) && thrown.status !== 429)));
 
 /** Node.js gives these causes for a request that has not left the client. A browser gives none. */
 const NOT_CONNECTED: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN']);

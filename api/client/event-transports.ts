@@ -1,7 +1,9 @@
 /** Reads the messages of one subscription, from server-sent events or from a WebSocket. */
 import { createParser } from 'eventsource-parser';
+import { proxyOfUrl } from '../../host/proxy-agent.ts';
 import type { Connection } from './connection.ts';
 import { type SubscriptionMessage, WEBSOCKET_PROTOCOL } from './protocol.ts';
+import { refusesIdInQuery, withIdInQuery } from './request-target.ts';
 
 /** A WebSocket has no backpressure. It is closed at this backlog, and reopened once that is read. */
 const BACKLOG_CHARACTERS = 4 * 1024 * 1024;
@@ -19,17 +21,38 @@ type Messages = AsyncGenerator<readonly SubscriptionMessage[], void, undefined>;
 /** Yields batches of messages until the connection ends. A refused request rejects as `Connection.sendTo` does. */
 export async function* readMessages(connection: Connection, request: StreamRequest): Messages {
   const { transport } = connection;
+  const url = connection.baseOf(request.url);
   const isBrowser = 'document' in globalThis || 'WorkerGlobalScope' in globalThis;
-  if (transport === 'websocket' || (transport === undefined && isBrowser)) {
+  const prefersWebSocket = transport === 'websocket' || (transport === undefined && isBrowser);
+  // The WebSocket of Node.js cannot use a forward proxy.
+  if (prefersWebSocket && !proxyOfUrl(url)) {
     let hasMessages = false;
-    for await (const messages of fromWebSocket(request)) {
+    for await (const messages of fromAnyRelease({ ...request, url })) {
       hasMessages = true;
+      connection.markReached();
       yield messages;
     }
-    // A proxy may not pass WebSockets.
-    if (hasMessages || transport === 'websocket') return;
+    if (hasMessages) return;
+    // A WebSocket neither follows a redirect nor says who has refused it, but a request does.
+    if (transport === 'websocket') {
+      if (!connection.hasReachedSkein)
+        await (await connection.sendTo(request.url, request.credential, request)).body?.cancel();
+      return;
+    }
   }
+  // A proxy may not pass WebSockets.
   yield* fromEventStream(connection, request);
+}
+
+/** Opens the WebSocket again with the ID in its path, if the node does not take it in the query. */
+async function* fromAnyRelease(request: StreamRequest): Messages {
+  const path = withIdInQuery(request.path);
+  for await (const messages of fromWebSocket({ ...request, path })) {
+    const [first] = messages;
+    if (path !== request.path && first && 'error' in first && refusesIdInQuery(first.error))
+      return yield* fromWebSocket(request);
+    yield messages;
+  }
 }
 
 async function* fromEventStream(connection: Connection, request: StreamRequest): Messages {

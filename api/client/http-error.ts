@@ -2,6 +2,8 @@
 
 import { nearest } from '../../contracts/text/nearest.ts';
 import { stringifyJson } from '../../contracts/values/stringify-json.ts';
+import { CONTENT_TOO_LARGE, describeForeign } from './foreign-answers.ts';
+import type { ProblemFields } from './protocol.ts';
 
 /** An error response from the HTTP API, or the error of a failed run. */
 export class SkeinHttpError extends Error {
@@ -60,13 +62,41 @@ export class SkeinHttpError extends Error {
   }
 }
 
-/** Reads the error of a failed response, which may come from a proxy and not from Skein. */
-export async function errorIn(response: Response): Promise<SkeinHttpError> {
-  const { status, statusText: detail } = response;
+/** Returns whether an error stands for an answer of a proxy or another server. */
+export const isForeign = (thrown: unknown): thrown is SkeinHttpError =>
+  thrown instanceof SkeinHttpError && foreignErrors.has(thrown);
+
+/** A run can fail with the code HTTP_STATUS too, so the code does not identify these errors. */
+const foreignErrors = new WeakSet<SkeinHttpError>();
+
+/** Reads the error of a response that has failed or is not from Skein. `sent` is the body of the request. */
+export async function errorIn(
+  response: Response,
+  url: string,
+  sent?: string,
+): Promise<SkeinHttpError> {
+  const { status, statusText, headers } = response;
   const problem = await response.json().catch(() => undefined);
-  const fallback = { code: 'HTTP_STATUS', status, detail, retryable: status >= 500 };
-  const retryAfterMs = status === 429 ? Number(response.headers.get('retry-after')) * 1_000 : 0;
-  return new SkeinHttpError({ ...fallback, retryAfterMs, ...(problem as object) });
+  const retryAfterMs = status === 429 ? Number(headers.get('retry-after')) * 1_000 : 0;
+  if (!response.ok && isProblem(problem))
+    return new SkeinHttpError({ retryAfterMs, ...problem, status });
+  const reason = describeForeign({ status, statusText, location: headers.get('location'), sent });
+  const error = new SkeinHttpError({
+    code: 'HTTP_STATUS',
+    status,
+    detail: `at ${url}, ${reason}`,
+    retryable: status !== CONTENT_TOO_LARGE,
+    retryAfterMs,
+  });
+  foreignErrors.add(error);
+  return error;
+}
+
+/** Gateways send JSON errors too, but not with these fields. */
+function isProblem(value: unknown): value is ProblemFields {
+  if (typeof value !== 'object' || value === null) return false;
+  const { code, retryable } = value as Partial<ProblemFields>;
+  return typeof code === 'string' && typeof retryable === 'boolean';
 }
 
 export const invalidArgument = (name: string, found: string, expected: string): SkeinHttpError =>

@@ -36,3 +36,6 @@ export const TENANT_HEADER = 'skein-tenant';
 
 /** The value of the header `Prefer` with which a client asks only for the ID of what it has created. */
 export const MINIMAL_ANSWER = 'return=minimal';
+
+/** Stands for `{id}` in a path if the query has the parameter `id`. */
+export const ID_IN_QUERY = '-';

@@ -8,6 +8,7 @@ import {
 } from './connection.ts';
 import { readMessages, type StreamRequest } from './event-transports.ts';
 import { refuseUnknown, SkeinHttpError } from './http-error.ts';
+import { Patience } from './patience.ts';
 import type { StreamEnd } from './protocol.ts';
 import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
 
@@ -47,6 +48,7 @@ export async function* subscribe<Event>(
   const { address } = source;
   const { signal, onStatus } = options;
   const progress: Progress = { after: options.after, hasOpened: false, refusals: 0 };
+  const patience = new Patience(connection);
   for (let failures = 0; !signal?.aborted; ) {
     const { url } = connection;
     const attempt = new AbortController();
@@ -73,6 +75,7 @@ export async function* subscribe<Event>(
         connection.discard(address, pending);
       else if (refusal && !refusal.retryable && !isRestart) throw refusal;
       else connection.failOver(url);
+      patience.check(error);
       onStatus?.({ isConnected: false, error });
     } finally {
       signal?.removeEventListener('abort', close);

@@ -1,6 +1,5 @@
 /** The client with which commands reach the HTTP API of a node on another machine. */
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { createParser } from 'eventsource-parser';
 import {
@@ -13,7 +12,9 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import { realPorts } from '../../host/index.ts';
+import { proxyOfUrl, realPorts, requestVia } from '../../host/index.ts';
+import { CONTENT_TOO_LARGE, describeForeign } from '../client/foreign-answers.ts';
+import { REDIRECTS_MAX, redirectedBase } from '../client/request-target.ts';
 import { REMOTE_CONTROL_PATH } from './protocol.ts';
 
 export interface RemoteApiOptions {
@@ -50,9 +51,12 @@ const HINTS: readonly (readonly [RegExp, (message: string) => string])[] = [
 export class RemoteApi {
   readonly url: string;
   readonly #options: RemoteApiOptions;
+  /** Differs from `url` after a redirect to HTTPS. */
+  #base: string;
 
   constructor(options: RemoteApiOptions) {
     this.url = options.url;
+    this.#base = options.url;
     this.#options = options;
   }
 
@@ -123,8 +127,9 @@ export class RemoteApi {
     read: (response: IncomingMessage) => Promise<Result<T>>,
   ): Promise<Result<T>> {
     try {
-      const response = await this.#send(method, path, body, options);
+      const response = await this.#follow(method, path, body, options);
       const { statusCode = 0 } = response;
+      if (statusCode === CONTENT_TOO_LARGE) return this.#tooLarge(response, body);
       const isSuccess = statusCode >= 200 && statusCode < 300;
       return await (isSuccess ? read(response) : this.failureOf(response));
     } catch (thrown) {
@@ -132,22 +137,42 @@ export class RemoteApi {
     }
   }
 
-  #send(
+  /** Repeats a redirected request with its method, if that sends the key to no other host. */
+  async #follow(
     method: string,
     path: string,
     body: string | undefined,
+    options: SendOptions,
+  ): Promise<IncomingMessage> {
+    for (let base = this.#base, redirects = 0; ; redirects++) {
+      const response = await this.#send(method, `${base}${path}`, body, options);
+      const next = redirectedBase(base, path, response.statusCode ?? 0, response.headers.location);
+      if (next === undefined || redirects === REDIRECTS_MAX) return response;
+      response.destroy();
+      if (base.startsWith('http:') && next.startsWith('https:')) this.#base = next;
+      base = next;
+    }
+  }
+
+  #send(
+    method: string,
+    url: string,
+    body: string | undefined,
     { onSent, signal }: SendOptions,
   ): Promise<IncomingMessage> {
-    const { url } = this;
     const credentials = this.credentials();
     const headers = {
       ...credentials.headers,
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
     };
     const isSecure = url.startsWith('https:');
-    const request = isSecure ? httpsRequest : httpRequest;
     return new Promise((resolve, reject) => {
-      const sent = request(`${url}${path}`, { ...credentials, method, headers, signal }, resolve);
+      const sent = requestVia(
+        proxyOfUrl(url),
+        url,
+        { ...credentials, method, headers, signal },
+        resolve,
+      );
       const timeout = realPorts.timers.after(CONNECT_MS, () =>
         sent.destroy(new Error(`no connection within ${CONNECT_MS / 1_000} s`)),
       );
@@ -168,10 +193,24 @@ export class RemoteApi {
   }
 
   #notSkein(response: IncomingMessage): Failure {
-    response.destroy();
-    const { statusCode, statusMessage } = response;
-    return this.unreachable(`a proxy or another server answered ${statusCode} ${statusMessage}`);
+    return this.unreachable(discard(response));
   }
+
+  /** A repeat would be refused too, so this is no outage. */
+  #tooLarge(response: IncomingMessage, sent: string | undefined): Failure {
+    const message = `at ${this.url}, ${discard(response, sent)}`;
+    return {
+      ok: false,
+      error: errorOf({ code: 'ARGUMENT_INVALID', detail: message, retryable: false }),
+    };
+  }
+}
+
+/** Closes an answer that is not from Skein, and describes it. */
+function discard(response: IncomingMessage, sent?: string): string {
+  response.destroy();
+  const { statusCode: status = 0, statusMessage: statusText = '', headers } = response;
+  return describeForeign({ status, statusText, location: headers.location, sent });
 }
 
 interface Problem {

@@ -39,6 +39,8 @@ export interface Problem {
   readonly file?: string;
 }
 
+/** A proxy closes a response that is silent for too long, which is 60 s in nginx. */
+const HEARTBEAT_MS = 15_000;
 const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
 
 const TITLES: Readonly<Record<number, string>> = {
@@ -163,11 +165,20 @@ export async function sendEventData(
   response: ServerResponse,
   lines: AsyncIterable<string>,
 ): Promise<void> {
-  response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+  response.writeHead(200, {
+    'content-type': 'text/event-stream',
+    'cache-control': 'no-store',
+    'x-accel-buffering': 'no',
+  });
+  const beat = (): void => {
+    if (!response.writableEnded) response.write(': waiting\n\n');
+    heartbeat = realPorts.timers.after(HEARTBEAT_MS, beat);
+  };
+  let heartbeat = realPorts.timers.after(HEARTBEAT_MS, beat);
   const events = async function* () {
     for await (const data of lines) yield `data: ${data}\n\n`;
   };
-  await pipeline(events, response);
+  await pipeline(events, response).finally(() => heartbeat.cancel());
 }
 
 export function sendConsoleFile(response: ServerResponse, file: ConsoleFile): void {

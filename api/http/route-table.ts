@@ -1,6 +1,8 @@
 /** Finds the routes of a path. Paths are compared undecoded, so that each route has one spelling. */
 import type { IncomingMessage } from 'node:http';
 import { unescape as decodeLeniently } from 'node:querystring';
+import { failure, type Result, refuseUndecodable, success } from '../../contracts/index.ts';
+import { ID_IN_QUERY } from '../client/protocol.ts';
 
 const ID = '{id}';
 /** The limit on `{id}` in a path, in characters before decoding. */
@@ -58,9 +60,7 @@ function idIn(path: string, { before, after }: Entry<unknown>): string | undefin
   if (path.length <= before.length + after.length) return undefined;
   if (!path.startsWith(before) || !path.endsWith(after)) return undefined;
   const id = path.slice(before.length, path.length - after.length);
-  return id.length <= (before === '/v1/runs/' ? RUN_ID_MAX : ID_MAX) && !id.includes('/')
-    ? id
-    : undefined;
+  return id.length <= idLengthMax(before) && !id.includes('/') ? id : undefined;
 }
 
 /** Returns the path of a request, without its query. */
@@ -68,3 +68,30 @@ export function pathOf({ url = '/' }: IncomingMessage): string {
   const queryAt = url.indexOf('?');
   return queryAt < 0 ? url : url.slice(0, queryAt);
 }
+
+/**
+ * Returns the ID that a request names. If its path has the placeholder, the ID is the query's `id`, which
+ * is then removed from the request's URL. Proxies decode a path, and so break an ID that contains `/`.
+ */
+export function takeId(request: IncomingMessage, { id }: Match<unknown>): Result<string> {
+  if (id !== ID_IN_QUERY) return success(id);
+  const path = pathOf(request);
+  const parameters = (request.url ?? '').slice(path.length + 1).split('&');
+  const at = parameters.findIndex((each) => each.startsWith('id='));
+  if (at < 0) return success(id);
+  const text = parameters[at]?.slice('id='.length) ?? '';
+  const lengthMax = idLengthMax(path);
+  const taken = decodeLeniently(text.replaceAll('+', ' '));
+  // Handlers put the ID into paths of their own, where a dot segment would name another route.
+  if (text.length > lengthMax || /^\.{0,2}$/.test(taken))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'id',
+      found: JSON.stringify(text.slice(0, 100)),
+      expected: `an ID of 1 to ${lengthMax} characters when it is encoded, other than "." and ".."`,
+    });
+  const rest = parameters.toSpliced(at, 1).join('&');
+  request.url = rest === '' ? path : `${path}?${rest}`;
+  return refuseUndecodable(text, 'id') ?? success(taken);
+}
+
+const idLengthMax = (path: string): number => (path.startsWith('/v1/runs/') ? RUN_ID_MAX : ID_MAX);

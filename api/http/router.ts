@@ -48,7 +48,7 @@ import { type ApiRequest, EventData, type Operation, type Session } from './oper
 import { operationsWith } from './operations.ts';
 import { RequestLimits } from './request-limits.ts';
 import { sendConsoleFile, sendEventData, sendJson, sendProblem } from './responses.ts';
-import { pathOf, RouteTable } from './route-table.ts';
+import { pathOf, RouteTable, takeId } from './route-table.ts';
 import { EventStreams } from './run-events-sse.ts';
 import { READ_RUN_STREAM } from './run-streams.ts';
 import { serveEventStream } from './subscription-sse.ts';
@@ -352,7 +352,8 @@ export function createRouter(options: RouterOptions): Router {
     const { role, takesToken, handle } = found.route;
     if (scope && !takesToken) return outOfScope(scope, `${method} ${found.route.path}`);
     if (!hasRole(has, role)) return failure('ROLE_MISSING', { role, has });
-    return handle(response, session, found.id);
+    const id = takeId(response.req, found);
+    return id.ok ? handle(response, session, id.value) : id;
   }
 
   const onRequest: RequestListener = async (request, response) => {
@@ -378,12 +379,14 @@ export function createRouter(options: RouterOptions): Router {
     if (!identified.ok) return identified;
     const found = socketRoutes.find(request.method, pathOf(request));
     invariant(found !== undefined, 'only a subscription is upgraded');
-    const { route, id } = found;
+    const { route } = found;
+    const id = takeId(request, found);
+    if (!id.ok) return id;
     const validated = await route.validate(request, { mostBytes: 0, take: () => undefined });
     if (!validated.ok) return validated;
     const caller = identified.value;
     const session = { caller, node, quotas, dataDir, signal: subscriber.signal };
-    const checked = requestOf(route, session, id, validated.value);
+    const checked = requestOf(route, session, id.value, validated.value);
     const allowed = await route.handle(checked as ApiRequest<never, never>);
     if (!allowed.ok) return allowed;
     const target = allowed.value as SubscriptionTarget;

@@ -61,6 +61,7 @@ export class EventStreams {
       if (!response.headersSent) {
         response.writeHead(200, {
           'content-type': 'text/event-stream',
+          'x-accel-buffering': 'no',
           'cache-control': 'no-store',
         });
         response.write('retry: 1000\n\n');

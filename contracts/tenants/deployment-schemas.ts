@@ -2,7 +2,10 @@
 import Type from 'typebox';
 import { LIMITS } from '../limits.ts';
 import { closed } from '../validation/check.ts';
-import { DEPLOYMENT_NAME, DEPLOYMENT_VERSION } from './deployment.ts';
+import { DEPLOYMENT_NAME, DEPLOYMENT_PART_LENGTH, DEPLOYMENT_VERSION } from './deployment.ts';
+
+/** Base64 makes the largest upload a third longer. */
+const PARTS_MAX = Math.ceil((LIMITS.deploymentBytes * 4) / 3 / DEPLOYMENT_PART_LENGTH);
 
 /** The schema of `NAME@VERSION` in the start of a run. */
 export const DeploymentIdSchema = Type.String({
@@ -42,6 +45,31 @@ export const DeployRequestSchema = Type.Object(
           'As in the file of `skein workflows pack`. A stored version needs none, which is how to roll back.',
       }),
     ),
+    part: Type.Optional(
+      Type.Object(
+        {
+          hash: Type.String({
+            pattern: '^[0-9a-f]{64}$',
+            description: 'The SHA-256 of the joined texts.',
+            examples: ['0'.repeat(64)],
+          }),
+          count: Type.Integer({ minimum: 1, maximum: PARTS_MAX }),
+          index: Type.Integer({ minimum: 0 }),
+          text: Type.String({ maxLength: DEPLOYMENT_PART_LENGTH, pattern: '^[A-Za-z0-9+/=]*$' }),
+        },
+        {
+          ...closed,
+          description:
+            'For a proxy that limits bodies: a piece of the base64 of the JSON `{ code }` or `{ files }`. Every part but the last is answered with DEPLOYMENT_NOT_FOUND.',
+        },
+      ),
+    ),
   },
+  closed,
+);
+
+/** What the parts of an upload contain together. */
+export const DeployContentSchema = Type.Object(
+  { code: DeployRequestSchema.properties.code, files: DeployRequestSchema.properties.files },
   closed,
 );

@@ -57,3 +57,15 @@ export function parseDeployment(text: string): DeploymentVersion {
   const [name = '', version = ''] = text.split('@');
   return { name, version };
 }
+
+/** The most characters of a part of an upload. A request with one is well below nginx's limit of 1 MiB. */
+export const DEPLOYMENT_PART_LENGTH = 512_000;
+
+/** One part of an upload that is too large for a proxy. */
+export interface DeploymentPart {
+  /** The SHA-256 of the texts of all parts, in hexadecimal. */
+  readonly hash: string;
+  readonly count: number;
+  readonly index: number;
+  readonly text: string;
+}

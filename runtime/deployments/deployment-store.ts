@@ -59,11 +59,23 @@ export class DeploymentStore {
     code: string,
     names: DefinedNames,
   ): Promise<void> {
-    for (const [at, key] of chunkKeysOf(upload).entries()) {
-      const chunk = code.slice(at * CHUNK_LENGTH, (at + 1) * CHUNK_LENGTH);
+    await this.writeChunks(tenant, upload, { first: 0, count: upload.chunks }, code);
+    valueIn(await this.#values.put(spaceOf(tenant), upload.id, names));
+  }
+
+  /** Spreads a text over some of an upload's chunks. Those that it does not reach are empty. */
+  async writeChunks(
+    tenant: string,
+    upload: Upload,
+    { first, count }: { readonly first: number; readonly count: number },
+    text: string,
+  ): Promise<void> {
+    for (const [at, key] of chunkKeysOf(upload)
+      .slice(first, first + count)
+      .entries()) {
+      const chunk = text.slice(at * CHUNK_LENGTH, (at + 1) * CHUNK_LENGTH);
       valueIn(await this.#values.put(spaceOf(tenant), key, chunk));
     }
-    valueIn(await this.#values.put(spaceOf(tenant), upload.id, names));
   }
 
   /** Returns undefined if the code has been deleted. */

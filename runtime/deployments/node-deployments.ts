@@ -2,6 +2,7 @@
 import {
   type BuiltDeployment,
   canonicalJson,
+  type DeploymentPart,
   type DeploymentSummary,
   type DeploymentVersion,
   type Failure,
@@ -42,6 +43,7 @@ import {
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
 import { chunksIn, type DeploymentStore } from './deployment-store.ts';
+import { reserveParts, storePart } from './upload-parts.ts';
 import { addKinds, refuseFull } from './upload-quotas.ts';
 
 /** A connected replica, with the `NAME@VERSION` that it runs. */
@@ -67,6 +69,7 @@ export interface DeployRequest {
   readonly version?: string;
   readonly files?: SourceFiles;
   readonly code?: string;
+  readonly part?: DeploymentPart;
   readonly keepsCurrent?: boolean;
   readonly access: ToolAccess;
   /** The code is a customer's, so its new actor kinds go to the shared type. */
@@ -97,6 +100,9 @@ export interface NodeDeploymentsParts {
 /** An upload that has not finished after this time is deleted. */
 export const UPLOAD_MS_MAX = 600_000;
 
+/** The parts of an upload are deleted this long after the latest one. */
+const PARTS_KEPT_MS = 180_000;
+
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
   /** The tenants whose catalogs this node has changed, until they have nothing left to delete. */
@@ -118,7 +124,9 @@ export class NodeDeployments {
     const { keepsCurrent, access } = request;
     const guard = this.#parts.tenants?.guardAgainstDeletion(tenant);
     return resultOf(async () => {
-      const id = await this.#uploads.take(tenant, () => this.#store(tenant, request, guard));
+      const id = await this.#uploads.take(tenant, async () =>
+        this.#store(tenant, await this.#joined(tenant, request, guard), guard),
+      );
       const running = [formatDeployment(id), ...this.#running(tenant)];
       const catalog = await this.#change(tenant, async (catalog) => {
         if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
@@ -212,6 +220,23 @@ export class NodeDeployments {
       if (deploymentIn(catalog, from.name)?.current === from.version)
         await this.#follow(tenant, catalog, from.name, running);
     });
+  }
+
+  /** Returns the request with the content of all its parts. Fails with DEPLOYMENT_NOT_FOUND while one is missing. */
+  async #joined(
+    tenant: string,
+    { part, ...request }: DeployRequest,
+    guard?: () => void,
+  ): Promise<DeployRequest> {
+    if (!part) return request;
+    if ((request.code ?? request.files) !== undefined) refuse(invalidUpload('`part` as well'));
+    const { store, ports } = this.#parts;
+    const dueAtMs = Math.floor(ports.clock.wallMs()) + PARTS_KEPT_MS;
+    guard?.();
+    await this.#change(tenant, (catalog) => reserveParts(catalog, part, dueAtMs));
+    const content = await storePart(store, tenant, part);
+    if (!content) refuse(notDeployed({ name: request.name, version: request.version ?? '' }));
+    return { ...request, ...content };
   }
 
   /** Stores the code of a request, if it has any that is new, and returns its version. */

@@ -1,6 +1,7 @@
 /** Serves the tools of an application over a WebSocket. */
 
 import { hostname } from 'node:os';
+import type { WebSocket as TunnelledSocket } from 'ws';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
 import {
   type ServedTool,
@@ -9,6 +10,8 @@ import {
 } from '../../../contracts/runs/tool-protocol.ts';
 import type { Tool, Tools } from '../../../entry/workflow.ts';
 import { inEmptyContext } from '../../../host/async-context.ts';
+import { proxyOfUrl, webSocketAgent } from '../../../host/proxy-agent.ts';
+import { ProxyError } from '../../../host/proxy-settings.ts';
 import { describeFunction } from '../../../runs/code/describe-function.ts';
 import type { Connection } from '../../client/connection.ts';
 import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
@@ -62,6 +65,12 @@ export async function serveTools(
       'Node.js 22 or newer, which has WebSocket',
     );
   const { urls } = connection;
+  // The WebSocket of Node.js cannot use a forward proxy. A redirect may lead to one.
+  const mayUseProxy = urls.some(
+    (each) => proxyOfUrl(each) ?? proxyOfUrl(each.replace(/^http:/i, 'https:')),
+  );
+  const Tunnelled = mayUseProxy ? (await import('ws')).WebSocket : undefined;
+  let socketError: Error | undefined;
   const welcomed = Promise.withResolvers<void>();
   const deadlineMs = performance.now() + options.timeoutMs;
   let hasConnected = false;
@@ -74,7 +83,7 @@ export async function serveTools(
     if (!isLate && !isRefused && failures % REPORTS.every !== REPORTS.first) return;
     const error = refusal
       ? new SkeinHttpError(refusal)
-      : await explain(connection, url(), options.key);
+      : await explain(connection, url(), options.key, socketError);
     if (!hasConnected && (isLate || !error.retryable)) welcomed.reject(error);
     else report(options, error);
   };
@@ -88,7 +97,12 @@ export async function serveTools(
         backoffMs,
         open: (events) => {
           turn++;
-          return openSocket(url(), options.key, events);
+          return openSocket(connection.baseOf(url()), options.key, Tunnelled, {
+            ...events,
+            onError: (error) => {
+              socketError = error;
+            },
+          });
         },
         execute: (request, controls) => inEmptyContext(() => execute(options, request, controls)),
         onFailure,
@@ -150,25 +164,44 @@ function printError({ message, cause }: Error): void {
 function openSocket(
   url: string,
   key: string,
-  { onOpen, onMessage, onClose }: SocketEvents,
+  Tunnelled: typeof TunnelledSocket | undefined,
+  {
+    onOpen,
+    onMessage,
+    onClose,
+    onError,
+  }: SocketEvents & { readonly onError: (error: Error) => void },
 ): ReplicaSocket {
   const address = `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
-  const socket = new WebSocket(address, { headers: { authorization: `Bearer ${key}` } });
+  const headers = { authorization: `Bearer ${key}` };
+  const agent = webSocketAgent(url);
+  const socket =
+    agent && Tunnelled
+      ? new Tunnelled(address, { headers, agent, perMessageDeflate: false }).on('error', onError)
+      : new WebSocket(address, { headers });
   socket.onopen = onOpen;
-  socket.onmessage = ({ data }) => onMessage(String(data));
+  socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
   socket.onerror = onClose;
   socket.onclose = onClose;
   return { send: (text) => socket.send(text), close: () => socket.close() };
 }
 
 /** A WebSocket does not say why it has failed, but an ordinary request does. */
-async function explain(connection: Connection, url: string, key: string): Promise<SkeinHttpError> {
+async function explain(
+  connection: Connection,
+  url: string,
+  key: string,
+  socketError: Error | undefined,
+): Promise<SkeinHttpError> {
   const request = { path: '/v1/replicas', signal: AbortSignal.timeout(PROBE_MS) };
   const reason = await connection
     .sendTo(url, key, request)
     .then((response) => response.text())
     .then(
-      () => 'answers requests but accepts no WebSocket; a proxy must pass on the Upgrade header',
+      () =>
+        socketError instanceof ProxyError
+          ? `accepts no WebSocket: ${socketError.message}`
+          : 'answers requests but accepts no WebSocket; a proxy must pass on the Upgrade header',
       (thrown: unknown) => (thrown instanceof SkeinHttpError ? thrown : 'is unreachable'),
     );
   if (typeof reason !== 'string') return reason;

@@ -4,7 +4,11 @@ import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import { SkeinClient, SkeinHttpError } from 'skein/client';
 import { parseJson } from '../../../contracts/values/parse-json.ts';
 
-const KEY = 'skein-key';
+/** Behind a proxy, the console and the API can have a path prefix. */
+const PREFIX = location.pathname.replace(/\/[^/]*$/, '');
+export const API_URL = `${location.origin}${PREFIX}`;
+/** Clusters under different prefixes of one origin must not get each other's keys. */
+const KEY = `skein-key${PREFIX}`;
 
 /**
  * Takes the key from the link that `npm start` prints. A URL fragment is never sent to a server,
@@ -20,7 +24,7 @@ function keyIn(hash: string): string | undefined {
 }
 
 const ANSWER_MS = 150;
-const otherTabs = new BroadcastChannel('skein-key');
+const otherTabs = new BroadcastChannel(KEY);
 let onKey: (key?: string) => void = () => undefined;
 otherTabs.onmessage = ({ data }: MessageEvent<'who' | 'out' | { readonly key: string }>) => {
   const key = sessionStorage.getItem(KEY);
@@ -49,7 +53,7 @@ export async function clientOf(): Promise<SkeinClient | undefined> {
   if (key === undefined) return undefined;
   sessionStorage.setItem(KEY, key);
   const tenant = new URLSearchParams(location.search).get('tenant') || undefined;
-  return new SkeinClient({ url: location.origin, key, tenant });
+  return new SkeinClient({ url: API_URL, key, tenant });
 }
 
 /** Logs in with a key, or with null logs out in all tabs. */

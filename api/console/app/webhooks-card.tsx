@@ -1,7 +1,7 @@
 /** The tenant's webhooks, with the event that each publishes. */
 import type { SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
-import { useQuery } from './session.ts';
+import { API_URL, useQuery } from './session.ts';
 
 const EVERY_MS = 10_000;
 
@@ -32,7 +32,7 @@ export function WebhooksCard({ client }: { client: SkeinClient }) {
                   {!hasSecret && <small class="waits">no secret: refuses every request</small>}
                 </td>
                 <td data-name="URL" class="names wraps">
-                  <code>{new URL(url, location.origin).href}</code>
+                  <code>{url.startsWith('/') ? `${API_URL}${url}` : url}</code>
                 </td>
               </tr>
             ))}

@@ -2,6 +2,7 @@
 import { WebSocket } from 'ws';
 import type { RemoteApi } from '../../../api/index.ts';
 import { type ByteStream, type Failure, type Result, success } from '../../../contracts/index.ts';
+import { webSocketAgent } from '../../../host/index.ts';
 import { WORKER_PATH } from '../protocol.ts';
 import { CHUNK_BYTES } from '../websocket-stream.ts';
 
@@ -12,6 +13,7 @@ export function connectTo(api: RemoteApi): Promise<Result<ByteStream>> {
   const { promise, resolve } = Promise.withResolvers<Result<ByteStream>>();
   const socket = new WebSocket(`${api.url.replace(/^http/, 'ws')}${WORKER_PATH}`, {
     ...api.credentials(),
+    agent: webSocketAgent(api.url),
     handshakeTimeout: HANDSHAKE_MS,
     maxPayload: CHUNK_BYTES,
     perMessageDeflate: false,
