@@ -12,7 +12,8 @@ type ChunkEvent = Extract<StreamEvent<ChatChunk>, { readonly type: 'item' }>;
 const CHUNK_TYPE =
   /^(?:(?:text|reasoning|tool|source|data)-.+|(?:start|finish|reset)-step|start|finish|abort|error|file|custom|message-metadata)$/;
 /** The client shows the same whether it gets such a chunk once or twice. */
-const REPEATABLE_TYPE = /^(?:start|finish|finish-step|message-metadata|tool-output-.+)$/;
+const REPEATABLE_TYPE =
+  /^(?:start|finish|finish-step|message-metadata|tool-output-.+|tool-approval-response)$/;
 
 const RESTARTED: ChatChunk = {
   type: 'error',
@@ -28,14 +29,17 @@ function isChunk(event: StreamEvent<unknown>): event is ChunkEvent {
 /** Tracks what one client shows. The protocol's `reset-step` can retract only its current step. */
 export class ChatChunks {
   readonly #messageId: string;
+  readonly #isContinued: boolean;
   #shown: ChunkEvent[] = [];
   /** The sequence at which the client's current step began. */
   #stepSequence = 0;
   /** Whether the client has kept the start of a step that was abandoned. */
   #hasSpareStep = false;
 
-  constructor(messageId: string) {
+  /** `isContinued` means that the message has steps of an earlier run. */
+  constructor(messageId: string, isContinued = false) {
     this.#messageId = messageId;
+    this.#isContinued = isContinued;
   }
 
   /** Returns what to send for the next event. */
@@ -63,8 +67,11 @@ export class ChatChunks {
     const lost = this.#shown.filter((event) => !kept.has(event));
     if (lost.length === 0) return [];
     this.#shown = this.#shown.filter((event) => kept.has(event));
-    const earlier = lost.filter(({ sequence }) => sequence < this.#stepSequence);
+    // The client's current step is then that of the earlier run, which must stay.
+    const isInEarlierRun = this.#isContinued && this.#stepSequence === 0;
+    const earlier = lost.filter(({ sequence }) => isInEarlierRun || sequence < this.#stepSequence);
     if (earlier.some(({ payload }) => !REPEATABLE_TYPE.test(payload.type))) return [RESTARTED];
+    if (isInEarlierRun) return [];
     this.#hasSpareStep ||= lost.some(({ sequence }) => sequence === this.#stepSequence);
     const rest = this.#shown.filter(({ sequence }) => sequence > this.#stepSequence);
     return [{ type: 'reset-step' }, ...rest.map(({ payload }) => this.#named(payload))];

@@ -3,6 +3,7 @@ import type { StreamEvent } from '../../contracts/runs/run-stream.ts';
 import { withoutAbandoned } from '../../contracts/runs/stream-reading.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { type ChatChunk, ChatChunks } from './chat-chunks.ts';
+import { type ContinuedMessage, chunksOfMessage } from './chat-continuation.ts';
 import type { Streams } from './streams.ts';
 
 const HEADERS = {
@@ -19,10 +20,22 @@ const lineOf = (chunk: ChatChunk): string => `data: ${JSON.stringify(chunk)}\n\n
 const hasCode = (thrown: unknown, code: string): boolean =>
   thrown instanceof SkeinHttpError && thrown.code === code;
 
+/** The message that a run continues. A client that resumes replaces it, and so needs its beginning too. */
+interface Continuation {
+  readonly message: ContinuedMessage;
+  readonly isResumed: boolean;
+}
+
 /** Returns the response for a run that exists. Cancelling its body stops only the reading. */
-export function chatResponse(streams: Pick<Streams, 'read'>, id: string): Response {
+export function chatResponse(
+  streams: Pick<Streams, 'read'>,
+  id: string,
+  continued?: Continuation,
+): Response {
   const reading = new AbortController();
-  const lines = linesOf(settledEvents(streams, id, reading.signal), new ChatChunks(id));
+  const chunks = new ChatChunks(continued?.message.id ?? id, continued !== undefined);
+  const beginning = continued?.isResumed ? chunksOfMessage(continued.message) : [];
+  const lines = linesOf(beginning, settledEvents(streams, id, reading.signal), chunks);
   const encoder = new TextEncoder();
   const body = new ReadableStream<Uint8Array>({
     start: (controller) => controller.enqueue(encoder.encode(HEARTBEAT)),
@@ -66,9 +79,11 @@ async function* settledEvents(
 }
 
 async function* linesOf(
+  beginning: readonly ChatChunk[],
   events: AsyncIterable<StreamEvent<unknown>>,
   chunks: ChatChunks,
 ): AsyncGenerator<string, void, undefined> {
+  yield* beginning.map(lineOf);
   try {
     for await (const event of events) yield* chunks.of(event).map(lineOf);
   } catch (thrown) {

@@ -5,6 +5,7 @@ import { invalidArgument } from '../client/http-error.ts';
 import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import type { RunView } from '../http/run-views.ts';
 import { activeTrace } from './caller-trace.ts';
+import { continuedMessageIn } from './chat-continuation.ts';
 import { chatResponse, nothingToResume } from './chat-response.ts';
 import { checkFields, checkText, shown } from './options.ts';
 import type { Publication } from './publication.ts';
@@ -70,11 +71,11 @@ export class AppRuns {
       await this.#publication?.redeploy();
       return send();
     });
-    return this.handle(id ?? run.id);
+    return this.handle(id ?? run.id, true);
   }
 
-  /** Implements `App.run`. */
-  handle(id: string): RunHandle {
+  /** Implements `App.run`. `isStarted` marks the handle that `start` returns. */
+  handle(id: string, isStarted = false): RunHandle {
     if (!/^run-[0-9a-f]{16}$/.test(id) && !isCallerId(id))
       throw invalidArgument('id', shown(id), 'the ID of a run, as a string');
     const requests = this.#requests;
@@ -88,8 +89,16 @@ export class AppRuns {
         return this.#results.of(id, options.signal);
       },
       stream: (options) => this.#streams.read(id, options),
-      chatResponse: () =>
-        requests.send({ path }).then(() => chatResponse(this.#streams, id), nothingToResume),
+      chatResponse: async (options = {}) => {
+        checkFields('chatResponse', options, ['resume']);
+        const { resume: isResumed = !isStarted } = options;
+        if (typeof isResumed !== 'boolean')
+          throw invalidArgument('resume', shown(isResumed), 'true or false');
+        return requests.send<RunView>({ path }).then(({ input }) => {
+          const message = continuedMessageIn(decodeValue(input));
+          return chatResponse(this.#streams, id, message && { message, isResumed });
+        }, nothingToResume);
+      },
       createToken: async (options = {}) => {
         checkFields('createToken', options, ['expiresInMs']);
         return requests.send({ path: `${path}/tokens`, body: options });

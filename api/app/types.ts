@@ -76,8 +76,11 @@ export interface RunHandle<Output = unknown> {
   /**
    * Returns the response from which the AI SDK's chat client reads or resumes the UI message chunks that the
    * run emits. It has status 204 if there is no such run.
+   *
+   * If the run's input ends with a message of the assistant, the run continues that message, and `resume` sends its
+   * beginning too. That is the default for a handle from `app.run`, and not for one from `app.start`.
    */
-  chatResponse(): Promise<Response>;
+  chatResponse(options?: { readonly resume?: boolean }): Promise<Response>;
   /** Creates a token with which a browser can read the stream and nothing else. It lasts 15 minutes by default, and at most one hour. */
   createToken(options?: { readonly expiresInMs?: number }): Promise<StreamToken>;
   /** Sends a signal, and resolves when it is durable. */

@@ -1,0 +1,96 @@
+/**
+ * After an approval or a tool of the browser, the AI SDK's client asks for the rest of its last message.
+ * The run that answers emits only that rest, so the beginning comes from the run's input.
+ */
+import type { ChatChunk } from './chat-chunks.ts';
+
+/** A UI message of the assistant. Its parts have a `type` and fields, as chunks do. */
+export interface ContinuedMessage {
+  readonly id: string;
+  readonly metadata?: unknown;
+  readonly parts: readonly ChatChunk[];
+}
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null;
+
+const isContinued = (message: unknown): message is ContinuedMessage =>
+  isRecord(message) &&
+  message.role === 'assistant' &&
+  typeof message.id === 'string' &&
+  Array.isArray(message.parts) &&
+  message.parts.every((part) => isRecord(part) && typeof part.type === 'string');
+
+/** Returns the message that a run continues. Its input, or a field of that, is the chat's messages or the last one. */
+export function continuedMessageIn(input: unknown): ContinuedMessage | undefined {
+  const fields = isRecord(input) && !Array.isArray(input) ? Object.values(input) : [];
+  return [input, ...fields]
+    .map((each): unknown => (Array.isArray(each) ? each.at(-1) : each))
+    .find(isContinued);
+}
+
+/** Returns the chunks from which a client builds the message again. */
+export function chunksOfMessage({ id, metadata, parts }: ContinuedMessage): readonly ChatChunk[] {
+  return [
+    { type: 'start', messageId: id, messageMetadata: metadata },
+    ...parts.flatMap((part, at) => chunksOfPart(part, `${id}-${at}`)),
+  ];
+}
+
+function chunksOfPart(part: ChatChunk, spareId: string): readonly ChatChunk[] {
+  const { type, id = spareId, text, providerMetadata, citations } = part;
+  if (type === 'step-start') return [{ type: 'start-step' }];
+  if (type === 'dynamic-tool' || type.startsWith('tool-')) return chunksOfTool(part);
+  if (type !== 'text' && type !== 'reasoning') return [part];
+  return [
+    { type: `${type}-start`, id },
+    { type: `${type}-delta`, id, delta: text },
+    { type: `${type}-end`, id, providerMetadata, citations },
+  ];
+}
+
+function chunksOfTool(part: ChatChunk): readonly ChatChunk[] {
+  const { type, state, toolCallId, input, providerExecuted, title, toolMetadata } = part;
+  const isDynamic = type === 'dynamic-tool';
+  const call = {
+    toolCallId,
+    toolName: isDynamic ? part.toolName : type.slice('tool-'.length),
+    dynamic: isDynamic || undefined,
+    providerExecuted,
+    providerMetadata: part.callProviderMetadata,
+    title,
+    toolMetadata,
+  };
+  if (state === 'input-available') return [{ type: 'tool-input-available', ...call, input }];
+  // `tool-input-available` would make the browser execute its tool a second time.
+  const chunks: ChatChunk[] = [{ type: 'tool-input-start', ...call }];
+  if (input !== undefined)
+    chunks.push({ type: 'tool-input-delta', toolCallId, inputTextDelta: JSON.stringify(input) });
+  if (isRecord(part.approval)) chunks.push(...chunksOfApproval(toolCallId, part.approval));
+  const result = { toolCallId, providerExecuted, providerMetadata: part.resultProviderMetadata };
+  const { output, preliminary, errorText } = part;
+  if (state === 'output-available')
+    chunks.push({ type: 'tool-output-available', ...result, output: output ?? null, preliminary });
+  if (state === 'output-error') chunks.push({ type: 'tool-output-error', ...result, errorText });
+  if (state === 'output-denied') chunks.push({ type: 'tool-output-denied', toolCallId });
+  return chunks;
+}
+
+function chunksOfApproval(
+  toolCallId: unknown,
+  approval: Readonly<Record<string, unknown>>,
+): readonly ChatChunk[] {
+  const { id: approvalId, approved, reason, signature, isAutomatic, inputSchemaInput } = approval;
+  const request = {
+    type: 'tool-approval-request',
+    toolCallId,
+    approvalId,
+    approvalDescriptor: approval.descriptor,
+    reason: approval.requestReason,
+    inputSchemaInput,
+    isAutomatic,
+    signature,
+  };
+  if (approved === undefined) return [request];
+  return [request, { type: 'tool-approval-response', approvalId, approved, reason }];
+}
