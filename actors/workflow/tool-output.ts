@@ -2,6 +2,7 @@
 import { LIMITS } from '../../contracts/limits.ts';
 import { TOOL_PROTOCOL, type ToolProgress } from '../../contracts/runs/tool-protocol.ts';
 import { encodeToolResult } from '../../contracts/runs/tool-results.ts';
+import { SplitCharacters } from '../../contracts/values/split-characters.ts';
 import { PendingItems } from './pending-items.ts';
 
 /** `emit` makes a tool wait beyond the first of these sizes, and throws beyond the second. */
@@ -18,6 +19,7 @@ export interface OutputListener {
 export class ToolOutput {
   readonly pending: PendingItems = new PendingItems();
   readonly #listener: OutputListener;
+  readonly #characters = new SplitCharacters();
   #drained: PromiseWithResolvers<void> | undefined;
   #isAnnounced = false;
   #isClosed = false;
@@ -28,7 +30,8 @@ export class ToolOutput {
 
   readonly emit = (value: unknown): Promise<void> => {
     if (this.#isClosed) return ACCEPTED;
-    const { json, bytes } = encode(value, 'an item of ctx.emit', LIMITS.streamItemBytes);
+    const item = this.#characters.join(value);
+    const { json, bytes } = encode(item, 'an item of ctx.emit', LIMITS.streamItemBytes);
     if (this.pending.bytes > PENDING_BYTES_MAX)
       throw new RangeError(
         `over ${PENDING_BYTES_MAX} bytes of items are not recorded yet; await ctx.emit to slow the tool down`,

@@ -5,6 +5,7 @@
  */
 import { compileFunction } from 'node:vm';
 import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
+import { GUEST_SPLIT_CHARACTERS } from './split-characters.ts';
 
 /**
  * Defines `turnOf`, which returns the turn handler of a package's `actor` export or of a result of
@@ -139,7 +140,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
   const writes = new Map();
   /* Only a sandbox passes assertCurrent, which refuses a ctx that was kept for a later turn. */
   const { assertCurrent = () => undefined, ...capabilities } = ctx;
-  let isOpen = true;
+  let isOpen = true, characters;
   const checkOpen = () => {
     assertCurrent();
     if (!isOpen) throw new Error('the turn has ended: await the work that changes storage, publishes or sends');
@@ -176,7 +177,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     publish: (type, payload) => {
       checkOpen();
       if (schemas && !own(schemas.events, type)) throw new InvalidValue('/events', String(type), 'a type that is declared in events');
-      (wanted.events ??= []).push({ type, payload: schemas && payload === undefined ? undefined : copyOf(payload, '/events/' + type) });
+      (wanted.events ??= []).push({ type, payload: schemas && payload === undefined ? undefined : copyOf((characters ??= splitCharacters()).join(payload, [type]), '/events/' + type) });
     },
     lastEvent: () => {
       const published = wanted.events?.length ?? 0;
@@ -209,12 +210,15 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     isOpen = false;
   }
   if (reading > 0) throw new Error('the handler returned before a storage read had finished: await every read');
+  const incomplete = characters?.incompletePath();
+  if (incomplete !== undefined) throw new InvalidValue('/events/' + incomplete, 'half of a character', 'the other half in the next event of the same turn');
   if (schemas && wanted.events) for (const event of wanted.events)
     event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;
   if (writes.size > 0) wanted.writes = Array.from(writes, ([key, value]) => ({ key, value }));
   if (cause.isReadOnly) wanted.isStateChanged = JSON.stringify(state) !== stateBefore;
   return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
 };
+${GUEST_SPLIT_CHARACTERS}
 `;
 
 /** Evaluates `ACTOR_TURN` in this process, and returns its `turnOf`. */

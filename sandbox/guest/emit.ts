@@ -2,6 +2,7 @@
  * Guest source text: `ctx.emit` of a skill. It shares a closure with the rest of the prelude, and comes
  * last, so that it moves no line that a recorded stack trace can show.
  */
+import { GUEST_SPLIT_CHARACTERS } from './split-characters.ts';
 
 const MIB = 1024 * 1024;
 /** `bytes` equals `LIMITS.streamItemBytes`, which a host process does not load. */
@@ -16,7 +17,8 @@ export const ITEMS_TOO_LARGE = `one call of a skill can emit at most ${ITEMS_BYT
 /** `config` is replaced for each run, so the count starts again with it. */
 export const GUEST_EMIT = `function emit(value) {
   let text;
-  try { text = encode(value, ${JSON.stringify(ITEM_CAP)}); }
+  if (ownValue(config, 'characters') === undefined) hide(config, 'characters', splitCharacters());
+  try { text = encode(config.characters.join(value), ${JSON.stringify(ITEM_CAP)}); }
   catch (thrown) {
     throw isRefusal(thrown) && thrown.kind === 'large' ? new RangeError('${ITEM_TOO_LARGE}') : new TypeError('ctx.emit: ' + refusalText(thrown));
   }
@@ -25,4 +27,5 @@ export const GUEST_EMIT = `function emit(value) {
   if (units > ${ITEMS_BYTES}) throw new RangeError('${ITEMS_TOO_LARGE}');
   hide(config, 'itemUnits', units);
   post('item', text);
-}`;
+}
+${GUEST_SPLIT_CHARACTERS}`;

@@ -19,6 +19,7 @@ import {
 } from '../guest/emit.ts';
 import { GUEST_ENCODE } from '../guest/encode.ts';
 import { LOG_FULL } from '../guest/reporting.ts';
+import { GUEST_SPLIT_CHARACTERS } from '../guest/split-characters.ts';
 import type { AnswerFrame, Ending, RunFrame } from '../protocol/frames.ts';
 import { callRate } from '../run/call-rate.ts';
 
@@ -39,11 +40,12 @@ interface Refusal {
 }
 
 /** Evaluates the same encoder that the isolate uses, so both refuse the same values. */
-const { encode, isRefusal } = compileFunction(
-  `'use strict';${GUEST_ENCODE} return { encode, isRefusal };`,
+const { encode, isRefusal, splitCharacters } = compileFunction(
+  `'use strict';${GUEST_ENCODE}${GUEST_SPLIT_CHARACTERS} return { encode, isRefusal, splitCharacters };`,
 )() as {
   readonly encode: (value: unknown, cap: Cap) => string;
   readonly isRefusal: (thrown: unknown) => thrown is Refusal;
+  readonly splitCharacters: () => { readonly join: (item: unknown) => unknown };
 };
 
 export interface SkillOutlets {
@@ -81,6 +83,7 @@ export class SkillCalls {
   isSettled = false;
   readonly #frame: RunFrame;
   readonly #outlets: SkillOutlets;
+  readonly #characters = splitCharacters();
   readonly #pending = new Map<number, PromiseWithResolvers<unknown> & { onPart?: PartListener }>();
   readonly #endings = new WeakMap<object, Ending>();
   readonly #rate: TokenBucket;
@@ -215,7 +218,7 @@ export class SkillCalls {
   #emit(value: unknown): void {
     let json: string;
     try {
-      json = encode(value, ITEM_CAP);
+      json = encode(this.#characters.join(value), ITEM_CAP);
     } catch (thrown) {
       if (isRefusal(thrown) && thrown.kind === 'large') throw new RangeError(ITEM_TOO_LARGE);
       const { pointer, found, expected } = isRefusal(thrown) ? thrown : UNREADABLE;

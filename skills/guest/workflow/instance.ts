@@ -13,6 +13,7 @@ import type {
 } from '../../../contracts/index.ts';
 import { WARNING_LENGTH_MAX, WARNINGS_MAX } from '../../../contracts/runs/workflow-protocol.ts';
 import { mayHaveTags, stringifyValue } from '../../../contracts/values/rich-values.ts';
+import { SplitCharacters } from '../../../contracts/values/split-characters.ts';
 import {
   CancelledError,
   decodeValue,
@@ -57,6 +58,7 @@ export class Instance implements WorkflowGuest, Operations {
   readonly #workflows: ReadonlyMap<string, Workflow>;
   readonly #refusals: Refusals;
   readonly #failures: Failures = new Failures(this);
+  readonly #characters = new SplitCharacters();
   #warnings: readonly string[] = [];
   #patches = new Patches({});
   #isProbe: true | undefined;
@@ -174,7 +176,7 @@ export class Instance implements WorkflowGuest, Operations {
 
   emit(value: unknown): void {
     if (this.#isAnswering) throw new TypeError('a query only reads, so it cannot call ctx.emit');
-    this.host.emit(stringifyValue(value ?? null));
+    this.host.emit(stringifyValue(this.#characters.join(value ?? null)));
   }
 
   patched(name: string): boolean {
@@ -352,6 +354,10 @@ export class Instance implements WorkflowGuest, Operations {
   #end(ending: WorkflowEnding): void {
     if (this.#ending) return;
     this.#ending = ending;
+    if (this.#characters.isIncomplete)
+      this.warn(
+        'ctx.emit left out half of a character, because no later item had the other half; cut text between characters',
+      );
     this.#stopped ??= 'the workflow has ended';
     watchFailures({ isFinal: true });
     this.commands.end(ending.kind !== 'value' && ending.kind !== 'continued');

@@ -165,6 +165,15 @@ describe.each(['workflow', 'skill'])('a %s', (kind) => {
     expect(valueIn(await run.outcome)).toEqual(['[1, 2]', [1, 2]]);
   });
 
+  it("joins a character that a model's deltas have split", async () => {
+    const run = await start(kind, 'sdk');
+    const { response, say } = await run.respond();
+    for (const content of ['Hi \ud83d', '\ude00!'])
+      await say(`data: ${JSON.stringify({ choices: [{ delta: { content } }] })}\n\n`);
+    response.end('data: [DONE]\n\n');
+    expect(await run.stream()).toEqual(['Hi ', '😀!']);
+  });
+
   it('streams through an SDK, in several runs at once', async () => {
     const words = ['one', 'two', 'three'];
     const converse = async () => {

@@ -1,0 +1,50 @@
+/**
+ * Guest source text: `splitCharacters`, which returns what `contracts/values/split-characters.ts` defines. A
+ * host process cannot import that in its confinement. The text is put on one line, so it must not
+ * contain line comments.
+ */
+export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
+  const halves = [];
+  let dropped;
+  const fieldOf = (owner, key) => Object.getOwnPropertyDescriptor(owner ?? {}, key)?.value;
+  const sourceOf = (item) => ['type', 'id', 'toolCallId', 'index'].map((key) => fieldOf(item, key))
+    .filter((value) => typeof value === 'string' || typeof value === 'number').join();
+  const isPlain = (value) => typeof value === 'object' && value !== null &&
+    (Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value)));
+  const textOf = (given, keys, item) => {
+    const endsInHalf = (given.charCodeAt(given.length - 1) & 0xfc00) === 0xd800;
+    if (given === '' || (halves.length === 0 && !endsInHalf)) return given;
+    const path = keys.join('/');
+    const source = sourceOf(item);
+    const continues = (given.charCodeAt(0) & 0xfc00) === 0xdc00;
+    let at = halves.findIndex((half) => half.path === path && half.source === source);
+    if (at < 0 && continues) at = halves.findLastIndex((half) => half.path === path);
+    const before = at < 0 ? undefined : halves.splice(at, 1)[0];
+    if (before && !continues) dropped ??= before;
+    const text = before && continues ? before.text + given : given;
+    if (!endsInHalf) return text;
+    if (halves.push({ path, source, text: text.slice(-1) }) > 1000) halves.shift();
+    return text.slice(0, -1);
+  };
+  const join = (item, path = []) => {
+    const seen = new Set();
+    const visit = (value) => {
+      if (typeof value === 'string') return textOf(value, path, item);
+      if (!isPlain(value) || seen.has(value) || path.length >= 32) return value;
+      seen.add(value);
+      let copy;
+      for (const key of Object.keys(value)) {
+        const field = fieldOf(value, key);
+        path.push(key);
+        const joined = visit(field);
+        path.pop();
+        if (Object.is(joined, field)) continue;
+        copy ??= Array.isArray(value) ? [...value] : { ...value };
+        Object.defineProperty(copy, key, { value: joined });
+      }
+      return copy ?? value;
+    };
+    return visit(item);
+  };
+  return { join, incompletePath: () => (dropped ?? halves[0])?.path };
+}`.replaceAll(/\n */g, ' ');
