@@ -355,11 +355,16 @@ export {
   EVENT_ID_LABEL,
   EVENT_LABEL,
   EVENT_NAME,
+  EVENT_NAME_CHARACTERS,
   type EventRun,
+  eventIn,
+  headerLabels,
   type PublishedEvent,
+  type RunEventOrigin,
   TRIGGER_ID,
   TRIGGER_ID_RULE,
   WEBHOOK_PATH,
+  type WebhookDelivery,
 } from './tenants/triggers.ts';
 export { counted } from './text/counted.ts';
 export { jsonWithoutCredentials, withoutCredentials } from './text/credentials.ts';
@@ -403,6 +408,13 @@ export {
   keepEncoded,
 } from './values/encoded-json.ts';
 export { isExactNumber, parseKeepingDigits } from './values/exact-number.ts';
+export {
+  encodeBody,
+  isFormType,
+  parseBody,
+  parseJsonBody,
+  refuseTooComplex,
+} from './values/http-body.ts';
 export { parseForm, refuseUndecodable } from './values/parse-form.ts';
 export {
   INVALID_JSON,

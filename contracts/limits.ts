@@ -286,8 +286,12 @@ export const LIMITS = {
   objectBytes: 1024 * MIB,
   /** A run's value of at least this size moves to the blob store, if one is configured. */
   movedValueBytes: 64 * KIB,
-  /** The payload of a published event, and the body of a webhook request. */
+  /** The payload of a published event. */
   eventPayloadBytes: MIB,
+  /** The body of a webhook request. GitHub sends up to 25 MB. */
+  webhookBodyBytes: 25 * MIB,
+  /** The recent deliveries that a webhook keeps. Half of them are those that started nothing. */
+  webhookDeliveries: 40,
   /** A schedule that a tenant sets, with its input. */
   scheduleBytes: 32 * KIB,
   /** The default of a tenant's limit `schedules`. */

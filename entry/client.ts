@@ -789,9 +789,10 @@ export class SkeinClient {
     return this.#request('/v1/usage');
   }
 
-  /** Lists the tenant's webhooks, without their secrets. */
-  async webhooks(): Promise<readonly WebhookView[]> {
-    return (await this.#request<{ webhooks: WebhookView[] }>('/v1/webhooks')).webhooks;
+  /** Lists the tenant's webhooks, without their secrets. `deliveries`, up to 40, adds that many recent requests to each. */
+  async webhooks(options: { readonly deliveries?: number } = {}): Promise<readonly WebhookView[]> {
+    const path = `/v1/webhooks?${queryOf(options)}`;
+    return (await this.#request<{ webhooks: WebhookView[] }>(path)).webhooks;
   }
 
   /** Lists a page of the tenant's events that still have a run to start. `next` is the `after` of the next page. */

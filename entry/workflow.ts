@@ -204,8 +204,14 @@ export interface WorkflowContext<Calls = UntypedCalls>
   readonly runId: string;
   /** The ID of the run that started this one as its child, if one did. */
   readonly parentRunId: string | undefined;
-  /** The event that started this run, if one did. */
-  readonly event?: { readonly name: string; readonly id: string } | undefined;
+  /** The event that started this run, if one did. `headers` has those that its webhook passes on, in lower case. */
+  readonly event?:
+    | {
+        readonly name: string;
+        readonly id: string;
+        readonly headers?: Readonly<Record<string, string>>;
+      }
+    | undefined;
   /** Starts, signals and cancels other runs. */
   readonly runs: WorkflowRuns;
   /**

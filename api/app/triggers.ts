@@ -68,16 +68,20 @@ export interface WebhookOptions {
   readonly tolerance?: string;
   /** For `hmac`, the header with the signature. Default `X-Signature`. */
   readonly signatureHeader?: string;
-  /** For `hmac`, the header with the event ID. By default, the ID is a hash of the body. */
+  /** For `hmac`, the header with the event ID. Without it, `retryWindow` applies. */
   readonly idHeader?: string;
+  /** For `hmac` without `idHeader`, how long a body that equals the previous one is a repeat. Default `5m`. With `0s`, none is. */
+  readonly retryWindow?: string;
+  /** Up to 8 headers that workflows get in `ctx.event.headers`. Default: `X-Shopify-Shop-Domain` for `shopify`, and otherwise none. */
+  readonly headers?: readonly string[];
 }
 
 /** The webhooks of a tenant. */
 export interface TenantWebhooks {
   /** Creates or changes a webhook. Its URL stays the same. */
   set(id: string, options: WebhookOptions): Promise<WebhookView>;
-  /** Returns the URLs and the settings, without the secrets. */
-  list(): Promise<readonly WebhookView[]>;
+  /** Returns the URLs and the settings, without the secrets. `deliveries`, up to 40, adds that many recent requests to each. */
+  list(options?: { readonly deliveries?: number }): Promise<readonly WebhookView[]>;
   /** Deletes a webhook if it exists. */
   delete(id: string): Promise<void>;
 }
@@ -145,8 +149,10 @@ export function triggersApi(requests: Pick<Requests, 'send'>): TenantTriggers {
     webhooks: {
       set: async (id, options) =>
         requests.send({ path: pathOf('webhooks', id), body: { ...options } }),
-      list: async () =>
-        (await requests.send<{ webhooks: WebhookView[] }>({ path: '/v1/webhooks' })).webhooks,
+      list: async (options = {}) => {
+        const path = `/v1/webhooks?${queryOf(options)}`;
+        return (await requests.send<{ webhooks: WebhookView[] }>({ path })).webhooks;
+      },
       delete: deleteFrom('webhooks'),
     },
   };

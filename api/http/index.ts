@@ -28,7 +28,6 @@ export {
 } from './operation.ts';
 export { operationsWith } from './operations.ts';
 export { adviceOf, namingRun, runContinues } from './repeat-advice.ts';
-export { refuseTooComplex } from './request-limits.ts';
 export { eventOf } from './run-events.ts';
 export { detailOf, viewOf } from './run-views.ts';
 export { type HttpServer, type HttpTls, startHttpServer } from './server.ts';

@@ -1,6 +1,6 @@
 /** Limits on concurrent requests and on the size of their bodies. */
 import type { ServerResponse } from 'node:http';
-import { type Failure, failure, LIMITS, type Quota } from '../../contracts/index.ts';
+import { type Failure, failure, type Quota } from '../../contracts/index.ts';
 import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
@@ -62,26 +62,3 @@ export class RequestLimits {
     return { mostBytes, take };
   }
 }
-
-/** Nesting depth of one body. Validation recurses once for each level. */
-const DEPTH_MAX = 200;
-
-/** Fails with ARGUMENT_INVALID if a body has too many objects and arrays or is nested too deeply. */
-export function refuseTooComplex(body: unknown): Failure | undefined {
-  const refused = (found: string, expected: string) =>
-    failure('ARGUMENT_INVALID', { argument: 'body', found, expected });
-  // The walk is breadth-first, so it does not recurse itself.
-  for (let level = [body].filter(isObject), seen = 0, depth = 0; level.length > 0; depth++) {
-    seen += level.length;
-    if (seen > LIMITS.skillOutputNodes) {
-      const found = `more than ${LIMITS.skillOutputNodes} objects and arrays`;
-      return refused(found, 'fewer; send bulk data as a string');
-    }
-    if (depth >= DEPTH_MAX)
-      return refused(`more than ${DEPTH_MAX} levels of nesting`, 'fewer levels');
-    level = level.flatMap((each) => Object.values(each).filter(isObject));
-  }
-  return undefined;
-}
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;

@@ -42,6 +42,20 @@ const PublishedSchema = Type.Object(
   closed,
 );
 
+const DeliverySchema = Type.Object(
+  {
+    at: Type.String({ format: 'date-time' }),
+    outcome: Type.Enum(['accepted', 'dropped', 'refused'], {
+      description:
+        'A dropped request got status 200 but started nothing. A refused one got an error.',
+    }),
+    event: Type.Optional(Type.Object({ name: text, id: text }, closed)),
+    reason: Type.Optional(Type.String({ description: 'Why it was dropped or refused.' })),
+    code: Type.Optional(Type.String({ description: 'The error code of a refusal.' })),
+  },
+  closed,
+);
+
 const { secret: _, keepPreviousSecret: __, ...settings } = WebhookDefinitionSchema.properties;
 const WebhookSchema = Type.Object(
   {
@@ -49,6 +63,9 @@ const WebhookSchema = Type.Object(
     url: Type.String({ description: 'Only the path, if the node has no public URL.' }),
     ...settings,
     hasSecret: Type.Boolean(),
+    deliveries: Type.Optional(
+      Type.Array(DeliverySchema, { description: 'Present if requested. The newest comes first.' }),
+    ),
   },
   closed,
 );
@@ -113,8 +130,21 @@ export const TRIGGER_OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     summary: "Lists the tenant's webhooks, without their secrets.",
+    query: Type.Object(
+      {
+        deliveries: Type.Optional(
+          Type.Integer({
+            minimum: 1,
+            maximum: LIMITS.webhookDeliveries,
+            description: 'Adds up to this many recent deliveries to each webhook.',
+          }),
+        ),
+      },
+      closed,
+    ),
     answer: Type.Object({ webhooks: Type.Array(WebhookSchema) }, closed),
-    handle: ({ node, caller: { tenant } }) => askTriggers(node, { kind: 'listWebhooks', tenant }),
+    handle: ({ node, caller: { tenant }, query }) =>
+      askTriggers(node, { kind: 'listWebhooks', tenant, ...query }),
   }),
   operation('deleteWebhook', {
     method: 'POST',

@@ -7,13 +7,13 @@ import {
   type Failure,
   failure,
   type Result,
+  refuseTooComplex,
   refuseUndecodable,
   success,
 } from '../../contracts/index.ts';
 import { MINIMAL_ANSWER } from '../client/protocol.ts';
 import { type BodyLimit, readChecked } from '../control/socket.ts';
 import type { ApiRequest, Operation } from './operation.ts';
-import { refuseTooComplex } from './request-limits.ts';
 
 export type Validated = Pick<ApiRequest, 'query' | 'body' | 'idempotencyKey' | 'prefersMinimal'>;
 type Check = ReturnType<typeof checker>;

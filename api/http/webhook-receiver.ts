@@ -5,14 +5,16 @@ import {
   type Failure,
   failure,
   LIMITS,
+  newCorrelationId,
   type Result,
   type TenantId,
   WEBHOOK_PATH,
 } from '../../contracts/index.ts';
-import type { NewEvent } from '../../contracts/schemas.ts';
+import { realPorts } from '../../host/index.ts';
+import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import { readBytes } from '../control/socket.ts';
-import { encodedBody, refuseCompressed } from './callback-body.ts';
+import { refuseCompressed } from './callback-body.ts';
 import type { RequestLimits } from './request-limits.ts';
 import { sendJson } from './responses.ts';
 import { pathOf } from './route-table.ts';
@@ -45,45 +47,44 @@ export class WebhookReceiver {
       });
     }
     const token = decodeLeniently(pathOf(request).slice(WEBHOOK_PATH.length));
-    const owner = await this.#ownerOf(token);
+    const owner = await this.#askUncounted<{ readonly tenant: TenantId }>({
+      kind: 'findWebhook',
+      token,
+    });
     if (!owner.ok) return owner;
     // The limits release a request when its response closes, which may have happened by now.
     if (response.closed) return;
-    const limit = this.#limits.bodyLimit(owner.value, response, LIMITS.eventPayloadBytes);
+    const limit = this.#limits.bodyLimit(owner.value, response, LIMITS.webhookBodyBytes);
     const bytes =
       this.#limits.enter(owner.value, response) ??
       refuseCompressed(request) ??
       (await readBytes(request, { ...limit, advice: 'a smaller body' }));
-    if (!bytes.ok) return bytes;
+    if (!bytes.ok) {
+      const { code, message } = bytes.error;
+      await this.#askUncounted({ kind: 'webhookRefused', token, code, message });
+      return bytes;
+    }
     const headers = Object.fromEntries(
       Object.entries(request.headers).map(([name, value]) => [name, String(value)]),
     );
-    const base64 = bytes.value.toString('base64');
-    const verified = await askTriggers<NewEvent>(this.#node, {
-      kind: 'verifyWebhook',
+    // The sender is a third party, so the answer has only the event's ID and nothing about the workflows.
+    const received = await askTriggers<{ readonly id: string }>(this.#node, {
+      kind: 'receiveWebhook',
       token,
       headers,
-      base64,
+      base64: bytes.value.toString('base64'),
+      requestId: newCorrelationId(realPorts.random),
     });
-    if (!verified.ok) return verified;
-    const payload = encodedBody(request, bytes.value, 'digits');
-    if (!payload.ok) return payload;
-    const event = { ...verified.value, payload: payload.value };
-    const published = await askTriggers(this.#node, {
-      kind: 'publish',
-      tenant: owner.value.tenant,
-      event,
-    });
-    // The sender is a third party, so it learns nothing about the workflows.
-    return published.ok ? sendJson(response, 200, { id: event.id }) : published;
+    return received.ok ? sendJson(response, 200, received.value) : received;
   }
 
-  async #ownerOf(token: string): Promise<Result<{ readonly tenant: TenantId }>> {
+  /** Asks the node on behalf of a request that no tenant's limits hold. */
+  async #askUncounted<Answer>(request: TriggerRequest): Promise<Result<Answer>> {
     if (this.#unchecked >= UNCHECKED_MAX)
       return failure('OVERLOADED', { reason: 'too many webhook requests are open' });
     this.#unchecked++;
     try {
-      return await askTriggers(this.#node, { kind: 'findWebhook', token });
+      return await askTriggers(this.#node, request);
     } finally {
       this.#unchecked--;
     }

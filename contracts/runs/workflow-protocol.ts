@@ -2,7 +2,9 @@
  * The messages between the engine and a workflow's code. The code receives inputs and issues
  * commands. Stored runs keep the runtime that was bundled with them, so these forms only grow.
  */
+
 import type { Json, SkeinError } from '../errors/outcome.ts';
+import type { RunEventOrigin } from '../tenants/triggers.ts';
 
 /**
  * The versions of what a workflow's code can observe. A run keeps those of its start, also after an
@@ -38,7 +40,7 @@ export type WorkflowInput =
       readonly workflow: string;
       readonly runId: string;
       readonly parentRunId?: string;
-      readonly event?: { readonly name: string; readonly id: string };
+      readonly event?: RunEventOrigin;
       readonly input: Json;
       readonly isContinuation?: true;
       /** See `Behaviour`. Default 1. */

@@ -4,7 +4,7 @@ import { ScheduleSchema } from '../config/schedules-file.ts';
 import { timeSpan, timeSpanOrNone } from '../config/settings.ts';
 import { CALLER_ID_LENGTH_MAX } from '../runs/caller-id.ts';
 import { closed } from '../validation/check.ts';
-import { EVENT_NAME } from './triggers.ts';
+import { EVENT_NAME, EVENT_NAME_CHARACTERS } from './triggers.ts';
 
 const { cron, timeZone, input, labels, overlap, catchUp } = ScheduleSchema.properties;
 
@@ -13,7 +13,7 @@ export const EventSchema = Type.Object(
   {
     name: Type.String({
       pattern: EVENT_NAME,
-      takes: 'up to 128 letters, digits and ". _ : / -"',
+      takes: EVENT_NAME_CHARACTERS,
       examples: ['order.paid'],
     }),
     id: Type.String({
@@ -89,8 +89,27 @@ export const WebhookDefinitionSchema = Type.Object(
       }),
     ),
     signatureHeader: header('For `hmac`, the header with the signature. Default X-Signature.'),
-    idHeader: header(
-      'For `hmac`, the header with the event ID. Default: the ID is a hash of the body.',
+    idHeader: header('For `hmac`, the header with the event ID. Default: `retryWindow` applies.'),
+    retryWindow: Type.Optional(
+      Type.Unsafe<string>({
+        ...timeSpanOrNone.schema,
+        description:
+          'For `hmac` without `idHeader`, how long a body that equals the previous one is a repeat. Default 5m. With `0s`, none is.',
+      }),
+    ),
+    headers: Type.Optional(
+      Type.Array(
+        // A header becomes a label of the run, whose names and number are limited.
+        Type.String({
+          pattern: '^[A-Za-z0-9_-]{1,51}$',
+          takes: 'a header name of up to 51 characters',
+        }),
+        {
+          maxItems: 8,
+          description:
+            'The headers that workflows get in `ctx.event.headers`. Default: X-Shopify-Shop-Domain for `shopify`, and otherwise none.',
+        },
+      ),
     ),
   },
   closed,

@@ -8,6 +8,7 @@ import { type Failure, type Result, success } from '../errors/outcome.ts';
  * U+FFFD, so that different values became equal.
  */
 export function refuseUndecodable(form: string, argument: string): Failure | undefined {
+  if (isDecodable(form)) return undefined;
   for (const parameter of form.split('&'))
     for (const [escapes] of parameter.matchAll(/(?:%[\da-f]{2})+/gi)) {
       if (isUtf8(Buffer.from(escapes.replaceAll('%', ''), 'hex'))) continue;
@@ -18,6 +19,16 @@ export function refuseUndecodable(form: string, argument: string): Failure | und
       });
     }
   return undefined;
+}
+
+/** This is many times faster than the search for the parameter at fault. */
+function isDecodable(form: string): boolean {
+  try {
+    decodeURIComponent(form);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** A name that occurs more than once has a list of values. Fails with ARGUMENT_INVALID. */

@@ -117,7 +117,7 @@ const triggers: Scenario = async (api) => {
     },
     body: order,
   });
-  await api.record('listWebhooks');
+  await api.record('listWebhooks', { parameters: { deliveries: 10 } });
   await api.record('deleteWebhook', at('payments', {}));
 };
 

@@ -43,6 +43,7 @@ import {
   usedPath,
   workflowPlan,
 } from '../workflow/definition.ts';
+import { withRoomForEvent } from '../workflow/event-resources.ts';
 import { undoName } from './compensation.ts';
 import { type DeploymentLookup, findByName, type NameScope } from './deployment-lookup.ts';
 import { ambiguousTool, skillsOf } from './plan-agent-loop.ts';
@@ -186,7 +187,7 @@ export async function prepare(
   const prepared = { plan, input, folder, workDir, skills: skills.value, terms };
   const manifest = target.kind === 'skill' ? codeOf(prepared)?.manifest : undefined;
   if (!manifest?.workflow) return success(prepared);
-  const oversized = oversizedInput(input, manifest, terms);
+  const oversized = oversizedInput(input, withRoomForEvent(manifest, input, labels), terms);
   if (oversized) return oversized;
   const { name, workflow } = manifest;
   const own = workflowPlan(name, codeKeyOf(prepared), { ...workflow, labels });

@@ -15,10 +15,14 @@ import {
   type PublishedEvent,
   type TenantId,
   valueIn,
+  type WebhookDelivery,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
 import type { RunTarget } from '../erasure/erase-runs.ts';
+import { PARENT_LABEL } from '../workflow/definition.ts';
+import { DeliveryLog, type RepeatRule } from './delivery-log.ts';
 import { DueTable, emptyTable, type TableState } from './due-table.ts';
+import { type PackedPayload, unpackPayload } from './packed-payload.ts';
 import {
   ERROR_BYTES,
   START_MS,
@@ -39,6 +43,18 @@ interface WaitingEvent extends Omit<NewEvent, 'payload'> {
   /** The subscribers when the event was accepted. */
   readonly workflows: readonly string[];
   readonly waiting: readonly Attempt[];
+  /** The number of parts, if the payload is packed. */
+  readonly partCount?: number;
+}
+
+/** A verified request to a webhook. */
+export interface Delivery {
+  readonly webhook: string;
+  /** It has no payload if that is `packed`. */
+  readonly event: NewEvent;
+  readonly packed?: PackedPayload | undefined;
+  readonly repeat?: RepeatRule | undefined;
+  readonly workflows: readonly string[];
 }
 
 interface EventsState extends TableState {
@@ -48,10 +64,23 @@ interface EventsState extends TableState {
 
 const RETRY_MS_MIN = 1_000;
 const RETRY_MS_MAX = 300_000;
-/** An event waits this long for a subscriber that has been removed or forbidden. */
+/** An event waits this long for a subscriber that has been removed or forbidden, or whose limits refuse the payload. */
 const MISSING_MS = 30 * 86_400_000;
-const MISSING: readonly string[] = ['SKILL_NOT_FOUND', 'CAPABILITY_DENIED'];
+const MISSING: readonly string[] = [
+  'SKILL_NOT_FOUND',
+  'CAPABILITY_DENIED',
+  'SKILL_INPUT_TOO_LARGE',
+];
 const TENANT_WIDE: readonly string[] = ['QUOTA_EXCEEDED', 'TENANT_SUSPENDED'];
+/** The node that has accepted an event has this long to start its runs and report. */
+const FIRST_ATTEMPT_MS = START_MS + RETRY_MS_MIN;
+/** New events wait for the turn that retries older ones, so that turn leaves slow starts to a later one. */
+const RETRY_WAIT_MS = 1_000;
+/**
+ * Release 454d930a cannot read a packed payload, and would start the runs without one. It refuses a start with this
+ * label, so the event waits there for a later release.
+ */
+const PACKED_FENCE = { [PARENT_LABEL]: 'needs-a-later-release' };
 const RECORD_BYTES = 400;
 const SUBSCRIBER_BYTES = ERROR_BYTES + 160;
 
@@ -61,11 +90,13 @@ const keyOf = ({ name, id }: EventId): string =>
 const runIdOf = (tenant: TenantId, { name, id }: EventId, workflow: string) =>
   triggeredRunId(tenant, 'event', name, id, workflow);
 
-const labelsOf = ({ name, id, labels }: NewEvent) => ({
-  ...labels,
-  [EVENT_LABEL]: name,
-  [EVENT_ID_LABEL]: id,
-});
+function labelsOf({ name, id, labels = {} }: NewEvent): Readonly<Record<string, string>> {
+  const { [PARENT_LABEL]: _fence, ...own } = labels;
+  return { ...own, [EVENT_LABEL]: name, [EVENT_ID_LABEL]: id };
+}
+
+const partKeys = (key: string, count = 0): readonly string[] =>
+  Array.from({ length: count }, (_, at) => `${key}/${at}`);
 
 const isRefused = (attempts: readonly Attempt[]): boolean =>
   attempts.some(({ error }) => error && TENANT_WIDE.includes(error.code));
@@ -76,6 +107,7 @@ export function startSubscribers(
   event: NewEvent & Partial<Pick<WaitingEvent, 'acceptedAtMs'>>,
   workflows: readonly string[],
   parts: TriggerParts,
+  waitMs?: number,
 ): Promise<readonly Attempt[]> {
   const labels = labelsOf(event);
   const input = event.payload as Json | undefined;
@@ -87,6 +119,7 @@ export function startSubscribers(
         error: await startOnce(
           { runId, tenant, workflow, input, labels, causedAtMs: event.acceptedAtMs },
           parts,
+          waitMs,
         ),
       };
     }),
@@ -107,15 +140,33 @@ class Events {
     this.#tenant = splitActorKey(ctx.key).tenant;
   }
 
-  /** With `mustStart`, the sender starts the runs and calls `report`. */
-  accept(event: NewEvent, workflows: readonly string[], { admitBytes }: TriggerParts) {
+  /**
+   * With `mustStart`, the sender starts the runs and calls `report`. With `isStarting`, the sender of an equal
+   * event is doing that.
+   */
+  accept(
+    event: NewEvent,
+    workflows: readonly string[],
+    { admitBytes }: TriggerParts,
+    packed?: PackedPayload,
+  ): { mustStart: boolean; isStarting?: boolean; event: PublishedEvent } {
     const key = keyOf(event);
-    const isNew = !this.#table.get(key) && !this.#ctx.receipts?.get(key);
-    if (!isNew) return { mustStart: false, event: this.#viewOf(event) };
+    if (this.#isKnown(event))
+      return { mustStart: false, isStarting: this.#isStarting(event), event: this.#viewOf(event) };
     const { payload, ...head } = event;
     const acceptedAtMs = Math.floor(this.#ctx.clock.wallMs());
+    // A retry unpacks the payload, so the quota also bounds the memory that retries take.
+    const packedBytes = packed
+      ? Math.max(
+          packed.bytes,
+          packed.parts.reduce((sum, part) => sum + part.length, 0),
+        )
+      : 0;
     const bytes =
-      Buffer.byteLength(JSON.stringify(event)) + RECORD_BYTES + workflows.length * SUBSCRIBER_BYTES;
+      Buffer.byteLength(JSON.stringify(event)) +
+      packedBytes +
+      RECORD_BYTES +
+      workflows.length * SUBSCRIBER_BYTES;
     const limit = LIMITS.tenantTriggerBytes;
     if (this.#state.bytes + bytes > limit)
       valueIn(
@@ -127,12 +178,46 @@ class Events {
       );
     if (workflows.length > 0) valueIn(admitBytes(this.#tenant, bytes));
     const mustStart = workflows.length > 0 && !this.#state.isBehind;
-    const dueAtMs = acceptedAtMs + (mustStart ? START_MS + RETRY_MS_MIN : 0);
+    const dueAtMs = acceptedAtMs + (mustStart ? FIRST_ATTEMPT_MS : 0);
     const waiting = workflows.map((workflow) => ({ workflow, error: null }));
     this.#table.putInput(key, payload);
-    const view = this.#store({ ...head, acceptedAtMs, dueAtMs, bytes, workflows, waiting });
+    for (const [at, partKey] of partKeys(key, packed?.parts.length).entries())
+      this.#table.putInput(partKey, packed?.parts[at]);
+    const inParts = packed && {
+      partCount: packed.parts.length,
+      labels: { ...head.labels, ...PACKED_FENCE },
+    };
+    const view = this.#store({
+      ...head,
+      ...inParts,
+      acceptedAtMs,
+      dueAtMs,
+      bytes,
+      workflows,
+      waiting,
+    });
     this.#table.remind();
     return { mustStart, event: view };
+  }
+
+  /** Accepts the event of a webhook request unless it is a repeat, and records the delivery. */
+  deliver({ webhook, event, packed, repeat, workflows }: Delivery, parts: TriggerParts) {
+    const log = new DeliveryLog(this.#ctx, webhook);
+    const { name } = event;
+    const drop = (id: string, reason: string) => {
+      log.add({ outcome: 'dropped', event: { name, id }, reason });
+      return { id, mustStart: false };
+    };
+    if (this.#isKnown(event)) return drop(event.id, 'an event with this ID was already accepted');
+    const repeatedId = repeat && log.repeatedId(repeat);
+    if (repeatedId)
+      return drop(repeatedId, 'its body equals the previous one, within the retryWindow');
+    const { mustStart } = this.accept(event, workflows, parts, packed);
+    if (repeat) log.rememberBody(repeat, event.id);
+    if (workflows.length === 0)
+      return drop(event.id, 'no deployed workflow has this event in `on`');
+    log.add({ outcome: 'accepted', event: { name, id: event.id } });
+    return { id: event.id, mustStart };
   }
 
   report(event: EventId, attempts: readonly Attempt[]): PublishedEvent {
@@ -171,9 +256,9 @@ class Events {
   async startDue(parts: TriggerParts): Promise<void> {
     await this.#ctx.committed?.();
     const attempts = this.#table.due().map(async ([key, stored]) => {
-      const event = { ...stored, payload: this.#table.input(key) };
+      const event = { ...stored, payload: this.#payloadOf(key, stored) };
       const workflows = stored.waiting.map(({ workflow }) => workflow);
-      const ended = await startSubscribers(this.#tenant, event, workflows, parts);
+      const ended = await startSubscribers(this.#tenant, event, workflows, parts, RETRY_WAIT_MS);
       this.#record(stored, ended);
       return ended;
     });
@@ -181,6 +266,22 @@ class Events {
     this.#table.pace(wasRefused);
     this.#state.isBehind = wasRefused || (this.#state.isBehind === true && this.#table.hasDue);
     this.#table.remind();
+  }
+
+  #isKnown(event: EventId): boolean {
+    const key = keyOf(event);
+    return Boolean(this.#table.get(key) ?? this.#ctx.receipts?.get(key));
+  }
+
+  #isStarting(event: EventId): boolean {
+    const stored = this.#table.get(keyOf(event));
+    if (!stored || stored.dueAtMs !== stored.acceptedAtMs + FIRST_ATTEMPT_MS) return false;
+    return stored.waiting.every(({ error }) => !error);
+  }
+
+  #payloadOf(key: string, { partCount }: WaitingEvent): Json | undefined {
+    if (partCount === undefined) return this.#table.input(key);
+    return unpackPayload(partKeys(key, partCount).map((partKey) => this.#table.input(partKey)));
   }
 
   #record(event: WaitingEvent, attempts: readonly Attempt[]): PublishedEvent {
@@ -193,7 +294,7 @@ class Events {
       .filter(({ error }) => ageMs > MISSING_MS && error && MISSING.includes(error.code))
       .map(({ workflow }) => workflow);
     if (expired.length > 0)
-      this.#ctx.log.warn('event expired for removed workflows', {
+      this.#ctx.log.warn('event expired for workflows that cannot start', {
         tenant: this.#tenant,
         event: event.name,
         workflows: expired,
@@ -213,6 +314,8 @@ class Events {
     if (event.waiting.length > 0) this.#table.put(key, event);
     else {
       this.#table.delete(key);
+      for (const partKey of partKeys(key, event.partCount))
+        this.#table.putInput(partKey, undefined);
       this.#ctx.receipts?.add({ id: key, value: event.workflows, isTransient: false });
     }
     return this.#viewOf(event, event);
@@ -247,6 +350,12 @@ export const eventsActor = (parts: TriggerParts) =>
     receive: {
       accept: (state, sent: { event: NewEvent; workflows: readonly string[] }, ctx) =>
         new Events(state, ctx).accept(sent.event, sent.workflows, parts),
+      deliver: (state, delivery: Delivery, ctx) => new Events(state, ctx).deliver(delivery, parts),
+      logDelivery: (_, sent: { webhook: string; delivery: Omit<WebhookDelivery, 'at'> }, ctx) =>
+        new DeliveryLog(ctx, sent.webhook).add(sent.delivery),
+      deliveries: (_, sent: { webhook: string; limit: number }, ctx) =>
+        new DeliveryLog(ctx, sent.webhook).recent(sent.limit),
+      clearDeliveries: (_, webhook: string, ctx) => new DeliveryLog(ctx, webhook).clear(),
       report: (state, sent: { event: EventId; attempts: readonly Attempt[] }, ctx) =>
         new Events(state, ctx).report(sent.event, sent.attempts),
       waiting: (state, page: PageRequest, ctx) => new Events(state, ctx).waiting(page),

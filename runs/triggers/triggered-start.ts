@@ -67,7 +67,7 @@ export const triggeredRunId = (tenant: string, ...cause: readonly (string | numb
 type Attempt = Promise<SkeinError | undefined>;
 
 /**
- * The attempts on each node that have taken longer than `START_MS`. The next retry takes one up. If it
+ * The attempts on each node that have taken longer than their caller waits. The next retry takes one up. If it
  * started afresh, it would be late again, and the retries alone would keep a slow cluster overloaded.
  */
 const lateAttempts = new WeakMap<RunStarter, Map<string, Attempt>>();
@@ -77,6 +77,7 @@ const LATE_ATTEMPTS_MAX = 100_000;
 export async function startOnce(
   { runId, tenant, workflow, input, labels, causedAtMs }: TriggeredRun,
   { node, timers, limitsOf, refusal }: TriggerParts,
+  waitMs: number = START_MS,
 ): Promise<StartError | null> {
   const exists = async (): Promise<boolean> => (await node.query({ kind: 'run', run: runId })).ok;
   const attempt = async (): Attempt => {
@@ -98,7 +99,7 @@ export async function startOnce(
     ? Promise.race([earlier, exists().then((isFound) => (isFound ? undefined : earlier))])
     : attempt();
   late.delete(key);
-  const ended = await within(timers, START_MS, started);
+  const ended = await within(timers, waitMs, started);
   if (ended === 'late' && causedAtMs !== undefined)
     keepNewest(late, key, started, LATE_ATTEMPTS_MAX);
   if (!ended) return null;

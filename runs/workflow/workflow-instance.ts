@@ -18,8 +18,7 @@ import {
   canonicalJson,
   dropEncoded,
   type EmittedItems,
-  EVENT_ID_LABEL,
-  EVENT_LABEL,
+  eventIn,
   failure,
   type Json,
   jsonEndingWith,
@@ -46,6 +45,7 @@ import {
 import { encodedOutput } from './call-results.ts';
 import { contrast } from './command-difference.ts';
 import { codeOf, FIRST_LABEL, PARENT_LABEL } from './definition.ts';
+import { withRoomForEvent } from './event-resources.ts';
 import { type Command, type IssuedCommand, readCommand, readStatus } from './guest-output.ts';
 
 export interface InstanceParts {
@@ -149,7 +149,8 @@ export class WorkflowInstance {
     const { sandbox, definition, terms, onQueued } = this.#parts;
     const code = codeOf(definition);
     const skill = activatedPackage(code);
-    const contract = contractOf(code.manifest, terms);
+    const manifest = withRoomForEvent(code.manifest, definition.input, definition.plan.labels);
+    const contract = contractOf(manifest, terms);
     if (!contract.ok) return contract;
     this.#batchBytes = batchBytesOf(contract.value);
     this.#session = sandbox.open(
@@ -301,7 +302,7 @@ export class WorkflowInstance {
       const { runtime } = this.#history.behaviour;
       const parentRunId =
         definition.plan.labels?.[PARENT_LABEL] ?? this.#history.inherited?.parentRunId;
-      const { [EVENT_LABEL]: name, [EVENT_ID_LABEL]: id } = definition.plan.labels ?? {};
+      const event = eventIn(definition.plan.labels);
       const start = {
         kind: 'start',
         workflow: this.#name,
@@ -312,7 +313,7 @@ export class WorkflowInstance {
         handled: handledLength(this.#history),
         ...continued,
         ...(parentRunId !== undefined && { parentRunId }),
-        ...(name !== undefined && id !== undefined && { event: { name, id } }),
+        ...(event && { event }),
       } as const;
       if (this.#parts.isProbe) return success({ ...start, isProbe: true });
       const gates = [...this.#history.commands.values()].filter(({ via }) => via === 'gate');

@@ -1,8 +1,10 @@
 /** Answers a gateway's requests about the events, schedules and webhooks of tenants. */
+import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
 import {
   closed,
   failure,
+  LIMITS,
   type Result,
   resultOf,
   type TenantId,
@@ -19,12 +21,16 @@ import {
 import { TenantEvents, type TenantEventsParts } from './tenant-events.ts';
 import { TenantSchedules, type TenantSchedulesParts } from './tenant-schedules.ts';
 import { TenantWebhooks, type TenantWebhooksParts } from './tenant-webhooks.ts';
+import { WebhookDeliveries } from './webhook-deliveries.ts';
+import { eventOf } from './webhook-event.ts';
+import type { WebhookRequest } from './webhook-signatures.ts';
 
 const text = Type.String();
 const tenant = Type.Unsafe<TenantId>({
   type: 'string',
   pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$',
 });
+const signed = { token: text, headers: Type.Record(text, text), base64: text };
 const request = <Kind extends string, Fields extends Type.TProperties>(
   kind: Kind,
   fields: Fields,
@@ -41,9 +47,14 @@ export const TriggerRequestSchema = Type.Union([
   request('listSchedules', { tenant, page: PageSchema }),
   request('setWebhook', { tenant, id: text, definition: WebhookDefinitionSchema }),
   request('deleteWebhook', { tenant, id: text }),
-  request('listWebhooks', { tenant }),
+  request('listWebhooks', {
+    tenant,
+    deliveries: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.webhookDeliveries })),
+  }),
   request('findWebhook', { token: text }),
-  request('verifyWebhook', { token: text, headers: Type.Record(text, text), base64: text }),
+  request('receiveWebhook', { ...signed, requestId: text }),
+  request('webhookRefused', { token: text, code: text, message: text }),
+  request('verifyWebhook', signed),
 ]);
 /** A request about triggers. Each is safe to repeat, on any node. */
 export type TriggerRequest = Static<typeof TriggerRequestSchema>;
@@ -58,12 +69,19 @@ export class NodeTriggers {
   readonly #parts: NodeTriggersParts;
   readonly #schedules: TenantSchedules;
   readonly #webhooks: TenantWebhooks;
+  readonly #deliveries: WebhookDeliveries;
 
   constructor(parts: NodeTriggersParts) {
     this.#parts = parts;
     this.events = new TenantEvents(parts);
     this.#schedules = new TenantSchedules(parts);
     this.#webhooks = new TenantWebhooks(parts);
+    this.#deliveries = new WebhookDeliveries({
+      webhooks: this.#webhooks,
+      events: this.events,
+      timers: parts.timers,
+      refusal: parts.refusal,
+    });
   }
 
   /** Takes part in the triggers that were stored before a restart, or by another node. */
@@ -113,17 +131,43 @@ export class NodeTriggers {
           request.definition,
         );
       case 'deleteWebhook':
-        return this.#webhooks.delete(request.tenant, validId(request.id));
+        await this.#webhooks.delete(request.tenant, validId(request.id));
+        return this.#deliveries.clear(request.tenant, request.id);
       case 'listWebhooks':
-        return { webhooks: await this.#webhooks.list(request.tenant) };
+        return { webhooks: await this.#listWebhooks(request.tenant, request.deliveries) };
       case 'findWebhook':
         return { tenant: (await this.#webhooks.find(request.token)).tenant };
+      case 'receiveWebhook':
+        return this.#deliveries.receive(
+          request.token,
+          webhookRequestIn(request),
+          request.requestId,
+        );
+      case 'webhookRefused':
+        return this.#deliveries.refused(request.token, request);
       case 'verifyWebhook':
-        return this.#webhooks.verify(request.token, {
-          headers: request.headers,
-          body: Buffer.from(request.base64, 'base64'),
-        });
+        return this.#verifyWebhook(request.token, webhookRequestIn(request));
     }
+  }
+
+  async #listWebhooks(tenant: TenantId, limit: number | undefined) {
+    const webhooks = await this.#webhooks.list(tenant);
+    if (limit === undefined) return webhooks;
+    return Promise.all(
+      webhooks.map(async (webhook) => ({
+        ...webhook,
+        deliveries: await this.#deliveries.recent(tenant, webhook.id, limit),
+      })),
+    );
+  }
+
+  /** The gateway of release 454d930a asks this of a restarted node in its group, and then publishes the event. */
+  async #verifyWebhook(token: string, request: WebhookRequest) {
+    const found = await this.#webhooks.find(token);
+    const settings = { ...found.webhook.settings, id: found.id };
+    const claim = this.#webhooks.verify(found, request);
+    const { event } = valueIn(eventOf(settings, claim, request, hash('sha256', request.body)));
+    return { name: event.name, id: event.id };
   }
 
   /** A gateway refuses the keys of a suspended tenant, but lets the platform correct its triggers. */
@@ -139,6 +183,13 @@ export class NodeTriggers {
     return refused ? valueIn<never>(refused) : tenant;
   }
 }
+
+const webhookRequestIn = (
+  sent: Pick<WebhookRequest, 'headers'> & { readonly base64: string },
+): WebhookRequest => ({
+  headers: sent.headers,
+  body: Buffer.from(sent.base64, 'base64'),
+});
 
 function validId(id: string): string {
   if (new RegExp(TRIGGER_ID).test(id)) return id;

@@ -1,19 +1,24 @@
 /** Publishes the events of tenants. Methods reject with a `SkeinException`. */
 import {
   checkedJson,
+  errorOf,
   failure,
   LIMITS,
   type PublishedEvent,
   type Result,
   type SkillManifest,
+  sleep,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
 import {
   eventsActor,
+  packPayload,
+  type RepeatRule,
   type RunTarget,
   refuseLabels,
+  START_MS,
   startSubscribers,
   type TriggerParts,
 } from '../../runs/index.ts';
@@ -29,6 +34,8 @@ export interface TenantEventsParts extends TriggerParts, TenantActorParts {
 }
 
 const ERASED_AT_ONCE = 500;
+const POLL_MS = 25;
+const NOT_UPGRADED = `a body of more than ${LIMITS.eventPayloadBytes} bytes needs every node to be upgraded`;
 
 export class TenantEvents {
   readonly actor: TenantActorOf<ReturnType<typeof eventsActor>>;
@@ -40,7 +47,6 @@ export class TenantEvents {
   }
 
   async publish(tenant: TenantId, event: NewEvent): Promise<PublishedEvent> {
-    const { name, id } = event;
     valueIn(refuseLabels(event.labels) ?? checkedJson(event, 'event'));
     const bytes = Buffer.byteLength(JSON.stringify(event.payload ?? null));
     if (bytes > LIMITS.eventPayloadBytes) {
@@ -49,16 +55,76 @@ export class TenantEvents {
         failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected }),
       );
     }
-    const workflows = valueIn(await this.#parts.workflowsOf(tenant))
+    const workflows = await this.#subscribersOf(tenant, event);
+    const accept = () => this.actor.ask(tenant, 'accept', { event, workflows });
+    let accepted = await accept();
+    // The caller of a repeat expects the runs to exist, as the first caller does.
+    for (let waitMs = POLL_MS; accepted.isStarting && waitMs < START_MS; waitMs *= 2) {
+      await sleep(this.#parts.timers, waitMs);
+      accepted = await accept();
+    }
+    if (!accepted.mustStart) return accepted.event;
+    // The event is durable, so the actor finishes it even if it does not get the report.
+    return this.#start(tenant, event, workflows).catch(() => accepted.event);
+  }
+
+  /** Resolves to the ID of a webhook request's event once that is durable. Its runs start afterwards. */
+  async deliver(
+    tenant: TenantId,
+    webhook: string,
+    event: NewEvent,
+    repeat: RepeatRule | undefined,
+  ): Promise<string> {
+    const workflows = await this.#subscribersOf(tenant, event);
+    valueIn(checkedJson(event, 'event'));
+    const { payload, ...head } = event;
+    const json = JSON.stringify(payload ?? null);
+    const isLarge = Buffer.byteLength(json) > LIMITS.eventPayloadBytes;
+    const packed = isLarge && workflows.length > 0 ? valueIn(packPayload(json)) : undefined;
+    const delivery = {
+      webhook,
+      event: isLarge ? head : event,
+      workflows,
+      ...(packed && { packed }),
+      ...(repeat && { repeat }),
+    };
+    const { id, mustStart } = await this.actor
+      .ask(tenant, 'deliver', delivery)
+      .catch(async (thrown: unknown) => {
+        if (errorOf(thrown).code !== 'MESSAGE_UNHANDLED') throw thrown;
+        // During a rolling upgrade the actor can be on a node of release 454d930a, which only accepts events.
+        if (packed) valueIn(failure('NODE_AWAY', { reason: NOT_UPGRADED }));
+        const accepted = await this.actor.ask(tenant, 'accept', {
+          event: delivery.event,
+          workflows,
+        });
+        return { id: event.id, mustStart: accepted.mustStart };
+      });
+    // A start occupies the thread, so the answer goes first. If it fails, the actor's reminder starts the runs.
+    if (mustStart)
+      this.#parts.timers.after(
+        0,
+        () => void this.#start(tenant, event, workflows).catch(() => undefined),
+      );
+    return id;
+  }
+
+  async #subscribersOf(tenant: TenantId, { name }: NewEvent): Promise<readonly string[]> {
+    return valueIn(await this.#parts.workflowsOf(tenant))
       .flatMap((manifest) => (manifest.workflow?.on?.includes(name) ? manifest.name : []))
       .sort();
-    const accepted = await this.actor.ask(tenant, 'accept', { event, workflows });
-    if (!accepted.mustStart) return accepted.event;
+  }
+
+  async #start(
+    tenant: TenantId,
+    event: NewEvent,
+    workflows: readonly string[],
+  ): Promise<PublishedEvent> {
     const attempts = await startSubscribers(tenant, event, workflows, this.#parts);
-    // The event is durable, so the actor finishes it even if it does not get the report.
-    return this.actor
-      .ask(tenant, 'report', { event: { name, id }, attempts })
-      .catch(() => accepted.event);
+    return this.actor.ask(tenant, 'report', {
+      event: { name: event.name, id: event.id },
+      attempts,
+    });
   }
 
   /** Withdraws the runs of an erasure that have not started yet, and returns their number. */

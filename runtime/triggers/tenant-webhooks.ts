@@ -1,8 +1,6 @@
 /** Stores the webhooks of tenants, and finds one by its URL. Methods reject with a `SkeinException`. */
 import { hash } from 'node:crypto';
 import {
-  EVENT_NAME,
-  type Failure,
   failure,
   KeyedMutex,
   type KeyValue,
@@ -14,11 +12,11 @@ import {
   WEBHOOK_PATH,
 } from '../../contracts/index.ts';
 import type { WebhookDefinition } from '../../contracts/schemas.ts';
-import { checkSecret } from '../../sandbox/index.ts';
 import type { EncryptedSecret, SecretCipher } from '../cluster-config/secret-cipher.ts';
+import { checkWebhook } from './webhook-definition.ts';
 import {
-  signingKey,
-  verifiedEvent,
+  type Claim,
+  verifiedClaim,
   type WebhookRequest,
   type WebhookSettings,
 } from './webhook-signatures.ts';
@@ -38,40 +36,18 @@ type StoredWebhook = {
   readonly secrets: readonly { readonly item: EncryptedSecret; readonly untilMs?: number }[];
 };
 
+interface FoundWebhook {
+  readonly tenant: TenantId;
+  readonly id: string;
+  readonly webhook: StoredWebhook;
+}
+
 /** Its own keys are the tenants with secrets that only one node can decrypt. */
 const ROOT = 'skill/_webhooks';
 const TOKEN = /^([\w.-]{1,64})~([^~]{1,128})~[0-9a-f]{32}$/;
-const KEY_BYTES_MIN = 8;
 const LIST_MAX = 1_000;
 
 const spaceOf = (tenant: string): string => `${ROOT}/${tenant}`;
-
-function refuseWebhook(definition: WebhookDefinition): Failure | undefined {
-  const { event, scheme, secret } = definition;
-  const invalid = (argument: string, found: string, expected: string) =>
-    failure('ARGUMENT_INVALID', { argument, found, expected });
-  if (!new RegExp(EVENT_NAME).test(event.replace('{type}', 'type')))
-    return invalid('event', event, 'letters, digits and ". _ : / -", with at most one {type}');
-  const options = {
-    tolerance: ['standard', 'stripe'],
-    signatureHeader: ['hmac'],
-    idHeader: ['hmac'],
-  };
-  for (const [option, schemes] of Object.entries(options))
-    if (option in definition && !schemes.includes(scheme))
-      return invalid(option, `the scheme ${scheme}`, schemes.join(' or '));
-  if (secret === undefined) return undefined;
-  if (
-    checkSecret({ value: secret }, 'secret').ok &&
-    signingKey(scheme, secret).length >= KEY_BYTES_MIN
-  )
-    return undefined;
-  const expected =
-    scheme === 'standard'
-      ? 'whsec_ and at least 8 bytes in Base64'
-      : '8 to 4,096 printable ASCII characters';
-  return invalid('secret', 'a value that is not shown', expected);
-}
 
 export class TenantWebhooks {
   readonly #parts: TenantWebhooksParts;
@@ -82,10 +58,9 @@ export class TenantWebhooks {
     this.#parts = parts;
   }
 
-  async set(tenant: TenantId, id: string, definition: WebhookDefinition) {
+  async set(tenant: TenantId, id: string, given: WebhookDefinition) {
     const { values, cipher, ports } = this.#parts;
-    const refused = refuseWebhook(definition);
-    if (refused) valueIn(refused);
+    const definition = valueIn(checkWebhook(given));
     const { secret: _, keepPreviousSecret: __, ...settings } = definition;
     // If the list is full, setting the secret again after a join has the same effect.
     if (!cipher.reachesOthers('all')) await values.put(ROOT, tenant, true);
@@ -121,19 +96,18 @@ export class TenantWebhooks {
   }
 
   /** Returns the webhook of a URL's token, and its tenant. */
-  async find(token: string) {
+  async find(token: string): Promise<FoundWebhook> {
     const [, tenant, id = ''] = TOKEN.exec(token) ?? [];
     const { webhook } = tenant && id ? await this.#read(tenant, id) : {};
     // A comparison of hashes takes no longer for a token that is nearly right.
     if (webhook && hash('sha256', webhook.token) === hash('sha256', token))
-      return { tenant, id, webhook };
+      return { tenant: tenant as TenantId, id, webhook };
     return valueIn<never>(failure('WEBHOOK_NOT_FOUND', {}));
   }
 
-  /** Returns the name and the ID of a request's event, if its signature is valid. */
-  async verify(token: string, request: WebhookRequest) {
-    const { id, webhook } = await this.find(token);
-    const { settings, secrets } = webhook;
+  /** Returns what a request claims, if its signature is valid. */
+  verify({ webhook }: FoundWebhook, request: WebhookRequest): Claim {
+    const { settings, token, secrets } = webhook;
     const nowMs = this.#parts.ports.clock.wallMs();
     const valid = secrets.flatMap(({ item, untilMs = Infinity }) =>
       untilMs > nowMs ? (this.#decrypt(token, item) ?? []) : [],
@@ -144,7 +118,7 @@ export class TenantWebhooks {
           reason: "this node cannot decrypt the webhook's secret; set it again",
         }),
       );
-    return valueIn(verifiedEvent({ ...settings, id }, valid, request, nowMs));
+    return valueIn(verifiedClaim(settings, valid, request, nowMs));
   }
 
   /** Encrypts for the whole cluster the secrets that this node stored before it joined. */

@@ -1,15 +1,7 @@
 /** Checks the signature of a webhook request. Every scheme is HMAC-SHA256 over the raw body and a prefix. */
-import { createHmac, hash, timingSafeEqual } from 'node:crypto';
-import {
-  CALLER_ID_LENGTH_MAX,
-  EVENT_NAME,
-  failure,
-  parseForeignJson,
-  type Result,
-  success,
-  timeSpan,
-} from '../../contracts/index.ts';
-import type { NewEvent, WebhookDefinition } from '../../contracts/schemas.ts';
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { failure, type Result, success, timeSpan } from '../../contracts/index.ts';
+import type { WebhookDefinition } from '../../contracts/schemas.ts';
 
 /** What a webhook shows of its definition. */
 export type WebhookSettings = Omit<WebhookDefinition, 'secret' | 'keepPreviousSecret'>;
@@ -22,21 +14,19 @@ export interface WebhookRequest {
 }
 
 /** What a request claims. */
-interface Claim {
+export interface Claim {
   /** In hexadecimal or Base64. A sender that rotates its secret sends several. */
   readonly signatures: readonly string[];
   readonly prefix?: string;
   /** The signed time, in seconds since the Unix epoch. */
   readonly time?: string;
-  /** Undefined if the body has the ID. */
+  /** Undefined if the body has the ID, or the sender gives none. */
   readonly id?: string;
   /** Undefined if the body has the type. */
   readonly type?: string;
 }
 
 const TOLERANCE_MS = 300_000;
-/** Unrelated senders use these, so equal IDs at two webhooks are different events. */
-const OPEN_SCHEMES: readonly Scheme[] = ['standard', 'hmac'];
 const DIGEST_BYTES = 32;
 
 const valuesAfter = (prefix: string, list: string, separator: string): string[] =>
@@ -46,7 +36,7 @@ const valuesAfter = (prefix: string, list: string, separator: string): string[] 
 
 function claimOf(
   { scheme, signatureHeader = 'x-signature', idHeader }: WebhookSettings,
-  { headers, body }: WebhookRequest,
+  { headers }: WebhookRequest,
 ): Claim {
   const byName = new Map(Object.entries(headers));
   const header = (name: string): string => byName.get(name.toLowerCase()) ?? '';
@@ -84,7 +74,7 @@ function claimOf(
     case 'hmac':
       return {
         signatures: [header(signatureHeader).replace(/^sha256=/, '')],
-        id: idHeader === undefined ? hash('sha256', body) : header(idHeader),
+        ...(idHeader !== undefined && { id: header(idHeader) }),
       };
   }
 }
@@ -95,21 +85,14 @@ export const signingKey = (scheme: Scheme, secret: string): Buffer =>
     ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64')
     : Buffer.from(secret);
 
-function fieldIn(body: Buffer, name: string): string {
-  const parsed = parseForeignJson(body.toString());
-  const isObject = parsed.ok && typeof parsed.value === 'object' && parsed.value !== null;
-  const value: unknown = isObject ? Reflect.get(parsed.value as object, name) : undefined;
-  return typeof value === 'string' ? value : '';
-}
-
-/** Returns the event of a request that one of `secrets` has signed. Fails with WEBHOOK_REFUSED or ARGUMENT_INVALID. */
-export function verifiedEvent(
-  settings: WebhookSettings & { readonly id: string },
+/** Returns the claim of a request that one of `secrets` has signed. Fails with WEBHOOK_REFUSED. */
+export function verifiedClaim(
+  settings: WebhookSettings,
   secrets: readonly string[],
   request: WebhookRequest,
   nowMs: number,
-): Result<Pick<NewEvent, 'name' | 'id'>> {
-  const { scheme, event, tolerance = '' } = settings;
+): Result<Claim> {
+  const { scheme, tolerance = '' } = settings;
   const { body } = request;
   const claim = claimOf(settings, request);
   const given = claim.signatures
@@ -129,22 +112,5 @@ export function verifiedEvent(
   const toleranceMs = timeSpan.read(tolerance) ?? TOLERANCE_MS;
   if (claim.time !== undefined && !(Math.abs(nowMs - 1_000 * Number(claim.time)) <= toleranceMs))
     return refused(`its timestamp is more than ${toleranceMs / 1_000} s off`);
-
-  const invalid = (argument: string, found: string, expected: string) =>
-    failure('ARGUMENT_INVALID', { argument, found: JSON.stringify(found.slice(0, 100)), expected });
-  const delivery = claim.id ?? fieldIn(body, 'id');
-  const prefix = OPEN_SCHEMES.includes(scheme) ? `${settings.id}/` : '';
-  const id = prefix + delivery;
-  if (delivery === '' || id.length > CALLER_ID_LENGTH_MAX)
-    return invalid(
-      'delivery ID',
-      delivery,
-      `1 to ${CALLER_ID_LENGTH_MAX - prefix.length} characters`,
-    );
-  if (!event.includes('{type}')) return success({ name: event, id });
-  const type = claim.type ?? fieldIn(body, 'type');
-  const name = event.replace('{type}', () => type);
-  return type !== '' && new RegExp(EVENT_NAME).test(name)
-    ? success({ name, id })
-    : invalid('event type', type, 'letters, digits and ". _ : / -"');
+  return success(claim);
 }

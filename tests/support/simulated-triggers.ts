@@ -102,6 +102,10 @@ export class SimulatedTriggers {
     return this.#settled(this.#triggers.events.erase('acme', target));
   }
 
+  storedBytes(): Promise<number> {
+    return this.#settled(this.#triggers.bytesOf('acme'));
+  }
+
   async #settled<T>(work: Promise<T>): Promise<T> {
     let isSettled = false;
     const watched = work.finally(() => {

@@ -1,12 +1,39 @@
-/** The tenant's webhooks, with the event that each publishes. */
-import type { SkeinClient } from 'skein/client';
+/** The tenant's webhooks, with the event that each publishes and its recent deliveries. */
+import type { SkeinClient, WebhookView } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
+import { dayAndTime } from './format.ts';
 import { API_URL, useQuery } from './session.ts';
 
 const EVERY_MS = 10_000;
+const DELIVERIES = 40;
+
+function Deliveries({ deliveries = [] }: Pick<WebhookView, 'deliveries'>) {
+  if (deliveries.length === 0) return <span class="dim">none</span>;
+  const refused = deliveries.filter(({ outcome }) => outcome === 'refused').length;
+  return (
+    <details>
+      <summary>
+        {deliveries.length} recent, {refused} refused
+      </summary>
+      <ul class="plain lines">
+        {deliveries.map(({ at, outcome, event, reason }, index) => (
+          <li key={`${at} ${index}`}>
+            {dayAndTime(at)}: {outcome}{' '}
+            {event && (
+              <code>
+                {event.name} {event.id}
+              </code>
+            )}
+            {reason && <small class={outcome === 'refused' ? 'error' : 'dim'}>{reason}</small>}
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
 
 export function WebhooksCard({ client }: { client: SkeinClient }) {
-  const query = useQuery(() => client.webhooks(), EVERY_MS, []);
+  const query = useQuery(() => client.webhooks({ deliveries: DELIVERIES }), EVERY_MS, []);
   const webhooks = query.value;
   if (!webhooks) return <StaleNotice seen={query} />;
   return (
@@ -19,9 +46,9 @@ export function WebhooksCard({ client }: { client: SkeinClient }) {
         </p>
       ) : (
         <table class="stacked deployed" aria-label="webhooks">
-          <TableHead columns={['Webhook', 'Event', 'Signature', 'URL']} />
+          <TableHead columns={['Webhook', 'Event', 'Signature', 'URL', 'Deliveries']} />
           <tbody>
-            {webhooks.map(({ id, event, scheme, hasSecret, url }) => (
+            {webhooks.map(({ id, event, scheme, hasSecret, url, deliveries }) => (
               <tr key={id}>
                 <td class="wraps">{id}</td>
                 <td data-name="Event" class="wraps">
@@ -33,6 +60,9 @@ export function WebhooksCard({ client }: { client: SkeinClient }) {
                 </td>
                 <td data-name="URL" class="names wraps">
                   <code>{url.startsWith('/') ? `${API_URL}${url}` : url}</code>
+                </td>
+                <td data-name="Deliveries" class="wraps">
+                  <Deliveries deliveries={deliveries ?? []} />
                 </td>
               </tr>
             ))}

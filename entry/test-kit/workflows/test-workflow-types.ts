@@ -28,7 +28,11 @@ export interface WorkflowTest {
     Record<string, FakeCall | (Omit<Tool, 'run'> & { readonly run: FakeCall })>
   >;
   /** The event that has started the run, as `ctx.event`. Its payload is `input`. */
-  readonly event?: { readonly name: string; readonly id: string };
+  readonly event?: {
+    readonly name: string;
+    readonly id: string;
+    readonly headers?: Readonly<Record<string, string>>;
+  };
   /** One signal for each name, with its value. They are sent as soon as the run has started. */
   readonly signals?: Readonly<Record<string, unknown>>;
   /** Acts on the run while it executes. It is called when the run first waits. */

@@ -9,7 +9,7 @@ import type { WorkflowRun, WorkflowTest } from './test-workflow-types.ts';
 
 const WORKFLOW_OPTIONS = knownOptions<WorkflowTest>({
   input: true,
-  event: knownOptions<NonNullable<WorkflowTest['event']>>({ name: true, id: true }),
+  event: knownOptions<NonNullable<WorkflowTest['event']>>({ name: true, id: true, headers: true }),
   calls: true,
   signals: true,
   during: true,

@@ -4,6 +4,7 @@ import {
   EVENT_ID_LABEL,
   EVENT_LABEL,
   encodeValue,
+  headerLabels,
   type Log,
   type Result,
   type RunId,
@@ -75,7 +76,13 @@ export class WorkflowExecution {
       target: { kind: 'skill', skill: file },
       grants: grantsFrom(grants),
       ...(input !== undefined && { input: encodeValue(input) }),
-      ...(event && { labels: { [EVENT_LABEL]: event.name, [EVENT_ID_LABEL]: event.id } }),
+      ...(event && {
+        labels: {
+          [EVENT_LABEL]: event.name,
+          [EVENT_ID_LABEL]: event.id,
+          ...headerLabels(event.headers),
+        },
+      }),
     });
     const runId = valueIn(started);
     const ended = node

@@ -4,13 +4,14 @@
  */
 
 import type { HttpContext } from '../../../api/http/index.ts';
-import { refuseTooComplex, skillsOf } from '../../../api/http/index.ts';
+import { skillsOf } from '../../../api/http/index.ts';
 import {
   checkedCanonicalJson,
   errorOf,
   type Failure,
   failure,
   type Result,
+  refuseTooComplex,
   type SkeinError,
   type SkillManifest,
   skeinError,

@@ -64,10 +64,9 @@ it('a webhook publishes a signed request once', async () => {
     return (await fetch(url, { method: 'POST', body, headers })).status;
   };
   expect([await send('wrong'), await runsWith('skein/event-id=d1')]).toEqual([403, 0]);
-  expect([await send(secret), await send(secret), await runsWith('skein/event-id=d1')]).toEqual([
-    200, 200, 2,
-  ]);
+  expect([await send(secret), await send(secret)]).toEqual([200, 200]);
   const { runs } = await acme().publish('order.paid', null, { id: 'd1' });
+  expect(await runsWith('skein/event-id=d1')).toBe(2);
   expect(await acme().run(runs[1].id).result()).toMatchObject({
     input: { total: 12, id: '820982911946154508', note: '😀 \\ud83d \ufffd' },
   });

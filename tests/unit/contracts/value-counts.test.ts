@@ -1,7 +1,7 @@
 /** Values are limited by their size. Only what would exhaust memory is counted. */
 import { expect, test } from 'vitest';
-import { refuseTooComplex } from '../../../api/http/request-limits.ts';
 import { LIMITS, plainCopy } from '../../../contracts/index.ts';
+import { refuseTooComplex } from '../../../contracts/values/http-body.ts';
 import { FULL } from '../../support/tiers.ts';
 
 test('a request body may hold a long list', () => {
