@@ -5,6 +5,7 @@ import { exchange } from './http-exchange.ts';
 import { originOf, proxyFor } from './proxy-settings.ts';
 import { type Credentials, S3Credentials } from './s3-credentials.ts';
 import { isExpired, isTransient, NOT_IMPLEMENTED, S3Error, TransientError } from './s3-errors.ts';
+import { type BucketPlace, correctedPlace, firstPlace } from './s3-region.ts';
 
 const ERROR_BYTES = 4_096;
 /** A page of a listing has at most 1,000 keys. */
@@ -20,6 +21,7 @@ const UNANSWERED_RETRIES = 5;
 const SILENCE_MS = 30_000;
 const SLOW_BYTES_PER_MS = 90;
 const SKEW_MS = 60_000;
+const REGION_HEADER = 'x-amz-bucket-region';
 
 const explained = (thrown: unknown): unknown =>
   /^ERR_SSL_(WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG)$/.test(Object(thrown).code)
@@ -51,11 +53,13 @@ export class S3Client {
   /** The server's clock minus this machine's, once a request has failed because of it. */
   #skewMs = 0;
   #hasAnswered = false;
+  #place: BucketPlace;
 
   /** A patient client retries for over a minute instead of half a second. */
   constructor(address: string, env: NodeJS.ProcessEnv = process.env, { isPatient = false } = {}) {
     this.#url = new URL(address.slice('s3+'.length).replace(/\/$/, ''));
     this.#env = env;
+    this.#place = firstPlace(this.#url, env);
     this.#credentials = new S3Credentials(this.#url, env);
     this.#waitsMs = isPatient ? PATIENT_WAITS_MS : BRIEF_WAITS_MS;
   }
@@ -124,7 +128,7 @@ export class S3Client {
   async #send(request: S3Request): Promise<Buffer> {
     const { signal } = request;
     for (let retries = 0; ; retries++) {
-      const skewMs = this.#skewMs;
+      const [skewMs, place] = [this.#skewMs, this.#place];
       let credentials: Credentials | undefined;
       try {
         credentials = await this.#credentials.get();
@@ -134,7 +138,7 @@ export class S3Client {
         const waitMs = this.#waitsMs[retries];
         if (waitMs === undefined || (!this.#hasAnswered && retries >= UNANSWERED_RETRIES))
           throw thrown;
-        const mayPass = isTransient(thrown) || skewMs !== this.#skewMs;
+        const mayPass = isTransient(thrown) || skewMs !== this.#skewMs || place !== this.#place;
         if (!mayPass && !(await this.#renewAfter(thrown, credentials))) throw thrown;
         await delay((waitMs * (1 + Math.random())) / 2, undefined, { signal }).catch(() =>
           signal.throwIfAborted(),
@@ -158,16 +162,16 @@ export class S3Client {
   }
 
   async #sign({ method, target, headers, body }: S3Request, credentials: Credentials) {
+    const { origin, region } = this.#place;
     const { AwsV4Signer } = await import('aws4fetch');
     return new AwsV4Signer({
       ...credentials,
       method,
       // Object Lock requires a checksum, and every S3-compatible server knows this one.
       headers: { ...headers, ...(body && { 'content-md5': hash('md5', body, 'base64') }) },
-      url: `${this.#url.origin}${target}`,
+      url: `${origin}${target}`,
       service: 's3',
-      // The signer reads the region from the host names of the large providers.
-      region: this.#env.AWS_REGION || undefined,
+      region,
       datetime: new Date(Date.now() + this.#skewMs).toISOString().replace(/[:-]|\.\d+/g, ''),
     }).sign();
   }
@@ -200,6 +204,8 @@ export class S3Client {
     }
     if (response.status === 400 || response.status === 403)
       this.#adoptTime(/<ServerTime>([^<]+)/.exec(`${content}`)?.[1] ?? response.date);
+    const named = { regionHeader: response.region, body: `${content}` };
+    this.#place = correctedPlace(this.#place, named) ?? this.#place;
     const { accessKeyId, secretAccessKey, sessionToken } = credentials;
     throw new S3Error(response.status, content, [sessionToken, secretAccessKey, accessKeyId]);
   }
@@ -216,6 +222,7 @@ export class S3Client {
   ): Promise<{
     readonly status: number;
     readonly date: string | undefined;
+    readonly region: string | undefined;
     readonly body: AsyncIterable<Uint8Array> | null;
   }> {
     const origin = originOf(url);
@@ -224,20 +231,26 @@ export class S3Client {
       const target = { ...origin, addresses: [], hostHeader: url.host, path };
       const request = { ...target, method, headers: Object.fromEntries(headers), body, signal };
       const response = await exchange(request, this.#env);
-      return { status: response.statusCode ?? 0, date: response.headers.date, body: response };
+      return {
+        status: response.statusCode ?? 0,
+        date: response.headers.date,
+        region: response.headers[REGION_HEADER]?.toString(),
+        body: response,
+      };
     }
     // Unlike `exchange`, `fetch` reuses its connections.
     const response = await fetch(url, {
       method,
       headers,
       signal,
-      // A redirect is reported with its S3 error code, and is never followed to another host.
+      // The location of a redirect is never followed. Only the region that it names is used.
       redirect: 'manual',
       body: (body as Uint8Array<ArrayBuffer> | undefined) ?? null,
     }).catch((thrown: Error) => Promise.reject(explained(thrown.cause ?? thrown)));
     return {
       status: response.status,
       date: response.headers.get('date') ?? undefined,
+      region: response.headers.get(REGION_HEADER) ?? undefined,
       body: response.body,
     };
   }
