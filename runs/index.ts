@@ -148,6 +148,7 @@ export {
 export { type ConnectedReplica, ConnectedTools } from './tools/connected-tools.ts';
 export { type ReplicaGrant, readLines } from './tools/replica-hub.ts';
 export { refusalOfReplica } from './tools/replica-messages.ts';
+export { ambiguityOf, timesWarning } from './triggers/cron.ts';
 export type { Schedule, Schedules, ScheduleView } from './triggers/cron-schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './triggers/cron-schedules.ts';
 export type { RepeatRule } from './triggers/delivery-log.ts';

@@ -31,6 +31,7 @@ import {
 import { withoutPassword } from '../transport/index.ts';
 import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/cluster-key-value.ts';
 import { openNodeLog } from './cluster/open-node-log.ts';
+import { refuseAmbiguousAtStart } from './cluster-config/ambiguous-schedules.ts';
 import { readCache } from './cluster-config/config-cache.ts';
 import { closeStores, markedFormat, StartAttempt } from './data-directory/index.ts';
 import type { FeatureEntry } from './features/feature.ts';
@@ -197,6 +198,8 @@ async function openNode(
   const { schedulesFile } = options;
   const schedules = schedulesFile ? await readSchedules(schedulesFile) : success(undefined);
   if (!schedules.ok) return schedules;
+  const ambiguous = refuseAmbiguousAtStart(schedules.value ?? options.schedules, options);
+  if (ambiguous) return ambiguous;
   const otlp = ports.otlp?.() ?? success(undefined);
   if (!otlp.ok) return otlp;
   if (options.exportAudit && !otlp.value?.logs)

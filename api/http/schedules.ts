@@ -61,6 +61,11 @@ const ScheduleStatusSchema = Type.Object(
       description:
         'Set if the last run could not start. For a configured schedule, only operators see the reason.',
     }),
+    warning: Type.Optional(
+      Type.String({
+        description: 'Present if the cron expression or the time zone can be read in two ways.',
+      }),
+    ),
     definition: Type.Optional(
       Type.Object(ScheduleDefinitionSchema.properties, {
         ...closed,
@@ -94,6 +99,7 @@ function statusOf({ definition, ...view }: AnyScheduleView, { role }: Caller): S
     },
     skipped,
     error: error === null || definition || hasRole(role, 'operator') ? error : HIDDEN_ERROR,
+    ...(view.warning !== undefined && { warning: view.warning }),
     ...(definition && { definition }),
   };
 }

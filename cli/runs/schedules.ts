@@ -78,7 +78,15 @@ function printConfigured(schedules: readonly ScheduleView[], isFileInvalid: bool
   printLine(dim('To list those that a tenant has set: skein schedules --tenant NAME'));
 }
 
-function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView): readonly Row[] {
+function rowsOf({
+  name,
+  isPaused,
+  nextAtMs,
+  last,
+  skipped,
+  error,
+  warning,
+}: ScheduleView): readonly Row[] {
   const time = (ms: number): string => datedTime(ms, realClock.wallMs());
   const next = nextAtMs === null ? (isPaused ? 'paused' : 'now') : time(nextAtMs);
   const state = last?.isCancelled ? 'cancelled' : (last?.state ?? 'expired');
@@ -89,6 +97,7 @@ function rowsOf({ name, isPaused, nextAtMs, last, skipped, error }: ScheduleView
     ...(skipped > 0
       ? [dim(`  ${skipped} runs skipped: too late, or the previous run was still active`)]
       : []),
+    ...(warning === undefined ? [] : [`  warning: ${printable(warning)}`]),
     ...(error === null ? [] : [red(`  ${printable(error)}`)]),
   ];
 }

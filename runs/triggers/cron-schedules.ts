@@ -43,7 +43,7 @@ import type { ExecuteRequest } from '../engine/prepare-run.ts';
 import { readRequest } from '../engine/run-request.ts';
 import type { RunState } from '../history/run-summary.ts';
 import { checkPlan, isModule, readPlan, rejectPlanModule } from '../plan/plan-file.ts';
-import { lastBefore, nextAfter, type Times, timesProblem } from './cron.ts';
+import { lastBefore, nextAfter, type Times, timesProblem, timesWarning } from './cron.ts';
 import {
   beginRun,
   CLOCK_SKEW_MS,
@@ -96,6 +96,8 @@ export interface ScheduleView {
   readonly skipped: number;
   /** Why the last run could not start. */
   readonly error: string | null;
+  /** Present if its cron expression or time zone can be read in two ways. */
+  readonly warning?: string;
 }
 
 /** The durable state of a schedule. */
@@ -254,8 +256,13 @@ export class ScheduledRuns {
     }
     const before = this.#planned;
     this.#planned = new Map([...this.#schedules].map(([name, each]) => [name, timesText(each)]));
-    for (const [name, times] of this.#planned)
-      if (before.get(name) !== times) void this.#plan(name);
+    for (const [name, schedule] of this.#schedules) {
+      if (before.get(name) === this.#planned.get(name)) continue;
+      const { warning } = timesWarning(schedule);
+      if (warning)
+        this.#parts.log.warn('schedule has ambiguous times', { schedule: name, warning });
+      void this.#plan(name);
+    }
     return success(undefined);
   }
 
@@ -360,6 +367,7 @@ export class ScheduledRuns {
       isPaused,
       skipped,
       error,
+      ...timesWarning(schedule),
       nextAtMs: isPaused || times === '' ? null : nextAtMs,
       last: await lastRunView(last, this.#parts.node),
     });

@@ -1,8 +1,51 @@
 /** The occurrences of a cron expression in a time zone. */
 import { Cron } from 'croner';
 import { reasonOf } from '../../contracts/index.ts';
+import { dialectAdvice } from './cron-dialects.ts';
+import { zonesAbbreviatedAs } from './zone-abbreviations.ts';
 
-export function timesProblem(cron: string, timeZone: string) {
+interface TimesProblem {
+  readonly pointer: string;
+  readonly found: string;
+  readonly expected: string;
+}
+
+/** Returns the right spelling of times that can be read in two ways. Only a schedule that is already stored may keep them. */
+export function ambiguityOf({ cron, timeZone }: Times): TimesProblem | undefined {
+  const zones = zonesAbbreviatedAs(timeZone);
+  if (zones)
+    return {
+      pointer: 'timeZone',
+      found: `the abbreviation ${timeZone}, which does not identify one time zone`,
+      expected: `an IANA name, such as ${zones.join(' or ')}`,
+    };
+  const advice = dialectAdvice(cron);
+  return (
+    advice && {
+      pointer: 'cron',
+      found: `${cron.slice(0, 60)}: ${advice.reason}`,
+      expected: advice.expected,
+    }
+  );
+}
+
+/** Returns the `warning` of a stored schedule's status, if its times can be read in two ways. */
+export function timesWarning(times: Times): { readonly warning?: string } {
+  const ambiguity = ambiguityOf(times);
+  if (!ambiguity) return {};
+  const { pointer, found, expected } = ambiguity;
+  return {
+    warning: `It may not run at the intended times. Its ${pointer} is ${found}. Change it to ${expected}.`,
+  };
+}
+
+/** Returns why no occurrences can be computed. */
+export function timesProblem(cron: string, timeZone: string): TimesProblem | undefined {
+  const problem = libraryProblem(cron, timeZone);
+  return problem && (ambiguityOf({ cron, timeZone }) ?? problem);
+}
+
+function libraryProblem(cron: string, timeZone: string): TimesProblem | undefined {
   try {
     new Intl.DateTimeFormat('en', { timeZone });
   } catch {

@@ -1,6 +1,7 @@
 /** Plans the changes of `skein apply`. */
 import { hash } from 'node:crypto';
 import { failure, type Result, success } from '../../contracts/index.ts';
+import { refuseAmbiguous } from './ambiguous-schedules.ts';
 import type { CachedItem } from './config-cache.ts';
 import { checkItem, checkItemName } from './config-files.ts';
 import type { NodeReach } from './config-peers.ts';
@@ -60,6 +61,8 @@ export function planApply(
     const item = text === null ? success(null) : checkItem(name, text);
     if (!item.ok) return item;
     const { entry, text: before = null } = current.get(name) ?? {};
+    const ambiguous = item.value && refuseAmbiguous(new Map([[name, item.value]]), () => [before]);
+    if (ambiguous) return ambiguous;
     const wanted = item.value?.hash ?? null;
     // Setting a secret that a node has provided makes it independent of that node.
     const isTakenOver = isSecret(name) && wanted !== null && entry?.origin !== null;

@@ -7,6 +7,7 @@ import { APPROVERS_FILE, POLICY_FILE } from '../../sandbox/index.ts';
 import { REVOKED_KEYS_FILE, readRevokedKeys } from '../config-files/api-keys-file.ts';
 import { groupDirOf, readLastStart } from '../data-directory/index.ts';
 import type { NodeOptions } from '../node-options.ts';
+import { refuseAmbiguous } from './ambiguous-schedules.ts';
 import {
   type ConfigFiles,
   configFilesIn,
@@ -44,6 +45,7 @@ export class LocalInputs {
   readonly #read = new Map<Section, Result<Items | undefined>>();
   readonly #changes = new Map<FileSection, FileChanges>();
   readonly #anyChanges: FileChanges;
+  #validSchedules: Items | undefined;
 
   /** `secrets` returns the node's own secrets that the cluster should have. */
   constructor(options: InputOptions, secrets: () => Result<Items>) {
@@ -94,14 +96,24 @@ export class LocalInputs {
   async read(): Promise<void> {
     for (const section of FILE_SECTIONS) {
       const file = this.files[section];
-      if (section === 'schedules' && file === undefined)
-        this.#read.set(section, success(this.#givenSchedules));
-      else if (section === 'schedules' || this.#changes.get(section)?.hasChanged())
+      if (section === 'schedules') this.#read.set(section, await this.#readSchedules(file));
+      else if (this.#changes.get(section)?.hasChanged())
         this.#read.set(section, await readConfigFile(section, file));
     }
     this.#read.set('secrets', this.#secrets());
     const revoked = this.#folder === undefined ? undefined : readRevokedKeys(this.#folder);
     if (revoked?.ok) this.revokedKeys = revoked.value;
+  }
+
+  /** The first content was checked when the node started. An edit may keep ambiguous times, but not add any. */
+  async #readSchedules(file: string | undefined): Promise<Result<Items | undefined>> {
+    if (file === undefined) return success(this.#givenSchedules);
+    const read = await readConfigFile('schedules', file);
+    if (!read.ok || !read.value) return read;
+    const before = this.#validSchedules ?? read.value;
+    const refused = refuseAmbiguous(read.value, (name) => [before.get(name)?.text], file);
+    if (!refused) this.#validSchedules = read.value;
+    return refused ?? read;
   }
 
   names(): readonly string[] {

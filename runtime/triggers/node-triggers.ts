@@ -66,15 +66,15 @@ export interface NodeTriggersParts
 
 export class NodeTriggers {
   readonly events: TenantEvents;
+  readonly schedules: TenantSchedules;
   readonly #parts: NodeTriggersParts;
-  readonly #schedules: TenantSchedules;
   readonly #webhooks: TenantWebhooks;
   readonly #deliveries: WebhookDeliveries;
 
   constructor(parts: NodeTriggersParts) {
     this.#parts = parts;
     this.events = new TenantEvents(parts);
-    this.#schedules = new TenantSchedules(parts);
+    this.schedules = new TenantSchedules(parts);
     this.#webhooks = new TenantWebhooks(parts);
     this.#deliveries = new WebhookDeliveries({
       webhooks: this.#webhooks,
@@ -88,16 +88,14 @@ export class NodeTriggers {
   resume(): Promise<Result<void>> {
     return resultOf(async () => {
       await this.events.actor.hostIfUsed();
-      await this.#schedules.actor.hostIfUsed();
+      await this.schedules.actor.hostIfUsed();
       await this.#webhooks.shareSecrets();
     });
   }
 
   /** Returns the size of a tenant's schedules and waiting events. Rejects if they are unavailable. */
   async bytesOf(tenant: string): Promise<number> {
-    return (
-      (await this.events.actor.bytesOf(tenant)) + (await this.#schedules.actor.bytesOf(tenant))
-    );
+    return (await this.events.actor.bytesOf(tenant)) + (await this.schedules.actor.bytesOf(tenant));
   }
 
   answer(request: TriggerRequest): Promise<Result<unknown>> {
@@ -111,19 +109,19 @@ export class NodeTriggers {
       case 'listWaitingEvents':
         return this.events.waiting(request.tenant, request.page);
       case 'setSchedule':
-        return this.#schedules.set(
+        return this.schedules.set(
           this.#editable(request.tenant),
           validId(request.id),
           request.definition,
         );
       case 'controlSchedule':
-        return this.#schedules.control(request.tenant, request.id, request.action);
+        return this.schedules.control(request.tenant, request.id, request.action);
       case 'runSchedule':
-        return this.#schedules.run(this.#active(request.tenant), request.id, request.runId);
+        return this.schedules.run(this.#active(request.tenant), request.id, request.runId);
       case 'deleteSchedule':
-        return this.#schedules.delete(request.tenant, request.id);
+        return this.schedules.delete(request.tenant, request.id);
       case 'listSchedules':
-        return this.#schedules.list(request.tenant, request.page);
+        return this.schedules.list(request.tenant, request.page);
       case 'setWebhook':
         return this.#webhooks.set(
           this.#editable(request.tenant),

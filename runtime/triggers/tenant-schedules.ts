@@ -3,17 +3,20 @@ import {
   checkedJson,
   failure,
   type Result,
+  resultOf,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
 import type { PageRequest, ScheduleDefinition } from '../../contracts/schemas.ts';
 import {
+  ambiguityOf,
   type LoadedSchedule,
   lastRunView,
   refuseSchedule,
   type ScheduleView,
   schedulesActor,
   type TriggerParts,
+  timesWarning,
 } from '../../runs/index.ts';
 import {
   TenantActor,
@@ -48,6 +51,7 @@ export class TenantSchedules {
   ): Promise<AnyScheduleView> {
     this.#refuseConfigured(tenant, id);
     valueIn(refuseSchedule(definition) ?? checkedJson(definition, 'schedule'));
+    await this.#refuseAmbiguous(tenant, id, definition);
     valueIn(await this.#parts.find(tenant, definition.workflow));
     const limit = this.#parts.schedulesMax(tenant);
     return this.#viewOf(await this.actor.ask(tenant, 'set', { id, definition, limit }));
@@ -81,6 +85,21 @@ export class TenantSchedules {
     return { schedules: await Promise.all(views), next };
   }
 
+  /** An application sets its schedules at each start, so one that is stored can be set again with the same times. */
+  async #refuseAmbiguous(
+    tenant: TenantId,
+    id: string,
+    { cron, timeZone = 'UTC' }: ScheduleDefinition,
+  ): Promise<void> {
+    const ambiguity = cron && ambiguityOf({ cron, timeZone });
+    if (!ambiguity) return;
+    const stored = await resultOf(() => this.control(tenant, id, 'get'));
+    if (stored.ok && stored.value.cron === cron && stored.value.timeZone === timeZone) return;
+    if (!stored.ok && stored.error.code !== 'SCHEDULE_NOT_FOUND') valueIn(stored);
+    const { pointer: argument, found, expected } = ambiguity;
+    valueIn(failure('ARGUMENT_INVALID', { argument, found, expected }));
+  }
+
   #refuseConfigured(tenant: TenantId, id: string): void {
     if (!this.#parts.isConfigured(tenant, id)) return;
     const found = `${id}, which the operator's configuration defines`;
@@ -101,6 +120,7 @@ export class TenantSchedules {
       isPaused,
       skipped,
       error,
+      ...(cron !== undefined && timesWarning({ cron, timeZone })),
       nextAtMs: schedule.dueAtMs === null ? null : schedule.nextAtMs,
       last: await lastRunView(schedule.last, this.#parts.node),
       definition: { ...definition, ...(input !== undefined && { input }) },

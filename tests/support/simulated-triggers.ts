@@ -102,6 +102,12 @@ export class SimulatedTriggers {
     return this.#settled(this.#triggers.events.erase('acme', target));
   }
 
+  /** Stores a schedule without the checks of `set`, as an earlier release may have. */
+  storeSchedule(id: string, definition: object): Promise<unknown> {
+    const request = { id, definition, limit: this.schedulesMax } as never;
+    return this.#settled(this.#triggers.schedules.actor.ask('acme', 'set', request));
+  }
+
   storedBytes(): Promise<number> {
     return this.#settled(this.#triggers.bytesOf('acme'));
   }

@@ -44,7 +44,7 @@ interface RowProps {
 }
 
 function ScheduleRow({ client, schedule, mayAct }: RowProps) {
-  const { name, target, cron, timeZone, isPaused, error } = schedule;
+  const { name, target, cron, timeZone, isPaused, error, warning } = schedule;
   const { isBusy, problem, work } = useAction();
   const trigger = () => void work(() => client.triggerSchedule(name));
   const toggle = () =>
@@ -57,6 +57,7 @@ function ScheduleRow({ client, schedule, mayAct }: RowProps) {
         </a>
         <small class="dim">runs {target}</small>
         {error && <small class="error">{error}</small>}
+        {warning && <small class="waits">{warning}</small>}
         <Problem text={problem} />
       </th>
       <td data-name="Times">

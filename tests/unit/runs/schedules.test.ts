@@ -289,7 +289,7 @@ it.each([
   ['0 0 * * 8', 'the weekday is out of range'],
   ['0 0 * * FRI-MON', 'a range cannot wrap around'],
   ['* * * *', 'it needs 5 fields, or 6 with seconds'],
-  ['0 0 0 1 1 * 2028', 'it needs 5 fields, or 6 with seconds'],
+  ['0 0 0 1 1 * 2028', 'it ends with a year, as in Quartz'],
   ['H * * * *', 'a field (H) contains illegal characters'],
   ['5/15 * * * *', "stepping with numeric prefix ('5/15') is not allowed"],
 ])('explains the invalid cron expression %s in its own words', async (cron, reason) => {
