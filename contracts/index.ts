@@ -411,6 +411,7 @@ export { isExactNumber, parseKeepingDigits } from './values/exact-number.ts';
 export {
   encodeBody,
   isFormType,
+  isJsonType,
   parseBody,
   parseJsonBody,
   refuseTooComplex,

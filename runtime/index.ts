@@ -17,6 +17,7 @@ export {
 } from './cluster-config/config-files.ts';
 export type { NodeReach } from './cluster-config/config-peers.ts';
 export { misnamedFilesIn } from './cluster-config/misnamed-files.ts';
+export { destinationsOf } from './cluster-config/secret-cipher.ts';
 export {
   API_KEYS_FILE,
   type ApiKey,

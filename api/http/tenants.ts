@@ -30,6 +30,7 @@ const SecretViewSchema = Type.Object(
   {
     name: text,
     hosts: Type.Array(text),
+    bodyFields: Type.Optional(Type.Array(text)),
     plain: Type.Boolean(),
     changedAt: Type.String({ format: 'date-time' }),
   },
@@ -206,6 +207,12 @@ export const TENANT_OPERATIONS: readonly Operation[] = [
           minItems: 1,
           description: 'Each `host` or `host:port` that may receive it.',
         }),
+        bodyFields: Type.Optional(
+          Type.Array(text, {
+            description:
+              'Up to 4 fields of a form or JSON body that may carry it, such as `client_secret`. Default: only headers.',
+          }),
+        ),
         plain: Type.Optional(Type.Boolean({ description: 'Allows http. Default: https only.' })),
       },
       closed,

@@ -46,6 +46,7 @@ function addSecretCommands(program: CliCommand): void {
     .argument('<name>', 'the name by which skills refer to the secret')
     .option('--hosts <host...>', 'the hosts that it may be sent to, as HOST or HOST:PORT')
     .option('--skills <skill...>', 'the only skills that may use it')
+    .option('--body-fields <field...>', 'the fields of a form or JSON body that may carry it')
     .option('--plain', 'allow it to be sent over plain HTTP', false)
     .addOption(
       new Option('--share <nodes>', 'who can use it; `all` includes guests')

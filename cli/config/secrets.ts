@@ -1,6 +1,6 @@
 /** `skein secrets` lists, sets and removes the secrets in the cluster's configuration. */
 import { failure, printable, type Result, success } from '../../contracts/index.ts';
-import type { ApplyReport, ConfigView } from '../../runtime/index.ts';
+import { type ApplyReport, type ConfigView, destinationsOf } from '../../runtime/index.ts';
 import { readStdin } from '../shared/input.ts';
 import {
   bold,
@@ -24,6 +24,7 @@ export interface SecretOptions extends GlobalOptions {
 export interface SetSecretOptions extends SecretOptions {
   readonly hosts?: readonly string[];
   readonly skills?: readonly string[];
+  readonly bodyFields?: readonly string[];
   readonly plain: boolean;
   readonly share: 'members' | 'all';
 }
@@ -40,9 +41,9 @@ const PREFIX = 'secrets/';
 export async function listCommand({ data, json }: GlobalOptions): Promise<number> {
   const secrets = await secretsOf(data);
   if (!secrets.ok) return reportError(secrets.error, json);
-  const rows = secrets.value.map(({ name, hosts, skills, share, atMs, by }) => [
+  const rows = secrets.value.map(({ name, hosts, bodyFields, skills, share, atMs, by }) => [
     bold(printable(name)),
-    printable(hosts?.join(' ') || '-'),
+    printable((hosts?.join(' ') || '-') + (bodyFields ? ` (body: ${bodyFields.join(' ')})` : '')),
     printable(skills?.join(' ') ?? 'any'),
     share,
     shortTime(atMs),
@@ -59,11 +60,15 @@ export async function setCommand(name: string, options: SetSecretOptions): Promi
   const { json, plain, share } = options;
   const value = await readValue();
   if (!value.ok) return reportError(value.error, json);
-  const [hosts, skills] = [options.hosts, options.skills].map((given) =>
-    given?.flatMap((each) => each.split(',')),
+  const [hosts, skills, bodyFields] = [options.hosts, options.skills, options.bodyFields].map(
+    (given) => given?.flatMap((each) => each.split(',')),
   );
   if (!hosts) printNote('warning: without --hosts, no request can carry this secret');
-  return change(name, JSON.stringify({ value: value.value, hosts, skills, plain, share }), options);
+  return change(
+    name,
+    JSON.stringify({ value: value.value, hosts, bodyFields, skills, plain, share }),
+    options,
+  );
 }
 
 export async function removeCommand(name: string, options: SecretOptions): Promise<number> {
@@ -81,8 +86,16 @@ async function secretsOf(data: string): Promise<Result<readonly ListedSecret[]>>
   const items = view.value.items.filter(({ name }) => name.startsWith(PREFIX));
   return success(
     items.map(({ name, text, by, atMs }) => {
-      const { hosts, skills, plain, share } = JSON.parse(text ?? '{}');
-      return { name: name.slice(PREFIX.length), hosts, skills, plain, share, by, atMs };
+      const { hosts = [], skills, plain, share } = JSON.parse(text ?? '{}');
+      return {
+        name: name.slice(PREFIX.length),
+        ...destinationsOf(hosts),
+        skills,
+        plain,
+        share,
+        by,
+        atMs,
+      };
     }),
   );
 }

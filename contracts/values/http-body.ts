@@ -20,6 +20,10 @@ const mediaTypeOf = (contentType: string): string =>
 /** Returns whether a content type is that of an HTML form. */
 export const isFormType = (contentType = ''): boolean => mediaTypeOf(contentType) === FORM_TYPE;
 
+/** Returns whether a content type is that of JSON. */
+export const isJsonType = (contentType: string): boolean =>
+  JSON_TYPE.test(mediaTypeOf(contentType));
+
 /** A body that is not UTF-8 text of a known type stays bytes. Fails with ARGUMENT_INVALID. */
 export function parseBody(
   bytes: Uint8Array,
@@ -28,7 +32,7 @@ export function parseBody(
 ): Result<unknown> {
   if (bytes.length === 0) return success(null);
   const type = mediaTypeOf(contentType ?? '');
-  const isJson = JSON_TYPE.test(type);
+  const isJson = isJsonType(type);
   if (!isUtf8(bytes) || !(isJson || type === FORM_TYPE || TEXT_TYPE.test(type)))
     return isJson
       ? failure('ARGUMENT_INVALID', { argument: 'body', found: 'other bytes', expected: 'UTF-8' })

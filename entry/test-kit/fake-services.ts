@@ -17,6 +17,8 @@ export interface FakeSecret {
   readonly hosts?: readonly string[];
   /** Allows sending the secret over plain HTTP. */
   readonly plain?: boolean;
+  /** The fields of a form or JSON body that may carry the secret. */
+  readonly bodyFields?: readonly string[];
 }
 
 /** A model's response. */

@@ -43,6 +43,22 @@ export function checkEncryptedSecret(value: unknown, name: string): Result<Encry
   return checked.ok ? checked : failure('CONFIG_INVALID', { file: name, ...checked.mismatch });
 }
 
+/**
+ * A secret's `bodyFields` are stored as one more host. Release 454d930a refuses an item with an unknown key, but it
+ * authenticates and keeps this entry, and no destination matches it.
+ */
+const BODY_FIELDS = 'body fields: ';
+
+/** Returns the hosts and the body fields of a stored secret. */
+export function destinationsOf(stored: readonly string[]): {
+  hosts: string[];
+  bodyFields?: string[];
+} {
+  const fields = stored.find((host) => host.startsWith(BODY_FIELDS));
+  const hosts = stored.filter((host) => host !== fields);
+  return fields ? { hosts, bodyFields: fields.slice(BODY_FIELDS.length).split(' ') } : { hosts };
+}
+
 /** What a node derives the keys from. */
 export interface SecretSeeds {
   /** The key of the node's group, if it is in one, and its own. */
@@ -76,9 +92,13 @@ export class SecretCipher {
     return this.#widestSeed(share) !== undefined;
   }
 
-  encrypt(name: string, { value, hosts, skills, plain = false, share }: Secret): EncryptedSecret {
+  encrypt(
+    name: string,
+    { value, hosts, bodyFields = [], skills, plain = false, share }: Secret,
+  ): EncryptedSecret {
+    const fields = bodyFields.length > 0 ? [BODY_FIELDS + bodyFields.toSorted().join(' ')] : [];
     const restrictions = {
-      hosts: hosts.toSorted(),
+      hosts: [...hosts.toSorted(), ...fields],
       ...(skills && { skills: skills.toSorted() }),
       plain,
       share: share === 'all' ? share : ('members' as const),
@@ -113,7 +133,12 @@ export class SecretCipher {
     const { digest: _, encrypted, ...restrictions } = item;
     const bytes = Buffer.from(encrypted, 'base64url');
     const value = this.#valuesOf(seed).openBytes(contextOf(name, restrictions), bytes);
-    const secret = value && checkSecret({ ...restrictions, value: value.toString() }, name);
+    const secret =
+      value &&
+      checkSecret(
+        { ...restrictions, ...destinationsOf(item.hosts), value: value.toString() },
+        name,
+      );
     return secret?.ok ? secret.value : undefined;
   }
 

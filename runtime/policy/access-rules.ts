@@ -16,8 +16,13 @@ export async function accessRulesOf(
   ceilings: readonly (ResourceLimits | undefined)[] = [],
 ): Promise<AccessRules> {
   const rules: Record<string, string> = {};
-  for (const [name, { hosts, skills, plain = false }] of secrets.restrictions())
-    rules[secretRule(name)] = digestOf([hosts.toSorted(), skills?.toSorted(), plain]);
+  for (const [name, { hosts, skills, plain = false, bodyFields = [] }] of secrets.restrictions())
+    rules[secretRule(name)] = digestOf([
+      hosts.toSorted(),
+      skills?.toSorted(),
+      plain,
+      ...bodyFields.toSorted(),
+    ]);
   const grants = ceilings.flatMap((ceiling) => ceiling?.grants ?? []);
   if (grants.length > 0) rules[LIMITS_RULE] = digestOf(grants);
   const { inForce } = policy;

@@ -16,6 +16,7 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
+import { destinationsOf } from '../cluster-config/secret-cipher.ts';
 import type { TenantState } from '../config-files/tenant-state.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import {
@@ -53,6 +54,7 @@ export interface TenantEntry {
 export interface SecretEntry {
   readonly name: string;
   readonly hosts: readonly string[];
+  readonly bodyFields?: readonly string[];
   readonly plain: boolean;
   readonly changedAt: string;
 }
@@ -126,7 +128,7 @@ export class NodeTenants {
     const entries = (found.value?.secrets ?? []).map(
       ({ name, item: { hosts, plain }, changedAtMs }) => ({
         name,
-        hosts,
+        ...destinationsOf(hosts),
         plain,
         changedAt: new Date(changedAtMs).toISOString(),
       }),

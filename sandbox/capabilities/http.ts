@@ -12,6 +12,7 @@ import { isWrappedBase64 } from '../base64.ts';
 import { checkEgress, DEFAULT_PORTS, type HttpGrant, refuseUrl } from '../egress/egress.ts';
 import { signedForAws } from '../secrets/aws-signature.ts';
 import { redactor } from '../secrets/redact.ts';
+import { filledBody, namesInBody, refuseStrayPlaceholder } from '../secrets/secret-body.ts';
 import { filledHeaders, refuseSecrets, secretsIn } from '../secrets/secret-headers.ts';
 import type { HostEffects } from './backends.ts';
 import {
@@ -77,9 +78,14 @@ export const http: Capability<'http'> = {
     if (encoding && !isWrappedBase64(body ?? ''))
       return malformed('http', 'the body is not valid base64');
     const maxBytes = bodyBytesOf(grant);
-    if (Buffer.byteLength(bodyOf(request) ?? '') > maxBytes)
+    const content = bodyOf(request);
+    if (Buffer.byteLength(content ?? '') > maxBytes)
       return refused(`the body exceeds the granted limit of ${maxBytes} bytes (http.maxBytes)`);
-    return refuseUrl(url, grant) ?? refuseSecrets(url, headers, secret);
+    return (
+      refuseUrl(url, grant) ??
+      refuseSecrets(url, headers, namesInBody(content, headers), secret) ??
+      refuseStrayPlaceholder(content, headers, secret)
+    );
   },
   serve: (call, grant, client, { effects }) => serveHttp(call, grant, client, effects),
   forReview: (args) => {
@@ -90,6 +96,9 @@ export const http: Capability<'http'> = {
   actionOf: ({ args: [request] }) => {
     const { url: text = '', method = 'GET', headers } = Object(request) as Partial<GuestRequest>;
     const url = typeof text === 'string' && text.length < RESOURCE_ID_MAX ? URL.parse(text) : null;
+    const inBody = isGuestRequest(request)
+      ? namesInBody(bodyOf(request), request.headers ?? {})
+      : [];
     const port = url && (url.port === '' ? (DEFAULT_PORTS[url.protocol] ?? 0) : Number(url.port));
     return {
       /** The scheme's default port is omitted, as it is in grants. */
@@ -99,7 +108,7 @@ export const http: Capability<'http'> = {
         scheme: url?.protocol.slice(0, -1) ?? '',
         port: port ?? 0,
         path: resourceId(url?.pathname),
-        secrets: secretsIn(headers),
+        secrets: secretsIn(headers, inBody),
       },
     };
   },
@@ -117,7 +126,9 @@ async function serveHttp(
   const destination = await checkEgress(url, grant, client.resolve);
   if (!destination.ok) return markUnsent(destination, request);
   const { url: target, ...where } = destination.value;
-  const body = bodyOf(request);
+  const content = filledBody(bodyOf(request), request.headers ?? {}, destination.value, secrets);
+  if (!content.ok) return content;
+  const body = content.value;
   const filled = filledHeaders(headersOf(request, isFetch), destination.value, secrets);
   if (!filled.ok) return filled;
   const unsigned = { method, headers: filled.value, body, nowMs: clock?.wallMs() };

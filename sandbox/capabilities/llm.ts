@@ -6,6 +6,7 @@
 import type { Static } from 'typebox';
 import { checker, type Json, type Result } from '../../contracts/index.ts';
 import { smaller } from '../../contracts/schemas.ts';
+import { refusePlaceholder } from '../secrets/placeholders.ts';
 import {
   type ActionAttributes,
   type Capability,
@@ -62,14 +63,18 @@ export const llm: Capability<'llm'> = {
         }
       : undefined,
   lacks: 'models',
-  refuse: ({ name, args: [given] }, { models, maxTokens: limit = Number.POSITIVE_INFINITY }) => {
+  refuse: (
+    { name, args: [given] },
+    { models, maxTokens: limit = Number.POSITIVE_INFINITY },
+    { secret },
+  ) => {
     const checked = name === 'llm.embed' ? checkEmbedding(given) : checkCompletion(given);
     if (!checked.ok) return malformed('llm', mismatchText(checked.mismatch));
     const { model, maxTokens = 0 }: { model: string; maxTokens?: number } = checked.value;
     if (!models.includes(model)) return notGranted(model);
     return maxTokens > limit
       ? denied('llm', `${maxTokens} tokens exceed the granted limit of ${limit}`)
-      : undefined;
+      : refusePlaceholder('the request to the model', () => JSON.stringify(given), secret);
   },
   serve: (call, { maxTokens: limit = MAX_TOKENS }, models) => {
     const {

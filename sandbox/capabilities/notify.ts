@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto';
 import { type Json, LIMITS } from '../../contracts/index.ts';
 import type { MailAttachment, NotifyRequest } from '../../entry/skill.ts';
+import { refusePlaceholder } from '../secrets/placeholders.ts';
 import { comparable, domainOf, parseMailbox } from '../services/mail-address.ts';
 import { bytesOf, type Note } from '../services/note.ts';
 import {
@@ -29,12 +30,12 @@ export const notify: Capability<'notify'> = {
         }
       : undefined,
   lacks: 'channels',
-  refuse: ({ args: [given] }, { channels }) => {
+  refuse: ({ args: [given] }, { channels }, { secret }) => {
     const request = readNotifyRequest(given);
     if (typeof request === 'string') return malformed('notify', request);
     const { channel } = request;
     return channels.includes(channel)
-      ? undefined
+      ? refusePlaceholder('the notification', () => JSON.stringify(given), secret)
       : denied('notify', `channel ${channel} was not granted`);
   },
   beforeApproval: (call, channels) => channels.check?.(noteOf(call)),

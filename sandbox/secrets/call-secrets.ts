@@ -19,7 +19,8 @@ export function withOwnSecrets(
   stored: readonly (readonly [string, Secret])[],
 ): CallSecrets {
   const { grants, secrets } = operator;
-  if (stored.length === 0 || !grants.http) return operator;
+  // Models and channels take no secret, but must know the names to refuse their placeholders.
+  if (stored.length === 0 || !(grants.http || grants.llm || grants.notify)) return operator;
   const granted = grants.secret?.names ?? [];
   const requested = manifest.capabilities?.secret?.names ?? [];
   const getsAll = deployment || manifest.workflow?.sealed || requested.includes('*');

@@ -10,6 +10,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { type Destination, grantedTarget } from '../egress/egress.ts';
+import { PLACEHOLDER, refusePlaceholder } from './placeholders.ts';
 import { awsCredentialsIn } from './secret.ts';
 import type { Secrets } from './secret-store.ts';
 
@@ -20,8 +21,8 @@ export interface SecretValue {
 }
 export type WrittenHeaders = Readonly<Record<string, string | SecretValue>>;
 
-const PLACEHOLDER = /\{\{secret\.([\w-]{1,64})\}\}/;
-const PLACEHOLDER_IN_URL = /(?:\{|%7B){2}secret\.([\w-]{1,64})(?:\}|%7D){2}/i;
+/** A whole value of the query, which is no ordinary text even if no secret has its name. */
+const PLACEHOLDER_IN_QUERY = /=(?:\{|%7B){2}secret\.([\w-]{1,64})(?:\}|%7D){2}(?:&|$)/i;
 const BASIC = /^basic ([A-Za-z0-9+/]+=*)$/i;
 /** Captures the secret, the region, the service and the signed headers. */
 export const AWS_AUTHORIZATION = new RegExp(
@@ -63,23 +64,32 @@ function insertedIn(headers: WrittenHeaders): readonly [string, string | SecretV
 const lowerCased = (headers: WrittenHeaders): WrittenHeaders =>
   Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
 
-/** Returns why the secrets named in a request cannot be used, regardless of destination. */
+/** Returns why the secrets named in a request cannot be used, regardless of destination. `inBody` has those of its body. */
 export function refuseSecrets(
   url: string,
   headers: WrittenHeaders,
+  inBody: readonly string[],
   granted: CapabilityGrants['secret'],
 ): Failure | undefined {
   const invalid = (reason: string) =>
     failure('HOST_CALL_INVALID', { capability: 'secret', reason });
-  if (granted?.names.includes(PLACEHOLDER_IN_URL.exec(url)?.[1] ?? ''))
-    return invalid('a secret can be sent only in a header, and the URL has the placeholder of one');
   const inserted = insertedIn(headers);
+  const textParts = (): string =>
+    inserted
+      .flatMap(([, value]) => templateOf(value).parts.filter((_, at) => at % 2 === 0))
+      .join('\n');
+  const stray =
+    refusePlaceholder('the URL', () => url, granted) ??
+    refusePlaceholder('an encoded part of a header', textParts, granted);
+  if (stray) return stray;
+  if (PLACEHOLDER_IN_QUERY.test(url))
+    return invalid('a secret cannot be sent in a URL, and the query has a placeholder');
   const isRange = inserted.some(([name]) => RANGE_HEADERS.includes(name));
-  if (isRange && inserted.some(([, value]) => namesIn(value).length > 0))
+  if (isRange && (inBody.length > 0 || inserted.some(([, value]) => namesIn(value).length > 0)))
     return invalid(
       'a range request cannot use a secret, because a partial response could leak part of it',
     );
-  const named = Object.values(headers).flatMap(namesIn);
+  const named = [...Object.values(headers).flatMap(namesIn), ...inBody];
   if (named.length >= SHOWN_MAX) return invalid(`a request can name ${SHOWN_MAX - 1} secrets`);
   const missing = named.find((name) => !granted?.names.includes(name));
   if (missing === undefined) return undefined;
@@ -133,7 +143,8 @@ export function filledHeaders(
   return success(filled);
 }
 
-const insertable: typeof secretFor = (name, destination, secrets) => {
+/** Like `secretFor`, for a value that is sent as it is. */
+export const insertable: typeof secretFor = (name, destination, secrets) => {
   const value = secretFor(name, destination, secrets);
   return value.ok && awsCredentialsIn(value.value)
     ? unusable(
@@ -146,11 +157,10 @@ const insertable: typeof secretFor = (name, destination, secrets) => {
 /** A request that names this many secrets is refused regardless of policy. */
 const SHOWN_MAX = 65;
 /** Lists the secrets that a request names, as input to the policy. The headers have not been validated. */
-export const secretsIn = (headers: unknown): readonly string[] =>
-  typeof headers !== 'object' || headers === null
-    ? []
-    : Object.values(headers)
-        .filter((value) => typeof (value?.secret ?? value) === 'string')
-        .flatMap(namesIn)
-        .slice(0, SHOWN_MAX)
-        .map((name) => name.slice(0, 64));
+export function secretsIn(headers: unknown, inBody: readonly string[]): readonly string[] {
+  const values = typeof headers === 'object' && headers !== null ? Object.values(headers) : [];
+  const inHeaders = values
+    .filter((value) => typeof (value?.secret ?? value) === 'string')
+    .flatMap(namesIn);
+  return [...inHeaders, ...inBody].slice(0, SHOWN_MAX).map((name) => name.slice(0, 64));
+}

@@ -14,6 +14,9 @@ export const VALUE_FORMAT =
 /** The nodes that a secret can be shared with. */
 export const SECRET_SHARES = ['members', 'all', 'none'] as const;
 
+/** The fields are stored as one of the hosts, and so must fit its length. */
+const BODY_FIELDS_MAX = 4;
+
 const SecretSchema = Type.Object(
   {
     value: Type.String({ pattern: SECRET_VALUE }),
@@ -36,6 +39,19 @@ const SecretSchema = Type.Object(
         description: 'Allows the secret to be sent over plain http. Default: https only.',
       }),
     ),
+    bodyFields: Type.Optional(
+      Type.Array(
+        Type.String({
+          pattern: '^[!-~]{1,64}$',
+          takes: 'the name of a field, such as client_secret',
+        }),
+        {
+          maxItems: BODY_FIELDS_MAX,
+          description:
+            'The fields of a form or JSON body that may carry the secret, such as `client_secret` or `auth.password`. Default: only headers.',
+        },
+      ),
+    ),
     share: Type.Optional(
       Type.Enum([...SECRET_SHARES], {
         description:
@@ -51,8 +67,9 @@ export const SecretsSchema = Type.Record(Type.String({ pattern: SECRET_NAME }), 
 });
 
 /** A secret's value, and where it may be used. */
-export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts'> {
+export interface Secret extends Omit<Static<typeof SecretSchema>, 'hosts' | 'bodyFields'> {
   readonly hosts: readonly string[];
+  readonly bodyFields?: readonly string[];
   /** No grant lets code read the value of a tenant's secret. */
   readonly isWriteOnly?: true;
 }

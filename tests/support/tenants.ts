@@ -15,13 +15,16 @@ ${body}
 /** Starts a service that records each request, and answers with its authorization header. */
 export async function startCrm() {
   const requests = [];
-  const server = createServer(({ url, headers }, response) => {
+  const bodies = [];
+  const server = createServer(async (request, response) => {
+    const { url, headers } = request;
     requests.push({ url, authorization: headers.authorization, key: headers['idempotency-key'] });
+    bodies.push(Buffer.concat(await request.toArray()).toString());
     response.end(headers.authorization);
   });
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
   const close = () => void server.close().closeAllConnections();
-  return { host: `127.0.0.1:${server.address().port}`, requests, close };
+  return { host: `127.0.0.1:${server.address().port}`, requests, bodies, close };
 }
 
 export async function startPlatform({ tools, node = {} } = {}) {

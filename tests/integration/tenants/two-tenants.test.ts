@@ -90,3 +90,18 @@ it('every audit record has a tenant, by which it is found', async () => {
     ]),
   );
 });
+
+it("a tenant's secret goes into a form only once its owner has listed the field", async () => {
+  const body = `const body = new URLSearchParams({ client_secret: '{{secret.crm}}' });
+    return (await fetch('http://${crm.host}/token', { method: 'POST', body })).status;`;
+  const options = { capabilities: { http: { hosts: [crm.host], methods: ['POST'] } } };
+  await globex.deploy({ files: { 'login.ts': workflowSource('login', body, options) } });
+  const before = crm.requests.length;
+  await expect(resultOf(globex, 'login')).rejects.toThrow('bodyFields');
+  expect(crm.requests).toHaveLength(before);
+  const allowed = { hosts: [crm.host], plain: true, bodyFields: ['client_secret'] };
+  await globex.secrets.set('crm', { value: 'secret-of-globex', ...allowed });
+  expect(await globex.secrets.list()).toMatchObject([allowed]);
+  expect(await resultOf(globex, 'login')).toBe(200);
+  expect(crm.bodies.at(-1)).toBe('client_secret=secret-of-globex');
+});
