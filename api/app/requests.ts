@@ -25,6 +25,8 @@ export interface AppRequest {
   readonly holdMs?: number;
   /** The request is repeated until this aborts, and not only for the app's `timeoutMs`. */
   readonly until?: AbortSignal;
+  /** Called with each error after which the request is repeated. */
+  readonly onRetry?: (error: SkeinHttpError) => void;
 }
 
 export const appClosed = (): SkeinHttpError =>
@@ -117,6 +119,7 @@ export class Requests {
           throw thrown;
         const delayMs = backoffMs(failures) + (thrown.retryAfterMs ?? 0);
         if (delayMs >= leftMs()) throw thrown;
+        request.onRetry?.(thrown);
         await pause(delayMs, until);
       }
   }

@@ -2,6 +2,7 @@
  * The console's static files. The package ships them prebuilt; a checkout builds them on the first
  * request.
  */
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -49,10 +50,18 @@ let script: Promise<string> | undefined;
 const page = (name: string): string =>
   readFileSync(join(HERE, existsSync(BUILT) ? '' : 'app', name), 'utf8');
 
+/** Under a proxy's path prefix, the page's relative URLs are right only after a trailing slash. */
+const ADD_SLASH =
+  "if (!location.pathname.endsWith('/')) location.replace(location.origin + location.pathname + '/' + location.search + location.hash);";
+
 export const CONSOLE_PATHS = ['/', '/console.css', '/console.js'] as const;
 
 export async function consoleFile(path: (typeof CONSOLE_PATHS)[number]): Promise<ConsoleFile> {
-  if (path === '/') return { type: 'text/html', text: page('index.html') };
+  if (path === '/')
+    return {
+      type: 'text/html',
+      text: page('index.html').replace('</title>', `$&<script>${ADD_SLASH}</script>`),
+    };
   if (path === '/console.css') return { type: 'text/css', text: page('console.css') };
   script ??= existsSync(BUILT) ? Promise.resolve(readFileSync(BUILT, 'utf8')) : buildConsole();
   try {
@@ -66,8 +75,7 @@ export async function consoleFile(path: (typeof CONSOLE_PATHS)[number]): Promise
 
 /** The page loads nothing from other origins, runs only its own script, and cannot be framed. */
 export const CONSOLE_HEADERS = {
-  'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'content-security-policy': `default-src 'none'; script-src 'self' 'sha256-${hash('sha256', ADD_SLASH, 'base64')}'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
   'x-content-type-options': 'nosniff',
   'referrer-policy': 'no-referrer',
   'cache-control': 'no-cache',

@@ -405,8 +405,13 @@ export function createRouter(options: RouterOptions): Router {
 
 function noRoute(response: ServerResponse, path: string, allowed: readonly string[]): Failure {
   const found = `${response.req.method} ${path.slice(0, 100)}`;
-  if (allowed.length === 0)
-    return failure('PATH_UNKNOWN', { found, expected: `a path listed in ${OPENAPI_PATH}` });
+  if (allowed.length === 0) {
+    const advice = path.indexOf('/v1/') > 0 ? '; a proxy must remove its path prefix' : '';
+    return failure('PATH_UNKNOWN', {
+      found,
+      expected: `a path listed in ${OPENAPI_PATH}${advice}`,
+    });
+  }
   response.setHeader('allow', allowed.join(', '));
   return failure('METHOD_REFUSED', { found, expected: allowed.join(' or ') });
 }

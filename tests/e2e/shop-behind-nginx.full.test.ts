@@ -13,6 +13,8 @@ import { openBrowser, withChromium } from '../support/with-chromium.ts';
 
 const manual = fs.readFileSync(join(root, 'docs/reference/http.md'), 'utf8');
 const [, location] = /```nginx\n([^`]+)```/.exec(manual);
+/** Like Traefik, this serves the console without first adding a slash to the prefix. */
+const WITHOUT_SLASH = 'location = /skein { proxy_pass http://127.0.0.1:7420/; }';
 
 withNginx('behind nginx', () => {
   withChromium('with a path prefix', () => {
@@ -28,7 +30,10 @@ withNginx('behind nginx', () => {
       const port = await freePort();
       const flags = ['--threads', '1', '--http-port', `${port}`, '--behind-proxy'];
       stack.adopt(await startSkeinUp(path, flags), (node) => node.up.kill('SIGINT') && node.ended);
-      const nginx = await startNginx(join(path, 'nginx'), location.replace('7420', `${port}`));
+      const nginx = await startNginx(
+        join(path, 'nginx'),
+        (location + WITHOUT_SLASH).replaceAll('7420', `${port}`),
+      );
       stack.defer(nginx.stop);
       const url = `${nginx.origin}/skein`;
 
@@ -59,7 +64,10 @@ withNginx('behind nginx', () => {
 
       const page = await stack.use(await openBrowser()).newPage();
       const failed = [];
-      page.on('response', (each) => each.status() >= 400 && failed.push(each.url()));
+      page.on(
+        'response',
+        (each) => each.status() >= 400 && each.url().startsWith(url) && failed.push(each.url()),
+      );
       await page.goto(`${url}#key=${key}`);
       await page.getByRole('link', { name: 'Runs', exact: true }).click();
       await page.locator(`a[href*="${id}"]`).first().click();

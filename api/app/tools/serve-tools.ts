@@ -152,7 +152,10 @@ function execute(options: ServeOptions, request: ToolRequest, controls: CallCont
 }
 
 /** A handler that throws must not lose the result of a call. */
-function report({ onError = printError }: ServeOptions, error: Error): void {
+export function report(
+  { onError = printError }: Pick<ServeOptions, 'onError'>,
+  error: Error,
+): void {
   (async () => onError(error))().catch(() => printError(error));
 }
 

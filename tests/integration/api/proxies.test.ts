@@ -82,6 +82,10 @@ it('refuses an ID in the query that a path could not have', async () => {
     });
 });
 
+it('explains a prefix that the proxy has not removed', async () => {
+  await expect(open({ url: `${node.httpUrl}/skein` })).rejects.toThrow('remove its path prefix');
+});
+
 it("repeats a request after each answer that is not Skein's", async () => {
   const app = await open();
   await new SkeinClient({ url: proxy.url, key }).run({ plan, id: 'outage' });

@@ -17,7 +17,7 @@ afterEach(() => {
 });
 
 it.each([
-  ['connect', () => connect(options)],
+  ['connect', () => connect({ ...options, onError: () => undefined })],
   ['stream', () => new SkeinClient(options).stream('a').next()],
   ['events', () => new SkeinClient(options).events('a').next()],
 ])('ends %s with an error that names a wrong URL', async (_, call) => {
@@ -25,6 +25,17 @@ it.each([
   const ended = call().catch((thrown) => thrown);
   await vi.advanceTimersByTimeAsync(60_000);
   expect((await ended).message).toMatch(/127\.0\.0\.1:1\/wrong.* 404.*check the URL/);
+});
+
+it('reports a 404 once while connect waits for its end', async () => {
+  vi.stubGlobal('fetch', notFound);
+  const reports = [];
+  const connecting = connect({ ...options, onError: ({ message }) => reports.push(message) });
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(reports).toEqual([expect.stringContaining('404')]);
+  vi.stubGlobal('fetch', async () => Response.json({}));
+  await vi.runAllTimersAsync();
+  expect((await connecting).url).toBe(options.url);
 });
 
 it('reads a stream through a long outage, once Skein has answered', async () => {

@@ -1,0 +1,20 @@
+import { PassThrough } from 'node:stream';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { sendEventData } from '../../../api/http/responses.ts';
+
+it('keeps a proxy from buffering or closing a response of events that is silent', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const response = Object.assign(new PassThrough({ encoding: 'utf8' }), { writeHead: vi.fn() });
+  const lines = new PassThrough({ objectMode: true });
+  const sent = sendEventData(response, lines);
+  await vi.advanceTimersByTimeAsync(30_000);
+  lines.end('1');
+  await sent;
+  await vi.advanceTimersByTimeAsync(1);
+  expect(response.writeHead.mock.calls[0][1]).toMatchObject({ 'x-accel-buffering': 'no' });
+  expect([response.read(), vi.getTimerCount()]).toEqual([
+    ': waiting\n\n: waiting\n\ndata: 1\n\n',
+    0,
+  ]);
+});
