@@ -40,7 +40,12 @@ const DIRECT_IMPORTS = new Set([
   'runs/plan/builder/branches.ts > contracts/text/syntax-tree.ts',
   // The client runs in browsers, and the whole of contracts/ needs Node.
   'api/app/publication.ts > contracts/tenants/deployment.ts',
+  'api/app/upload.ts > contracts/tenants/deployment.ts',
   'api/app/requests.ts > host/async-context.ts',
+  'api/app/tools/serve-tools.ts > host/proxy-agent.ts',
+  'api/app/tools/serve-tools.ts > host/proxy-settings.ts',
+  'api/client/default-fetch.ts > host/proxy-agent.ts',
+  'api/client/event-transports.ts > host/proxy-agent.ts',
   'api/app/runs.ts > contracts/runs/caller-id.ts',
   'api/app/triggers.ts > contracts/tenants/triggers.ts',
   'api/app/values.ts > contracts/values/encode-plain.ts',
@@ -54,6 +59,7 @@ const DIRECT_IMPORTS = new Set([
   'actors/workflow/pending-items.ts > contracts/errors/outcome.ts',
   'actors/workflow/pending-items.ts > contracts/runs/tool-protocol.ts',
   'actors/workflow/tool-output.ts > contracts/limits.ts',
+  'actors/workflow/tool-output.ts > contracts/values/split-characters.ts',
   'actors/workflow/tool-output.ts > contracts/runs/tool-protocol.ts',
   'actors/workflow/tool-output.ts > contracts/runs/tool-results.ts',
   'api/app/tools/served-call.ts > actors/workflow/tool-output.ts',
@@ -96,6 +102,7 @@ const DIRECT_IMPORTS = new Set([
   'skills/guest/workflow/instance.ts > contracts/runs/workflow-protocol.ts',
   'skills/guest/workflow/commands.ts > contracts/values/rich-values.ts',
   'skills/guest/workflow/instance.ts > contracts/values/rich-values.ts',
+  'skills/guest/workflow/instance.ts > contracts/values/split-characters.ts',
   'skills/guest/workflow/patches.ts > contracts/runs/workflow-protocol.ts',
   // A sandbox host loads only the modules that it needs.
   'sandbox/diagnostics.ts > contracts/text/credentials.ts',
