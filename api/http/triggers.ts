@@ -5,6 +5,7 @@ import { EventSchema, PageSchema, WebhookDefinitionSchema } from '../../contract
 import { realPorts } from '../../host/index.ts';
 import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
+import { isUnknownToNode } from './earlier-nodes.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
 
 export const askTriggers = <Answer>(
@@ -143,8 +144,16 @@ export const TRIGGER_OPERATIONS: readonly Operation[] = [
       closed,
     ),
     answer: Type.Object({ webhooks: Type.Array(WebhookSchema) }, closed),
-    handle: ({ node, caller: { tenant }, query }) =>
-      askTriggers(node, { kind: 'listWebhooks', tenant, ...query }),
+    handle: async ({ node, caller: { tenant }, query }) => {
+      const list = (options: typeof query) =>
+        askTriggers<{ webhooks: WebhookView[] }>(node, {
+          kind: 'listWebhooks',
+          tenant,
+          ...options,
+        });
+      const listed = await list(query);
+      return isUnknownToNode(listed) ? list({}) : listed;
+    },
   }),
   operation('deleteWebhook', {
     method: 'POST',

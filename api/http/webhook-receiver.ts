@@ -15,6 +15,7 @@ import type { TriggerRequest } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
 import { readBytes } from '../control/socket.ts';
 import { refuseCompressed } from './callback-body.ts';
+import { isUnknownToNode, receiveOnEarlierNode, type SignedRequest } from './earlier-nodes.ts';
 import type { RequestLimits } from './request-limits.ts';
 import { sendJson } from './responses.ts';
 import { pathOf } from './route-table.ts';
@@ -67,15 +68,23 @@ export class WebhookReceiver {
     const headers = Object.fromEntries(
       Object.entries(request.headers).map(([name, value]) => [name, String(value)]),
     );
-    // The sender is a third party, so the answer has only the event's ID and nothing about the workflows.
-    const received = await askTriggers<{ readonly id: string }>(this.#node, {
-      kind: 'receiveWebhook',
+    const received = await this.#receive(owner.value.tenant, {
       token,
       headers,
       base64: bytes.value.toString('base64'),
-      requestId: newCorrelationId(realPorts.random),
     });
+    // The sender is a third party, so the answer has only the event's ID and nothing about the workflows.
     return received.ok ? sendJson(response, 200, received.value) : received;
+  }
+
+  async #receive(
+    tenant: TenantId,
+    signed: SignedRequest,
+  ): Promise<Result<{ readonly id: string }>> {
+    const ask = <Answer>(request: TriggerRequest) => askTriggers<Answer>(this.#node, request);
+    const requestId = newCorrelationId(realPorts.random);
+    const received = await ask<{ id: string }>({ kind: 'receiveWebhook', ...signed, requestId });
+    return isUnknownToNode(received) ? receiveOnEarlierNode(ask, tenant, signed) : received;
   }
 
   /** Asks the node on behalf of a request that no tenant's limits hold. */
