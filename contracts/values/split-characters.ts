@@ -10,7 +10,7 @@ const HALVES_MAX = 1_000;
 interface Half {
   readonly path: string;
   /** Tells interleaved texts apart, such as the deltas of two tool calls. */
-  readonly source: string;
+  readonly identity: string;
   readonly text: string;
 }
 
@@ -21,7 +21,7 @@ const isSecondHalf = (code: number): boolean => code >= 0xdc00 && code <= 0xdfff
 const fieldOf = (owner: unknown, key: string): unknown =>
   Object.getOwnPropertyDescriptor(owner ?? {}, key)?.value;
 
-const sourceOf = (item: unknown): string =>
+const identityOf = (item: unknown): string =>
   ['type', 'id', 'toolCallId', 'index']
     .map((key) => fieldOf(item, key))
     .filter((value) => typeof value === 'string' || typeof value === 'number')
@@ -63,16 +63,16 @@ export class SplitCharacters {
     const halves = this.#halves;
     const endsInHalf = isFirstHalf(given.charCodeAt(given.length - 1));
     if (given === '' || (halves.length === 0 && !endsInHalf)) return given;
-    const [path, source] = [keys.join('/'), sourceOf(item)];
+    const [path, identity] = [keys.join('/'), identityOf(item)];
     const continues = isSecondHalf(given.charCodeAt(0));
-    let at = halves.findIndex((half) => half.path === path && half.source === source);
+    let at = halves.findIndex((half) => half.path === path && half.identity === identity);
     // Some streams give each item an ID of its own.
     if (at < 0 && continues) at = halves.findLastIndex((half) => half.path === path);
     const [before] = at < 0 ? [] : halves.splice(at, 1);
     if (before && !continues) this.#hasDropped = true;
     const text = before && continues ? before.text + given : given;
     if (!endsInHalf) return text;
-    if (halves.push({ path, source, text: text.slice(-1) }) > HALVES_MAX) halves.shift();
+    if (halves.push({ path, identity, text: text.slice(-1) }) > HALVES_MAX) halves.shift();
     return text.slice(0, -1);
   }
 }

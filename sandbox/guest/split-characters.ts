@@ -7,7 +7,7 @@ export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
   const halves = [];
   let dropped;
   const fieldOf = (owner, key) => Object.getOwnPropertyDescriptor(owner ?? {}, key)?.value;
-  const sourceOf = (item) => ['type', 'id', 'toolCallId', 'index'].map((key) => fieldOf(item, key))
+  const identityOf = (item) => ['type', 'id', 'toolCallId', 'index'].map((key) => fieldOf(item, key))
     .filter((value) => typeof value === 'string' || typeof value === 'number').join();
   const isPlain = (value) => typeof value === 'object' && value !== null &&
     (Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value)));
@@ -15,15 +15,15 @@ export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
     const endsInHalf = (given.charCodeAt(given.length - 1) & 0xfc00) === 0xd800;
     if (given === '' || (halves.length === 0 && !endsInHalf)) return given;
     const path = keys.join('/');
-    const source = sourceOf(item);
+    const identity = identityOf(item);
     const continues = (given.charCodeAt(0) & 0xfc00) === 0xdc00;
-    let at = halves.findIndex((half) => half.path === path && half.source === source);
+    let at = halves.findIndex((half) => half.path === path && half.identity === identity);
     if (at < 0 && continues) at = halves.findLastIndex((half) => half.path === path);
     const before = at < 0 ? undefined : halves.splice(at, 1)[0];
     if (before && !continues) dropped ??= before;
     const text = before && continues ? before.text + given : given;
     if (!endsInHalf) return text;
-    if (halves.push({ path, source, text: text.slice(-1) }) > 1000) halves.shift();
+    if (halves.push({ path, identity, text: text.slice(-1) }) > 1000) halves.shift();
     return text.slice(0, -1);
   };
   const join = (item, path = []) => {

@@ -14,7 +14,7 @@ import { openBrowser, withChromium } from '../support/with-chromium.ts';
 const manual = fs.readFileSync(join(root, 'docs/reference/http.md'), 'utf8');
 const [, location] = /```nginx\n([^`]+)```/.exec(manual);
 /** Like Traefik, this serves the console without first adding a slash to the prefix. */
-const WITHOUT_SLASH = 'location = /skein { proxy_pass http://127.0.0.1:7420/; }';
+const withoutSlash = (port) => `location = /skein { proxy_pass http://127.0.0.1:${port}/; }`;
 
 withNginx('behind nginx', () => {
   withChromium('with a path prefix', () => {
@@ -32,7 +32,7 @@ withNginx('behind nginx', () => {
       stack.adopt(await startSkeinUp(path, flags), (node) => node.up.kill('SIGINT') && node.ended);
       const nginx = await startNginx(
         join(path, 'nginx'),
-        (location + WITHOUT_SLASH).replaceAll('7420', `${port}`),
+        location.replace('7420', `${port}`) + withoutSlash(port),
       );
       stack.defer(nginx.stop);
       const url = `${nginx.origin}/skein`;

@@ -176,7 +176,7 @@ it.each([
   expect(forward.seen[0]).toMatch(first);
   await app.close();
 
-  vi.stubEnv('NO_PROXY', '127.0.0.0/8');
+  vi.stubEnv('NO_PROXY', '127.0.0.1');
   forward.seen.length = 0;
   await new SkeinClient({ url: of().url, key }).caller();
   expect(forward.seen).toEqual([]);
