@@ -53,6 +53,7 @@ export async function buildProgram(args: readonly string[] = []): Promise<CliCom
     .helpGroup(HELP_GROUPS.other)
     .example('skein completion bash')
     .addArgument(new Argument('<shell>').choices(['bash', 'zsh', 'fish']))
+    .notWith('shell', ['--json'], 'warn')
     .handle(async (_options, shell: string) => {
       const { completionScript } = await import('./completion.ts');
       process.stdout.write(`${completionScript(shell)}\n`);

@@ -20,6 +20,11 @@ type Check = ReturnType<typeof checker>;
 
 export const acceptAny: Check = (value) => ({ ok: true, value });
 
+const checkEmpty = checker(Type.Object({}, { additionalProperties: false }));
+
+/** A field such as `version` in a request to delete something must not be taken for an empty request. */
+const checkNoBody: Check = (value) => (value == null ? acceptAny(undefined) : checkEmpty(value));
+
 const invalid = (argument: string, mismatch: { found: string; expected: string }): Failure =>
   failure('ARGUMENT_INVALID', { argument, ...mismatch });
 
@@ -28,9 +33,7 @@ export function validatorFor(
   operation: Operation,
 ): (request: IncomingMessage, bound: BodyLimit) => Promise<Result<Validated>> {
   const readQuery = queryReader(operation);
-  const checkBody: Check = operation.body
-    ? checker(operation.body)
-    : () => ({ ok: true, value: undefined });
+  const checkBody = operation.body ? checker(operation.body) : checkNoBody;
   return async (request, bound) => {
     const idempotencyKey = request.headers['idempotency-key']?.toString();
     const query = checkIdempotencyKey(idempotencyKey, 'Idempotency-Key') ?? readQuery(request);
@@ -46,7 +49,7 @@ export function validatorFor(
 }
 
 function queryReader({ query: schema }: Operation): (request: IncomingMessage) => Result<unknown> {
-  const check = checker(schema ?? Type.Object({}, { additionalProperties: false }));
+  const check = schema ? checker(schema) : checkEmpty;
   const typeOf = (name: string): unknown => Object(schema?.properties[name]).type;
   return ({ url = '' }) => {
     if (!schema && !url.includes('?')) return success({});

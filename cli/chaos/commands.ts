@@ -78,6 +78,7 @@ function addExperiments(program: CliCommand): void {
     .example('skein chaos report --all')
     .argument('[names...]', 'full or partial report names (default: the newest)')
     .option('--all', 'compare all reports')
+    .notWith('names', ['--all'])
     .handle(async (options: ChaosReportOptions, names: string[]) =>
       (await import('./reports.ts')).chaosReportCommand(names, options),
     );
@@ -112,7 +113,8 @@ function addSimulator(program: CliCommand): void {
       .option(
         '--profile <file>',
         'fault plan file, built-in profile, or single fault (default: random)',
-      );
+      )
+      .notWith('--profile', ['--faults']);
   const seed = () =>
     new Argument('<seed>', 'seed of the simulation').argParser(
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
@@ -132,6 +134,8 @@ function addSimulator(program: CliCommand): void {
         .argParser(wholeNumber(1, 256)),
     )
     .option('--list', 'list the available faults', false)
+    .notWith('--list', ['--nodes', '--threads', '--for', '--faults', '--profile'], 'warn')
+    .notWith('--list', ['--seeds', '--twice', '--fail-fast', '--jobs'], 'warn')
     .handle(async (options: SimOptions) => (await simulator()).simCommand(options));
   withSimulationFlags(
     sim.add('replay', 'Replay one seed').example('skein sim replay 42 --until-violation --trace'),
@@ -139,6 +143,7 @@ function addSimulator(program: CliCommand): void {
     .addArgument(seed())
     .option('--trace', 'print every event', false)
     .option('--until-violation', 'stop printing events at the first violation', false)
+    .onlyWith('--trace', ['--until-violation'], 'warn')
     .handle(async (options: ReplayOptions, seed: number) =>
       (await simulator()).replayCommand(seed, options),
     );

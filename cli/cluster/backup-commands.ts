@@ -57,7 +57,9 @@ export function addBackupCommands(program: CliCommand): void {
     .option('--into <dir>', 'restore the data directory to this new or empty folder')
     .option('--replace', 'first delete the streams of this cluster that NATS already has')
     .addOption(keyOption('file with the key of an encrypted backup'))
-    .option('--check', 'only verify the checksums of the backup');
+    .option('--check', 'only verify the checksums of the backup')
+    .notWith('--check', ['--into', '--nats', '--store'], 'warn')
+    .onlyWith('--nats', ['--replace', '--nats-creds', '--nats-ca', '--replicas'], 'warn');
   addDescribed(restore, {
     nats: 'restore the streams into the NATS at this URL',
     natsCreds: undefined,

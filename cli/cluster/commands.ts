@@ -37,6 +37,7 @@ export function addClusterCommands(program: CliCommand): void {
     .example('skein node --nats NATS_URL --join-secret-file secret')
     .addOption(new Option('--supervised', 'run under a group supervisor').hideHelp());
   addHttpFlags(node);
+  node.onlyWith('--metrics-port', ['--metrics-host'], 'warn');
   addSettings(node, ...ALL_SETTINGS).handle(async (options: NodeCommandOptions) =>
     (await import('./node.ts')).nodeCommand(options),
   );
@@ -75,6 +76,7 @@ export function addClusterCommands(program: CliCommand): void {
     .argument('[node]', 'node name or ID (default: the only node)')
     .addOption(timeout('how long to wait for active runs, e.g. 30s or 5m'))
     .option('--undo', 'accept new runs again')
+    .notWith('--undo', ['--timeout'], 'warn')
     .handle(async (options: DrainOptions, node?: string) =>
       (await import('./drain-redeploy.ts')).drainCommand(node, options),
     );
@@ -98,5 +100,6 @@ export function addClusterCommands(program: CliCommand): void {
     .option('--dry-run', 'list the files without deleting them', false)
     .option('--yes', 'skip the confirmation prompt', false)
     .option('--report <dir>', 'write a report to this directory')
+    .notWith('--dry-run', ['--report'], 'warn')
     .handle(async (options: NukeOptions) => (await import('./nuke.ts')).nukeCommand(options));
 }

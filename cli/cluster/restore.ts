@@ -42,6 +42,8 @@ export async function restoreCommand(source: string, options: RestoreOptions): P
   else if (check) printLine(`The backup is intact: ${describeContents(chosen)}`);
   else describe(chosen, into);
   if (!check) noteOmissions(backup.summary, chosen);
+  if (!check && options.store !== undefined && backup.summary.blobStore === null)
+    printNote('warning: --store has no effect, because the backup has no blob store');
   return 0;
 }
 

@@ -28,6 +28,7 @@ import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
 import { startChecks } from './startup-checks.ts';
+import { unusedSettings } from './unused-settings.ts';
 import { upGroupCommand } from './up-group.ts';
 import type { UpOptions } from './up-options.ts';
 
@@ -99,14 +100,16 @@ export async function upCommand(given: UpOptions): Promise<number> {
     return upGroupCommand(options, kept, last.value?.nodes ?? []);
   const settings = { ...gatewayDefaults(options), ...kept, ...settingsAmong(options) };
   const { cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys } = settings;
+  // Any of these settings implies a cluster, and a directory that has joined one stays a member.
+  const isMember =
+    [cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys].some(Boolean) ||
+    isInCluster(options.data);
+  for (const problem of unusedSettings(options, isMember)) printNote(`warning: ${problem}`);
   const timeline = new Timeline('up', options);
   const started = await startLocalNode({
     dataDir: options.data,
     settings,
-    // Any of these settings implies a cluster, and a directory that has joined one stays a member.
-    isMember:
-      [cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys].some(Boolean) ||
-      isInCluster(options.data),
+    isMember,
     endsByInterrupt: true,
     keepsRules: true,
     precondition: () => checkHttpPort(options),

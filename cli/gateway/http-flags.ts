@@ -1,5 +1,6 @@
 /** The flags with which `skein up` and `skein node` also serve the HTTP API. */
-import { type Command, Option } from 'commander';
+import { Option } from 'commander';
+import type { CliCommand } from '../shared/command.ts';
 import { wholeNumber } from '../shared/flags.ts';
 
 export interface HttpFlags {
@@ -15,7 +16,7 @@ export const behindProxyOption = (): Option =>
     'allow plain HTTP on a non-loopback address, because a proxy terminates TLS',
   ).env('SKEIN_BEHIND_PROXY');
 
-export function addHttpFlags(command: Command): void {
+export function addHttpFlags(command: CliCommand): void {
   const options = [
     new Option('--http-port <port>', 'also serve the HTTP API on this port, like skein serve')
       .env('SKEIN_HTTP_PORT')
@@ -30,4 +31,5 @@ export function addHttpFlags(command: Command): void {
     behindProxyOption(),
   ];
   for (const option of options) command.addOption(option);
+  command.onlyWith('--http-port', ['--http-host', '--http-name', '--behind-proxy'], 'warn');
 }

@@ -50,6 +50,7 @@ export function addObserveCommands(program: CliCommand): void {
     )
     .option('--explain', 'print only a summary')
     .option('--all', 'show every span, including messages between actors')
+    .notWith('--explain', ['--all'], 'warn')
     .handle(async (options, id: string) => (await import('./trace.ts')).traceCommand(id, options));
   program
     .add('traces', 'List recent, slow or failed traces')
@@ -88,6 +89,7 @@ export function addObserveCommands(program: CliCommand): void {
       new Option('--for <time>', 'how long to profile').default(10_000, '10s').argParser(timeSpan),
     )
     .option('--out <file>', 'output file (default: a new file in the current directory)')
+    .notWith('--heap', ['--for'], 'warn')
     .handle(async (options: ProfileOptions, node?: string) =>
       (await import('./profile.ts')).profileCommand(node, options),
     );

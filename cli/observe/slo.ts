@@ -93,9 +93,11 @@ function printCauses(causes: readonly (readonly [code: string, count: number])[]
   printLine(dim('To list the failed runs: skein traces --errors'));
 }
 
-export async function rulesCommand(options: RuleOptions): Promise<number> {
+export async function rulesCommand(options: RuleOptions & GlobalOptions): Promise<number> {
   const { prometheusRules } = await import('../../ops/index.ts');
-  process.stdout.write(prometheusRules(options));
+  const rules = prometheusRules(options);
+  if (options.json) printJson((await import('yaml')).parse(rules));
+  else process.stdout.write(rules);
   return 0;
 }
 

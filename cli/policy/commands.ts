@@ -36,7 +36,8 @@ function addPolicy(program: CliCommand): void {
     .option('--skill <name>', 'instead of a decision ID: the skill, as name or name@range')
     .option('--call <call>', 'host call to evaluate, e.g. http.request or kv.set')
     .option('--args <json>', 'call arguments: a JSON array, or a single value')
-    .option('--tenant <name>', 'tenant to evaluate the call for')
+    .option('--tenant <name>', 'tenant to evaluate the call for', oneValue)
+    .notWith('decision', ['--skill', '--call', '--args', '--tenant'])
     .handle(async (options: ExplainOptions, decision?: string) =>
       (await policies()).explainPolicyCommand(decision, options),
     );
@@ -69,6 +70,7 @@ function addPolicy(program: CliCommand): void {
         .default(100)
         .argParser(wholeNumber(1, 1_000)),
     )
+    .notWith('--report', ['--skill', '--tenant', '--denied', '--limit'])
     .handle(async (options: AuditOptions) => (await import('./audit.ts')).auditCommand(options));
 }
 
@@ -121,10 +123,10 @@ function addHalt(program: CliCommand): void {
     .helpGroup(HELP_GROUPS.policy)
     .example('skein halt --skill mailer --reason "sends duplicates"')
     .option('--all', 'halt everything on all nodes')
-    .option('--node <node>', 'halt everything on one node, by name or ID')
-    .option('--workflow <name>', 'halt one workflow on all nodes')
-    .option('--skill <name>', 'halt one skill on all nodes')
-    .option('--tenant <name>', 'halt one tenant on all nodes')
+    .option('--node <node>', 'halt everything on one node, by name or ID', oneValue)
+    .option('--workflow <name>', 'halt one workflow on all nodes', oneValue)
+    .option('--skill <name>', 'halt one skill on all nodes', oneValue)
+    .option('--tenant <name>', 'halt one tenant on all nodes', oneValue)
     .option('--reason <text>', 'reason to record in the audit log', 'none given')
     .option('--by <name>', 'who issues the order (default: user@host)')
     .option('--local', 'apply only to this data directory, even if its node is hung or stopped')
@@ -140,8 +142,9 @@ function addHalt(program: CliCommand): void {
         'issue one order for this key; a repeat does not halt again after its release',
       ).conflicts(['local', 'release', 'list']),
     )
-    .option('--release <order>', 'release a halt order by ID, or all')
+    .option('--release <order>', 'release a halt order by ID, or all', oneValue)
     .option('--list', 'list active halt orders')
     .option('--force', 'halt the skill even if no node has it registered')
+    .notWith('--list', ['--reason', '--by', '--local'], 'warn')
     .handle(async (options: HaltFlags) => (await import('./halt.ts')).haltCommand(options));
 }

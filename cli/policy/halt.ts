@@ -185,9 +185,23 @@ const stopped = (dataDir: string): SkeinError =>
 const hangs = (endpoint: string, timeoutMs: number): SkeinError =>
   skeinError('NODE_UNRESPONSIVE', { endpoint, waitedMs: timeoutMs + GRACE_MS });
 
+/** A release reaches as far as its order does, so `--local` cannot confine that of a cluster's order. */
+async function whyNotLocal(id: string, data: string): Promise<SkeinError | undefined> {
+  const orders = remoteOf() ? undefined : (await withoutNode()).activeOrdersOnDisk(data);
+  const wide = orders?.find((each) => each.reach === 'cluster' && [each.id, 'all'].includes(id));
+  if (orders && !wide) return undefined;
+  return skeinError('ARGUMENT_INVALID', {
+    argument: '--local',
+    found: `${wide ? `the order ${wide.id}, which applies to the whole cluster` : '--url'} (nothing was released)`,
+    expected: 'the ID of an order that was issued with --local, or a release without --local',
+  });
+}
+
 async function releaseOrder(id: string, options: HaltOptions): Promise<number> {
   const { json, timeout, data } = options;
   const { reason, by = userName() } = options;
+  const notLocal = options.local ? await whyNotLocal(id, data) : undefined;
+  if (notLocal) return reportError(notLocal, json);
   const asked = clientOf(data).post<HaltReleased>(`/v1/halts/${encodeURIComponent(id)}/release`, {
     reason,
     by,

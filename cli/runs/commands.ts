@@ -1,6 +1,7 @@
 /** Declares the commands that start, inspect, control and replay runs. */
 import { existsSync } from 'node:fs';
 import { Option } from 'commander';
+import { flagOf } from '../../contracts/config/settings.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import {
   addSettings,
@@ -51,7 +52,7 @@ function addRun(program: CliCommand): void {
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
     .option('--out <file>', 'write the result to a file')
     .option('--label <key=value...>', 'labels to attach to the run', runLabels)
-    .option('--tenant <name>', 'tenant that owns the run (default: default)')
+    .option('--tenant <name>', 'tenant that owns the run (default: default)', oneValue)
     .addOption(
       new Option(
         '--key <key>',
@@ -70,6 +71,9 @@ function addRun(program: CliCommand): void {
     .option('--quiet', 'print only the result or the error')
     .option('--yes', 'skip confirmation prompts for grants, external plans and what a model plans')
     .option('--local', 'use a temporary node even if the directory belongs to a stopped group');
+  // These start their runs on a running node, and do not wait for the results.
+  for (const flag of ['--detach', '--each'])
+    run.notWith(flag, ['--out', '--local', ...RULES.map(flagOf)]);
   addSettings(run, ...RULES).handle(
     async (options: RunOptions, target: string | undefined, files: string[]) => {
       if (options.goal !== undefined) {
@@ -256,6 +260,7 @@ function addPlanning(program: CliCommand): void {
     .option(
       '--tenant <name>',
       'tenant whose history and memory the planner sees (default: default)',
+      oneValue,
     )
     .option('--yes', 'skip the confirmation prompt for an external profile');
   addSettings(plan, 'effects', 'secrets').handle(async (options: PlanOptions, goal: string) =>
@@ -268,7 +273,11 @@ function addPlanning(program: CliCommand): void {
     .argument('<plan>', 'plan file, skill folder, or name@range')
     .argument('[files...]', 'files to pass as input.files')
     .option('--input <json>', 'input as JSON, @file, or - for standard input')
-    .option('--tenant <name>', 'tenant whose limits and earlier runs apply (default: default)')
+    .option(
+      '--tenant <name>',
+      'tenant whose limits and earlier runs apply (default: default)',
+      oneValue,
+    )
     .option('--picture <file.svg>', 'also draw the plan as an SVG graph')
     .handle(async (options: SimulateOptions, target: string, files: readonly string[]) =>
       (await import('./simulate.ts')).simulateCommand(target, files, options),
@@ -285,6 +294,7 @@ function addSchedules(program: CliCommand): void {
     .option(
       '--tenant <name>',
       'list the schedules that this tenant has set, not the configured ones',
+      oneValue,
     )
     .option('--after <name>', 'with --tenant, list the schedules that follow this one')
     .option(

@@ -4,7 +4,13 @@ import { Command, Option } from 'commander';
 import type { Result } from '../../contracts/index.ts';
 import { isCallerId } from '../../contracts/runs/caller-id.ts';
 import { keepAlive } from '../../host/keep-alive.ts';
-import { attributeOf, brokenRule, type FlagRule, foreignOptions } from './flag-rules.ts';
+import {
+  attributeOf,
+  type FlagResponse,
+  type FlagRule,
+  foreignOptions,
+  unusedFlags,
+} from './flag-rules.ts';
 import type { GlobalOptions } from './output.ts';
 import { withRemote } from './remote.ts';
 
@@ -84,15 +90,15 @@ export class CliCommand extends Command {
     return this.#inherited;
   }
 
-  /** Refuses these flags unless `subject` is given, which is a flag or the name of an argument. */
-  onlyWith(subject: string, flags: readonly string[]): this {
-    this.#rules.push({ subject, needsSubject: true, flags });
+  /** These flags apply only if `subject` is given, which is a flag or the name of an argument. */
+  onlyWith(subject: string, flags: readonly string[], response: FlagResponse = 'refuse'): this {
+    this.#rules.push({ subject, needsSubject: true, flags, response });
     return this;
   }
 
-  /** Refuses these flags if `subject` is given, which is a flag or the name of an argument. */
-  notWith(subject: string, flags: readonly string[]): this {
-    this.#rules.push({ subject, needsSubject: false, flags });
+  /** These flags do not apply if `subject` is given, which is a flag or the name of an argument. */
+  notWith(subject: string, flags: readonly string[], response: FlagResponse = 'refuse'): this {
+    this.#rules.push({ subject, needsSubject: false, flags, response });
     return this;
   }
 
@@ -125,7 +131,7 @@ export class CliCommand extends Command {
       const typed = Object.keys(options).filter(
         (name) => this.getOptionValueSourceWithGlobals(name) === 'cli',
       );
-      this.#refuseUnusedFlags(typed);
+      this.#checkFlags(typed);
       // Timers and connections may be unreferenced, which would let the process exit too early.
       const release = keepAlive();
       const run = async (data: string): Promise<number> => {
@@ -155,18 +161,25 @@ export class CliCommand extends Command {
   }
 
   /** A flag that is silently ignored could make a command act on more than was asked for. */
-  #refuseUnusedFlags(typed: readonly string[]): void {
+  #checkFlags(typed: readonly string[]): void {
     const foreign = foreignOptions(this, this.#inherited).find((option) =>
       typed.includes(option.attributeName()),
     );
     if (foreign) this.error(`error: ${foreign.long} has no effect on 'skein ${this.#path()}'`);
-    const broken = brokenRule(this.#rules, (name) =>
-      name.startsWith('--') ? typed.includes(attributeOf(this, name)) : this.#hasArgument(name),
-    );
-    if (broken) this.error(`error: ${broken}`);
+    const isTyped = (flag: string): boolean => typed.includes(attributeOf(this, flag));
+    for (const rule of this.#rules)
+      for (const problem of unusedFlags(rule, this.#isGiven(rule.subject), isTyped)) {
+        if (rule.response === 'refuse') this.error(`error: ${problem}`);
+        process.stderr.write(`warning: ${problem}\n`);
+      }
   }
 
-  #hasArgument(name: string): boolean {
+  /** `name` is an argument, or a flag, which may also come from its variable. */
+  #isGiven(name: string): boolean {
+    if (name.startsWith('--')) {
+      const source = this.getOptionValueSourceWithGlobals(attributeOf(this, name));
+      return source === 'cli' || source === 'env';
+    }
     const at = this.registeredArguments.findIndex((argument) => argument.name() === name);
     const isOther = this.#runArguments.get(at) ?? (() => false);
     return [this.processedArgs[at] ?? []].flat().some((text) => !isOther(text));

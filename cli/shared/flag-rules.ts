@@ -7,7 +7,14 @@ export interface FlagRule {
   readonly subject: string;
   readonly needsSubject: boolean;
   readonly flags: readonly string[];
+  readonly response: FlagResponse;
 }
+
+/**
+ * A flag is refused if the command would otherwise do something else than was asked. One that is only
+ * superfluous gets a warning, so that the scripts which pass it keep working.
+ */
+export type FlagResponse = 'refuse' | 'warn';
 
 /** Returns the command and its ancestors, nearest first. */
 export const lineageOf = (command: Command): readonly Command[] =>
@@ -37,16 +44,14 @@ export function foreignOptions(command: Command, inherited: readonly string[]): 
   return parent.options.filter((option) => !applying.has(option.attributeName()));
 }
 
-/** Returns why a typed flag breaks one of the rules, if one does. */
-export function brokenRule(
-  rules: readonly FlagRule[],
-  isGiven: (flagOrArgument: string) => boolean,
-): string | undefined {
-  for (const { subject, needsSubject, flags } of rules) {
-    const flag = isGiven(subject) === needsSubject ? undefined : flags.find(isGiven);
-    if (flag === undefined) continue;
-    const named = subject.startsWith('--') ? subject : `the argument '${subject}'`;
-    return `${flag} has no effect ${needsSubject ? 'without' : 'with'} ${named}`;
-  }
-  return undefined;
+/** Returns a sentence for each typed flag that has no effect under a rule. */
+export function unusedFlags(
+  { subject, needsSubject, flags }: FlagRule,
+  hasSubject: boolean,
+  isTyped: (flag: string) => boolean,
+): readonly string[] {
+  if (hasSubject === needsSubject) return [];
+  const named = subject.startsWith('--') ? subject : `the argument '${subject}'`;
+  const mode = `${needsSubject ? 'without' : 'with'} ${named}`;
+  return flags.filter(isTyped).map((flag) => `${flag} has no effect ${mode}`);
 }

@@ -2,7 +2,7 @@
 
 import { LIMITS } from '../../contracts/limits.ts';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
-import { addSettings, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
+import { addSettings, oneValue, RULES, timeSpan, wholeNumber } from '../shared/flags.ts';
 import type { GlobalOptions } from '../shared/output.ts';
 import { addDeployments } from '../workflows/commands.ts';
 import type { AskOptions } from './actors.ts';
@@ -104,6 +104,7 @@ function addPackages(skills: CliCommand): void {
     .argument('<skill>', 'NAME@VERSION')
     .option('--reason <text>', 'reason to show to users of the version')
     .option('--undo', 'restore a yanked version')
+    .notWith('--undo', ['--reason'], 'warn')
     .handle(async (options: YankOptions, skill: string) =>
       (await registry()).yankCommand(skill, options),
     );
@@ -249,7 +250,7 @@ function addActors(program: CliCommand): void {
     .argument('<key>', 'actor key')
     .argument('<type>', 'method, or message type')
     .argument('[payload]', 'input as JSON')
-    .option('--tenant <name>', 'tenant that owns the actor (default: default)')
+    .option('--tenant <name>', 'tenant that owns the actor (default: default)', oneValue)
     .option('--timeout <time>', 'total timeout, including retries (default: 10s)', timeSpan)
     .option('--idempotency-key <key>', 'process the message once; a repeat prints the first reply')
     .handle(async (options: AskOptions, skill: string, key: string, type: string, text?: string) =>
@@ -266,7 +267,11 @@ function addActors(program: CliCommand): void {
       'most actors to list (default with a type: 100)',
       wholeNumber(1, LIMITS.actorsPerPage),
     )
-    .option('--tenant <name>', 'tenant that owns the actors (default with a type: default)')
+    .option(
+      '--tenant <name>',
+      'tenant that owns the actors (default with a type: default)',
+      oneValue,
+    )
     .handle(async (options: ListOptions, kind?: string) => {
       const { listActiveCommand, listStoredCommand } = await import('./inspect-actors.ts');
       return kind === undefined ? listActiveCommand(options) : listStoredCommand(kind, options);
@@ -276,7 +281,7 @@ function addActors(program: CliCommand): void {
     .example('skein actors show counter visits')
     .argument('<kind>', 'actor type')
     .argument('<key>', 'actor key')
-    .option('--tenant <name>', 'tenant that owns the actor (default: default)')
+    .option('--tenant <name>', 'tenant that owns the actor (default: default)', oneValue)
     .handle(async (options: ShowOptions, kind: string, key: string) =>
       (await import('./inspect-actors.ts')).showCommand(kind, key, options),
     );

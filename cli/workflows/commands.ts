@@ -1,5 +1,6 @@
 /** Declares the commands that list, test, package and deploy workflows. */
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
+import { oneValue } from '../shared/flags.ts';
 import type { DeploymentsOptions } from './deployments.ts';
 import type { ListOptions } from './list.ts';
 
@@ -13,7 +14,7 @@ export function addWorkflowCommands(program: CliCommand): void {
     .alias('list')
     .remote()
     .example('skein workflows ls')
-    .option('--tenant <name>', 'tenant that would start them (default: default)')
+    .option('--tenant <name>', 'tenant that would start them (default: default)', oneValue)
     .handle(async (options: ListOptions) =>
       (await import('./list.ts')).listWorkflowsCommand(options),
     );
@@ -50,7 +51,7 @@ export function addDeployments(parent: CliCommand, hidden = false): void {
     .remote()
     .example(`skein ${parent.name()} deployments shop --pin 3f9c2a71be04`)
     .argument('[name]', 'deployment (default: all)')
-    .option('--tenant <name>', 'tenant that owns the deployments (default: default)')
+    .option('--tenant <name>', 'tenant that owns the deployments (default: default)', oneValue)
     .option('--pin <version>', 'make this version current until a new one is deployed')
     .option('--unpin', 'let the connected replicas decide the current version again')
     .option('--remove', 'delete the deployment with all its versions')

@@ -14,7 +14,7 @@ const INTRODUCTION = `\`skein help COMMAND\` prints the same information. In a p
   runs there.
 - \`skein run\` sends its work to the node or group that is running in that directory. If there is none, it starts a temporary
   node. In the directory of a stopped group, that needs \`--local\`.
-- A command refuses a flag that would have no effect, such as a filter beside run IDs.
+- A flag that has no effect in the chosen mode is refused, such as a filter beside run IDs. One that is only superfluous gets a warning.
 - Results go to stdout, and everything else to stderr.
 - The exit code is 0 for success, 1 for a failed outcome, 2 for invalid usage or input, and 3 if no node was reached.`;
 

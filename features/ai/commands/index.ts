@@ -1,7 +1,7 @@
 /** Declares `skein memory`. */
 import { Option } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../../../cli/shared/command.ts';
-import { wholeNumber } from '../../../cli/shared/flags.ts';
+import { oneValue, wholeNumber } from '../../../cli/shared/flags.ts';
 import type { MemoryOptions } from './memory.ts';
 
 export function addCommands(program: CliCommand): void {
@@ -16,7 +16,7 @@ export function addCommands(program: CliCommand): void {
       'show the facts or passages most relevant to this text (default: the newest)',
     )
     .option('--index', 'work with document indexes instead of facts')
-    .option('--tenant <name>', 'tenant that owns the agent or index (default: default)')
+    .option('--tenant <name>', 'tenant that owns the agent or index (default: default)', oneValue)
     .option('--limit <facts>', 'maximum number of results (default: 20)', wholeNumber(1, 1_000))
     .addOption(
       new Option('--tokens <number>', 'maximum total size of the facts, in tokens')
@@ -29,6 +29,9 @@ export function addCommands(program: CliCommand): void {
       ),
     )
     .option('--forget-all', "permanently delete all of the agent's facts, or the whole index")
+    .onlyWith('agent', ['--limit', '--tokens'])
+    .notWith('--forget', ['--limit', '--tokens'])
+    .notWith('--forget-all', ['--limit', '--tokens'])
     .handle(async (options: MemoryOptions, agent?: string, goal?: string) =>
       (await import('./memory.ts')).memoryCommand(agent, goal, options),
     );

@@ -95,7 +95,11 @@ function recallCommand(
   const wanted = { ...scopeOf(agent, options), maxTokens, ...(goal === undefined ? {} : { goal }) };
   return show(options, { kind: 'relevant-memories', ...wanted }, ({ facts, leftOut }) => {
     if (facts.length + leftOut.length === 0)
-      printLine(`${printable(agent)} has no memories. To list the agents that do: skein memory`);
+      printLine(
+        goal === undefined
+          ? `${printable(agent)} has no memories. To list the agents that do: skein memory`
+          : `No memory of ${printable(agent)} matches. To list the agents that have any: skein memory`,
+      );
     for (const { id, text, about, atMs, pinned } of facts) {
       printLine(dim(`${id}  ${dayOf(atMs)}${pinned ? '  pinned' : ''}`));
       if (about !== undefined) printText(`about ${about}`);

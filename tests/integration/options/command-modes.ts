@@ -1,0 +1,237 @@
+/**
+ * The modes of every command, and a value for every flag. A line that starts with `!` would change the
+ * node, which therefore does not get its requests. Words in capitals stand for IDs and files.
+ */
+export const MODES = `
+run hello --input {"name":"Ada"}
+run hello --input {"name":"Ada"} --detach
+run hello --each INPUTS
+run --goal hello --input {"name":"Ada"}
+run --goal hello --input {"name":"Ada"} --detach
+runs
+runs DONE
+runs show DONE
+runs show DONE --step call
+runs follow DONE
+! runs cancel WAITING
+! runs pause WAITING
+! runs resume WAITING
+! runs signal WAITING go
+! runs update WAITING note
+runs query WAITING review
+runs check WORKFLOW
+! runs upgrade WAITING
+! runs upgrade --workflow refund
+! runs retry FAILED
+! runs retry --since 1h
+plan hello
+simulate PLAN --input {"name":"Ada"}
+schedules
+schedules --tenant default
+! schedules run greeting
+! schedules pause greeting
+! schedules resume greeting
+replay DONE
+! fork FAILED
+diff DONE FAILED
+export DONE
+examples list
+examples copy
+workflows ls
+workflows deployments
+! workflows deployments main --unpin
+workflows pack WORKFLOW
+! workflows add WORKFLOW
+skills init greeter
+skills types SKILL
+skills pack SKILL
+skills keygen
+skills sign PACKAGE --key SIGNER
+! skills publish PACKAGE
+! skills yank hello@1.0.0
+! skills yank hello@1.0.0 --undo
+skills inspect PACKAGE
+skills ls
+! skills add SKILL
+! skills remove basket@1.0.0
+skills contract hello
+skills describe hello
+skills promote hello@1.0.0 --dry-run
+skills lineage hello
+skills deployments
+describe-skill hello
+! actors add ACTOR
+! actors ask room first say
+actors ls
+actors ls room
+actors show room first
+status
+status node-1
+members
+join-secret generate
+! drain
+! drain --undo
+! redeploy
+restore BACKUP --check
+restore BACKUP --into restored
+nuke --dry-run --data SKILL
+! apply CONFIG --dry-run
+! apply CONFIG --yes
+config
+config tenants
+secrets
+tenants
+keys
+keys certs tls
+logs
+trace DONE
+trace DONE --explain
+traces
+! profile
+! profile --heap
+alerts
+! alerts test
+slo
+slo rules
+slo dashboard
+policy check POLICY
+policy show
+policy explain DECISION
+policy explain --skill hello --call kv.get --args "key"
+audit
+audit --report
+approvals ls
+approvals show APPROVAL
+! approvals approve APPROVAL --key SIGNER --as ada
+! approvals deny APPROVAL --key SIGNER --as ada --reason fraud
+! halt --tenant acme
+! halt --skill hello
+! halt --release all
+halt --list
+chaos ls
+chaos check slow-disks --seed 1
+chaos check disk-full --seed 1
+! chaos stop
+chaos report
+chaos report slow
+sim --list
+sim --seeds 1 --nodes 1 --for 2s
+sim replay 1 --nodes 1 --for 2s
+sim replay 1 --nodes 1 --for 2s --profile slow-disks
+diagnose
+validate
+failures
+failures --rules
+explain RUN_NOT_FOUND
+runbook
+runbook dead-node
+completion bash
+memory
+! memory helper
+! memory helper kettle
+! memory helper --forget-all
+receipt DONE
+verify RECEIPT
+accounts
+accounts deposit treasury 500
+accounts withdraw treasury 1
+accounts transfer treasury tenant:acme 1
+accounts export ledgers
+dispute
+report
+workers
+peers
+`
+  .trim()
+  .split('\n');
+
+/** A filter's value selects less than its absence does. A key may name the command before the flag. */
+export const VALUES = {
+  '--after': 'first',
+  '--args': '"other"',
+  '--as': 'grace',
+  '--call': 'kv.set',
+  '--cursor': '1_run-0000000000000000',
+  '--each': 'INPUTS',
+  '--faults': 'none',
+  '--for': '9s',
+  '--input': '{"name":"Grace","title":"Dr"}',
+  '--label': 'team=none',
+  '--level': 'error',
+  '--limit': '1',
+  '--min-duration': '1h',
+  '--nats': 'nats://127.0.0.1:1',
+  '--output': '1',
+  '--sandbox-level': 'isolate',
+  '--seed': '2',
+  '--seeds': '2',
+  '--share': 'all',
+  '--signal-value': '1',
+  '--since': '2999-01-01',
+  '--state': 'paused',
+  '--timeout': '7s',
+  '--tokens': '1',
+  '--until': '2001-01-01',
+  '--wait': '7s',
+};
+
+/** These flags only waive a prompt, a check or some output, so they do nothing where there is none. */
+export const WAIVERS = ['--yes', '--force', '--quiet'];
+
+/** The flags whose effect needs a situation that a mode does not create, each with that situation. */
+export const NOT_SHOWN: Record<string, Record<string, string>> = {
+  'run hello --each INPUTS': { '--detach': 'none: --each implies it' },
+  '! runs upgrade --workflow refund': {
+    '--limit': 'upgrades that succeed, as in bulk-actions.test.ts',
+  },
+  '! runs retry --since 1h': { '--limit': 'retries that succeed, as in bulk-actions.test.ts' },
+  'plan hello': {
+    '--tenant': 'a tenant with limits or memories',
+    '--effects': 'a model as the planner',
+    '--secrets': 'a model as the planner',
+  },
+  'simulate PLAN --input {"name":"Ada"}': {
+    '--tenant': 'a tenant with limits or earlier runs of the plan',
+  },
+  'keys certs tls': { '--name': 'reading the certificate, as in certificates.test.ts' },
+  'slo dashboard': { '--json': 'none: the dashboard is JSON' },
+  audit: { '--here': 'a second node' },
+  'audit --report': { '--here': 'a second node' },
+  'halt --list': { '--timeout': 'a node that hangs' },
+  'sim --seeds 1 --nodes 1 --for 2s': { '--fail-fast': 'a seed that fails' },
+};
+
+/**
+ * The commands without a mode. They run until they are stopped, need another installation or cluster,
+ * or read a terminal. Their own tests cover their flags, and their parents' flags are refused like any other.
+ */
+export const NOT_SWEPT = [
+  'create',
+  'dev',
+  'skills test',
+  'skills import',
+  'skills evolve',
+  'up',
+  'node',
+  'invite',
+  'members remove',
+  'join-secret',
+  'join-secret rotate',
+  'backup',
+  'accept-loss',
+  'secrets set',
+  'secrets remove',
+  'serve',
+  'keys create',
+  'chaos run',
+  'sim shrink',
+  'doctor',
+  'drill',
+  'demo',
+  'accounts check',
+  'dispute dismiss',
+  'worker',
+  'peers init',
+  'self verify',
+  'upgrade',
+];
