@@ -3,7 +3,7 @@ import type { SecretView } from '../http/tenants.ts';
 import { checkFields, checkText } from './options.ts';
 import type { Requests } from './requests.ts';
 
-/** A tenant's own secrets. Its code puts one in a header as `{{secret.NAME}}`, and nothing can read the value. */
+/** A tenant's own secrets. Its code puts one in a header or an allowed body field as `{{secret.NAME}}`, and nothing can read the value. */
 export interface TenantSecrets {
   /** Stores or rotates a secret. It is sent only to `hosts`, and only over https unless `plain` is set. `bodyFields` names the fields of a form or JSON body that may carry it too. */
   set(

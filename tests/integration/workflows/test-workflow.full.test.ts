@@ -207,7 +207,7 @@ describe("a tenant's workflow", () => {
   );
 
   it("gets its event, and sends its tenant's secret without requesting it", async () => {
-    const event = { name: 'order.paid', id: 'order 1' };
+    const event = { name: 'order.paid', id: 'order 1', headers: { 'x-shop': 'tea' } };
     const sent = [];
     const record = ({ headers }) => void sent.push(headers.authorization);
     const fakes = { http: record, tenantSecrets: { crm } };

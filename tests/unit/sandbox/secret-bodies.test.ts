@@ -6,6 +6,7 @@ import {
   SecretCipher,
 } from '../../../runtime/cluster-config/secret-cipher.ts';
 import { actionOf, refuseCall, serveCall } from '../../../sandbox/capabilities/dispatch.ts';
+import { withOwnSecrets } from '../../../sandbox/secrets/call-secrets.ts';
 
 const HOST = 'login.example.com';
 const VALUE = 'a "secret" & $& more+';
@@ -134,6 +135,15 @@ it.each([
   expect(refuseCall({ name, args: [argument(`use ${CRM}`)] }, grants)?.error.message).toContain(
     'the placeholder of the secret crm',
   );
+});
+
+it("code that has a channel but no HTTP access cannot send its tenant's placeholder either", () => {
+  const operator = { grants: { notify: grants.notify }, secrets: secret };
+  const own = withOwnSecrets(operator, { manifest: {}, deployment: {} }, [
+    ['crm', { value: VALUE, hosts: [HOST] }],
+  ]);
+  const call = { name: 'notify.send', args: [{ channel: 'ops', subject: 'A key', text: CRM }] };
+  expect(refuseCall(call, own.grants)?.error.code).toBe('HOST_CALL_INVALID');
 });
 
 it('stores the fields under the keys of release 454d930a, where they cannot be widened', () => {
