@@ -3,7 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
-import { type Baseline, baselineFile, baselineText } from './compatibility/baselines.ts';
+import {
+  type Baseline,
+  baselineFile,
+  baselineText,
+  examplesFile,
+} from './compatibility/baselines.ts';
 import { FILE_SCHEMAS, readSurface, readTypes } from './compatibility/surface.ts';
 
 const [release, checkout] = process.argv.slice(2);
@@ -41,7 +46,8 @@ const baseline: Baseline = {
 const file = baselineFile(release);
 mkdirSync(dirname(file), { recursive: true });
 writeFileSync(file, baselineText(baseline));
-console.log(`Wrote ${file}`);
+git('archive', '--output', examplesFile(release), release, 'examples');
+console.log(`Wrote ${file} and ${examplesFile(release)}`);
 
 function fail(message: string): never {
   console.error(message);

@@ -9,10 +9,11 @@ export function run(
   file: string,
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
+  cwd = root,
 ): void {
   process.stdout.write(`\n== ${what}\n`);
   const { status } = spawnSync(file, args, {
-    cwd: root,
+    cwd,
     stdio: 'inherit',
     env: { ...process.env, ...env },
   });

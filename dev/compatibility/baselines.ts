@@ -5,7 +5,7 @@ import type { Surface } from './surface.ts';
 import type { TypeGraph } from './type-graph.ts';
 
 /** The commits that the compatibility promise covers, oldest first. */
-export const RELEASES = ['10e3ca1', '7ea7b46b', '028dcbf6', '60d2dff7'] as const;
+export const RELEASES = ['10e3ca1', '7ea7b46b', '028dcbf6', '60d2dff7', '454d930a'] as const;
 
 export interface Baseline extends Surface {
   readonly types: TypeGraph;
@@ -15,6 +15,10 @@ export interface Baseline extends Surface {
 
 export const baselineFile = (release: string): string =>
   fileURLToPath(new URL(`../../tests/fixtures/api-baselines/${release}.jsonl`, import.meta.url));
+
+/** The archive of a release's whole folder `examples/`. Only the last release has one. */
+export const examplesFile = (release: string): string =>
+  baselineFile(release).replace(/\.jsonl$/, '-examples.zip');
 
 /** These are written one member a line, so that a search finds a command or an operation. */
 const SPLIT = /^(\w+|types\.(nodes|exports)|http\.paths)?$/;

@@ -141,7 +141,7 @@ export function schemaBreaks(
   complain(before.$ref !== now.$ref, `the reference changed from ${before.$ref} to ${now.$ref}`);
   complain(!isWithin(allowedBy(narrow), allowedBy(wide)), 'the allowed values changed');
   if (way === 'sent') {
-    const hasNewPattern = now.pattern !== undefined && now.pattern !== before.pattern;
+    const hasNewPattern = now.pattern !== undefined && !isWiderPattern(before.pattern, now.pattern);
     complain(hasNewPattern && !wordsOf(now.pattern), 'the pattern changed');
     for (const name of [...LOWER_BOUNDS, ...UPPER_BOUNDS]) {
       const [old, bound] = [before, now].map((each) => boundOf(each, name));
@@ -184,6 +184,22 @@ export function schemaBreaks(
 /** Returns the words of a pattern such as `^(auto|none)$`, which matches nothing else. */
 const wordsOf = (pattern = ''): readonly string[] | undefined =>
   /^\^\(([\w|]+)\)\$$/.exec(pattern)?.[1]?.split('|');
+
+const CHARACTER_CLASS = /(?<!\\)\[(?:\\.|[^\]\\])*\]/g;
+
+/** Holds for an equal pattern, and for one that only has more characters in its classes. */
+function isWiderPattern(before = '', now = ''): boolean {
+  if (before === now) return true;
+  const [skeleton, other] = [before, now].map((each) => each.replace(CHARACTER_CLASS, '[]'));
+  // A wider class in a negative lookaround accepts less.
+  if (skeleton !== other || /\(\?<?!/.test(now)) return false;
+  const characters = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code));
+  const classes = (now.match(CHARACTER_CLASS) ?? []).map((text) => new RegExp(text, 'u'));
+  return (before.match(CHARACTER_CLASS) ?? []).every((text, at) => {
+    const old = new RegExp(text, 'u');
+    return characters.every((each) => !old.test(each) || classes[at]?.test(each));
+  });
+}
 
 /** Returns undefined unless the schema lists its values. */
 const allowedBy = (schema: Schema): readonly unknown[] | undefined =>

@@ -86,9 +86,14 @@ async function expectToFinish(fixture: string, options?: object): Promise<void> 
   expect(listed).toHaveLength(Object.keys(states).length + 1);
 }
 
-describe.each(['60d2dff7'])('the runs that %s left open finish', { timeout: 240_000 }, (commit) => {
-  it('on a node that was stopped', () => expectToFinish(`${commit}-standalone`));
-  it('on a node that was killed', FULL, () => expectToFinish(`${commit}-killed`));
+describe.each([
+  ['60d2dff7', 'standalone'],
+  ['454d930a', 'killed'],
+])('the runs that %s left open finish', { timeout: 240_000 }, (commit, inGate) => {
+  for (const [mode, end] of Object.entries({ standalone: 'stopped', killed: 'killed' }))
+    it(`on a node that was ${end}`, mode === inGate ? {} : FULL, () =>
+      expectToFinish(`${commit}-${mode}`),
+    );
   withNats.it('in a cluster', FULL, () =>
     expectToFinish(`${commit}-cluster`, { cluster: { name: 'shop' } }),
   );

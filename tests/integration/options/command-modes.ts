@@ -160,7 +160,7 @@ export const VALUES = {
   '--level': 'error',
   '--limit': '1',
   '--min-duration': '1h',
-  '--nats': 'nats://127.0.0.1:1',
+  '--nats': 'DEAF_NATS',
   '--output': '1',
   '--sandbox-level': 'isolate',
   '--seed': '2',

@@ -1,5 +1,7 @@
 /** Every flag that a command accepts either changes what it does in that mode, or is refused. */
+import { once } from 'node:events';
 import fs from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { unusedSettings } from '../../../cli/cluster/unused-settings.ts';
@@ -71,6 +73,7 @@ it('names the settings that a single node would not use', () => {
 
 withNats.describe('on a node with some of everything', NIGHTLY, () => {
   const home = process.cwd();
+  const deaf = createServer((socket) => socket.destroy());
   let world: Awaited<ReturnType<typeof startWorld>>;
   let watch: ReturnType<typeof watchChanges>;
   let names: Record<string, string>;
@@ -84,6 +87,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
 
   beforeAll(async () => {
     world = await startWorld();
+    await once(deaf.listen(0, '127.0.0.1'), 'listening');
     const { folder, dataDir } = world.node;
     const file = (name: string, text?: string): string => {
       if (text !== undefined) fs.writeFileSync(join(folder, name), text);
@@ -108,6 +112,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       SIGNER: file('signer.key'),
       RECEIPT: file('done.receipt'),
       BACKUP: file('backup'),
+      DEAF_NATS: `nats://127.0.0.1:${deaf.address().port}`,
     };
     const preparations = [
       'skills pack SKILL --out PACKAGE',
@@ -122,6 +127,7 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
   }, 300_000);
   afterAll(async () => {
     process.chdir(home);
+    deaf.close();
     watch?.restore();
     await world?.node[Symbol.asyncDispose]();
   });

@@ -10,12 +10,7 @@ const BROKEN = {
   plan: 'broken',
   steps: [
     { id: 'greet', skill: 'hello', input: { name: 'Ada' } },
-    {
-      id: 'refuse',
-      skill: 'http_call',
-      needs: ['greet'],
-      input: { url: 'https://denied.invalid/' },
-    },
+    { id: 'miss', skill: 'signal', needs: ['greet'], input: { name: 'go', within: '1ms' } },
   ],
 };
 

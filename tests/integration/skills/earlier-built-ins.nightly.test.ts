@@ -59,6 +59,7 @@ async function helloHashOf(node: SkeinNode, run: RunId): Promise<string | undefi
 const HELLO_HASHES = {
   '7ea7b46b.zip': 'c2cfd88d561669474a3be5e85e3a2230fbfedc786786ddd97b5a489f912bf036',
   '60d2dff7.zip': 'ee71864a34f4b240f8855a838dca86a34f3b80da98a863dd4158bcf9609c6017',
+  '454d930a.zip': 'ee71864a34f4b240f8855a838dca86a34f3b80da98a863dd4158bcf9609c6017',
 };
 
 describe.each(readdirSync(FIXTURES))('after an upgrade from %s', (fixture) => {

@@ -19,6 +19,7 @@ it.each([
   [49, '7ea7b46b'],
   [49, '028dcbf6'],
   [82, '60d2dff7'],
+  [115, '454d930a'],
 ])('pins all %i HTTP operations of %s', (count, release) => {
   const methods = Object.values(readBaseline(release).http.paths).flatMap(Object.keys);
   expect(methods).toHaveLength(count);
@@ -39,7 +40,7 @@ it('fails when a baseline is missing', () => {
 });
 
 describe('a planted break is found', () => {
-  const baseline = readBaseline('60d2dff7');
+  const baseline = readBaseline('454d930a');
   /** Replaces the value at a path of a copy of today's surface; undefined removes it. */
   function breaksAfter(guard: keyof Surface, path: readonly (string | number)[], value?: unknown) {
     const part = JSON.parse(JSON.stringify(now[guard]));
@@ -50,6 +51,7 @@ describe('a planted break is found', () => {
   }
   const threads = ['skein up', 'flags', '--threads'];
   const group = ['ClusterFileSchema', 'properties', 'groups', 'items', 'properties'];
+  const subscription = ['ManifestSchema', 'properties', 'workflow', 'properties', 'on', 'items'];
   const model = ['EffectsFileSchema', 'properties', 'llm', 'patternProperties'];
   const [anyName = ''] = Object.keys(
     now.files.EffectsFileSchema?.properties?.llm?.patternProperties ?? {},
@@ -70,6 +72,18 @@ describe('a planted break is found', () => {
     ['threads was removed', 'files', [...group, 'threads'], undefined],
     ['maximum changed from 16 to 8', 'files', [...group, 'threads', 'maximum'], 8],
     ['llm/*: url was removed', 'files', [...model, anyName, 'properties', 'url'], undefined],
+    [
+      'on[]: the pattern changed',
+      'files',
+      [...subscription, 'pattern'],
+      '^[A-Za-z0-9][A-Za-z0-9._:-]{0,127}$',
+    ],
+    [
+      'on[]: the pattern changed',
+      'files',
+      [...subscription, 'pattern'],
+      '^[A-Za-z0-9][A-Za-z0-9._:/-]{0,64}$',
+    ],
     ['HALTED was removed', 'errors', ['HALTED'], undefined],
     ['PLAN_INVALID: exitCode was 2', 'errors', ['PLAN_INVALID', 'exitCode'], 1],
     ['skein_runs_total was removed', 'names', ['metrics'], []],
