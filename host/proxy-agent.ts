@@ -35,7 +35,7 @@ export function requestVia(
   const { protocol, host, href } = new URL(url);
   const isSecure = protocol === 'https:';
   if (!proxy || isSecure) {
-    const agent = proxy && tunnelAgent(proxy, true);
+    const agent = proxy ? tunnelAgent(proxy, true) : options.agent;
     return clientOf(isSecure).request(url, { ...options, agent }, onResponse);
   }
   const { method, signal } = options;
@@ -48,25 +48,20 @@ export function requestVia(
   );
 }
 
-/** Returns the agent for a WebSocket to an http or https URL, or undefined for a direct connection. */
-export function webSocketAgent(url: string): Agent | undefined {
-  const proxy = proxyOfUrl(url);
-  return proxy && tunnelAgent(proxy, /^https:/i.test(url));
-}
-
 /** Node.js would otherwise verify the proxy's certificate against the `Host` header. */
 const serverNameOf = ({ hostname }: ForwardProxy): string =>
   process.getBuiltinModule('node:net').isIP(hostname) ? '' : hostname;
 
-function tunnelAgent(proxy: ForwardProxy, isSecure: boolean): Agent {
+/** Returns a shared agent. With `signal`, it returns a new one, whose pending tunnels the signal aborts. */
+export function tunnelAgent(proxy: ForwardProxy, isSecure: boolean, signal?: AbortSignal): Agent {
   const key = JSON.stringify([proxy, isSecure]);
-  const known = agents.get(key);
+  const known = !signal && agents.get(key);
   if (known) return known;
   const agent = new (clientOf(isSecure).Agent)({ keepAlive: true, timeout: IDLE_MS });
   agent.createConnection = (options, onSocket) => {
     const secured = (socket: Duplex): Duplex =>
       process.getBuiltinModule('node:tls').connect({ ...(options as ConnectionOptions), socket });
-    tunnel(proxy, String(options.host), Number(options.port))
+    tunnel(proxy, String(options.host), Number(options.port), signal)
       .then((socket) => (isSecure ? secured(socket) : socket))
       .then(
         (socket) => onSocket?.(null, socket),
@@ -74,11 +69,16 @@ function tunnelAgent(proxy: ForwardProxy, isSecure: boolean): Agent {
       );
     return undefined;
   };
-  agents.set(key, agent);
+  if (!signal) agents.set(key, agent);
   return agent;
 }
 
-function tunnel(proxy: ForwardProxy, host: string, port: number): Promise<Duplex> {
+function tunnel(
+  proxy: ForwardProxy,
+  host: string,
+  port: number,
+  signal?: AbortSignal,
+): Promise<Duplex> {
   const authority = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   return new Promise((resolve, reject) => {
     const opening = clientOf(proxy.secure).request({
@@ -90,6 +90,7 @@ function tunnel(proxy: ForwardProxy, host: string, port: number): Promise<Duplex
       headers: { ...proxy.headers, host: authority, connection: 'keep-alive' },
       agent: false,
       timeout: CONNECT_MS,
+      signal,
     });
     opening.on('timeout', () => opening.destroy(new Error('connecting timed out')));
     opening.on('error', ({ code, message }: NodeJS.ErrnoException) =>

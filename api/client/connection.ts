@@ -192,7 +192,7 @@ export class Connection {
   }
 
   async #exchange(url: string, credential: string, request: HttpRequest): Promise<Response> {
-    const { fetch = defaultFetch, tenant } = this.#options;
+    const { fetch, tenant } = this.#options;
     const { path, body, signal = null } = request;
     const headers = {
       authorization: `Bearer ${credential}`,
@@ -201,8 +201,9 @@ export class Connection {
     };
     const post = body === undefined ? {} : { method: 'POST', body };
     for (let base = this.baseOf(url), redirects = 0; ; redirects++) {
+      const send = fetch ?? defaultFetch.bind(undefined, base);
       // `fetch` itself would follow a redirect with a GET, and without the credential.
-      const response = await fetch(`${base}${path}`, {
+      const response = await send(`${base}${path}`, {
         headers,
         signal,
         redirect: 'manual',

@@ -1,6 +1,7 @@
 /** The client's default `fetch`. That of Node.js ignores `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. */
 import type { IncomingMessage } from 'node:http';
-import { proxyOfUrl, requestVia } from '../../host/proxy-agent.ts';
+import { requestVia } from '../../host/proxy-agent.ts';
+import { hasProxy, proxyToNode } from '../../host/proxy-route.ts';
 
 export interface FetchOptions {
   readonly method?: string;
@@ -12,8 +13,13 @@ export interface FetchOptions {
 
 const WITHOUT_BODY: ReadonlySet<number> = new Set([204, 205, 304]);
 
-export async function defaultFetch(url: string, options: FetchOptions): Promise<Response> {
-  const proxy = proxyOfUrl(url);
+/** `base` is the node's base URL, with which `url` starts. */
+export async function defaultFetch(
+  base: string,
+  url: string,
+  options: FetchOptions,
+): Promise<Response> {
+  const proxy = hasProxy(base) && (await proxyToNode(base, {}, options.signal));
   if (!proxy) return globalThis.fetch(url, options);
   const { method, headers, body, signal } = options;
   const message = await new Promise<IncomingMessage>((resolve, reject) => {

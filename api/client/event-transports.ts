@@ -1,6 +1,6 @@
 /** Reads the messages of one subscription, from server-sent events or from a WebSocket. */
 import { createParser } from 'eventsource-parser';
-import { proxyOfUrl } from '../../host/proxy-agent.ts';
+import { hasProxy } from '../../host/proxy-route.ts';
 import type { Connection } from './connection.ts';
 import { type SubscriptionMessage, WEBSOCKET_PROTOCOL } from './protocol.ts';
 import { refusesIdInQuery, withIdInQuery } from './request-target.ts';
@@ -25,7 +25,7 @@ export async function* readMessages(connection: Connection, request: StreamReque
   const isBrowser = 'document' in globalThis || 'WorkerGlobalScope' in globalThis;
   const prefersWebSocket = transport === 'websocket' || (transport === undefined && isBrowser);
   // The WebSocket of Node.js cannot use a forward proxy.
-  if (prefersWebSocket && !proxyOfUrl(url)) {
+  if (prefersWebSocket && !hasProxy(url)) {
     let hasMessages = false;
     for await (const messages of fromAnyRelease({ ...request, url })) {
       hasMessages = true;

@@ -12,7 +12,7 @@ import {
   type SkeinError,
   success,
 } from '../../contracts/index.ts';
-import { proxyOfUrl, realPorts, requestVia } from '../../host/index.ts';
+import { proxyToNode, realPorts, requestVia } from '../../host/index.ts';
 import { CONTENT_TOO_LARGE, describeForeign } from '../client/foreign-answers.ts';
 import { REDIRECTS_MAX, redirectedBase } from '../client/request-target.ts';
 import { REMOTE_CONTROL_PATH } from './protocol.ts';
@@ -145,7 +145,7 @@ export class RemoteApi {
     options: SendOptions,
   ): Promise<IncomingMessage> {
     for (let base = this.#base, redirects = 0; ; redirects++) {
-      const response = await this.#send(method, `${base}${path}`, body, options);
+      const response = await this.#send(method, base, path, body, options);
       const next = redirectedBase(base, path, response.statusCode ?? 0, response.headers.location);
       if (next === undefined || redirects === REDIRECTS_MAX) return response;
       response.destroy();
@@ -154,9 +154,10 @@ export class RemoteApi {
     }
   }
 
-  #send(
+  async #send(
     method: string,
-    url: string,
+    base: string,
+    path: string,
     body: string | undefined,
     { onSent, signal }: SendOptions,
   ): Promise<IncomingMessage> {
@@ -165,14 +166,11 @@ export class RemoteApi {
       ...credentials.headers,
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
     };
+    const url = `${base}${path}`;
+    const proxy = await proxyToNode(base, this.#options.tls, signal);
     const isSecure = url.startsWith('https:');
     return new Promise((resolve, reject) => {
-      const sent = requestVia(
-        proxyOfUrl(url),
-        url,
-        { ...credentials, method, headers, signal },
-        resolve,
-      );
+      const sent = requestVia(proxy, url, { ...credentials, method, headers, signal }, resolve);
       const timeout = realPorts.timers.after(CONNECT_MS, () =>
         sent.destroy(new Error(`no connection within ${CONNECT_MS / 1_000} s`)),
       );

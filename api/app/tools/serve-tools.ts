@@ -1,5 +1,6 @@
 /** Serves the tools of an application over a WebSocket. */
 
+import type { Agent } from 'node:http';
 import { hostname } from 'node:os';
 import type { WebSocket as TunnelledSocket } from 'ws';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
@@ -10,7 +11,7 @@ import {
 } from '../../../contracts/runs/tool-protocol.ts';
 import type { Tool, Tools } from '../../../entry/workflow.ts';
 import { inEmptyContext } from '../../../host/async-context.ts';
-import { proxyOfUrl, webSocketAgent } from '../../../host/proxy-agent.ts';
+import { hasProxy, webSocketAgent } from '../../../host/proxy-route.ts';
 import { ProxyError } from '../../../host/proxy-settings.ts';
 import { describeFunction } from '../../../runs/code/describe-function.ts';
 import type { Connection } from '../../client/connection.ts';
@@ -67,7 +68,7 @@ export async function serveTools(
   const { urls } = connection;
   // The WebSocket of Node.js cannot use a forward proxy. A redirect may lead to one.
   const mayUseProxy = urls.some(
-    (each) => proxyOfUrl(each) ?? proxyOfUrl(each.replace(/^http:/i, 'https:')),
+    (each) => hasProxy(each) || hasProxy(each.replace(/^http:/i, 'https:')),
   );
   const Tunnelled = mayUseProxy ? (await import('ws')).WebSocket : undefined;
   let socketError: Error | undefined;
@@ -177,16 +178,34 @@ function openSocket(
 ): ReplicaSocket {
   const address = `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
   const headers = { authorization: `Bearer ${key}` };
-  const agent = webSocketAgent(url);
-  const socket =
-    agent && Tunnelled
-      ? new Tunnelled(address, { headers, agent, perMessageDeflate: false }).on('error', onError)
-      : new WebSocket(address, { headers });
-  socket.onopen = onOpen;
-  socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
-  socket.onerror = onClose;
-  socket.onclose = onClose;
-  return { send: (text) => socket.send(text), close: () => socket.close() };
+  let socket: WebSocket | TunnelledSocket | undefined;
+  let isClosed = false;
+  const open = (agent: Agent | undefined): void => {
+    if (isClosed) return;
+    socket =
+      agent && Tunnelled
+        ? new Tunnelled(address, { headers, agent, perMessageDeflate: false }).on('error', onError)
+        : new WebSocket(address, { headers });
+    socket.onopen = onOpen;
+    socket.onmessage = ({ data }: { readonly data: unknown }) => onMessage(String(data));
+    socket.onerror = onClose;
+    socket.onclose = onClose;
+  };
+  if (hasProxy(url))
+    webSocketAgent(url)
+      .then(open)
+      .catch((error: Error) => {
+        onError(error);
+        onClose();
+      });
+  else open(undefined);
+  return {
+    send: (text) => socket?.send(text),
+    close: () => {
+      isClosed = true;
+      socket?.close();
+    },
+  };
 }
 
 /** A WebSocket does not say why it has failed, but an ordinary request does. */

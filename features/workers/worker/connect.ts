@@ -1,4 +1,5 @@
 /** Opens a worker's connection to the HTTP API of a cluster. */
+import type { Agent } from 'node:http';
 import { WebSocket } from 'ws';
 import type { RemoteApi } from '../../../api/index.ts';
 import { type ByteStream, type Failure, type Result, success } from '../../../contracts/index.ts';
@@ -10,10 +11,18 @@ const HANDSHAKE_MS = 30_000;
 
 /** Fails with API_UNREACHABLE, or with the error that the HTTP API reports. */
 export function connectTo(api: RemoteApi): Promise<Result<ByteStream>> {
+  const { headers: _, ...tls } = api.credentials();
+  return webSocketAgent(api.url, tls).then(
+    (agent) => open(api, agent),
+    (thrown: unknown) => api.failureOfThrown(thrown),
+  );
+}
+
+function open(api: RemoteApi, agent: Agent | undefined): Promise<Result<ByteStream>> {
   const { promise, resolve } = Promise.withResolvers<Result<ByteStream>>();
   const socket = new WebSocket(`${api.url.replace(/^http/, 'ws')}${WORKER_PATH}`, {
     ...api.credentials(),
-    agent: webSocketAgent(api.url),
+    agent,
     handshakeTimeout: HANDSHAKE_MS,
     maxPayload: CHUNK_BYTES,
     perMessageDeflate: false,

@@ -8,6 +8,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import { connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { startNode } from '../../../entry/start.ts';
+import { connectTo } from '../../../features/workers/worker/connect.ts';
 import { realPorts } from '../../../host/index.ts';
 import { testCertificates } from '../../support/certificates.ts';
 import { startProxy } from '../../support/forward-proxy.ts';
@@ -180,4 +181,26 @@ it.each([
   forward.seen.length = 0;
   await new SkeinClient({ url: of().url, key }).caller();
   expect(forward.seen).toEqual([]);
+});
+
+it.each([
+  ['HTTPS_PROXY', 'refuses the node', (forward) => `http://${forward.host}`],
+  ['HTTP_PROXY', 'refuses the node', (forward) => `http://${forward.host}`],
+  ['HTTP_PROXY', 'is down', (forward) => void forward.close() || `http://${forward.host}`],
+])('connects directly, with a warning, if %s %s', async (name, _, settingOf) => {
+  const forward = await startProxy([]);
+  onTestFinished(forward.close);
+  vi.stubEnv(name, settingOf(forward));
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const { url } = name === 'HTTPS_PROXY' ? secure : proxy;
+  await open({ url, name: 'direct', tools: { one: () => 1 }, timeoutMs: 5_000 });
+  expect(await new SkeinClient({ url, key }).run({ plan })).toHaveProperty('id');
+  expect((await remote(url).call('GET', '/v1/caller')).ok).toBe(true);
+  const worker = await connectTo(remote(url));
+  if (worker.ok) worker.value.close();
+  expect(JSON.stringify(worker.error ?? '')).not.toContain(forward.host);
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/directly, because the proxy/)]]);
+  // The proxy has seen only probes, and so no API key.
+  expect(forward.seen.filter((line) => !/^CONNECT |\/v1\/health$/.test(line))).toEqual([]);
 });
