@@ -30,13 +30,16 @@ export async function attemptTool(
       write();
     });
   };
-  const output = new ToolOutput({
-    onItems: write,
-    onHeartbeat: (progress) => {
-      watch?.beat();
-      if (progress !== undefined) sink.setProgress(progress);
+  const output = new ToolOutput(
+    {
+      onItems: write,
+      onHeartbeat: (progress) => {
+        watch?.beat();
+        if (progress !== undefined) sink.setProgress(progress);
+      },
     },
-  });
+    timers,
+  );
   const timeout = timers.after(timeoutMs, () => stop(timedOut(name, call)));
   const watch = heartbeatTimeoutMs
     ? new HeartbeatWatch(timers, heartbeatTimeoutMs, {

@@ -210,7 +210,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     isOpen = false;
   }
   if (reading > 0) throw new Error('the handler returned before a storage read had finished: await every read');
-  const incomplete = characters?.incompletePath();
+  const incomplete = characters?.takeAbandoned(true)[0]?.path;
   if (incomplete !== undefined) throw new InvalidValue('/events/' + incomplete, 'half of a character', 'the other half in the next event of the same turn');
   if (schemas && wanted.events) for (const event of wanted.events)
     event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;

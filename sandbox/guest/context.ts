@@ -153,7 +153,7 @@ const deliver = (json) => {
 ${spanning(78, GUEST_REPORTING)}
 /* The run ends once nothing is in flight, including calls that the skill did not await. */
 let ended = null, loadedHandler = null, sharedCtx = null;
-const settle = (kind, text) => post(kind, text, limitTouched ? '1' : '0');
+const settle = (kind, text) => { emitAbandoned(true); post(kind, text, limitTouched ? '1' : '0'); };
 const fail = (thrown) => { settled = true; settle('failed', stringify(failureOf(thrown))); };
 const succeed = (value) => {
   settled = true;

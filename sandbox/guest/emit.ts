@@ -22,10 +22,23 @@ export const GUEST_EMIT = `function emit(value) {
   catch (thrown) {
     throw isRefusal(thrown) && thrown.kind === 'large' ? new RangeError('${ITEM_TOO_LARGE}') : new TypeError('ctx.emit: ' + refusalText(thrown));
   }
-  if (settled) return;
+  if (settled) return; emitAbandoned(false);
   const units = (ownValue(config, 'itemUnits') ?? 0) + text.length + ${ITEM_UNITS};
   if (units > ${ITEMS_BYTES}) throw new RangeError('${ITEMS_TOO_LARGE}');
   hide(config, 'itemUnits', units);
   post('item', text);
+}
+function emitAbandoned(isFinal) {
+  const characters = ownValue(config, 'characters');
+  if (characters === undefined) return;
+  /* The skill may have replaced a built-in that this uses, which must not keep the run from settling. */
+  try {
+    const halves = characters.takeAbandoned(isFinal);
+    for (let at = 0; at < halves.length; at++) {
+      const text = encode(halves[at].replacement, ${JSON.stringify(ITEM_CAP)});
+      hide(config, 'itemUnits', (ownValue(config, 'itemUnits') ?? 0) + text.length + ${ITEM_UNITS});
+      post('item', text);
+    }
+  } catch {}
 }
 ${GUEST_SPLIT_CHARACTERS}`;

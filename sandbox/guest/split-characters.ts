@@ -5,10 +5,26 @@
  */
 export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
   const halves = [];
-  let dropped;
+  const abandoned = [];
+  let count = 0;
   const fieldOf = (owner, key) => Object.getOwnPropertyDescriptor(owner ?? {}, key)?.value;
-  const identityOf = (item) => ['type', 'id', 'toolCallId', 'index'].map((key) => fieldOf(item, key))
-    .filter((value) => typeof value === 'string' || typeof value === 'number').join();
+  const identifiersOf = (item) => ['type', 'id', 'toolCallId', 'index'].map((key) => [key, fieldOf(item, key)])
+    .filter(([, value]) => typeof value === 'number' || (typeof value === 'string' && value.isWellFormed()));
+  const identityOf = (item) => identifiersOf(item).map(([, value]) => value).join();
+  const idOf = (item) => fieldOf(item, 'id') ?? fieldOf(item, 'toolCallId');
+  const replacementOf = (owner, [key, ...keys]) => {
+    if (key === undefined) return '\\ufffd';
+    const field = replacementOf(fieldOf(owner, key), keys);
+    return Array.isArray(owner) ? [field] : Object.fromEntries([...identifiersOf(owner), [key, field]]);
+  };
+  const abandonEnded = (item) => {
+    const id = idOf(item);
+    if (id === undefined) return;
+    for (const half of halves.splice(0)) {
+      const hasEnded = half.item < count && half.id === id && fieldOf(half.replacement, 'type') !== fieldOf(item, 'type');
+      (hasEnded ? abandoned : halves).push(half);
+    }
+  };
   const isPlain = (value) => typeof value === 'object' && value !== null &&
     (Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value)));
   const textOf = (given, keys, item) => {
@@ -20,10 +36,11 @@ export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
     let at = halves.findIndex((half) => half.path === path && half.identity === identity);
     if (at < 0 && continues) at = halves.findLastIndex((half) => half.path === path);
     const before = at < 0 ? undefined : halves.splice(at, 1)[0];
-    if (before && !continues) dropped ??= before;
+    if (before && !continues) abandoned.push(before);
     const text = before && continues ? before.text + given : given;
     if (!endsInHalf) return text;
-    if (halves.push({ path, identity, text: text.slice(-1) }) > 1000) halves.shift();
+    halves.push({ item: count, id: idOf(item), path, identity, replacement: replacementOf(item, keys), text: text.slice(-1) });
+    if (halves.length > 1000) abandoned.push(halves.shift());
     return text.slice(0, -1);
   };
   const join = (item, path = []) => {
@@ -44,7 +61,14 @@ export const GUEST_SPLIT_CHARACTERS = `function splitCharacters() {
       }
       return copy ?? value;
     };
-    return visit(item);
+    count++;
+    const joined = visit(item);
+    if (halves.length > 0) abandonEnded(item);
+    return joined;
   };
-  return { join, incompletePath: () => (dropped ?? halves[0])?.path };
+  const takeAbandoned = (isFinal) => {
+    if (isFinal && halves.length > 0) abandoned.push(...halves.splice(0));
+    return abandoned.length > 0 ? abandoned.splice(0) : [];
+  };
+  return { join, takeAbandoned };
 }`.replaceAll(/\n */g, ' ');

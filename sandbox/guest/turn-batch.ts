@@ -13,7 +13,7 @@ export const GUEST_NEXT_TURN = `(() => {
   const isPure = () => issued === 0 && logUnits === 0 && !limitTouched;
   const endTurn = () => {
     if (settled) return isSkipped ? 'null' : undefined;
-    settled = true;
+    settled = true; emitAbandoned(true);
     if (ended === null || ended.finish !== succeed || !isPure()) return undefined;
     try {
       const text = encode(ended.value, config.outputCap);

@@ -44,7 +44,7 @@ export class PlainRun {
     const ended = refused ? Promise.resolve(refused) : this.#invoke(frame, load);
     this.end = Promise.race([ended, timedOut]).then((ending) => {
       wall.cancel();
-      this.calls.isSettled = true;
+      this.calls.settle();
       return { ending, limitTouched: this.calls.limitTouched, thrown: this.#thrown };
     });
   }

@@ -6,6 +6,7 @@
 
 import { compileFunction } from 'node:vm';
 import type { FetchHint, Json, ResponsePart, TokenBucket } from '../../contracts/index.ts';
+import type { SplitCharacters } from '../../contracts/values/split-characters.ts';
 import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../entry/skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
@@ -45,7 +46,7 @@ const { encode, isRefusal, splitCharacters } = compileFunction(
 )() as {
   readonly encode: (value: unknown, cap: Cap) => string;
   readonly isRefusal: (thrown: unknown) => thrown is Refusal;
-  readonly splitCharacters: () => { readonly join: (item: unknown) => unknown };
+  readonly splitCharacters: () => Pick<SplitCharacters, 'join' | 'takeAbandoned'>;
 };
 
 export interface SkillOutlets {
@@ -215,6 +216,20 @@ export class SkillCalls {
     return { kind: 'threw', name, message, ...(properties && { properties }), ...facts };
   }
 
+  /** Ends the skill's stream, and refuses all later calls. */
+  settle(): void {
+    this.#emitAbandoned(true);
+    this.isSettled = true;
+  }
+
+  #emitAbandoned(isFinal: boolean): void {
+    for (const { replacement } of this.#characters.takeAbandoned(isFinal)) {
+      const json = JSON.stringify(replacement);
+      this.#itemUnits += json.length + ITEM_UNITS;
+      this.#outlets.item(JSON.parse(json));
+    }
+  }
+
   #emit(value: unknown): void {
     let json: string;
     try {
@@ -225,6 +240,7 @@ export class SkillCalls {
       throw new TypeError(`ctx.emit: ${pointer || '/'}: found ${found}, expected ${expected}`);
     }
     if (this.isSettled) return;
+    this.#emitAbandoned(false);
     this.#itemUnits += json.length + ITEM_UNITS;
     if (this.#itemUnits > ITEMS_BYTES) throw new RangeError(ITEMS_TOO_LARGE);
     this.#outlets.item(JSON.parse(json));

@@ -26,10 +26,13 @@ export class ServedCall {
   readonly #parts: ServedCallParts;
   readonly #cancellation = new AbortController();
   readonly #interrupted = Promise.withResolvers<void>();
-  readonly #output = new ToolOutput({
-    onItems: () => this.#sendItems(),
-    onHeartbeat: (progress) => this.#onHeartbeat(progress),
-  });
+  readonly #output = new ToolOutput(
+    {
+      onItems: () => this.#sendItems(),
+      onHeartbeat: (progress) => this.#onHeartbeat(progress),
+    },
+    { after: (ms, fire) => this.#parts.timers.after(ms, fire) },
+  );
   #sentItems = 0;
   #progress: ToolProgress | undefined;
   #isProgressSent = true;

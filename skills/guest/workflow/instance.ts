@@ -116,7 +116,10 @@ export class Instance implements WorkflowGuest, Operations {
     enterScope(ROOT_SCOPE);
     if (!this.#ending && this.#checkFailures()) return true;
     if (!this.#ending) this.handlers.reportFailures();
-    if (this.#ending && !this.shields.isAnyOpen) return this.#interruptOwnWaits();
+    if (this.#ending && !this.shields.isAnyOpen) {
+      this.#emitAbandoned(true);
+      return this.#interruptOwnWaits();
+    }
     if (this.conditions.step() || this.timers.step()) return true;
     if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step() !== undefined;
     if (this.#finishing ? this.#drain(this.#finishing) : this.handlers.step()) return true;
@@ -176,7 +179,18 @@ export class Instance implements WorkflowGuest, Operations {
 
   emit(value: unknown): void {
     if (this.#isAnswering) throw new TypeError('a query only reads, so it cannot call ctx.emit');
-    this.host.emit(stringifyValue(this.#characters.join(value ?? null)));
+    const json = stringifyValue(this.#characters.join(value ?? null));
+    this.#emitAbandoned(false);
+    this.host.emit(json);
+  }
+
+  #emitAbandoned(isFinal: boolean): void {
+    for (const { replacement } of this.#characters.takeAbandoned(isFinal)) {
+      this.host.emit(stringifyValue(replacement));
+      this.warn(
+        'ctx.emit replaced half of a character with U+FFFD, because no later item had the other half; cut text between characters',
+      );
+    }
   }
 
   patched(name: string): boolean {
@@ -354,10 +368,7 @@ export class Instance implements WorkflowGuest, Operations {
   #end(ending: WorkflowEnding): void {
     if (this.#ending) return;
     this.#ending = ending;
-    if (this.#characters.isIncomplete)
-      this.warn(
-        'ctx.emit left out half of a character, because no later item had the other half; cut text between characters',
-      );
+    if (!this.shields.isAnyOpen) this.#emitAbandoned(true);
     this.#stopped ??= 'the workflow has ended';
     watchFailures({ isFinal: true });
     this.commands.end(ending.kind !== 'value' && ending.kind !== 'continued');

@@ -36,6 +36,25 @@ describe.each([
     expect(joined(['a\ud83d', 'b', '\ude00'])).toEqual(['a', 'b', '\ude00']);
   });
 
+  it('replaces a half once, when its text goes on without it, when its text ends, and at the end', () => {
+    const characters = create();
+    const replaced = (isFinal) => characters.takeAbandoned(isFinal).map((half) => half.replacement);
+    const steps = [
+      ['a\ud83d', []],
+      ['b', ['\ufffd']],
+      [delta('t', 'c\ud83d'), []],
+      [{ type: 'text-end', id: 'other' }, []],
+      [{ type: 'text-end', id: 't' }, [delta('t', '\ufffd')]],
+      [{ tokens: 3, choices: [{ index: 0, content: 'd\ud83d' }] }, []],
+    ];
+    for (const [item, expected] of steps) {
+      characters.join(item);
+      expect(replaced(false)).toEqual(expected);
+    }
+    expect(replaced(true)).toEqual([{ choices: [{ index: 0, content: '\ufffd' }] }]);
+    expect(replaced(true)).toEqual([]);
+  });
+
   it('leaves a cycle, a getter and a class to the encoder', () => {
     const item = {
       at: new Date(0),
