@@ -2,7 +2,7 @@
  * Holds back a tool's items from one that ends with half of a character until that half is completed or
  * abandoned. An abandoned half becomes U+FFFD in its own item, so the tool's stream gains no item.
  */
-import type { Json } from '../../contracts/errors/outcome.ts';
+import type { Json } from '../../contracts/index.ts';
 import { VALUE_TAG } from '../../contracts/values/rich-values.ts';
 import { REPLACEMENT_CHARACTER, SplitCharacters } from '../../contracts/values/split-characters.ts';
 

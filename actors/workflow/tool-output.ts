@@ -1,6 +1,6 @@
 /** Holds what a tool reports while it executes. `skein/app` loads this module, so it must stay light. */
 
-import type { TimerHandle, Timers } from '../../contracts/interfaces/ports.ts';
+import type { TimerHandle, Timers } from '../../contracts/index.ts';
 import { LIMITS } from '../../contracts/limits.ts';
 import { TOOL_PROTOCOL, type ToolProgress } from '../../contracts/runs/tool-protocol.ts';
 import { encodeToolResult } from '../../contracts/runs/tool-results.ts';

@@ -6,7 +6,6 @@
 
 import { compileFunction } from 'node:vm';
 import type { FetchHint, Json, ResponsePart, TokenBucket } from '../../contracts/index.ts';
-import type { SplitCharacters } from '../../contracts/values/split-characters.ts';
 import type { HttpResponse, PlainContext, SkillContext, SkillLog } from '../../entry/skill.ts';
 import { CALLS, type CallName, type CapabilityName, WAIT } from '../capabilities/call-table.ts';
 import { type NextRequest, withBodyOf } from '../capabilities/redirects.ts';
@@ -46,7 +45,10 @@ const { encode, isRefusal, splitCharacters } = compileFunction(
 )() as {
   readonly encode: (value: unknown, cap: Cap) => string;
   readonly isRefusal: (thrown: unknown) => thrown is Refusal;
-  readonly splitCharacters: () => Pick<SplitCharacters, 'join' | 'takeAbandoned'>;
+  readonly splitCharacters: () => {
+    readonly join: (item: unknown) => unknown;
+    readonly takeAbandoned: (isFinal: boolean) => readonly { readonly replacement: unknown }[];
+  };
 };
 
 export interface SkillOutlets {
