@@ -4,19 +4,23 @@ import { expect, it, onTestFinished } from 'vitest';
 import { simulate, sweep } from '../../chaos/index.ts';
 import { FULL } from '../support/tiers.ts';
 
-it(
-  'a simulated cluster violates no invariant and replays identically in any directory',
-  FULL,
-  async () => {
-    const range = { first: 2_001, last: 2_001, forMs: 5_000 };
-    const report = await sweep(range);
-    expect(report).toMatchObject({ failed: [], seeds: 1 });
-    const before = process.cwd();
-    onTestFinished(() => process.chdir(before));
-    process.chdir(tmpdir());
-    expect(await sweep(range)).toEqual(report);
-  },
-);
+for (const [cluster, tier, size] of [
+  ['a small simulated cluster', {}, { forMs: 2_000, nodes: 2, threads: 1 }],
+  ['a simulated cluster', FULL, { forMs: 5_000 }],
+])
+  it(
+    `${cluster} violates no invariant and replays identically in any directory`,
+    tier,
+    async () => {
+      const range = { first: 2_001, last: 2_001, ...size };
+      const report = await sweep(range);
+      expect(report).toMatchObject({ failed: [], seeds: 1 });
+      const before = process.cwd();
+      onTestFinished(() => process.chdir(before));
+      process.chdir(tmpdir());
+      expect(await sweep(range)).toEqual(report);
+    },
+  );
 
 it('a simulation passivates and reactivates actors', async () => {
   const { violations, transitions } = await simulate({

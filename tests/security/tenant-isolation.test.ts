@@ -5,6 +5,7 @@ import recorded from '../../api/http/openapi/recorded.json' with { type: 'json' 
 import { realPorts } from '../../host/index.ts';
 import { routes } from '../support/openapi.ts';
 import { startPlatform, workflowSource } from '../support/tenants.ts';
+import { FULL } from '../support/tiers.ts';
 
 const MARKER = 'only-for-the-victim';
 const platform = await startPlatform();
@@ -133,7 +134,7 @@ const stateOfVictim = () =>
     }),
   ]);
 
-it('shows a tenant its own data with the same requests', async () => {
+it('shows a tenant its own data with the same requests', FULL, async () => {
   expect(showing(await sweep(victimKey.key))).toEqual(
     expect.arrayContaining([
       'getRun',
@@ -151,19 +152,22 @@ it('shows a tenant its own data with the same requests', async () => {
   );
 });
 
-it.each(Object.entries(credentials))(
-  '%s neither reads nor changes another tenant',
-  async (_, key) => {
-    const before = await stateOfVictim();
-    const answers = await sweep(key);
-    expect(showing(answers)).toEqual([]);
-    expect(operationsIn(answers.filter(({ status }) => status === 500))).toEqual([]);
-    expect(await stateOfVictim()).toEqual(before);
-  },
-);
+for (const [name, key] of Object.entries(credentials))
+  it(
+    `${name} neither reads nor changes another tenant`,
+    name === 'a runner' ? {} : FULL,
+    async () => {
+      const before = await stateOfVictim();
+      const answers = await sweep(key);
+      expect(showing(answers)).toEqual([]);
+      expect(operationsIn(answers.filter(({ status }) => status === 500))).toEqual([]);
+      expect(await stateOfVictim()).toEqual(before);
+    },
+  );
 
 it.each([...Object.entries(credentials), ['an operator', fileKey('acme', 'operator')]])(
   '%s cannot act for another tenant',
+  FULL,
   async (_, key) => {
     const guarded = routes.filter(({ security }) => security?.length !== 0);
     const answers = await sweep(key, { 'skein-tenant': victim.name }, guarded);

@@ -9,6 +9,7 @@ import { realPorts } from '../../../host/index.ts';
 import { chatClient, partsOf } from '../../support/ai-chat.ts';
 import { NatsNodes } from '../../support/nats-nodes.ts';
 import { skein } from '../../support/skein-command.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
 import { withNats } from '../../support/with-nats.ts';
@@ -92,6 +93,7 @@ it('stops at a signal, and when the application closes', async () => {
 
 it.each(['sse', 'websocket'])(
   'renews a token, which allows nothing else, by %s',
+  FULL,
   async (transport) => {
     const [run, other] = [await app.start('talk', [1]), await app.start('talk', [1])];
     const clientOf = (credential) => new SkeinClient({ url: app.url, transport, ...credential });
@@ -121,7 +123,7 @@ it.each(['sse', 'websocket'])(
   },
 );
 
-it('finishes a run whose reader has stopped reading', async () => {
+it('finishes a run whose reader has stopped reading', { ...FULL, timeout: 60_000 }, async () => {
   const items = Array.from({ length: 10 }, (_, at) => `${at}`.padEnd(50_000));
   const run = await app.start('talk', [0]);
   const events = run.stream();
@@ -130,9 +132,12 @@ it('finishes a run whose reader has stopped reading', async () => {
   await run.signal('next');
   await run.result();
   expect(await payloads(events)).toEqual(Array(20).fill(items).flat());
-}, 60_000);
+});
 
-it("is resumed by the AI SDK's chat client, and printed by `runs follow`", async () => {
+it("is resumed by the AI SDK's chat client, and printed by `runs follow`", {
+  ...FULL,
+  timeout: 60_000,
+}, async () => {
   const delta = (delta) => ({ type: 'text-delta', id: 't', delta });
   const chat = chatClient(() => app.run('answer').chatResponse());
   await chat.resumeStream();
@@ -153,9 +158,9 @@ it("is resumed by the AI SDK's chat client, and printed by `runs follow`", async
   expect([chat.messages.length, partsOf(chat)]).toEqual([2, ['Hello, Ada']]);
   const { stderr } = await skein(['runs', 'follow', 'answer'], dataDir);
   expect(stderr.match(/(?<=│ ).*/g).join('')).toContain('Hello, Ada');
-}, 60_000);
+});
 
-withChromium('in a browser', { timeout: 120_000 }, () => {
+withChromium('in a browser', { ...FULL, timeout: 120_000 }, () => {
   it('is shown in the console, and read to its end by an EventSource of another origin', async () => {
     await using browser = await openBrowser();
     const run = await app.start('talk', ['Hel', 'lo']);
@@ -184,6 +189,7 @@ withChromium('in a browser', { timeout: 120_000 }, () => {
 
 withNats.it(
   'is read on another node while its owner stops',
+  { ...FULL, timeout: 120_000 },
   async () => {
     await using cluster = await NatsNodes.open();
     const [other, owner] = [
@@ -199,5 +205,4 @@ withNats.it(
       valueIn(await other.runs.signal(runId, 'next', { by: 'ada', value }));
     expect(await Promise.all(rests)).toEqual([[2], 'SYSTEM_STOPPING']);
   },
-  120_000,
 );

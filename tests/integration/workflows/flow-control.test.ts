@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it } from 'vitest';
 import { valueIn } from '../../../contracts/index.ts';
+import { FULL } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import {
   runWorkflow,
@@ -58,7 +59,7 @@ it('a concurrency limit delays runs by key, admits them by priority, and survive
   expect(valueIn(await node.runs.follow(low.runId))).toMatchObject({ ok: true });
 });
 
-it('a concurrency limit holds for many runs that arrive at once', async () => {
+it('a concurrency limit holds for many runs that arrive at once', FULL, async () => {
   const file = files.make(`await ctx.call('note', 1); await ctx.call('note', -1);`, {
     options: '{ concurrency: { limit: 3 } }',
   });
@@ -69,7 +70,16 @@ it('a concurrency limit holds for many runs that arrive at once', async () => {
   expect(Math.max(...active)).toBeLessThanOrEqual(3);
 });
 
-it('a rate limit delays runs instead of refusing them', async () => {
+it('a rate limit queues the runs beyond it, by key', async () => {
+  const file = files.make(HOLD, {
+    options: "{ rateLimit: { limit: 2, per: '1d', key: (i) => i.key } }",
+  });
+  for (const id of ['a1', 'a2', 'a3', 'b1']) await queue(file, { id, key: id[0] });
+  await until('three runs have started', () => started.length >= 3);
+  expect(started.toSorted()).toEqual(['a1', 'a2', 'b1']);
+});
+
+it('a rate limit delays runs instead of refusing them', FULL, async () => {
   const file = files.make('return Date.now();', {
     options: "{ rateLimit: { limit: 2, per: '1s' } }",
   });
@@ -99,7 +109,7 @@ it('a debounce cancels the earlier run of a key, and starts the last one', async
   await untilState(node, other.runId, 'waiting');
 });
 
-it('invalid settings and keys fail the run with the reason', async () => {
+it('invalid settings and keys fail the run with the reason', FULL, async () => {
   const errorOf = async (options) => (await runWorkflow(node, files.make('', { options }))).error;
   expect((await errorOf('{ concurrency: { limit: 0 } }')).message).toMatch(/concurrency.*limit/);
   expect((await errorOf('{ concurrency: { limit: 1, key: (i) => i.no } }')).message).toMatch(
