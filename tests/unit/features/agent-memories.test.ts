@@ -235,7 +235,7 @@ it('does not let many newer facts of the same form bury the best match', async (
   );
 });
 
-it('never returns a fact that was replaced in one of the 60 dialogues', async () => {
+it('never returns a fact that was replaced in one of the 60 dialogues', FULL, async () => {
   const memories = open(memoryState());
   for (const { name: agent, said, questions, old, now } of dialogues) {
     const ids: string[] = [];

@@ -181,40 +181,44 @@ it('ignores a very common word beside a rare one, unless it is all that the quer
   expect(index.match('tea scones', { ids: ['f8'] })).toMatchObject([{ entry: { id: 'f8' } }]);
 });
 
-it('finds the same neighbours as a brute-force search, for any dimension, filter and deletions', () => {
-  const dot = (one: Float32Array, other: Float32Array) =>
-    one.reduce((sum, value, at) => sum + value * (other[at] ?? 0), 0);
-  const cases = fc.record({
-    seed: fc.string(),
-    dimensions: fc.oneof(fc.integer({ min: 2, max: 130 }), fc.constant(1_536)),
-    // With a small spread, vectors differ by less than one step of the quantisation.
-    spread: fc.constantFrom(0.01, 100),
-    limit: fc.integer({ min: 1, max: 40 }),
-  });
-  fc.assert(
-    fc.property(cases, ({ seed, dimensions, spread, limit }) => {
-      const random = seededRandom(seed);
-      const vector = () =>
-        Float32Array.from(
-          { length: dimensions },
-          (_, at) => Math.sin(at) + spread * (random.next() - 0.5),
+it(
+  'finds the same neighbours as a brute-force search, for any dimension, filter and deletions',
+  FULL,
+  () => {
+    const dot = (one: Float32Array, other: Float32Array) =>
+      one.reduce((sum, value, at) => sum + value * (other[at] ?? 0), 0);
+    const cases = fc.record({
+      seed: fc.string(),
+      dimensions: fc.oneof(fc.integer({ min: 2, max: 130 }), fc.constant(1_536)),
+      // With a small spread, vectors differ by less than one step of the quantisation.
+      spread: fc.constantFrom(0.01, 100),
+      limit: fc.integer({ min: 1, max: 40 }),
+    });
+    fc.assert(
+      fc.property(cases, ({ seed, dimensions, spread, limit }) => {
+        const random = seededRandom(seed);
+        const vector = () =>
+          Float32Array.from(
+            { length: dimensions },
+            (_, at) => Math.sin(at) + spread * (random.next() - 0.5),
+          );
+        const all = Array.from({ length: 200 }, vector);
+        const table = new VectorTable(dimensions);
+        for (const [at, each] of all.entries()) table.add(`${at}`, each);
+        for (let at = 0; at < all.length; at += 7) table.delete(`${at}`);
+        const query = vector();
+        const expected = all
+          .map((each, at) => ({
+            id: `${at}`,
+            score: dot(query, each) / Math.sqrt(dot(query, query) * dot(each, each)),
+          }))
+          .filter((_, at) => at % 7 !== 0 && at % 5 !== 0)
+          .sort((a, b) => b.score - a.score || (a.id < b.id ? -1 : 1));
+        expect(table.nearest(query, limit, (id) => Number(id) % 5 !== 0)).toEqual(
+          expected.slice(0, limit),
         );
-      const all = Array.from({ length: 200 }, vector);
-      const table = new VectorTable(dimensions);
-      for (const [at, each] of all.entries()) table.add(`${at}`, each);
-      for (let at = 0; at < all.length; at += 7) table.delete(`${at}`);
-      const query = vector();
-      const expected = all
-        .map((each, at) => ({
-          id: `${at}`,
-          score: dot(query, each) / Math.sqrt(dot(query, query) * dot(each, each)),
-        }))
-        .filter((_, at) => at % 7 !== 0 && at % 5 !== 0)
-        .sort((a, b) => b.score - a.score || (a.id < b.id ? -1 : 1));
-      expect(table.nearest(query, limit, (id) => Number(id) % 5 !== 0)).toEqual(
-        expected.slice(0, limit),
-      );
-    }),
-    { numRuns: 20 },
-  );
-});
+      }),
+      { numRuns: 20 },
+    );
+  },
+);

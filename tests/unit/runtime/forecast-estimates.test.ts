@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../chaos/environment/index.ts';
 import { NO_USAGE } from '../../../contracts/index.ts';
 import { estimate } from '../../../runtime/queries/forecast-estimates.ts';
+import { FULL } from '../../support/tiers.ts';
 
 const EMPTY = {
   plan: { plan: 'p', steps: [] },
@@ -14,9 +15,12 @@ const timeOf = (times: readonly number[], totals?: object) =>
   estimate({ sample: times.map(reportOf), totals } as never, [], EMPTY as never).percentiles
     ?.wallMs;
 
-it.each([19, 25, 39])(
-  'p50 and p95 of %d runs hold for the next run of a skewed distribution',
-  (runs) => {
+for (const [runs, tier] of [
+  [19, {}],
+  [25, FULL],
+  [39, FULL],
+])
+  it(`p50 and p95 of ${runs} runs hold for the next run of a skewed distribution`, tier, () => {
     const random = seededRandom(runs);
     const draw = () => 100 / Math.sqrt(1 - random.next());
     const trials = Array.from({ length: 4_000 }, () => ({
@@ -27,8 +31,7 @@ it.each([19, 25, 39])(
       trials.filter((each) => each.next <= each[name]).length / trials.length;
     expect(Math.abs(share('p50') - 0.5)).toBeLessThan(0.025);
     expect(Math.abs(share('p95') - 0.95)).toBeLessThan(0.02);
-  },
-);
+  });
 
 it('gives no p95 for fewer than 19 runs', () => {
   expect(timeOf([30, 10, 20])).toEqual({ p50: 20, p95: null, runs: 3 });

@@ -8,6 +8,7 @@ import { withFolderContents } from '../../../../cli/skills/folder-contents.ts';
 import { realTimers, withWorkingDir } from '../../../../host/index.ts';
 import { readManifest } from '../../../../skills/index.ts';
 import { root } from '../../../support/skein-command.ts';
+import { FULL } from '../../../support/tiers.ts';
 import { until } from '../../../support/until.ts';
 import { workflowFiles } from '../../../support/workflows.ts';
 
@@ -33,25 +34,30 @@ it('a folder stands for its workflows, without their helpers', async () => {
   expect((await readManifest(workflows)).error.message).toContain('name its file');
 });
 
-it.each(["export const word = 'a';", 'export const word = ;'])(
-  'a watcher notices an edit of an imported file outside the folder, which had: %s',
-  async (word) => {
-    const { say, lib, folder } = project(word);
-    const stop = new AbortController();
-    const triggers = [];
-    const round = async (_, changed) => void triggers.push(changed);
-    const ended = withWorkingDir(folder, () =>
-      watchFolder({ folder: say, timers: realTimers, signal: stop.signal, round }),
-    );
-    let edits = 0;
-    const editing = setInterval(() => writeFileSync(lib, `${word} // ${++edits}`), 200);
-    await until('a round starts', () => triggers.includes('word.ts')).finally(() => {
-      clearInterval(editing);
-      stop.abort();
-    });
-    expect(await ended).toMatchObject({ ok: true });
-  },
-);
+for (const [word, tier] of [
+  ["export const word = 'a';", FULL],
+  ['export const word = ;', {}],
+])
+  it(
+    `a watcher notices an edit of an imported file outside the folder, which had: ${word}`,
+    tier,
+    async () => {
+      const { say, lib, folder } = project(word);
+      const stop = new AbortController();
+      const triggers = [];
+      const round = async (_, changed) => void triggers.push(changed);
+      const ended = withWorkingDir(folder, () =>
+        watchFolder({ folder: say, timers: realTimers, signal: stop.signal, round }),
+      );
+      let edits = 0;
+      const editing = setInterval(() => writeFileSync(lib, `${word} // ${++edits}`), 200);
+      await until('a round starts', () => triggers.includes('word.ts')).finally(() => {
+        clearInterval(editing);
+        stop.abort();
+      });
+      expect(await ended).toMatchObject({ ok: true });
+    },
+  );
 
 it('the scaffold has help, and takes a folder that has only a repository', () => {
   const { folder, write } = project();

@@ -7,6 +7,7 @@ import { csvRecords } from '../../../../skills/built-in/file_parse/csv.ts';
 import { converterOf } from '../../../../skills/built-in/file_parse/number-formats.ts';
 import { xlsxOf } from '../../../support/documents.ts';
 import { fuzzRounds } from '../../../support/rounds.ts';
+import { FULL } from '../../../support/tiers.ts';
 import { parse } from './parse.ts';
 
 const joined = (parts: readonly string[], maxLength = 40) =>
@@ -134,7 +135,7 @@ it('any number format gives the number, an ISO 8601 text or the digits of the nu
   fc.assert(property, { numRuns: fuzzRounds(500) });
 });
 
-it('no arrangement of visible elements loses a word', async () => {
+it('no arrangement of visible elements loses a word', FULL, async () => {
   const names =
     'p b a pre code ul ol li table tr td th caption thead h1 details button form svg x-y img br hr body';
   const tags = names.split(' ').flatMap((name) => [`<${name}>`, `</${name}>`]);
