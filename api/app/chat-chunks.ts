@@ -28,8 +28,10 @@ function isChunk(event: StreamEvent<unknown>): event is ChunkEvent {
 
 /** Tracks what one client shows. The protocol's `reset-step` can retract only its current step. */
 export class ChatChunks {
-  readonly #messageId: string;
+  #messageId: string;
   readonly #isContinued: boolean;
+  /** Whether the client knows the message's ID. */
+  #isNamed: boolean;
   #shown: ChunkEvent[] = [];
   /** The sequence at which the client's current step began. */
   #stepSequence = 0;
@@ -40,12 +42,25 @@ export class ChatChunks {
   constructor(messageId: string, isContinued = false) {
     this.#messageId = messageId;
     this.#isContinued = isContinued;
+    this.#isNamed = isContinued;
+  }
+
+  /** Adopts the message ID that the workflow has chosen, before the chunks that precede its `start` are sent. */
+  preview(events: readonly StreamEvent<unknown>[]): void {
+    for (const { payload } of events.filter(isChunk)) this.#named(payload);
   }
 
   /** Returns what to send for the next event. */
   of(event: StreamEvent<unknown>): readonly ChatChunk[] {
     if (event.type === 'abandoned') return this.#retract(event);
     if (!isChunk(event)) return [];
+    // The client would file a chunk that precedes `start` under a random ID, as a second message.
+    const needsStart = !this.#isNamed && event.payload.type !== 'start';
+    this.#isNamed = true;
+    return [...(needsStart ? [this.#named({ type: 'start' })] : []), ...this.#show(event)];
+  }
+
+  #show(event: ChunkEvent): readonly ChatChunk[] {
     const { payload: chunk, sequence } = event;
     this.#shown.push(event);
     if (chunk.type !== 'start-step') return [this.#named(chunk)];
@@ -57,9 +72,9 @@ export class ChatChunks {
 
   /** With a stable ID, a client that resumes replaces the message that it has. */
   #named(chunk: ChatChunk): ChatChunk {
-    return chunk.type === 'start'
-      ? { ...chunk, messageId: chunk.messageId ?? this.#messageId }
-      : chunk;
+    if (chunk.type !== 'start') return chunk;
+    if (typeof chunk.messageId === 'string') this.#messageId = chunk.messageId;
+    return { ...chunk, messageId: this.#messageId };
   }
 
   #retract(abandoned: StreamEvent<unknown>): readonly ChatChunk[] {

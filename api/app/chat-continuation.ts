@@ -21,12 +21,28 @@ const isContinued = (message: unknown): message is ContinuedMessage =>
   Array.isArray(message.parts) &&
   message.parts.every((part) => isRecord(part) && typeof part.type === 'string');
 
+const isMessage = (value: unknown): boolean =>
+  isRecord(value) && (value.role === 'user' || value.role === 'assistant');
+const lastOf = (value: unknown): unknown => (Array.isArray(value) ? value.at(-1) : value);
+const isTool = ({ type }: ChatChunk): boolean =>
+  type === 'dynamic-tool' || type.startsWith('tool-');
+
+/** Returns whether a message has stopped at its tools, so that the model's answer is still missing. */
+function endsWithTools({ parts }: ContinuedMessage): boolean {
+  const step = parts.slice(parts.findLastIndex(({ type }) => type === 'step-start') + 1);
+  return step.some((part) => isTool(part) && (!part.providerExecuted || part.approval));
+}
+
 /** Returns the message that a run continues. Its input, or a field of that, is the chat's messages or the last one. */
 export function continuedMessageIn(input: unknown): ContinuedMessage | undefined {
-  const fields = isRecord(input) && !Array.isArray(input) ? Object.values(input) : [];
-  return [input, ...fields]
-    .map((each): unknown => (Array.isArray(each) ? each.at(-1) : each))
-    .find(isContinued);
+  const fields = isRecord(input) && !Array.isArray(input) ? input : {};
+  // The client names what it sends `message` or `messages`, and a single message is newer than a list.
+  const sent = [input, fields.message, fields.messages].map(lastOf).find(isMessage);
+  if (sent) return isContinued(sent) ? sent : undefined;
+  const single = Object.values(fields).filter(isMessage);
+  if (single.some((message) => !isContinued(message))) return undefined;
+  // Any other field may be the history before a new question, which ends with a finished answer.
+  return [...single, ...Object.values(fields).map(lastOf)].filter(isContinued).find(endsWithTools);
 }
 
 /** Returns the chunks from which a client builds the message again. */
@@ -40,7 +56,7 @@ export function chunksOfMessage({ id, metadata, parts }: ContinuedMessage): read
 function chunksOfPart(part: ChatChunk, spareId: string): readonly ChatChunk[] {
   const { type, id = spareId, text, providerMetadata, citations } = part;
   if (type === 'step-start') return [{ type: 'start-step' }];
-  if (type === 'dynamic-tool' || type.startsWith('tool-')) return chunksOfTool(part);
+  if (isTool(part)) return chunksOfTool(part);
   if (type !== 'text' && type !== 'reasoning') return [part];
   return [
     { type: `${type}-start`, id },

@@ -35,7 +35,8 @@ export function chatResponse(
   const reading = new AbortController();
   const chunks = new ChatChunks(continued?.message.id ?? id, continued !== undefined);
   const beginning = continued?.isResumed ? chunksOfMessage(continued.message) : [];
-  const lines = linesOf(beginning, settledEvents(streams, id, reading.signal), chunks);
+  const events = settledEvents(streams, id, reading.signal, (past) => chunks.preview(past));
+  const lines = linesOf(beginning, events, chunks);
   const encoder = new TextEncoder();
   const body = new ReadableStream<Uint8Array>({
     start: (controller) => controller.enqueue(encoder.encode(HEARTBEAT)),
@@ -65,6 +66,7 @@ async function* settledEvents(
   streams: Pick<Streams, 'read'>,
   id: string,
   signal: AbortSignal,
+  onPast: (events: readonly StreamEvent<unknown>[]) => void,
 ): AsyncGenerator<StreamEvent<unknown>> {
   const held: StreamEvent<unknown>[] = [];
   let pastEnd: number | undefined;
@@ -74,7 +76,10 @@ async function* settledEvents(
   for await (const event of streams.read(id, { signal }, onOpen)) {
     if (event.sequence > (pastEnd ?? 0)) yield event;
     else held.push(event);
-    if (event.sequence === pastEnd) yield* withoutAbandoned(held.splice(0));
+    if (event.sequence !== pastEnd) continue;
+    const past = withoutAbandoned(held.splice(0));
+    onPast(past);
+    yield* past;
   }
 }
 

@@ -77,6 +77,8 @@ const ANSWER = [
 it.each([
   ['the messages', (messages) => messages],
   ['an object with the messages', (messages) => ({ user: 'ada', messages })],
+  ['a field of any name', (messages) => ({ thread: messages })],
+  ['a history and the last message', (all) => ({ history: all.slice(0, -1), last: all.at(-1) })],
 ])('continues the message if the input is %s', async (_, inputOf) => {
   const { chat } = await continued(items(SECOND), inputOf);
   expect([chat.error, shown(chat)]).toEqual([undefined, ANSWER]);
