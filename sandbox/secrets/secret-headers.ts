@@ -42,9 +42,13 @@ interface Template {
   readonly isBasic?: boolean;
 }
 
+/** Returns the user and password of Basic authentication, and an empty text for any other value. */
+const credentialsIn = (value: string): string =>
+  Buffer.from(BASIC.exec(value)?.[1] ?? '', 'base64').toString('latin1');
+
 function templateOf(value: string | SecretValue): Template {
   if (typeof value !== 'string') return { parts: [value.prefix ?? '', value.secret, ''] };
-  const credentials = Buffer.from(BASIC.exec(value)?.[1] ?? '', 'base64').toString('latin1');
+  const credentials = credentialsIn(value);
   const isBasic = PLACEHOLDER.test(credentials);
   return { parts: (isBasic ? credentials : value).split(PLACEHOLDER), isBasic };
 }
@@ -77,6 +81,8 @@ export function refuseSecrets(
   const textParts = (): string =>
     inserted
       .flatMap(([, value]) => templateOf(value).parts.filter((_, at) => at % 2 === 0))
+      // OAuth clients percent-encode a password before they encode it in Base64.
+      .flatMap((part) => [part, credentialsIn(part)])
       .join('\n');
   const stray =
     refusePlaceholder('the URL', () => url, granted) ??

@@ -108,6 +108,20 @@ it.each([
   ['bytes', 'multipart/form-data', btoa(`\xff${CRM}`), { encoding: 'base64' }, 'HOST_CALL_INVALID'],
   ['an encoded header', FORM, '', { headers: { cookie: form({ a: CRM }) } }, 'HOST_CALL_INVALID'],
   [
+    "OAuth's form encoding within Basic authentication",
+    FORM,
+    '',
+    { headers: { authorization: `Basic ${btoa(`id:${encodeURIComponent(CRM)}`)}` } },
+    'HOST_CALL_INVALID',
+  ],
+  [
+    'an encoded dot within Basic authentication',
+    FORM,
+    '',
+    { headers: { authorization: `Basic ${btoa('id:%7B%7Bsecret%2Ecrm%7D%7D')}` } },
+    'HOST_CALL_INVALID',
+  ],
+  [
     'a later one in a URL',
     FORM,
     '',
