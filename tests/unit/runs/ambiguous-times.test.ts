@@ -15,10 +15,19 @@ it.each([
   ['0 0 12 ? * 1 *', '0 0 12 * * SUN'],
   ['0 15 10 ? * 6#3', '0 15 10 * * FRI#3'],
   ['0 12 ? * 2,4', '0 12 * * MON,WED'],
+  ['0 9 */1 * MON', '0 9 */1 * +MON'],
+  ['0 0 9 15 * */2', '0 0 9 15 * +*/2'],
+  ['0 9, 17 * * *', '0 9,17 * * *'],
+  ['0 9 * * * # daily', '0 9 * * *'],
+  ['0 9 * * * /usr/bin/backup now', '0 9 * * *'],
+  ['CRON_TZ=Asia/Tokyo 0 9 * * *', '0 9 * * *'],
 ])('%s is refused in favour of %s, which is accepted', async (cron, spelling) => {
   const world = new SimulatedTriggers();
   const { code, details } = await set(world, { cron });
-  expect([code, details.expected.split(/, which| if /)[0]]).toEqual(['ARGUMENT_INVALID', spelling]);
+  expect([code, details.expected.split(/, which|, with| if /)[0]]).toEqual([
+    'ARGUMENT_INVALID',
+    spelling,
+  ]);
   expect(await set(world, { cron: spelling })).toMatchObject({ cron: spelling });
 });
 
@@ -39,6 +48,8 @@ it.each([
   ['0 0 12 ? * */2', 'Europe/London'],
   ['0 0 12 ? * 0,6', 'Etc/UTC'],
   ['0 0 12 15 * ?', 'GMT'],
+  ['0 9 1-31/2 * MON', 'UTC'],
+  ['0 9 */2 * *', 'UTC'],
 ])('%s in %s has one reading', (cron, timeZone) => {
   expect(timesProblem(cron, timeZone) ?? ambiguityOf({ cron, timeZone })).toBeUndefined();
 });
