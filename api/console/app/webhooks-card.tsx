@@ -9,20 +9,21 @@ const DELIVERIES = 40;
 
 function Deliveries({ deliveries = [] }: Pick<WebhookView, 'deliveries'>) {
   if (deliveries.length === 0) return <span class="dim">none</span>;
-  const refused = deliveries.filter(({ outcome }) => outcome === 'refused').length;
+  const count = (wanted: string): number =>
+    deliveries.filter(({ outcome }) => outcome === wanted).length;
   return (
     <details>
       <summary>
-        {deliveries.length} recent, {refused} refused
+        {deliveries.length} recent, {count('refused')} refused, {count('dropped')} dropped
       </summary>
       <ul class="plain lines">
         {deliveries.map(({ at, outcome, event, reason }, index) => (
           <li key={`${at} ${index}`}>
             {dayAndTime(at)}: {outcome}{' '}
             {event && (
-              <code>
-                {event.name} {event.id}
-              </code>
+              <>
+                <code>{event.name}</code>, ID <code>{event.id}</code>
+              </>
             )}
             {reason && <small class={outcome === 'refused' ? 'error' : 'dim'}>{reason}</small>}
           </li>
@@ -45,7 +46,7 @@ export function WebhooksCard({ client }: { client: SkeinClient }) {
           This tenant has no webhooks. A program creates them with <code>webhooks.set</code>.
         </p>
       ) : (
-        <table class="stacked deployed" aria-label="webhooks">
+        <table class="stacked deployed webhooks" aria-label="webhooks">
           <TableHead columns={['Webhook', 'Event', 'Signature', 'URL', 'Deliveries']} />
           <tbody>
             {webhooks.map(({ id, event, scheme, hasSecret, url, deliveries }) => (
