@@ -47,7 +47,7 @@ export class WebhookReceiver {
         expected: 'POST',
       });
     }
-    const token = decodeLeniently(pathOf(request).slice(WEBHOOK_PATH.length));
+    const token = decodeLeniently(pathOf(request).slice(WEBHOOK_PATH.length).replace(/\/$/, ''));
     const owner = await this.#askUncounted<{ readonly tenant: TenantId }>({
       kind: 'findWebhook',
       token,

@@ -9,7 +9,7 @@ import {
 } from '../../contracts/index.ts';
 import type { WebhookDefinition } from '../../contracts/schemas.ts';
 import { checkSecret } from '../../sandbox/index.ts';
-import { signingKey } from './webhook-signatures.ts';
+import { isEncodedSecret, signingKeys } from './webhook-signatures.ts';
 
 type Scheme = WebhookDefinition['scheme'];
 
@@ -52,9 +52,9 @@ function secretProblem(scheme: Scheme, secret: string): string | undefined {
   if (mistake) return mistake[2];
   if (/[^ -~]/.test(secret)) return 'a line break or another character that is not printable ASCII';
   if (!checkSecret({ value: secret }, 'secret').ok) return `${secret.length} characters`;
-  if (scheme === 'standard' && !isBase64(secret.replace(/^whsec_/, '')))
+  if (isEncodedSecret(scheme, secret) && !isBase64(secret.replace(/^whsec_/, '')))
     return 'text that is not Base64';
-  const { length } = signingKey(scheme, secret);
+  const length = Math.min(...signingKeys(scheme, secret).map((key) => key.length));
   return length < KEY_BYTES_MIN ? `a key of ${length} bytes` : undefined;
 }
 

@@ -1,4 +1,5 @@
 /** Turns a webhook request whose signature is valid into an event. */
+import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import {
   CALLER_ID_LENGTH_MAX,
@@ -17,7 +18,12 @@ import {
 } from '../../contracts/index.ts';
 import type { NewEvent } from '../../contracts/schemas.ts';
 import type { RepeatRule } from '../../runs/index.ts';
-import type { Claim, WebhookRequest, WebhookSettings } from './webhook-signatures.ts';
+import {
+  type Claim,
+  sourceOf,
+  type WebhookRequest,
+  type WebhookSettings,
+} from './webhook-signatures.ts';
 
 const RETRY_WINDOW_MS = 300_000;
 /** Unrelated senders use these, so equal IDs at two webhooks are different events. */
@@ -25,6 +31,15 @@ const OPEN_SCHEMES: readonly WebhookSettings['scheme'][] = ['standard', 'hmac'];
 
 const invalid = (argument: string, found: string, expected: string): Failure =>
   failure('ARGUMENT_INVALID', { argument, found: JSON.stringify(found.slice(0, 100)), expected });
+
+const missing = (argument: string, source: string, advice = ''): Failure =>
+  failure('ARGUMENT_INVALID', { argument, found: 'none', expected: `text in ${source}${advice}` });
+
+/** Node.js reads the bytes of a header as Latin-1, but senders write UTF-8. */
+function decodedHeader(value: string): string {
+  const bytes = Buffer.from(value, 'latin1');
+  return isUtf8(bytes) && bytes.toString('latin1') === value ? bytes.toString() : value;
+}
 
 function textIn(value: unknown, field: string): string | undefined {
   const found: unknown = typeof value === 'object' && value !== null && Reflect.get(value, field);
@@ -55,7 +70,9 @@ function labelsOf(
   { headers }: WebhookRequest,
 ): Result<Readonly<Record<string, string>>> {
   const wanted = names.map((name) => name.toLowerCase());
-  const chosen = Object.entries(headers).filter(([name]) => wanted.includes(name));
+  const chosen = Object.entries(headers)
+    .filter(([name]) => wanted.includes(name))
+    .map(([name, value]) => [name, decodedHeader(value)] as const);
   const long = chosen.find(([, value]) => value.length > CALLER_ID_LENGTH_MAX);
   if (!long) return success(headerLabels(Object.fromEntries(chosen)));
   return failure('ARGUMENT_INVALID', {
@@ -82,7 +99,8 @@ export function eventOf(
   const delivery = hasNoId ? requestId : (claim.id ?? fieldIn(parsed.value, 'id'));
   const prefix = OPEN_SCHEMES.includes(scheme) ? `${settings.id}/` : '';
   const id = prefix + delivery;
-  if (delivery === '' || id.length > CALLER_ID_LENGTH_MAX)
+  if (delivery === '') return missing('delivery ID', sourceOf(settings, 'id'));
+  if (id.length > CALLER_ID_LENGTH_MAX)
     return invalid(
       'delivery ID',
       delivery,
@@ -92,7 +110,13 @@ export function eventOf(
   if (template.includes('{type}')) {
     const type = claim.type ?? fieldIn(parsed.value, 'type');
     name = template.replace('{type}', () => type);
-    if (type === '' || !new RegExp(EVENT_NAME).test(name))
+    if (type === '')
+      return missing(
+        'event type',
+        sourceOf(settings, 'type'),
+        ', or a webhook whose event has no {type}',
+      );
+    if (!new RegExp(EVENT_NAME).test(name))
       return invalid('event type', type, EVENT_NAME_CHARACTERS);
   }
   const labels = labelsOf(settings, request);

@@ -79,11 +79,32 @@ function claimOf(
   }
 }
 
-/** Returns the HMAC key. The secret of Standard Webhooks is Base64 after a prefix. */
-export const signingKey = (scheme: Scheme, secret: string): Buffer =>
-  scheme === 'standard'
-    ? Buffer.from(secret.replace(/^whsec_/, ''), 'base64')
-    : Buffer.from(secret);
+/**
+ * Returns the HMAC keys. The secret of Standard Webhooks is Base64 after a prefix, but some of its senders, such as
+ * Polar, sign with the whole text.
+ */
+export function signingKeys(scheme: Scheme, secret: string): readonly Buffer[] {
+  const text = Buffer.from(secret);
+  return isEncodedSecret(scheme, secret)
+    ? [Buffer.from(secret.replace(/^whsec_/, ''), 'base64'), text]
+    : [text];
+}
+
+/** Returns whether a secret should be Base64. */
+export const isEncodedSecret = (scheme: Scheme, secret: string): boolean =>
+  scheme === 'standard' && !secret.startsWith('polar_whs_');
+
+/** Names the place in which a request of this webhook has its delivery ID or its event type. */
+export function sourceOf({ scheme, idHeader }: WebhookSettings, field: 'id' | 'type'): string {
+  const headers: Partial<Record<Scheme, { id?: string | undefined; type?: string }>> = {
+    standard: { id: 'webhook-id' },
+    github: { id: 'X-GitHub-Delivery', type: 'X-GitHub-Event' },
+    shopify: { id: 'X-Shopify-Webhook-Id', type: 'X-Shopify-Topic' },
+    hmac: { id: idHeader },
+  };
+  const header = headers[scheme]?.[field];
+  return header ? `the header ${header}` : `the body's field ${field}`;
+}
 
 /** Returns the claim of a request that one of `secrets` has signed. Fails with WEBHOOK_REFUSED. */
 export function verifiedClaim(
@@ -101,8 +122,9 @@ export function verifiedClaim(
   const refused = (reason: string) => failure('WEBHOOK_REFUSED', { reason });
   if (secrets.length === 0) return refused('the webhook has no secret yet');
   if (given.length === 0) return refused(`it has no signature of the scheme ${scheme}`);
-  const isSigned = secrets.some((secret) => {
-    const digest = createHmac('sha256', signingKey(scheme, secret))
+  const keys = secrets.flatMap((secret) => signingKeys(scheme, secret));
+  const isSigned = keys.some((key) => {
+    const digest = createHmac('sha256', key)
       .update(claim.prefix ?? '')
       .update(body)
       .digest();

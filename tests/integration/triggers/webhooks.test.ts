@@ -63,7 +63,8 @@ it("a workflow gets a push that exceeds its default input, and the tenant sees e
   const node = { threads: 1, http: { port: 0 }, log: { level: 'error' } } as const;
   await using app = await connect({ dataDir: folder.path, workflows, node });
   const { url } = await setWebhook(app);
-  const { status, expected } = await sendPush(url, 'd1', 3_000_000, true);
+  // Some senders append a slash to a URL.
+  const { status, expected } = await sendPush(`${url}/`, 'd1', 3_000_000, true);
   expect([status, await resultOf(app, 'd1')]).toEqual([200, expected]);
   const compressed = await fetch(url, {
     method: 'POST',

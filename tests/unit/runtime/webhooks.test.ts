@@ -173,6 +173,38 @@ async function openWebhook(definition: object = {}) {
 }
 
 describe('a request to a webhook', () => {
+  it.each([`polar_whs_${'a'.repeat(43)}`, `whsec_${'a'.repeat(43)}`])(
+    'may be signed with the whole text of the standard secret %s',
+    async (secret) => {
+      const { world, send, inputs } = await openWebhook({ scheme: 'standard', secret });
+      const time = Math.floor(world.time.clock.wallMs() / 1_000);
+      for (const key of [secret, `${secret}b`]) {
+        const signature = createHmac('sha256', key).update(`${key}.${time}.1`).digest('base64');
+        await send('1', {
+          'webhook-id': key,
+          'webhook-timestamp': `${time}`,
+          'webhook-signature': `v1,${signature}`,
+        });
+      }
+      expect(await inputs()).toEqual([1]);
+    },
+  );
+
+  it.each([
+    [{ idHeader: 'X-Id' }, 'the header X-Id'],
+    [{ event: '{type}' }, "the body's field type"],
+    [{ event: '{type}', scheme: 'github' }, 'the header X-GitHub-Event'],
+  ])('to %o is told where a missing value belongs', async (definition, source) => {
+    const { send } = await openWebhook(definition);
+    expect((await send('{"event_type":"paid"}')).message).toContain(source);
+  });
+
+  it.each(['utf8', 'latin1'] as const)('keeps the text of a header in %s', async (encoding) => {
+    const { send, runs } = await openWebhook({ headers: ['x-name'] });
+    await send('1', { 'x-name': Buffer.from('Zoë', encoding).toString('latin1') });
+    expect(JSON.stringify(await runs())).toContain('"Zoë"');
+  });
+
   it("has the same payload in GitHub's form as in its JSON, but only with that scheme", async () => {
     const payload = '{"ref":"a+b & ü","id":820982911946154508}';
     const form = [
