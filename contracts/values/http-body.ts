@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { failure } from '../errors/errors.ts';
 import { type Failure, type Json, type Result, success } from '../errors/outcome.ts';
 import { LIMITS } from '../limits.ts';
-import { parseForm } from './parse-form.ts';
+import { parseForm, refuseUndecodable } from './parse-form.ts';
 import { jsonArgumentError, parseForeignJson, parseJson } from './parse-json.ts';
 import { encodeValue, UnsupportedValueError } from './rich-values.ts';
 
@@ -24,13 +24,64 @@ export const isFormType = (contentType = ''): boolean => mediaTypeOf(contentType
 export const isJsonType = (contentType: string): boolean =>
   JSON_TYPE.test(mediaTypeOf(contentType));
 
+/** Returns the decoder of the charset that a content type declares, unless that is UTF-8 or unknown. */
+function decoderOf(contentType: string): InstanceType<typeof TextDecoder> | undefined {
+  const [, charset] = /;\s*charset="?([\w-]+)/i.exec(contentType) ?? [];
+  try {
+    const decoder = new TextDecoder(charset, { fatal: true });
+    return decoder.encoding === 'utf-8' ? undefined : decoder;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Converts a body from its declared charset. Many senders declare another charset but send UTF-8, so a body that
+ * can be read as UTF-8 is left alone. Text in other bytes is also left alone, and arrives as those bytes.
+ */
+function inUtf8(bytes: Uint8Array, contentType: string): Uint8Array {
+  const decoder = decoderOf(contentType);
+  if (!decoder) return bytes;
+  const isWide = decoder.encoding.startsWith('utf-16');
+  const isText = isUtf8(bytes);
+  try {
+    if (isFormType(contentType) && isText && !isWide) {
+      const form = Buffer.from(bytes).toString();
+      if (form.length < bytes.length || /^\s*[{[]/.test(form) || !refuseUndecodable(form, 'body'))
+        return bytes;
+      const converted = (value: string): string =>
+        encodeURIComponent(decoder.decode(formBytes(value)));
+      return Buffer.from(form.replace(/[^&=]+/g, converted));
+    }
+    const type = mediaTypeOf(contentType);
+    const isMisread = isText
+      ? isWide && bytes.includes(0) && (isJsonType(type) || TEXT_TYPE.test(type))
+      : isJsonType(type);
+    return isMisread ? Buffer.from(decoder.decode(bytes)) : bytes;
+  } catch {
+    return bytes;
+  }
+}
+
+/** Returns the bytes of a name or a value of a form. */
+const formBytes = (text: string): Buffer =>
+  Buffer.from(
+    text
+      .replaceAll('+', ' ')
+      .replace(/%([\da-f]{2})/gi, (_, hex: string) =>
+        String.fromCharCode(Number.parseInt(hex, 16)),
+      ),
+    'latin1',
+  );
+
 /** A body that is not UTF-8 text of a known type stays bytes. Fails with ARGUMENT_INVALID. */
 export function parseBody(
-  bytes: Uint8Array,
+  sent: Uint8Array,
   contentType: string | undefined,
   numbers: Numbers,
 ): Result<unknown> {
-  if (bytes.length === 0) return success(null);
+  if (sent.length === 0) return success(null);
+  const bytes = inUtf8(sent, contentType ?? '');
   const type = mediaTypeOf(contentType ?? '');
   const isJson = isJsonType(type);
   if (!isUtf8(bytes) || !(isJson || type === FORM_TYPE || TEXT_TYPE.test(type)))
