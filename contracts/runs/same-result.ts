@@ -54,6 +54,8 @@ const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
 
 /** Returns the properties of an error without what the release of a recording could not describe. */
 function asRecorded(now: unknown, recorded: unknown): unknown {
+  // Release 454d930a took a paging cursor for a credential.
+  if (recorded === '[secret]') return recorded;
   if (!isRecord(now) || !isRecord(recorded)) return now;
   // An instance of `Headers` was recorded as its methods.
   if (String(recorded.keys).startsWith('[Function')) return recorded;

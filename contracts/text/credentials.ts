@@ -6,9 +6,12 @@
 /** What replaces a credential. */
 export const REDACTED = '[secret]';
 
-/** Matches the names of properties, headers and parameters that hold credentials. */
+/**
+ * Matches the names of properties, headers and parameters that hold credentials. Many APIs also call a
+ * paging cursor a token, and code needs that to continue after an error.
+ */
 export const CREDENTIAL_NAME =
-  /authorization|cookie|passw(or)?d|passphrase|secret|token$|credentials?$|(api|private|access|account|subscription).?key|^x-.*(key|auth)$|^(auth|pass|pwd|pfx|jwt|_header|rawHeaders)$/i;
+  /authorization|cookie|passw(or)?d|passphrase|secret|(?<!(?:pag(?:e|ing|ination)|next|prev(?:ious)?|continuation|continue|cursor|marker|starting|forward|backward|scroll|skip|delta|sync|resum(?:e|ption)|idempotency|fencing)[_-]?)token$|credentials?$|(api|private|access|account|subscription).?key|^x-.*(key|auth)$|^(auth|pass|pwd|pfx|jwt|_header|rawHeaders)$/i;
 
 /** Elsewhere than in a query, these names mostly stand for something else. */
 const PARAMETER_NAME = /^(key|sig)$|signature$/i;

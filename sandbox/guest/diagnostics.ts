@@ -10,7 +10,7 @@
 
 /** A confined host cannot import `contracts/text/credentials.ts`, so a test keeps this copy equal. */
 const CREDENTIAL_NAME =
-  /authorization|cookie|passw(or)?d|passphrase|secret|token$|credentials?$|(api|private|access|account|subscription).?key|^x-.*(key|auth)$|^(auth|pass|pwd|pfx|jwt|_header|rawHeaders)$/i;
+  /authorization|cookie|passw(or)?d|passphrase|secret|(?<!(?:pag(?:e|ing|ination)|next|prev(?:ious)?|continuation|continue|cursor|marker|starting|forward|backward|scroll|skip|delta|sync|resum(?:e|ption)|idempotency|fencing)[_-]?)token$|credentials?$|(api|private|access|account|subscription).?key|^x-.*(key|auth)$|^(auth|pass|pwd|pfx|jwt|_header|rawHeaders)$/i;
 
 /** The most characters of JSON that the properties of a thrown value can take. */
 export const PROPERTIES_LENGTH_MAX = 16_000;

@@ -129,12 +129,28 @@ test.each([
   expect(withoutCredentials(text)).toBe(text);
 });
 
+test.each([
+  'nextPageToken',
+  'NextToken',
+  'continuationToken',
+  'page_token',
+  '$skiptoken',
+  'nextSyncToken',
+])('the paging cursor %s is kept, beside a token that is not', (name) => {
+  const link = `/items?${name}=page-2&access_token=hunter2`;
+  const encoded = encodeThrown(errorWith({ [name]: 'page-2', pageAccessToken: 'hunter2', link }));
+  expect(JSON.stringify(encoded)).toContain(`"${name}":"page-2"`);
+  expect(JSON.stringify(encoded)).toContain(`?${name}=page-2&access_token=[secret]`);
+  expect(JSON.stringify(encoded)).not.toContain('hunter2');
+});
+
 test('a replay matches an error that an earlier release described', () => {
   const threw = (properties: object) =>
     failure('SKILL_THREW', { skill: 's', name: 'Error', message: 'no', properties });
   const recorded = threw({ url: '/a?token=1' });
   expect(isSameResult(threw({ url: '/a?token=[secret]', issues: [] }), recorded)).toBe(true);
   expect(isSameResult(threw({ url: '/b?token=[secret]' }), recorded)).toBe(false);
+  expect(isSameResult(threw({ nextToken: '2' }), threw({ nextToken: '[secret]' }))).toBe(true);
 });
 
 test('the sandbox knows the same names of credentials', () => {
