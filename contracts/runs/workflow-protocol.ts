@@ -15,15 +15,18 @@ export interface Behaviour {
   readonly engine: number;
   /** That of the runtime in the run's first package. `docs/internals/workflows.md` lists the differences. */
   readonly runtime: number;
+  /** The node has been told to sort the keys of objects, whatever the version. */
+  readonly sortsKeys?: true;
 }
 
 /** The behaviour of a run that records none. */
 export const FIRST_BEHAVIOUR: Behaviour = { engine: 1, runtime: 1 };
 /** The behaviour of a new run of a new package. */
-export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 2 };
+export const CURRENT_BEHAVIOUR: Behaviour = { engine: 2, runtime: 3 };
 
 /** Returns whether a run's code and calls get objects with sorted keys. */
-export const sortsKeys = ({ engine }: Behaviour = FIRST_BEHAVIOUR): boolean => engine === 1;
+export const sortsKeys = (behaviour: Behaviour = FIRST_BEHAVIOUR): boolean =>
+  behaviour.engine === 1 || behaviour.sortsKeys === true;
 
 /** The most patch markers of a run. */
 export const PATCHES_MAX = 1_000;

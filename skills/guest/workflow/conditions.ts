@@ -2,8 +2,10 @@
  * The waits of `ctx.until`. They are checked whenever the code is idle, and end one at a time, so a
  * condition still holds when the code that awaited it continues.
  */
+
 import { type Interruptible, onAbort } from './abort.ts';
 import type { Commands } from './commands.ts';
+import { servesShield } from './shields.ts';
 import { type Pending, peek, pending } from './tasks.ts';
 
 interface Wait extends Pending<boolean>, Interruptible {
@@ -23,6 +25,10 @@ export class Conditions {
 
   get isAnyOpen(): boolean {
     return this.#waits.size > 0;
+  }
+
+  get isAnyShielded(): boolean {
+    return this.#waits.values().some(servesShield);
   }
 
   add(request: Pick<Wait, 'condition' | 'deadlineMs' | keyof Interruptible>): Promise<boolean> {

@@ -6,6 +6,8 @@ import type { Operations } from './operations.ts';
 import { pendingPromises } from './own-promises.ts';
 
 export interface Finishing {
+  /** `ctx.continueAsNew` was called in a shielded block. */
+  readonly isShielded?: boolean;
   readonly ending: () => WorkflowEnding;
   /** The number of inputs at the return. A continuation has none, and takes all messages that are left. */
   readonly returnedAt?: number;

@@ -2,6 +2,7 @@
  * Executes one run of a workflow. Its state depends only on the order of its inputs, and not on how
  * they are grouped into activations, so a replay reaches the same state.
  */
+
 import type {
   Json,
   ResponsePart,
@@ -29,6 +30,7 @@ import { Failures } from './failures.ts';
 import { drainHandlers, type Finishing } from './finishing.ts';
 import { issueGates, replayGates } from './gates.ts';
 import { Handlers } from './handlers.ts';
+import { Handover } from './handover.ts';
 import { Mailbox } from './mailbox.ts';
 import type { Operations } from './operations.ts';
 import { pendingPromises } from './own-promises.ts';
@@ -69,6 +71,8 @@ export class Instance implements WorkflowGuest, Operations {
   #cancellation: Cancellation | undefined;
   #finishing: Finishing | undefined;
   #ending: WorkflowEnding | undefined;
+  #runtime = 1;
+  #handover: Handover | undefined;
   /** A background function has failed the run, so only shielded blocks continue. */
   #hasCrashed = false;
 
@@ -116,12 +120,13 @@ export class Instance implements WorkflowGuest, Operations {
     enterScope(ROOT_SCOPE);
     if (!this.#ending && this.#checkFailures()) return true;
     if (!this.#ending) this.handlers.reportFailures();
+    if (this.#handover && this.#handOver(this.#handover)) return true;
     if (this.#ending && !this.shields.isAnyOpen) {
       this.#emitAbandoned(true);
       return this.#interruptOwnWaits();
     }
     if (this.conditions.step() || this.timers.step()) return true;
-    if (this.#ending) return this.conditions.isAnyOpen && this.handlers.step() !== undefined;
+    if (this.#ending) return this.#awaitsCondition && this.handlers.step() !== undefined;
     if (this.#finishing ? this.#drain(this.#finishing) : this.handlers.step()) return true;
     // While a call is open, the code may be on its way to registering the handler.
     if (!this.#finishing && !this.commands.isAnswerDue) this.handlers.refuseUnknown();
@@ -209,7 +214,13 @@ export class Instance implements WorkflowGuest, Operations {
     const warning =
       'a handler was running when ctx.continueAsNew got its state, which may lack that handler’s changes; pass a function that returns the state';
     const { promise, reject } = pending<never>();
-    this.#finish({ ending, reject, ...(!isLazy && state !== undefined && { warning }) });
+    const { isShielded } = currentScope();
+    this.#finish({
+      ending,
+      reject,
+      isShielded,
+      ...(!isLazy && state !== undefined && { warning }),
+    });
     return promise;
   }
 
@@ -217,22 +228,32 @@ export class Instance implements WorkflowGuest, Operations {
     return this.#stopped !== undefined && !this.shields.current;
   }
 
+  /** Whether the handlers of a run that has ended must still take messages. */
+  get #awaitsCondition(): boolean {
+    const { conditions } = this;
+    const isContinuing = this.#handover && this.#ending?.kind === 'continued';
+    return isContinuing ? conditions.isAnyShielded : conditions.isAnyOpen;
+  }
+
   get #isDone(): boolean {
-    const { commands, mailbox, conditions, handlers } = this;
+    const { commands, mailbox, handlers } = this;
     if (this.#ending?.kind === 'diverged') return true;
     if (!this.#ending || commands.openCalls > 0) return false;
     // A branch whose sleep is being cancelled has yet to start its clean-up.
     if (commands.isAnswerDue && !this.isFirstVersion) return false;
     if (!this.shields.isAnyOpen) return true;
     // Clean-up in another branch may still be waiting.
-    const awaitsHandler = conditions.isAnyOpen && handlers.names.length > 0;
-    return commands.open.size === 0 && mailbox.awaited.length === 0 && !awaitsHandler;
+    const awaitsHandler = this.#awaitsCondition && handlers.names.length > 0;
+    const awaitsSignal =
+      this.#handover?.needsOtherCode === false ? mailbox.isAnyShielded : mailbox.awaited.length > 0;
+    return commands.open.size === 0 && !awaitsSignal && !awaitsHandler;
   }
 
   async #start(start: Extract<WorkflowInput, { kind: 'start' }>, decode: Decode): Promise<void> {
     const { workflow, input, gates, isProbe, runtime = 1 } = start;
     this.#isProbe = isProbe;
     this.#patches = new Patches(start);
+    this.#runtime = runtime;
     this.isFirstVersion = runtime === 1;
     this.shields.isGlobal = this.isFirstVersion;
     this.mailbox.ranksWaits = !this.isFirstVersion;
@@ -351,14 +372,33 @@ export class Instance implements WorkflowGuest, Operations {
   #finish(finishing: Finishing): void {
     const hasHandlers = this.handlers.names.length > 0 || this.handlers.isBusy;
     if (hasHandlers || this.#finishing) this.#finishing ??= finishing;
-    else this.#end(finishing.ending());
+    else this.#endWith(finishing);
+  }
+
+  #endWith(finishing: Finishing): void {
+    if (this.#ending) return;
+    const ending = finishing.ending();
+    this.#end(ending);
+    if (this.#runtime >= 3 && this.shields.isAnyOpen)
+      this.#handover = new Handover(this, finishing, ending);
+  }
+
+  /** Returns whether it has left microtasks to run. */
+  #handOver(handover: Handover): boolean {
+    try {
+      if (this.#ending?.kind === 'continued')
+        this.#ending = handover.revisedEnding() ?? this.#ending;
+    } catch (thrown) {
+      this.#ending = endingOf(thrown, this);
+    }
+    return handover.step();
   }
 
   /** Returns whether it has done anything. */
   #drain(finishing: Finishing): boolean {
     const state = drainHandlers(this, finishing);
     try {
-      if (state === 'drained') this.#end(finishing.ending());
+      if (state === 'drained') this.#endWith(finishing);
     } catch (thrown) {
       this.#end(endingOf(thrown, this));
     }

@@ -1,6 +1,8 @@
 /** Keeps the signals and updates of a run until its code consumes them. */
+
 import { awaitsAbort, type Interruptible, onAbort } from './abort.ts';
 import { type Demand, demandFor } from './demand.ts';
+import { servesShield } from './shields.ts';
 import { type Pending, peek, pending, Task } from './tasks.ts';
 
 export interface Message {
@@ -45,8 +47,10 @@ export class Mailbox {
   /** The waits that have lost a race. A loop can leave thousands, which a signal must not have to pass. */
   readonly #withdrawn = new Set<Waiter>();
   #waits = 0;
+  #added = 0;
   #nextPosition = 0;
   #isDispatching = false;
+  #isReserved: ((message: Message) => boolean) | undefined;
 
   constructor(warn: (message: string) => void) {
     this.#warn = warn;
@@ -71,6 +75,15 @@ export class Mailbox {
     return [...new Set(wanted.map(({ name }) => name))];
   }
 
+  get isAnyShielded(): boolean {
+    return this.#waiters.some((each) => servesShield(each) && this.#demandFor(each) !== 'none');
+  }
+
+  /** The number of messages that the code has consumed. */
+  get consumed(): number {
+    return this.#added - this.#signals.length;
+  }
+
   get awaitsAbort(): boolean {
     return this.#waiters.some(awaitsAbort);
   }
@@ -91,6 +104,7 @@ export class Mailbox {
 
   add(message: Message): void {
     this.#signals.push(message);
+    this.#added++;
     this.#mayHaveUpdates ||= message.update !== undefined;
     this.#nextPosition = message.position + 1;
     void this.#dispatch();
@@ -143,6 +157,17 @@ export class Mailbox {
     this.#waiters = this.#waiters.filter(({ shield }) => shield?.isOpen);
   }
 
+  /**
+   * Keeps the matching signals from all waits outside a shield, or with undefined ends that. Returns whether
+   * it has left microtasks to run.
+   */
+  reserve(isReserved: ((message: Message) => boolean) | undefined): boolean {
+    const isReleased = this.#isReserved !== undefined && isReserved === undefined;
+    this.#isReserved = isReserved;
+    if (isReleased) void this.#dispatch();
+    return isReleased;
+  }
+
   /** Drops all waits without settling them. */
   close(): void {
     this.#waiters = [];
@@ -168,10 +193,15 @@ export class Mailbox {
 
   /** Gives the oldest signal that is wanted to its first waiter, or else ends a wait that has expired. */
   #settleOne(): Waiter | undefined {
-    for (const [at, { name, value, position, update }] of this.#signals.entries()) {
+    for (const [at, message] of this.#signals.entries()) {
+      const { name, value, position, update } = message;
       if (update !== undefined) continue;
+      const isReserved = this.#isReserved?.(message);
       const waiter = this.#firstWanted(
-        (each) => each.name === name && position < (each.expiredAt ?? Infinity),
+        (each) =>
+          each.name === name &&
+          position < (each.expiredAt ?? Infinity) &&
+          (!isReserved || servesShield(each)),
       );
       if (!waiter) continue;
       this.#signals.splice(at, 1);

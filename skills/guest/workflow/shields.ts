@@ -1,5 +1,6 @@
 /** Decides which of the code's calls and waits a cancellation spares. */
 import { currentScope, shielded } from './scope.ts';
+import type { Task } from './tasks.ts';
 
 /** Protects a call or a wait while it is open. */
 export interface Shield {
@@ -7,6 +8,13 @@ export interface Shield {
 }
 
 export const PERMANENT_SHIELD: Shield = { isOpen: true };
+
+/** Returns whether a shielded block has started a wait, or awaits it. */
+export const servesShield = (wait: {
+  readonly shield?: Shield | undefined;
+  readonly task: Task;
+}): boolean =>
+  wait.shield?.isOpen === true || wait.task.dependents().some(({ scope }) => scope.isShielded);
 
 export class Shields {
   /** In runtime version 1, a block shields whatever any branch starts meanwhile, and for good. */

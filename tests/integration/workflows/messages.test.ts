@@ -718,3 +718,67 @@ it('acknowledges a repeated signal whose run fails while it is looked up', async
   expect(await send()).toMatchObject({ ok: true });
   expect((await run.outcome()).ok).toBe(false);
 });
+
+describe('a signal that arrives while a shield delays a continuation', () => {
+  const LOOP = `void (async () => { for (;;) total += await ctx.signal('deposit'); })();`;
+  const HANDLER = `ctx.on('deposit', (amount) => { total += amount; }); void ctx.until(() => false);`;
+  const wallet = (receiver, end) => `let { total = 0 } = input, isAcked = false;
+    ${receiver}
+    if ((await ctx.signal('next')) === 'stop') return total;
+    ${end}`;
+  const BESIDE_CALL = `void ctx.shield(() => ctx.call('slow'));
+    return ctx.continueAsNew({ ...input, total });`;
+  const ACKED = `void ctx.signal('ack').then(() => { isAcked = true; });
+    void ctx.shield(async () => { await ctx.until(() => isAcked); await ctx.call('note', 'acked'); });`;
+
+  async function deposit(body, options) {
+    const run = await start(body, options);
+    for (const [name, value] of [['deposit', 1], ['next'], ['deposit', 10], ['ack']])
+      await run.signal(name, value);
+    await run.pass(2_000);
+    await run.signal('next', 'stop');
+    const { value } = await run.outcome();
+    return { total: value, notes: run.notes, warnings: await run.warnings() };
+  }
+
+  it.each([
+    ['a background loop', code(wallet(LOOP, BESIDE_CALL)), []],
+    ['a handler', code(wallet(HANDLER, BESIDE_CALL)), []],
+    [
+      'a loop beside a shield that continues',
+      code(wallet(LOOP, 'return ctx.shield(() => ctx.continueAsNew({ ...input, total }));')),
+      [],
+    ],
+    [
+      'a loop, while the shield gets the signal that it awaits',
+      code(
+        wallet(
+          LOOP,
+          `const ack = ctx.signal('ack');
+          void ctx.shield(async () => ctx.call('note', await Promise.race([ack.then(() => 'acked'), ctx.sleep('1h')])));
+          return ctx.continueAsNew({ ...input, total });`,
+        ),
+      ),
+      ['acked'],
+    ],
+    [
+      'a loop on which the shield depends, if the state is a function',
+      code(wallet(LOOP, `${ACKED} return ctx.continueAsNew(() => ({ ...input, total }));`)),
+      ['acked'],
+    ],
+  ])('is not lost to %s', async (_, body, notes) => {
+    expect(await deposit(body)).toMatchObject({ total: 11, notes });
+  });
+
+  const stale = code(wallet(LOOP, `${ACKED} return ctx.continueAsNew({ ...input, total });`));
+  it('is reported if the shield needs the loop, and the state is a value', async () => {
+    expect((await deposit(stale)).warnings).toContainEqual(
+      expect.stringContaining('pass a function that returns the state'),
+    );
+  });
+
+  const recorded = code(wallet(LOOP, BESIDE_CALL));
+  it('is still consumed in runtime version 2, whose histories must replay', async () => {
+    expect((await deposit(recorded, { runtime: 2 })).total).toBe(1);
+  });
+});
