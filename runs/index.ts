@@ -24,6 +24,7 @@ export { PartitionedRuns, type PartitionStatus } from './cluster/partitioned-run
 export { isResult } from './cluster/peer-calls.ts';
 export { loadOf, RunGate } from './engine/admission.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approval-waits.ts';
+export { seedAfter, taskOf } from './engine/call-identity.ts';
 export { undoName } from './engine/compensation.ts';
 export type { DeploymentLookup } from './engine/deployment-lookup.ts';
 export { findByName } from './engine/deployment-lookup.ts';
@@ -46,6 +47,7 @@ export { NodeRuns } from './engine/node-runs.ts';
 export { skillsOf, toolsOf } from './engine/plan-agent-loop.ts';
 export type { ExecuteRequest, PrepareParts } from './engine/prepare-run.ts';
 export { checkTarget, prepare } from './engine/prepare-run.ts';
+export { withQuotaWaits } from './engine/quota-waits.ts';
 export type { Forward, ForwardReply, RemoteSteps } from './engine/remote-protocol.ts';
 export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
 export { BUDGET_UNITS } from './engine/run-budget.ts';

@@ -95,6 +95,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   terms: true,
   alertsTo: true,
   publicUrl: true,
+  legacy: true,
   exportAudit: true,
   virtual: knownOptions<Nested<'virtual'>>({
     claimRetryMs: true,

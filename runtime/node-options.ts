@@ -268,6 +268,11 @@ export interface NodeOptions {
    * on all interfaces.
    */
   readonly publicUrl?: string | undefined;
+  /**
+   * Restores defaults of release 60d2dff7 for the programs that depend on them. With `sorted-keys`, new runs see
+   * the keys of objects sorted. With `undated-recall`, the text of `recall` has no dates.
+   */
+  readonly legacy?: readonly ('sorted-keys' | 'undated-recall')[] | undefined;
   /** Makes the node a member of a cluster. Default: it runs alone. */
   readonly cluster?: ClusterMembership;
   /**

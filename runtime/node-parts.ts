@@ -5,6 +5,7 @@ import { type RunMessage, VERIFIER_WORKER, verifierActor } from '../actors/index
 import type { MemberReport, NameRegistry } from '../cluster/index.ts';
 import { isInCluster } from '../cluster/index.ts';
 import {
+  DATA_FORMAT,
   failure,
   type Journal,
   LIMITS,
@@ -53,6 +54,7 @@ import { groupDirOf } from './data-directory/index.ts';
 import type { NodeDeployments } from './deployments/node-deployments.ts';
 import { openDeployments } from './deployments/open-deployments.ts';
 import type { DeploymentUpkeep } from './deployments/upkeep.ts';
+import { seedFor } from './erasure/erased-ids.ts';
 import type { NodeErasures } from './erasure/node-erasures.ts';
 import { openErasures } from './erasure/open-erasures.ts';
 import type { FeatureContext } from './features/feature.ts';
@@ -518,6 +520,11 @@ export class NodeParts {
       pool,
       verifier: this.#startVerifiers(pool),
       workflows: this.workflows,
+      startRules: {
+        format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
+        sortsKeys: options.legacy?.includes('sorted-keys') === true,
+        seedFor: (runId) => seedFor(opened.stores.keyValue, runId),
+      },
       approvals: rules.refs.approvals,
       effects: effects.poolArgs.effects,
       peers: () => this.features.configured('remoteSteps'),

@@ -12,9 +12,14 @@ import {
   reasonOf,
   unknownOption,
 } from '../contracts/index.ts';
-import { bindContext, inEmptyContext } from '../host/index.ts';
+import { bindContext, inEmptyContext, isContained } from '../host/index.ts';
 import type { ActorSystem, SystemEnd } from '../kernel/index.ts';
-import { finalOutcome, type ScheduledRuns, withIdempotencyKeys } from '../runs/index.ts';
+import {
+  finalOutcome,
+  type ScheduledRuns,
+  withIdempotencyKeys,
+  withQuotaWaits,
+} from '../runs/index.ts';
 import { loadPackageIn } from '../skills/index.ts';
 import { isDataLost } from '../store/index.ts';
 import type { ThreadGroup } from '../supervisor/index.ts';
@@ -62,6 +67,7 @@ export class RunningNode implements SkeinNode {
   readonly approvals: SkeinNode['approvals'];
   readonly names: SkeinNode['names'];
   readonly #execute: ReturnType<typeof withIdempotencyKeys>;
+  readonly #executeWhenAdmitted: ReturnType<typeof withQuotaWaits>;
   readonly halts: SkeinNode['halts'];
   readonly trace: SkeinNode['trace'];
   readonly runs: SkeinNode['runs'];
@@ -96,6 +102,13 @@ export class RunningNode implements SkeinNode {
       find: (run) => this.query({ kind: 'run', run }),
       follow: (run, onEvent, detach) => this.runs.follow(run, onEvent, detach),
       ports: this.system,
+    });
+    this.#executeWhenAdmitted = withQuotaWaits({
+      execute: this.#execute,
+      hasQuota: (tenant) => this.#parts.runs.related.hasQuota(tenant),
+      isInTool: isContained,
+      timers: ports.timers,
+      log: this.system.log,
     });
     this.threads = main.group;
     this.recovered = opened.stores.recovered;
@@ -240,10 +253,13 @@ export class RunningNode implements SkeinNode {
     request,
     onEvent = () => undefined,
     detach = undefined,
-  ) =>
-    this.#execute(request, onEvent, detach).then((outcome) =>
+    options = undefined,
+  ) => {
+    const execute = options?.failsAtQuota ? this.#execute : this.#executeWhenAdmitted;
+    return execute(request, onEvent, detach).then((outcome) =>
       finalOutcome(outcome, this.runs.follow, onEvent, detach),
     );
+  };
 
   readonly runCode: SkeinNode['runCode'] = (source, options = {}) =>
     this.#code.run(source, options);

@@ -38,6 +38,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     terms: terms.value,
     alertsTo,
     publicUrl: settings.publicUrl,
+    legacy: settings.legacy,
     exportAudit: settings.exportAudit,
     store: settings.store,
     storeMiB: settings.streamStorageMiB?.blobs,

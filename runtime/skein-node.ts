@@ -159,7 +159,7 @@ export interface SkeinNode {
    * `ok: false`.
    * `onEvent` receives the run's events. Aborting `left` detaches the caller without cancelling the
    * run; the outcome is then RUN_INTERRUPTED if the run suspends, and the run can be followed by
-   * its ID.
+   * its ID. At its tenant's `runsAtOnce` or `runsPerSecond` the start waits, unless `failsAtQuota` is set.
    * @example
    * const outcome = await node.execute({
    *   target: { kind: 'skill', skill: 'hello' },
@@ -171,6 +171,7 @@ export interface SkeinNode {
     request: ExecuteRequest,
     onEvent?: (event: RunEvent) => void,
     left?: AbortSignal,
+    options?: { readonly failsAtQuota?: boolean },
   ) => Promise<StructuredOutcome>;
   /**
    * Runs the body of an async function, given as TypeScript or JavaScript text, as a durable workflow

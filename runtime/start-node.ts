@@ -75,6 +75,14 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
     if (options[name] !== undefined && read(String(options[name])) === undefined)
       return failure('ARGUMENT_INVALID', { argument: name, found, expected: takes });
   }
+  const { legacy = [] } = options;
+  const behaviours = settingOf('legacy').kind;
+  if (!Array.isArray(legacy) || (legacy.length > 0 && !behaviours.read(legacy.join())))
+    return failure('ARGUMENT_INVALID', {
+      argument: 'legacy',
+      found: JSON.stringify(legacy),
+      expected: 'a list with sorted-keys, undated-recall or both',
+    });
   const { storeMiB = 1 } = options;
   if (!Number.isSafeInteger(storeMiB) || storeMiB < 1)
     return failure('ARGUMENT_INVALID', {

@@ -120,9 +120,14 @@ export class LocalCalls {
   }
 
   /** Calls a method of an actor, with a key that makes a repeat harmless. Never rejects. */
-  async actor(kind: string, given: Json, call: LocalCall): Promise<Result<Json>> {
+  async actor(
+    kind: string,
+    given: Json,
+    call: LocalCall,
+    idempotencyKey = call.task,
+  ): Promise<Result<Json>> {
     const { key, method: type, input: payload } = Object(given) as ActorCallInput;
-    const { tenant, timeoutMs, task: idempotencyKey, trace, callerTrace, grants } = call;
+    const { tenant, timeoutMs, trace, callerTrace, grants } = call;
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
     const traced = trace && callerTrace && { callerTrace: traceHeadersOf(trace, callerTrace) };
     const ask = () => this.#parts.askActor({ ...message, ...traced }, trace);

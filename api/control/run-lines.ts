@@ -40,7 +40,9 @@ export const runnerOf =
     const runId = needsRunId(run) ? node.gateway.reserveRunId() : undefined;
     if (runId) onNamed(runId);
     const request: ExecuteRequest = { ...run, ...(runId && { runId }) };
-    return success({ outcome: await node.execute(request, onEvent, signal) });
+    return success({
+      outcome: await node.execute(request, onEvent, signal, { failsAtQuota: true }),
+    });
   };
 
 export const streamRun = (

@@ -184,13 +184,13 @@ const booleanFlag: Kind<boolean> = {
 };
 
 /** A list of strings: an array in a file, comma-separated in a variable. */
-const listOf = (kind: Kind<string>): Kind<readonly string[]> => ({
+const listOf = <T extends string>(kind: Kind<T>): Kind<readonly T[]> => ({
   takes: `${kind.takes}, or a list of them`,
   schema: { type: 'array', items: kind.schema, maxItems: 1_000 },
   read: (text, folder) => {
     const values = text.split(',').map((each) => kind.read(each.trim(), folder));
     // A path such as `a /` resolves to one that ends with a space, which a list cannot pass on.
-    const isValid = (value?: string): value is string => value?.trim() === (value ?? '');
+    const isValid = (value?: T): value is T => value?.trim() === (value ?? '');
     return values.every(isValid) ? values : undefined;
   },
   write: (values) => values.flatMap(kind.write),
@@ -328,6 +328,12 @@ const SETTINGS = {
     '--jitless <skill...>',
     listOf(anyText),
     'run these skills with V8’s JIT compilers disabled, for the least trusted code; * means all',
+  ),
+  legacy: setting(
+    'rules',
+    '--legacy <behaviour...>',
+    listOf(oneOf('sorted-keys', 'undated-recall')),
+    'restore defaults of release 60d2dff7: sorted-keys gives new runs objects with sorted keys, and undated-recall leaves the dates out of recalled facts',
   ),
   store: setting(
     'rules',

@@ -5,7 +5,7 @@
 import type { Json, Result } from '../errors/outcome.ts';
 
 /** The newest format of data directories and event bodies that this release knows. docs/reference/compatibility.md lists all formats. */
-export const DATA_FORMAT = 5;
+export const DATA_FORMAT = 6;
 
 /** The oldest format that this release can write. It serves a cluster together with the releases of that format. */
 export const OLDEST_WRITABLE_FORMAT = 5;

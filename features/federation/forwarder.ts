@@ -34,6 +34,7 @@ import {
   recordOf,
   serves,
   skillsIn,
+  taskOf,
 } from '../../runs/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import { isSignedBy } from '../../transport/index.ts';
@@ -180,10 +181,11 @@ export class Forwarder implements RemoteSteps {
   async #openCalls(runId: RunId) {
     const events = await readRun(this.#parts.journal, runId);
     const record = events.ok ? recordOf(events.value) : undefined;
-    return [...((record?.outcome && record.steps) ?? [])].flatMap(([step, { called }]) =>
+    if (!record?.outcome) return [];
+    return [...record.steps].flatMap(([step, { called }]) =>
       [...called].flatMap(([call, { forwarded, ...made }]) =>
         forwarded && !forwarded.isOver && (forwarded.heard > 0 || mayHaveReachedPeer(made))
-          ? [{ task: `${runId}/${step}/${call}`, peer: forwarded.peer }]
+          ? [{ task: taskOf(record.started, step, call), peer: forwarded.peer }]
           : [],
       ),
     );

@@ -11,6 +11,7 @@ import {
   type Invocation,
   isOnce,
 } from '../../actors/index.ts';
+import type { RunId } from '../../contracts/index.ts';
 import {
   type Clock,
   type FetchTerms,
@@ -30,6 +31,7 @@ import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
+import { taskOf } from './call-identity.ts';
 import { readsFiles } from './step-items.ts';
 import type { CallStep } from './workflow-call-options.ts';
 
@@ -37,6 +39,8 @@ import type { CallStep } from './workflow-call-options.ts';
 export interface Attempt {
   readonly runId: string;
   readonly tenant: TenantId;
+  /** See `RunStarted.seed`. */
+  readonly seed?: RunId | undefined;
   readonly step: CallStep;
   readonly skill: SkillPackage;
   readonly contract: CallContract;
@@ -92,8 +96,8 @@ export const invocationOf = (made: Attempt): Invocation => {
     startWallMs,
     attempt,
     resources: { ...contract.resources, cpuMs },
-    seed: seedOf(runId, { step: step.id, call, attempt }),
-    task: `${runId}/${step.id}/${call}`,
+    seed: seedOf(made.seed ?? runId, { step: step.id, call, attempt }),
+    task: taskOf(made, step.id, call),
     ...(skill.manifest.reuseContext && !step.verify ? { mayReuseContext: true } : {}),
     ...(made.sortsKeys && { sortsKeys: true }),
     ...(step.place ? { place: step.place } : {}),

@@ -274,9 +274,10 @@ export class NodeRuns {
     events: readonly RunEvent[] = [],
   ): Promise<Result<void>> {
     const log = this.#logOf(definition.runId, 0);
+    const { system, startRules } = this.#parts;
     const stored = storeDefinition(definition, log);
     const error = await log.append([
-      runStarted({ ...definition, stored, context }, this.#parts.system.node),
+      runStarted({ ...definition, stored, context, startRules }, system),
       ...events,
     ]);
     return error ? { ok: false, error } : success(undefined);
@@ -435,6 +436,7 @@ export class NodeRuns {
       past,
       context,
       failureRules,
+      startRules: this.#parts.startRules,
       ceilingOf,
       offersOf,
       peers,

@@ -11,6 +11,7 @@ import { NO_USAGE, type Result, type SkeinError, skeinError } from '../../contra
 import { traceOfAttempt } from '../history/run-trace.ts';
 import { unknownPeer } from '../plan/remote-steps.ts';
 import { invocationOf } from './attempt.ts';
+import { taskOf } from './call-identity.ts';
 import type { LiveCall } from './live-step.ts';
 import type { Forward, ForwardReply } from './remote-protocol.ts';
 import { termsNow } from './run-args.ts';
@@ -46,7 +47,7 @@ export class Forwarding {
   poll(call: LiveCall): void {
     if (this.#stopped.signal.aborted) return;
     const run = this.#run;
-    const { runId, correlationId, tenant, terms, peers } = run.args;
+    const { correlationId, tenant, terms, peers } = run.args;
     const place = { step: call.step.id, call: call.call };
     const { forwarded, state } = run.recordOf(place.step, place.call) ?? {};
     const { spanId = correlationId.slice(-16) } =
@@ -55,7 +56,7 @@ export class Forwarding {
     const budget = { ...forwarded?.budget, ...(wallMs < Infinity ? { wallMs } : {}) };
     const forward: Forward = {
       peer: call.skill.peer ?? '',
-      task: `${runId}/${place.step}/${place.call}`,
+      task: taskOf(call, place.step, place.call),
       tenant,
       ceilings: termsNow(run.args).ceilings,
       via: terms.origin?.via ?? [],

@@ -28,7 +28,9 @@ import type { RunLease } from './run-resources.ts';
 import type { RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
 
-export interface ResumeParts extends PrepareParts, Pick<RunParts, 'approvals' | 'workflows'> {
+export interface ResumeParts
+  extends PrepareParts,
+    Pick<RunParts, 'approvals' | 'workflows' | 'startRules'> {
   readonly system: ActorSystem;
   readonly journal: Journal;
   /** Checks the kill switch. Default: nothing is halted. */

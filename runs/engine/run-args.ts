@@ -11,7 +11,6 @@ import type {
   FlowGate,
   Json,
   KeyValue,
-  NodeId,
   ResourceLimits,
   Result,
   RunId,
@@ -21,8 +20,8 @@ import type {
   TenantId,
   TraceContext,
 } from '../../contracts/index.ts';
-import { CURRENT_BEHAVIOUR } from '../../contracts/index.ts';
-import type { ActorRef } from '../../kernel/index.ts';
+import { CURRENT_BEHAVIOUR, DATA_FORMAT } from '../../contracts/index.ts';
+import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import type { Claim, ClaimAnswer, FlowScope } from '../flow/gate-messages.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
@@ -31,6 +30,7 @@ import type { RunRecord } from '../history/run-record.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
+import { nonceOf, OWN_KEYS_FORMAT } from './call-identity.ts';
 import { type DeploymentLookup, withDeploymentLabel } from './deployment-lookup.ts';
 import type { FailureRule } from './failure-rules.ts';
 import type { LongTools } from './long-tools.ts';
@@ -107,8 +107,20 @@ export interface WorkflowParts {
   readonly childCheckMsMax?: number;
 }
 
+/** What the node decides about the runs that start on it. */
+export interface StartRules {
+  /** The data format that every node of the cluster can read. */
+  readonly format: () => number;
+  /** New runs see the keys of objects sorted, as in the releases up to 60d2dff7. */
+  readonly sortsKeys: boolean;
+  /** Returns the `seed` for a run with this ID, if an earlier one has been erased. */
+  readonly seedFor: (runId: RunId) => Promise<Result<RunId | undefined>>;
+}
+
 /** The node services that a run depends on. */
 export interface RunParts {
+  /** Default: the current format and behaviour, and no erasures. */
+  readonly startRules?: StartRules | undefined;
   readonly pool: ActorRef;
   readonly verifier: ActorRef;
   readonly workflows: WorkflowParts;
@@ -204,17 +216,22 @@ export type RunEnd =
 
 /** Returns the first event of a new run. */
 export function runStarted(
-  args: RunDefinition & Pick<RunArgs, 'stored' | 'context'>,
-  node: NodeId,
+  args: RunDefinition & Pick<RunArgs, 'stored' | 'context' | 'startRules'>,
+  { node, clock }: Pick<ActorSystem, 'node' | 'clock'>,
 ): RunStarted {
-  const { runId, correlationId, tenant, plan, skills, stored, context } = args;
+  const { runId, correlationId, tenant, plan, skills, stored, context, startRules } = args;
+  const isWorkflow = args.workflow !== undefined;
+  const isNewFormat = (startRules?.format() ?? DATA_FORMAT) >= OWN_KEYS_FORMAT;
+  const seed = isNewFormat ? args.seed : undefined;
   const isNodeBound =
     plan.steps.some(readsFiles) ||
     [...skills.values()].some(
       ({ manifest }) => manifest.capabilities?.fs || manifest.sandbox === false,
     );
   const { runtime = 1 } = skills.get(plan.steps[0]?.skill ?? '')?.manifest.workflow ?? {};
-  const behaviour = { ...CURRENT_BEHAVIOUR, runtime };
+  // A release of format 5 sorts keys only for the first version of the engine.
+  const sorting = isNewFormat ? { sortsKeys: true as const } : { engine: 1 };
+  const behaviour = { ...CURRENT_BEHAVIOUR, runtime, ...(startRules?.sortsKeys && sorting) };
   return {
     type: 'run.started',
     runId,
@@ -228,8 +245,11 @@ export function runStarted(
     skills: [...new Set([...skills.values()].map(({ manifest }) => manifest.name))],
     ...(stored ?? { definition: { value: null }, packages: [] }),
     ...(context ? { context } : {}),
-    ...(args.workflow === undefined ? {} : { isWorkflow: true }),
+    ...(isWorkflow && { isWorkflow }),
     behaviour,
+    ...(isWorkflow && isNewFormat && { nonce: nonceOf(correlationId, clock.wallMs()) }),
+    ...(seed && { seed }),
+    ...(seed && isWorkflow && { inherited: { seed, runId } }),
     ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),

@@ -31,6 +31,8 @@ export interface RunDefinition {
   readonly callerTrace?: TraceHeaders | undefined;
   /** See `RunStarted`. Only the definition of a new run has it. */
   readonly acceptedAtMs?: number | undefined;
+  /** See `RunStarted`. Only the definition of a new run has it. */
+  readonly seed?: RunId | undefined;
   /** The ancestors with flow control that cannot finish before this run. */
   readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;
 }

@@ -1,4 +1,5 @@
 /** Takes a new run from its request to an actor, or to the journal and the queue if it must wait. */
+
 import { SpanStatusCode } from '@opentelemetry/api';
 import {
   type CorrelationId,
@@ -18,6 +19,7 @@ import {
 } from '../../contracts/index.ts';
 import { type AcceptanceClock, acceptedAt } from '../flow/acceptance-clock.ts';
 import type { RunEvent } from '../history/events.ts';
+import { idOfKey, keyedRunId } from '../requests/delivery.ts';
 import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
 import type { ResumeParts } from './resume-queue.ts';
 import { notify, type RunHandle, type RunHandles } from './run-handles.ts';
@@ -157,7 +159,7 @@ export class RunStarts {
       const prepared = await scheduler.intake.during(tenant, 'start', () =>
         prepare(request, this.#parts),
       );
-      const run = this.#runOf(request, valueIn(prepared), identity);
+      const run = await this.#withSeed(this.#runOf(request, valueIn(prepared), identity), request);
       if (request.key !== undefined) {
         const onEvent = (event: RunEvent) =>
           notify(this.#parts.system.log, runId, caller.onEvent, event, 0);
@@ -189,6 +191,17 @@ export class RunStarts {
     refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
     const definition = { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) };
     return { definition: acceptedAt(definition, acceptedAtMs), context, hasChosenId };
+  }
+
+  /** Gives a run its own idempotency keys and random numbers, if it takes the ID of an erased run. */
+  async #withSeed(run: NewRun, { key, idempotencyKey }: ExecuteRequest): Promise<NewRun> {
+    const { runId, tenant, plan } = run.definition;
+    const isKeyed = key !== undefined && idempotencyKey !== undefined;
+    if (!isKeyed && !run.hasChosenId) return run;
+    const id = isKeyed ? keyedRunId(idOfKey(tenant, plan.plan, key), idempotencyKey) : runId;
+    const found = await this.#parts.startRules?.seedFor(id);
+    const seed = found && valueIn(found);
+    return seed ? { ...run, definition: { ...run.definition, seed } } : run;
   }
 
   /** Starts a run on the node that owns it, and settles when it has been recorded or refused. */

@@ -303,6 +303,7 @@ export class Run implements RunContext {
       ...target,
       live,
       runId,
+      seed: this.record.started.seed,
       tenant,
       step,
       contract: contract.value,
@@ -635,7 +636,7 @@ export class Run implements RunContext {
   // --- event history
 
   #started(): RunRecord {
-    const started = runStarted(this.args, this.#ctx.system.node);
+    const started = runStarted(this.args, this.#ctx.system);
     this.#events.push(started);
     return newRecord(started, this.nowMs);
   }

@@ -41,6 +41,10 @@ export function rateDelayMs(error: SkeinError): number | undefined {
   return Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_MIN, Math.ceil(spanMs / most)));
 }
 
+export const isConcurrencyRefusal = (error: SkeinError): boolean =>
+  error.code === 'QUOTA_EXCEEDED' &&
+  (error as SkeinError<'QUOTA_EXCEEDED'>).details.quota === CONCURRENCY;
+
 export class TenantQuotas {
   readonly #source: QuotaSource | undefined;
   /** Serialises the starts of a tenant with a concurrency quota, so that the count stays exact. */

@@ -40,6 +40,10 @@ export interface RunStarted {
   readonly isWorkflow?: true;
   /** The versions of what the run's code and skills can observe. */
   readonly behaviour?: Behaviour;
+  /** Tells the requests of a workflow from those of a deleted run with the same ID. */
+  readonly nonce?: string;
+  /** Set if a run with this ID has been erased. Idempotency keys and random numbers then also depend on it. */
+  readonly seed?: RunId;
   /** Set if the run uses flow control, which follows the order of these times. */
   readonly acceptedAtMs?: number;
   readonly budget: Budget;
@@ -65,7 +69,7 @@ export interface RunStarted {
     readonly by: string;
     readonly idempotency?: Idempotency;
   };
-  /** Set on the fork of a workflow. */
+  /** Set on the fork of a workflow, and on a workflow that has a `seed`. */
   readonly inherited?: InheritedIdentity;
   /**
    * The run was recorded in a data format without plan, input, step outputs and `attempt.started` events, so it can only be inspected.

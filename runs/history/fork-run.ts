@@ -187,6 +187,7 @@ export async function forkStarted(
     atMs: __,
     traceparent: ___,
     acceptedAtMs: _accepted,
+    seed: _seed,
     ...started
   }: RunStarted & { atMs?: number } = record.started;
   const { [CALLER_ID_LABEL]: _id, ...labels } = started.labels ?? {};

@@ -83,6 +83,8 @@ export interface RunRecording {
   readonly calls: readonly RecordedCall[];
   /** The skills got objects in their own key order. By default they got sorted keys. */
   readonly keepsOrder?: true;
+  /** Replaces `runId` in the seeds of its skills' random numbers. */
+  readonly seed?: string;
   /** Calls that only waited, with the values that they received. They are not replayed. */
   readonly waited?: readonly Omit<RecordedCall, 'skill'>[];
   /** Set if the run executed workflow code. The only step of `plan` then just names its package. */
@@ -158,6 +160,7 @@ const isRecording = checker(
       }),
     ),
     keepsOrder: Type.Optional(Type.Literal(true)),
+    seed: Type.Optional(Type.String({ maxLength: 100 })),
     workflow: Type.Optional(RecordedWorkflowSchema),
     outcome: Type.Unknown(),
   }),
@@ -224,6 +227,7 @@ export async function recordingOf(
     skills: reader.skills,
     calls: calls.value,
     ...(!sortsKeys(past.record.started.behaviour) && { keepsOrder: true }),
+    ...(past.record.started.seed && { seed: past.record.started.seed }),
     waited: reader.waited,
     ...(code.value && { workflow: { ...code.value, code: reader.indexOf(codeKeyOf(definition)) } }),
     outcome: outcome.value,

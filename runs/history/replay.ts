@@ -98,7 +98,7 @@ export class Replay {
       };
     }
     const { resources, grants, withheld } = contract.value;
-    const seed = seedOf(runId, made);
+    const seed = seedOf(this.#recording.seed ?? runId, made);
     const { result: now } = await this.#queueOf(skill).run({
       skill,
       tenant,
@@ -165,7 +165,7 @@ export function whyNotReplayable({ skills }: RunRecording, made: RecordedCall) {
  * expected result.
  */
 export function tapeFileOf(
-  { runId, skills, terms, keepsOrder }: RunRecording,
+  { runId, seed = runId, skills, terms, keepsOrder }: RunRecording,
   made: RecordedCall,
   result: Result<Json>,
 ) {
@@ -173,7 +173,7 @@ export function tapeFileOf(
   const { manifest } = skills[skill] as SkillPackage;
   const contract = contractOf(manifest, terms);
   const tape = {
-    seed: seedOf(runId, made),
+    seed: seedOf(seed, made),
     startWallMs,
     effects: effects ?? [],
     ...(keepsOrder && { keepsOrder }),

@@ -82,7 +82,13 @@ const ResultSchema = Type.Union([
 export const RecordedWorkflowSchema = Type.Object({
   name: text,
   code: Type.Integer({ minimum: 0 }),
-  behaviour: Type.Optional(Type.Object({ engine: Type.Integer(), runtime: Type.Integer() })),
+  behaviour: Type.Optional(
+    Type.Object({
+      engine: Type.Integer(),
+      runtime: Type.Integer(),
+      sortsKeys: Type.Optional(Type.Literal(true)),
+    }),
+  ),
   inherited: Type.Optional(Type.Object({ seed: text, runId: text })),
   patches: Type.Optional(Type.Array(text)),
   handled: Type.Optional(Type.Integer({ minimum: 0 })),

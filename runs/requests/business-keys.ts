@@ -2,6 +2,7 @@
  * Keeps at most one unfinished run for each business key. The runs of a key are numbered and lie in one
  * partition, whose owner decides on one request for the key at a time.
  */
+
 import {
   failure,
   type Journal,
@@ -13,6 +14,7 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import { loadValue } from '../../store/index.ts';
+import { withNonce } from '../engine/call-identity.ts';
 import { runIdBeside } from '../engine/colocated-run-id.ts';
 import type { RelatedRuns } from '../engine/related-runs.ts';
 import type {
@@ -111,7 +113,7 @@ export class BusinessKeys implements KeyHandover {
   ): Promise<Result<RunId>> {
     const { journal, related } = this.#parts;
     const { [GENERATION_LABEL]: own = '', [BUSINESS_KEY_LABEL]: key = '' } = record.labels;
-    const runId = runIdBeside(ending.runId, `after ${ending.runId}`);
+    const runId = runIdBeside(ending.runId, withNonce(`after ${ending.runId}`, record.started));
     return this.#mutex.take(keyIdIn(own), async () => {
       const [first, ...others] = unread();
       // The signal that starts a run is not passed on again, so code that never reads it causes no loop.

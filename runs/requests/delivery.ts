@@ -57,6 +57,10 @@ const idOf = (...parts: readonly string[]): RunId =>
 export const idOfKey = (tenant: TenantId, workflow: string, key: string): RunId =>
   idOf('key', tenant, workflow, key);
 
+/** Returns the ID of the run that a request starts for a business key, whose own ID is `run`. */
+export const keyedRunId = (run: RunId, idempotencyKey: string): RunId =>
+  runIdBeside(run, `start ${run} ${idempotencyKey}`);
+
 /** Returns the request to start a run. The run gets an ID that follows from the request, so a repeat finds it. */
 export function startDelivery(
   {
@@ -69,7 +73,7 @@ export function startDelivery(
   const { key, idempotencyKey } = request;
   const run =
     key === undefined ? idOf('start', tenant, idempotencyKey) : idOfKey(tenant, plan.plan, key);
-  const runId = key === undefined ? run : runIdBeside(run, `start ${run} ${idempotencyKey}`);
+  const runId = key === undefined ? run : keyedRunId(run, idempotencyKey);
   const start = { definition: { ...definition, runId }, context, hasChosenId: true };
   return { ...request, action: 'start', tenant, run, start };
 }

@@ -1,4 +1,5 @@
 /** Takes a call of `ctx.runs` through the policy to the owner of its run. */
+
 import { hash } from 'node:crypto';
 import { contractOf, type RunsSender } from '../../actors/index.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RunsRequest } from '../../contracts/schemas.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import { withNonce } from '../engine/call-identity.ts';
 import type { RunDefinition, WorkflowParts } from '../engine/run-args.ts';
 import { beginTrace } from '../engine/run-request.ts';
 import { rateDelayMs } from '../engine/tenant-quotas.ts';
@@ -34,6 +36,8 @@ export interface Sending {
   readonly system: ActorSystem;
   readonly calls: WorkflowParts['calls'];
   readonly sender: RunsSender;
+  /** That of the sending run. */
+  readonly nonce?: string;
   readonly abort: AbortSignal;
   readonly deliver: (delivery: Delivery) => Promise<Result<Delivered>>;
 }
@@ -56,7 +60,8 @@ export function isDelay(error: SkeinError): boolean {
   return error.code !== 'HALTED' && (error.retryable || isOutage(error) || DELAYS.has(error.code));
 }
 
-const idempotencyKeyOf = ({ task }: RunsSender): string => hash('sha256', task, 'base64url');
+const idempotencyKeyOf = (sending: Sending): string =>
+  hash('sha256', withNonce(sending.sender.task, sending), 'base64url');
 
 /** Starts a run. Fails with SKILL_REFUSED, CAPABILITY_DENIED, or as the policy or the run's owner does. */
 export async function sendStart(
@@ -73,7 +78,7 @@ export async function sendStart(
   const { correlationId, context } = beginTrace(system);
   const run = { definition: { ...definition.value, correlationId }, context };
   return deliver(
-    startDelivery(run, { key, signal, by: sender.by, idempotencyKey: idempotencyKeyOf(sender) }),
+    startDelivery(run, { key, signal, by: sender.by, idempotencyKey: idempotencyKeyOf(sending) }),
   );
 }
 
@@ -87,7 +92,7 @@ export async function sendToRun(
   const { run: to } = request;
   const [run, key] = typeof to === 'string' ? [to] : [idOfKey(tenant, to.workflow, to.key), to.key];
   if (!isRunId(run)) return failure('RUN_NOT_FOUND', { runId: run });
-  const envelope = { tenant, run, key, by: sender.by, idempotencyKey: idempotencyKeyOf(sender) };
+  const envelope = { tenant, run, key, by: sender.by, idempotencyKey: idempotencyKeyOf(sending) };
   const found =
     typeof to === 'string' ? await deliver({ ...envelope, action: 'find' }) : success(to);
   const allowed = found.ok ? await authorize(request, found.value, sending) : found;

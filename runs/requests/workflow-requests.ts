@@ -85,6 +85,7 @@ function sendingOf(call: LocalCall, run: RunContext): Sending {
       task,
       correlationId,
     },
+    nonce: run.record.started.nonce,
     abort: call.abort.signal,
     deliver: (delivery) => deliverPatiently(delivery, call, run),
   };

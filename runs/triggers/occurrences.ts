@@ -18,6 +18,7 @@ export interface RunStarter {
     request: ExecuteRequest,
     onEvent: (event: RunEvent) => void,
     left: AbortSignal,
+    options: { readonly failsAtQuota: true },
   ) => Promise<StructuredOutcome>;
   readonly query: {
     (query: { readonly kind: 'run'; readonly run: string }): Promise<Result<RunReport>>;
@@ -108,7 +109,7 @@ export function beginRun(
       left.abort();
       settle(undefined);
     };
-    void execute(request, onEvent, left.signal).then((outcome) =>
+    void execute(request, onEvent, left.signal, { failsAtQuota: true }).then((outcome) =>
       settle(outcome.ok ? undefined : outcome.error),
     );
   });

@@ -28,6 +28,7 @@ import {
 import { isHeldHere } from '../../contracts/schemas.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
+import { taskOf, withNonce } from '../engine/call-identity.ts';
 import type { CallTarget, ConnectedTarget } from '../engine/live-step.ts';
 import { termsNow } from '../engine/run-args.ts';
 import type { RunContext } from '../engine/run-context.ts';
@@ -339,7 +340,9 @@ export class CallTargets {
       wanted: kind,
       isSingleEffect: true,
       perform: (attempt) =>
-        this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) => calls.actor(kind, input, call)),
+        this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) =>
+          calls.actor(kind, input, call, withNonce(call.task, this.#run.record.started)),
+        ),
     });
   }
 
@@ -451,7 +454,7 @@ export class CallTargets {
       },
       trace: traceOfAttempt(trace, { step: step.id, call }, attempt),
       callerTrace,
-      task: `${runId}/${step.id}/${call}`,
+      task: taskOf(this.#run.record.started, step.id, call),
       timeoutMs: Math.min(step.timeoutMs ?? defaultTimeoutMs, budget.callLeftMs),
     });
     this.#executing.delete(step.id);

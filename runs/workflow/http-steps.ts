@@ -1,4 +1,5 @@
 /** What the HTTP requests of a workflow need beyond other host calls: they can be aborted, and repeated in doubt. */
+
 import { isOnce, type skillPoolActor } from '../../actors/index.ts';
 import {
   hasIdempotencyKey,
@@ -12,6 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { RefOf } from '../../kernel/index.ts';
 import { judgeRepetition } from '../../sandbox/index.ts';
+import { taskOf } from '../engine/call-identity.ts';
 import type { CallTarget, LiveCall } from '../engine/live-step.ts';
 import type { RunContext } from '../engine/run-context.ts';
 import { isLost } from '../history/run-record.ts';
@@ -63,7 +65,7 @@ export class HttpSteps {
     const verdict = judgeRepetition(codeOf(args), requestOf(command), repeats);
     warn(this.#run, verdict.warning);
     const first = step.replace(/\d+$/, String(repeats.seq));
-    const key = verdict.keepsKey && `${args.runId}/${first}/0/1`;
+    const key = verdict.keepsKey && `${taskOf(this.#run.record.started, first, 0)}/1`;
     return verdict.refusal ?? success({ ...target, fetch: { key, isLive } });
   }
 

@@ -29,6 +29,7 @@ import { type StorageSources, tenantActorsOf, tenantDataOf } from '../storage/op
 import { eraseMovedValues } from '../storage/tenant-data.ts';
 import type { TenantStorage } from '../storage/tenant-storage.ts';
 import type { NodeTenants } from '../tenants/node-tenants.ts';
+import { noteErased } from './erased-ids.ts';
 import type { ErasableData } from './erasure-job.ts';
 import { ErasureLog } from './erasure-log.ts';
 import { ErasureStore } from './erasure-store.ts';
@@ -71,20 +72,20 @@ export function openErasures(
     },
   });
   // A node that is down for longer than any retention deletes its runs and logs anyway.
-  const keepMs = Math.max(periodsOf().failedMs, ...Object.values(periodsOf(options.keep)));
-  const notices = new ErasureLog(
-    opened.values,
-    ports.clock,
-    Math.ceil(Math.min(keepMs, NOTICES_MS_MAX)),
-  );
+  const longestMs = Math.max(periodsOf().failedMs, ...Object.values(periodsOf(options.keep)));
+  const keepMs = Math.ceil(Math.min(longestMs, NOTICES_MS_MAX));
+  const notices = new ErasureLog(opened.values, ports.clock, keepMs);
   const copies = new LocalCopies({
     node: system.node,
     log: notices,
     timers: ports.timers,
     own: opened.stores.keyValue,
     logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
-    // The journal of a standalone node holds no copies.
-    dropRun: async (run) => partitioned && dropRun(node, run),
+    dropRun: async (run) => {
+      await noteErased(opened.stores.keyValue, run, keepMs);
+      // The journal of a standalone node holds no copies.
+      if (partitioned) await dropRun(node, run);
+    },
     scrub: (deleted, kept) => scrub(node, deleted, kept),
   });
   const erasures = new NodeErasures({

@@ -9,4 +9,4 @@ kubeVersion: ">=1.33.0-0"
 annotations:
   # A cluster rolls to this release from the formats between these two.
   skein/oldest-writable-format: "5"
-  skein/data-format: "5"
+  skein/data-format: "6"

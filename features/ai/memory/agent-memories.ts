@@ -18,12 +18,13 @@ import { EntryVectors, type VectorParts } from './entry-vectors.ts';
 import { type FactParts, Facts } from './facts.ts';
 import { Passages } from './passages.ts';
 
-export type MemoryParts = VectorParts & Pick<FactParts, 'count'>;
+export type MemoryParts = VectorParts & Pick<FactParts, 'count' | 'withDates'>;
 type Kind = MemoryCollection['kind'];
 
-export function agentMemories({ backend, embedder, count, clock, log }: MemoryParts): MemoriesApi {
+export function agentMemories(parts: MemoryParts): MemoriesApi {
+  const { backend, embedder, count, clock, log, withDates } = parts;
   const vectors = new EntryVectors({ backend, embedder, clock, log });
-  const facts = new Facts({ backend, vectors, count, clock });
+  const facts = new Facts({ backend, vectors, count, clock, withDates });
   const passages = new Passages({ backend, vectors, clock });
   return {
     remember: (owner, fact) =>

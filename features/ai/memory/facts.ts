@@ -25,6 +25,8 @@ export interface FactParts {
   readonly vectors: EntryVectors;
   readonly count: (texts: readonly string[]) => Promise<Result<readonly number[]>>;
   readonly clock: Clock;
+  /** Recalled facts have their dates. Default true. */
+  readonly withDates?: boolean | undefined;
 }
 
 const MAX_TOKENS = 1_000;
@@ -101,7 +103,7 @@ export class Facts {
     if (!fitting.ok) return fitting;
     const ranked = await this.#ranked(memory, { goal, mode, limit: limit + pinned.length });
     const others = ranked.filter((entry) => !entry.pinned).slice(0, limit);
-    return packFacts([...pinned, ...others.map(factOf)], maxTokens);
+    return packFacts([...pinned, ...others.map(factOf)], maxTokens, this.#parts.withDates);
   }
 
   async forget(memory: MemoryCollection, ids: readonly string[] | 'all'): Promise<Result<number>> {

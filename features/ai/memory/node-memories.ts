@@ -27,7 +27,10 @@ import type { TextWork } from './text-work.ts';
 
 export interface NodeMemoriesParts {
   readonly cluster: Pick<Cluster, 'openState'> | undefined;
-  readonly options: Pick<NodeOptions, 'dataDir' | 'recoverJournal' | 'effects' | 'memoryBackends'>;
+  readonly options: Pick<
+    NodeOptions,
+    'dataDir' | 'recoverJournal' | 'effects' | 'memoryBackends' | 'legacy'
+  >;
   readonly ports: Ports;
   readonly log: Log;
   readonly models: Pick<Models, 'embed'>;
@@ -58,6 +61,7 @@ export function openNodeMemories(parts: NodeMemoriesParts): {
     clock: ports.clock,
     log,
     count: texts.count,
+    withDates: !options.legacy?.includes('undated-recall'),
     embedder:
       memory?.embeddings === undefined ? texts.embedder : embedderOf(memory.embeddings, models),
   });

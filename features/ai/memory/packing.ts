@@ -27,7 +27,11 @@ const sizeOf = (facts: readonly Fact[], dateTokens: number): number =>
  * still fit. The dates are left out if they would displace a pinned fact or the best match. Fails
  * with ARGUMENT_INVALID if the pinned facts do not fit.
  */
-export function packFacts(found: readonly Fact[], maxTokens: number): Result<Recalled> {
+export function packFacts(
+  found: readonly Fact[],
+  maxTokens: number,
+  withDates = true,
+): Result<Recalled> {
   const facts = found.filter(({ pinned }) => pinned).sort((a, b) => (a.id < b.id ? -1 : 1));
   const needed = sizeOf(facts, 0);
   if (needed > maxTokens)
@@ -38,7 +42,7 @@ export function packFacts(found: readonly Fact[], maxTokens: number): Result<Rec
     });
   const others = found.filter(({ pinned }) => !pinned);
   const best = others.find(({ tokens }) => needed + tokens <= maxTokens);
-  const isDated = sizeOf(best ? [...facts, best] : facts, DATE_TOKENS) <= maxTokens;
+  const isDated = withDates && sizeOf(best ? [...facts, best] : facts, DATE_TOKENS) <= maxTokens;
   const dateTokens = isDated ? DATE_TOKENS : 0;
   let tokens = sizeOf(facts, dateTokens);
   const leftOut: Fact[] = [];

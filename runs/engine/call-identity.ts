@@ -1,0 +1,33 @@
+/**
+ * Names the calls of a run, so that their receivers recognise a repeat. A run ID that follows from a caller's ID
+ * returns when the first run has been deleted, and the calls of the second run must not pass for repeats.
+ */
+import { hash } from 'node:crypto';
+import type { CorrelationId, RunId } from '../../contracts/index.ts';
+import type { RunStarted } from '../history/events.ts';
+
+/** The first data format whose runs have `nonce` and `seed`. */
+export const OWN_KEYS_FORMAT = 6;
+
+const digestOf = (text: string): string => hash('sha256', text).slice(0, 16);
+
+export const nonceOf = (correlationId: CorrelationId, nowMs: number): string =>
+  digestOf(`${correlationId} ${nowMs}`).slice(0, 10);
+
+/** Returns the seed of the run that takes the ID of an erased one. */
+export const seedAfter = (erased: { readonly correlationId: string }): RunId =>
+  `run-${digestOf(erased.correlationId)}` as RunId;
+
+/**
+ * Identifies a call across its attempts. External services get it as their idempotency key, so it has no
+ * nonce: a run that a restore has lost must have the same keys when its start is repeated.
+ */
+export const taskOf = (
+  { runId, seed }: { readonly runId: string; readonly seed?: RunId | undefined },
+  step: string,
+  call: number,
+): string => `${runId}/${step}/${call}${seed ? `/${seed.slice('run-'.length)}` : ''}`;
+
+/** Returns the key by which an actor or another run recognises a repeat. They outlive the sender's retention. */
+export const withNonce = (task: string, { nonce }: Pick<RunStarted, 'nonce'>): string =>
+  nonce === undefined ? task : `${task}.${nonce}`;
