@@ -79,6 +79,15 @@ const NOT_FINAL: ReadonlySet<string> = new Set([
 ]);
 const NOTHING_USED = { attempts: 0, usage: NO_USAGE };
 
+/** Returns the ID that a new run would get, if that follows from its request and so may have been used before. */
+function chosenIdOf(
+  { definition: { runId, tenant, plan }, hasChosenId }: NewRun,
+  { key, idempotencyKey }: ExecuteRequest,
+): RunId | undefined {
+  if (key === undefined || idempotencyKey === undefined) return hasChosenId ? runId : undefined;
+  return keyedRunId(idOfKey(tenant, plan.plan, key), idempotencyKey);
+}
+
 export class RunStarts {
   readonly #parts: ResumeParts;
   readonly #target: StartTarget;
@@ -159,7 +168,9 @@ export class RunStarts {
       const prepared = await scheduler.intake.during(tenant, 'start', () =>
         prepare(request, this.#parts),
       );
-      const run = await this.#withSeed(this.#runOf(request, valueIn(prepared), identity), request);
+      const given = this.#runOf(request, valueIn(prepared), identity);
+      const chosenId = chosenIdOf(given, request);
+      const run = chosenId === undefined ? given : await this.#withSeed(given, chosenId);
       if (request.key !== undefined) {
         const onEvent = (event: RunEvent) =>
           notify(this.#parts.system.log, runId, caller.onEvent, event, 0);
@@ -194,12 +205,8 @@ export class RunStarts {
   }
 
   /** Gives a run its own idempotency keys and random numbers, if it takes the ID of an erased run. */
-  async #withSeed(run: NewRun, { key, idempotencyKey }: ExecuteRequest): Promise<NewRun> {
-    const { runId, tenant, plan } = run.definition;
-    const isKeyed = key !== undefined && idempotencyKey !== undefined;
-    if (!isKeyed && !run.hasChosenId) return run;
-    const id = isKeyed ? keyedRunId(idOfKey(tenant, plan.plan, key), idempotencyKey) : runId;
-    const found = await this.#parts.startRules?.seedFor(id);
+  async #withSeed(run: NewRun, chosenId: RunId): Promise<NewRun> {
+    const found = await this.#parts.startRules?.seedFor(chosenId);
     const seed = found && valueIn(found);
     return seed ? { ...run, definition: { ...run.definition, seed } } : run;
   }

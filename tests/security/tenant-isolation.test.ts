@@ -6,10 +6,16 @@ import { realPorts } from '../../host/index.ts';
 import { routes } from '../support/openapi.ts';
 import { startPlatform, workflowSource } from '../support/tenants.ts';
 import { FULL } from '../support/tiers.ts';
+import { workflowFiles } from '../support/workflows.ts';
 
 const MARKER = 'only-for-the-victim';
-const platform = await startPlatform();
-afterAll(() => platform.close());
+const files = workflowFiles();
+const schedulesFile = files.write(
+  'schedules.yaml',
+  'nightly: { cron: 0 2 29 2 *, skill: hello, input: { name: Ada } }',
+);
+const platform = await startPlatform({ node: { schedulesFile } });
+afterAll(() => platform.close().then(files.remove));
 
 const filesOf = (text) => ({
   'sync.ts': workflowSource(
@@ -176,3 +182,9 @@ it.each([...Object.entries(credentials), ['an operator', fileKey('acme', 'operat
     );
   },
 );
+
+it("shows the operator's schedules only to the default tenant", async () => {
+  const namesOf = async (tenant) =>
+    (await tenant.schedules.list()).schedules.map(({ name }) => name);
+  expect([await namesOf(platform.app), await namesOf(other)]).toEqual([['nightly'], []]);
+});

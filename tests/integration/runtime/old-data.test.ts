@@ -272,7 +272,7 @@ describe('a node of format 1', () => {
     const lines: string[] = [];
     await Promise.all([1, 2].map(() => migrate(fixture.dataDir, (line) => lines.push(line))));
     const started = lines.flatMap((line) => /to format (\d+), step 1 of/.exec(line)?.[1] ?? []);
-    expect(started).toEqual(['2', '4', '5']);
+    expect(started).toEqual(['2', '4', '5', '6']);
     await expectIntactWhileStopped(fixture.dataDir, fixture);
   });
 

@@ -3,6 +3,7 @@ import { afterAll, expect, it } from 'vitest';
 import { ControlClient } from '../../../api/control/client.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { resultOf, startCrm, startPlatform, workflowSource } from '../../support/tenants.ts';
+import { until } from '../../support/until.ts';
 
 const crm = await startCrm();
 const platform = await startPlatform();
@@ -77,6 +78,10 @@ it('every audit record has a tenant, by which it is found', async () => {
     timeoutMs: 10_000,
   };
   valueIn(await node.post('/v1/halts', { ...halt, scope: { kind: 'tenant', name: 'acme' } }));
+  // A halt does not wait for the disk.
+  await until('the halt is in the audit log', async () =>
+    (await audit({})).some(({ type }) => type === 'halt.ordered'),
+  );
   const all = await audit({});
   const selected = await Promise.all(['acme', 'globex', '*'].map((tenant) => audit({ tenant })));
   expect(selected.flat()).toEqual(expect.arrayContaining(all));

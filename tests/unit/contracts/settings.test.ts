@@ -23,6 +23,7 @@ const ALL: Required<Settings> = {
   exportAudit: true,
   sandboxLevel: 'strict',
   jitless: ['a', 'b'],
+  legacy: ['sorted-keys'],
   store: 'nats://ada:hunter2@10.0.0.9:4222/large',
   threads: 3,
   slots: 2,
@@ -92,7 +93,7 @@ describe('the command line of a node', () => {
       SKEIN_STORE: ALL.store,
     });
     expect(args).toContain('--require-signed');
-    expect(args.join(' ')).toContain('--jitless a --jitless b --threads 3');
+    expect(args.join(' ')).toContain('--jitless a --jitless b --legacy sorted-keys --threads 3');
     expect(args.join(' ')).toContain('--control-lease 1h');
   });
 
