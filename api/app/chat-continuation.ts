@@ -38,7 +38,9 @@ export function continuedMessageIn(input: unknown): ContinuedMessage | undefined
   const fields = isRecord(input) && !Array.isArray(input) ? input : {};
   // The client names what it sends `message` or `messages`, and a single message is newer than a list.
   const sent = [input, fields.message, fields.messages].map(lastOf).find(isMessage);
-  if (sent) return isContinued(sent) ? sent : undefined;
+  // A finished answer beside other input, such as a prompt, is the history before a new question.
+  const isOnlyInput = Object.keys(fields).length <= 1;
+  if (sent) return isContinued(sent) && (isOnlyInput || endsWithTools(sent)) ? sent : undefined;
   const single = Object.values(fields).filter(isMessage);
   if (single.some((message) => !isContinued(message))) return undefined;
   // Any other field may be the history before a new question, which ends with a finished answer.

@@ -141,6 +141,7 @@ function addRegistry(program: CliCommand, skills: CliCommand): void {
     .argument('<folder>', 'output folder; its name prefixes the skill names')
     .option('--secret <name>', 'secret to send as a bearer token')
     .option('--secrets <file>', 'secrets file (default: the variable SKEIN_SECRET_NAME)')
+    .onlyWith('--secret', ['--secrets'], 'warn')
     .handle(async (options: ImportOptions, url: string, folder: string) =>
       (await import('./testing.ts')).importCommand(url, folder, options),
     );

@@ -40,6 +40,7 @@ const BEFORE = ['u1: Hello', 'a1: Earlier answer.', 'u2: And now?'];
 it.each([
   ['a history and a message', { history: HISTORY, message: QUESTION }, ANSWER, 'New answer.'],
   ['a history and a prompt', { history: HISTORY, prompt: 'And now?' }, ANSWER, 'New answer.'],
+  ['messages and a prompt', { messages: HISTORY, prompt: 'And now?' }, ANSWER, 'New answer.'],
   ['examples', { examples: HISTORY, messages: [...HISTORY, QUESTION] }, ANSWER, 'New answer.'],
   ['data before the start', [QUESTION], [PROGRESS, ...ANSWER], 'data-progress,New answer.'],
   ['no start', [QUESTION], TEXT, 'New answer.'],
