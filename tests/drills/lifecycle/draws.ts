@@ -54,6 +54,7 @@ export class Draws {
       key: this.chance(0.85) ? 'a' : 'b',
       ...(this.chance(0.15) && { priority: 1 }),
       ...(this.chance(0.7) && { hasHandlers: true }),
+      ...(this.chance(0.3) && { deposits: [] }),
       rounds: this.#rounds(0),
     };
   }

@@ -3,6 +3,7 @@ import type { WorkflowContext } from 'skein/workflow';
 import type { Job, Step } from './scenario.ts';
 
 const BACKOFF = { attempts: 3, minMs: 1_500, maxMs: 4_000 };
+const SHIELD_MS = 1_500;
 
 /** Returns a rejection handler that turns the errors with these codes or names into false. */
 const expecting =
@@ -35,6 +36,14 @@ function addHandlers(ctx: WorkflowContext, run: string): void {
   };
   ctx.on('add', handle);
   ctx.on('note', handle);
+}
+
+async function collectDeposits(ctx: WorkflowContext, deposits: string[]): Promise<void> {
+  try {
+    for (;;) deposits.push(await ctx.signal('deposit'));
+  } catch (thrown) {
+    expecting('CancelledError')(thrown);
+  }
 }
 
 export async function interpret(ctx: WorkflowContext, job: Job, release: number) {
@@ -76,6 +85,9 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
 
   await ctx.call('record', { path: `${id}/${round}`, startedAtMs: Date.now() });
   if (job.hasHandlers) addHandlers(ctx, `${id}/${round}`);
+  if (job.deposits) void collectDeposits(ctx, job.deposits);
   await sequence(rounds[round] ?? [], `${id}/${round}`);
-  return round + 1 < rounds.length ? ctx.continueAsNew({ ...job, round: round + 1 }) : { release };
+  if (round + 1 >= rounds.length) return { release, deposits: job.deposits ?? [] };
+  if (job.deposits) void ctx.shield(() => ctx.sleep(SHIELD_MS));
+  return ctx.continueAsNew({ ...job, round: round + 1 });
 }

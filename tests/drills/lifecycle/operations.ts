@@ -78,6 +78,17 @@ export const OPERATIONS = {
         );
     },
   }),
+  deposit: define({
+    weight: 3,
+    draw: (draws) => ({ ...someJobs(draws), signal: `d${draws.between(1, 4)}` }),
+    apply: async ({ client }, { jobs, signal }) => {
+      for (const job of jobs)
+        if (client.started.get(job)?.request?.input.deposits)
+          await client.control({ kind: 'deposit', job, signal }, (runs, id) =>
+            runs.signal(id, 'deposit', { by, value: signal, idempotencyKey: `${job}/${signal}` }),
+          );
+    },
+  }),
   'signal with start': define({
     weight: 2,
     draw: (draws) => ({

@@ -149,6 +149,17 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     withRuns(() => ({ signal: acknowledge })),
     [starting('plain', 1, AWAIT), SIGNAL],
   ),
+  depositsAddUp: bug(
+    withRuns(() => ({ signal: acknowledge })),
+    [
+      {
+        ...starting('plain', 0),
+        jobs: [{ id: 'j1', key: 'a', rounds: [[], [CHARGE]], deposits: [] }],
+      },
+      WAIT,
+      { kind: 'deposit', jobs: ['j1'], signal: 'd1' },
+    ],
+  ),
   noMessageRepeats: bug(forgetsUpdateKeys, [LISTEN, UPDATE]),
   repeatsGetOneReply: bug(forgetsUpdateKeys, [LISTEN, UPDATE]),
   updatesAreHandled: bug(swallowsMessages, [LISTEN, UPDATE]),

@@ -29,6 +29,8 @@ export interface Job {
   isScheduled?: boolean;
   /** The job handles the update `add` and the signal `note`. */
   hasHandlers?: boolean;
+  /** A background loop collects the signal `deposit` here, and a shield delays each continuation. */
+  deposits?: string[];
   /** The job has the business key `inbox`. */
   isInbox?: boolean;
   isTimed?: boolean;

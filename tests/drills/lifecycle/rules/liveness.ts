@@ -2,8 +2,8 @@
 import { type History, isOpen, nameOf, type Report } from '../history.ts';
 import { queueOf } from '../queues.ts';
 
-/** A run lists the names of its handlers as waits, but they do not hold it up. */
-const HANDLED = ['add', 'note'];
+/** A run lists the names of its handlers and background loops as waits, but they do not hold it up. */
+const HANDLED = ['add', 'note', 'deposit'];
 
 function isJustified(history: History, report: Report, wait: Report['waits'][number]): boolean {
   if (wait.kind === 'child') {

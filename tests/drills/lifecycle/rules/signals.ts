@@ -37,3 +37,14 @@ export function* noSignalIsLost(history: History) {
       yield `signal ${sent[at]} of ${job} was passed over`;
   }
 }
+
+/** The deposits of a job pass through all its continuations, also those that arrive while a shield delays one. */
+export function* depositsAddUp(history: History) {
+  for (const { job, signal, error } of history.requests.filter(({ kind }) => kind === 'deposit')) {
+    const latest = history.latest(job);
+    if (error || latest?.run.state !== 'succeeded' || !latest.output?.deposits) continue;
+    const count = latest.output.deposits.filter((each) => each === signal).length;
+    if (count > 1 || (count === 0 && !latest.signals.includes('deposit')))
+      yield `the result of ${job} has deposit ${signal} ${count} times`;
+  }
+}
