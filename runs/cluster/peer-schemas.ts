@@ -125,6 +125,7 @@ const ForwardedRunSchema = Type.Object({
     workflow: some,
     acceptedAtMs: Type.Optional(Type.Number({ minimum: 0 })),
     seed: Type.Optional(run),
+    senderNonce: some,
     callerTrace: Type.Optional(TraceHeadersSchema),
   }),
   skills: Type.Record(

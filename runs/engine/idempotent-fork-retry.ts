@@ -1,4 +1,5 @@
 /** Recognises a fork or a retry that repeats an idempotency key. The key belongs to the run that is forked or retried. */
+
 import { hash } from 'node:crypto';
 import {
   checkedCanonicalJson,
@@ -14,9 +15,10 @@ import {
   type RunId,
   success,
 } from '../../contracts/index.ts';
-import type { Idempotency, RunEvent } from '../history/events.ts';
+import type { Idempotency, RunEvent, RunStarted } from '../history/events.ts';
 import type { Forked, ForkRun } from '../history/fork-run.ts';
 import { loadRun, readRun } from '../history/load-run.ts';
+import { freeOrOwnId } from './call-identity.ts';
 import { runIdBeside } from './colocated-run-id.ts';
 import type { RetryRun } from './run-control.ts';
 
@@ -26,6 +28,25 @@ import type { RetryRun } from './run-control.ts';
  */
 export function forkIdForKey(original: RunId, key: string): RunId {
   return runIdBeside(original, `fork ${original} ${key}`);
+}
+
+/** Like `forkIdForKey`, unless that is the fork of a deleted run with the same ID. Fails as the journal does. */
+export async function ownForkId(
+  original: RunId,
+  key: string,
+  journal: Journal,
+): Promise<Result<RunId>> {
+  // A fork has the nonce of its original.
+  const startOf = async (runId: RunId): Promise<Result<RunStarted | undefined>> => {
+    const events = await eventsOf(runId, journal);
+    if (!events.ok) return events;
+    const [first] = events.value;
+    return success(first?.type === 'run.started' ? first : undefined);
+  };
+  const started = await startOf(original);
+  if (!started.ok) return started;
+  const [usual, nonce] = [forkIdForKey(original, key), started.value?.nonce];
+  return nonce === undefined ? success(usual) : freeOrOwnId(usual, nonce, startOf);
 }
 
 /** Fails with ARGUMENT_INVALID. */

@@ -248,6 +248,7 @@ export function runStarted(
     ...(isWorkflow && { isWorkflow }),
     behaviour,
     ...(isWorkflow && isNewFormat && { nonce: nonceOf(correlationId, clock.wallMs()) }),
+    ...(args.senderNonce && { senderNonce: args.senderNonce }),
     ...(seed && { seed }),
     ...(seed && isWorkflow && { inherited: { seed, runId } }),
     ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),

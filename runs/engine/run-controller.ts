@@ -40,7 +40,7 @@ import { UpdateReplies } from '../workflow/update-replies.ts';
 import { WorkflowControl } from '../workflow/workflow-control.ts';
 import { pendingCompensation } from './compensation.ts';
 import { type DeployedCodeParts, findDeployed } from './deployed-code.ts';
-import { earlierFork, forkIdForKey, idempotencyOfFork } from './idempotent-fork-retry.ts';
+import { earlierFork, idempotencyOfFork, ownForkId } from './idempotent-fork-retry.ts';
 import type { NodeRuns } from './node-runs.ts';
 import { toolsOf } from './plan-agent-loop.ts';
 import { planOf, prepare } from './prepare-run.ts';
@@ -298,7 +298,9 @@ export class RunController implements RunControl {
     if (!found.ok) return found;
     const [original, idempotency] = [found.value.runId, keyed.value];
     return this.#repeats.take(original, async () => {
-      const runId = forkIdForKey(original, key);
+      const chosen = await ownForkId(original, key, this.#parts.journal);
+      if (!chosen.ok) return chosen;
+      const runId = chosen.value;
       const earlier = await this.#parts.index.find(runId);
       if (!earlier.ok) return earlier;
       return earlier.value

@@ -33,6 +33,8 @@ export interface RunDefinition {
   readonly acceptedAtMs?: number | undefined;
   /** See `RunStarted`. Only the definition of a new run has it. */
   readonly seed?: RunId | undefined;
+  /** See `RunStarted`. Only the definition of a new run has it. */
+  readonly senderNonce?: string | undefined;
   /** The ancestors with flow control that cannot finish before this run. */
   readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;
 }

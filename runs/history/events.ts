@@ -42,6 +42,8 @@ export interface RunStarted {
   readonly behaviour?: Behaviour;
   /** Tells the requests of a workflow from those of a deleted run with the same ID. */
   readonly nonce?: string;
+  /** The `nonce` of the run that started this one with `ctx.runs.start`. */
+  readonly senderNonce?: string;
   /** Set if a run with this ID has been erased. Idempotency keys and random numbers then also depend on it. */
   readonly seed?: RunId;
   /** Set if the run uses flow control, which follows the order of these times. */

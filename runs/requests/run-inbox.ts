@@ -1,4 +1,5 @@
 /** Carries out deliveries on the node that owns their run or business key. */
+
 import {
   failure,
   type Journal,
@@ -12,6 +13,7 @@ import {
 } from '../../contracts/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
+import { freeOrOwnId } from '../engine/call-identity.ts';
 import type { NodeRuns } from '../engine/node-runs.ts';
 import { isOpen } from '../engine/related-runs.ts';
 import type { RunControl } from '../engine/run-control.ts';
@@ -67,7 +69,10 @@ export class RunInbox {
     const { run, key, tenant } = delivery;
     if (key === undefined && delivery.action !== 'start') return this.#toRun(run, delivery);
     return this.#parts.runs.keys.withNewest(run, tenant, async (newest) => {
-      if (delivery.action === 'start') return this.#start(delivery, newest);
+      if (delivery.action === 'start') {
+        const own = await this.#withOwnId(delivery);
+        return own.ok ? this.#start(own.value, newest) : own;
+      }
       return newest
         ? this.#toRun(newest.runId, delivery)
         : failure('RUN_NOT_FOUND', { runId: `with the key ${key}` });
@@ -128,6 +133,22 @@ export class RunInbox {
       workflow ? runs.related.cancel(runId, error, idempotency) : cancel(runId, by),
     );
     return asked.ok || isEnd(asked.error) ? success(undefined) : asked;
+  }
+
+  /** Gives a start another ID, if its usual one belongs to the run that an expired sender with the same ID started. */
+  async #withOwnId(delivery: StartDelivery): Promise<Result<StartDelivery>> {
+    const { start } = delivery;
+    const { runId: usual, senderNonce } = start.definition;
+    if (senderNonce === undefined) return success(delivery);
+    const runId = await freeOrOwnId(usual, senderNonce, async (id) => {
+      const exists = await this.#parts.runs.related.exists(id);
+      const record = exists.ok && exists.value ? await this.#recordOf(id) : undefined;
+      if (!record) return exists.ok ? success(undefined) : exists;
+      return record.ok ? success({ nonce: record.value.started.senderNonce }) : record;
+    });
+    if (!runId.ok) return runId;
+    const definition = { ...start.definition, runId: runId.value };
+    return success({ ...delivery, start: { ...start, definition } });
   }
 
   async #start(delivery: StartDelivery, newest: Previous | undefined): Promise<Result<Delivered>> {

@@ -60,7 +60,7 @@ export function isDelay(error: SkeinError): boolean {
   return error.code !== 'HALTED' && (error.retryable || isOutage(error) || DELAYS.has(error.code));
 }
 
-const idempotencyKeyOf = (sending: Sending): string =>
+const idempotencyKeyOf = (sending: Pick<Sending, 'sender' | 'nonce'>): string =>
   hash('sha256', withNonce(sending.sender.task, sending), 'base64url');
 
 /** Starts a run. Fails with SKILL_REFUSED, CAPABILITY_DENIED, or as the policy or the run's owner does. */
@@ -76,10 +76,15 @@ export async function sendStart(
   const allowed = await authorize(request, { workflow: basis.name, key }, sending);
   if (!allowed.ok) return allowed;
   const { correlationId, context } = beginTrace(system);
-  const run = { definition: { ...definition.value, correlationId }, context };
-  return deliver(
-    startDelivery(run, { key, signal, by: sender.by, idempotencyKey: idempotencyKeyOf(sending) }),
-  );
+  const { nonce: senderNonce } = sending;
+  const run = {
+    definition: { ...definition.value, correlationId, ...(senderNonce && { senderNonce }) },
+    context,
+  };
+  // The new run's ID, and so its idempotency keys, must be the same if a restore has lost its sender.
+  const idempotencyKey = idempotencyKeyOf({ sender });
+  const delivery = startDelivery(run, { key, signal, by: sender.by, idempotencyKey });
+  return deliver({ ...delivery, idempotencyKey: idempotencyKeyOf(sending) });
 }
 
 /** Signals or cancels a run. Fails with RUN_NOT_FOUND, or as the policy or the run's owner does. */

@@ -191,11 +191,16 @@ export class ApprovalStore {
   #matching(action: ActionFacts): readonly Approval[] {
     const { hash, decision } = action;
     const requester = requesterOf(action);
+    // A run that takes the ID of a deleted one names its calls alike, but has another correlation ID.
+    const isOwn = ({ askedBy, correlationId }: ApprovalFacts): boolean =>
+      askedBy === requester && (requester === undefined || correlationId === action.correlationId);
     return [...this.#approvals.values()]
       .reverse()
       .filter(
-        ({ facts: { actionHash, risk, askedBy, isForAnyRun } }) =>
-          actionHash === hash && risk === decision.risk && (isForAnyRun || askedBy === requester),
+        ({ facts }) =>
+          facts.actionHash === hash &&
+          facts.risk === decision.risk &&
+          (facts.isForAnyRun || isOwn(facts)),
       );
   }
 

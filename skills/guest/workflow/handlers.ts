@@ -1,10 +1,12 @@
 /** Gives signals and updates to the handlers of `ctx.on` in the order of their arrival, and sends the replies. */
+
 import type { WorkflowEnding, WorkflowHost } from '../../../contracts/index.ts';
 import { encodeValue, type HandlerOptions } from '../../../entry/workflow.ts';
 import type { Commands } from './commands.ts';
 import { endingOf, invalidInput, type Validated } from './errors.ts';
 import type { Mailbox, Message } from './mailbox.ts';
-import { inScope, ROOT_SCOPE } from './scope.ts';
+import { inScope } from './scope.ts';
+import type { Shields } from './shields.ts';
 
 interface Handler extends HandlerOptions {
   readonly handle: (value: unknown) => unknown;
@@ -22,6 +24,9 @@ interface HandledRun {
   readonly commands: Commands;
   readonly isCancelled: boolean;
   readonly hasEnded: boolean;
+  /** The code has continued as new, and a shield delays the continuation. */
+  readonly isHandingOver: boolean;
+  readonly shields: Shields;
   warn(message: string): void;
   crash(thrown: unknown): void;
 }
@@ -75,7 +80,11 @@ export class Handlers {
       if (!isDue(each) || (each.startsRun && (isCancelled || hasEnded))) held.add(each.name);
       return !held.has(each.name);
     });
-    if (message) void this.#handle({ ...message, hasContinued: false });
+    if (!message) return undefined;
+    const handling = { ...message, hasContinued: false };
+    // The run has handed on its state, so only a shield lets the handler finish what it has taken.
+    if (this.#run.isHandingOver) void this.#run.shields.run(() => this.#handle(handling, true));
+    else void this.#handle(handling, false);
     return message;
   }
 
@@ -101,9 +110,9 @@ export class Handlers {
   }
 
   /** Only what is async is awaited, so that nothing changes between a validator and its handler. */
-  async #handle(handling: Handling): Promise<void> {
+  async #handle(handling: Handling, isShielded: boolean): Promise<void> {
     const { input, validate, handle } = this.#handlers.get(handling.name) as Handler;
-    const call = <T>(act: () => T): T => inScope({ ...ROOT_SCOPE, handling }, act);
+    const call = <T>(act: () => T): T => inScope({ isShielded, handling }, act);
     let { value } = handling;
     let isAccepted = false;
     if (handling.update === undefined) this.refusedSignals ??= 0;

@@ -13,7 +13,7 @@ export class Handover {
   readonly #run: Run;
   readonly #finishing: Finishing;
   readonly #isReserved: (message: Message) => boolean;
-  #consumed: number;
+  readonly #consumed: number;
 
   constructor(run: Run, finishing: Finishing, { kind }: WorkflowEnding) {
     this.#run = run;
@@ -40,11 +40,8 @@ export class Handover {
 
   /** Returns the continuation with a newer state, if the code has consumed messages since it was taken. */
   revisedEnding(): WorkflowEnding | undefined {
-    const { mailbox, shields } = this.#run;
-    if (shields.isAnyOpen || mailbox.consumed === this.#consumed) return undefined;
-    this.#consumed = mailbox.consumed;
-    const { reject: isContinuation, warning, ending } = this.#finishing;
-    if (!isContinuation) return undefined;
+    if (this.#run.mailbox.consumed === this.#consumed) return undefined;
+    const { warning, ending } = this.#finishing;
     if (warning === undefined) return ending();
     this.#run.warn(
       'a message was consumed after ctx.continueAsNew got its state, which lacks its changes; pass a function that returns the state',

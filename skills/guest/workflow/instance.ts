@@ -90,6 +90,10 @@ export class Instance implements WorkflowGuest, Operations {
     return this.#cancellation !== undefined;
   }
 
+  get isHandingOver(): boolean {
+    return this.#handover !== undefined && this.#ending?.kind === 'continued';
+  }
+
   get hasEnded(): boolean {
     return this.#ending !== undefined;
   }
@@ -204,6 +208,7 @@ export class Instance implements WorkflowGuest, Operations {
 
   continueAsNew(state: unknown, upgrade: boolean): Promise<never> {
     this.throwIfStopped();
+    if (this.isHandingOver) throw new CancelledError(this.#stopped);
     const { handling } = currentScope();
     if (handling) handling.hasContinued = true;
     const isLazy = typeof state === 'function';
@@ -231,8 +236,7 @@ export class Instance implements WorkflowGuest, Operations {
   /** Whether the handlers of a run that has ended must still take messages. */
   get #awaitsCondition(): boolean {
     const { conditions } = this;
-    const isContinuing = this.#handover && this.#ending?.kind === 'continued';
-    return isContinuing ? conditions.isAnyShielded : conditions.isAnyOpen;
+    return this.isHandingOver ? conditions.isAnyShielded : conditions.isAnyOpen;
   }
 
   get #isDone(): boolean {

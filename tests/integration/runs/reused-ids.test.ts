@@ -1,5 +1,6 @@
 /** A run that takes the ID of a deleted one has its own effects. */
 import { expect, it, onTestFinished } from 'vitest';
+import { runIdForKey } from '../../../runs/index.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { startPlatform, workflowSource } from '../../support/tenants.ts';
 import { FULL } from '../../support/tiers.ts';
@@ -16,6 +17,12 @@ export default defineDurableActor({
     'counter',
     `let count = 0;
     for (;;) if ((await ctx.signal('count')) === 'stop') return count; else count++;`,
+  ),
+  // Its forks fail, and so are retained for longer.
+  'echo.ts': workflowSource(
+    'echo',
+    `const key = await ctx.call('charge');
+    if (!key.startsWith(input.run)) throw new Error('fork of ' + input.text);`,
   ),
   'hold.ts': workflowSource('hold', `await ctx.sleep('1d');`),
   'welcome.ts': workflowSource(
@@ -44,6 +51,14 @@ async function open(node = {}) {
   return { app, dataDir: platform.dataDir, counterId: id, welcome, signalled };
 }
 
+const untilExpired = (run) =>
+  until('the first run has expired', () =>
+    run.status().then(
+      () => false,
+      ({ code }) => code === 'RUN_NOT_FOUND',
+    ),
+  );
+
 it('after an erasure, its calls, starts, signals, keys and random numbers are new', async () => {
   const { app, welcome, signalled } = await open();
   const first = await welcome();
@@ -71,16 +86,35 @@ it('after an erasure by label, a run with a business key has new keys too', FULL
 it('after its retention, it reaches actors and runs again', FULL, async () => {
   const { app, welcome, signalled } = await open({ keep: { succeededMs: 1_000 } });
   const first = await welcome();
-  const hasExpired = ({ code }) => code === 'RUN_NOT_FOUND';
-  await until('the first run has expired', () =>
-    app
-      .run('welcome-ada')
-      .status()
-      .then(() => false, hasExpired),
-  );
+  await untilExpired(app.run('welcome-ada'));
   const second = await welcome();
   expect([second.balance, second.started.isNew]).toEqual([10, true]);
   expect(await signalled()).toBe(2);
-  // A start that is repeated after a restore looks the same, and must not charge again.
-  expect(second.key).toBe(first.key);
+  expect(second.started.runId).not.toBe(first.started.runId);
 });
+
+it('after its retention, it has its own forks', FULL, async () => {
+  const { app, dataDir } = await open({ keep: { succeededMs: 1_000 } });
+  const forkWith = async (input: string) => {
+    const run = await app.start(
+      'echo',
+      { text: input, run: runIdForKey('default', 'echo') },
+      { id: 'echo' },
+    );
+    await run.result();
+    const line = `fork ${(await run.status()).id} --from charge-1 --yes --idempotency-key once --json`;
+    return JSON.parse((await skeinInProcess(line.split(' '), dataDir)).stdout).error.message;
+  };
+  expect(await forkWith('first')).toContain('fork of first');
+  await untilExpired(app.run('echo'));
+  expect(await forkWith('second')).toContain('fork of second');
+});
+
+it(
+  'a start that a restore has lost has the same keys, and starts a run with the same ID',
+  FULL,
+  async () => {
+    const [lost, repeated] = [await (await open()).welcome(), await (await open()).welcome()];
+    expect(repeated).toEqual(lost);
+  },
+);

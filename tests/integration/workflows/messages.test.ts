@@ -733,8 +733,9 @@ describe('a signal that arrives while a shield delays a continuation', () => {
 
   async function deposit(body, options) {
     const run = await start(body, options);
-    for (const [name, value] of [['deposit', 1], ['next'], ['deposit', 10], ['ack']])
-      await run.signal(name, value);
+    await run.signal('deposit', 1);
+    await run.pass(2_000);
+    for (const [name, value] of [['next'], ['deposit', 10], ['ack']]) await run.signal(name, value);
     await run.pass(2_000);
     await run.signal('next', 'stop');
     const { value } = await run.outcome();
@@ -764,6 +765,16 @@ describe('a signal that arrives while a shield delays a continuation', () => {
     [
       'a loop on which the shield depends, if the state is a function',
       code(wallet(LOOP, `${ACKED} return ctx.continueAsNew(() => ({ ...input, total }));`)),
+      ['acked'],
+    ],
+    [
+      'a handler that makes a call, while the shield waits for a condition',
+      code(
+        wallet(
+          `ctx.on('deposit', async (amount) => { const paid = await ctx.call('slow', amount); total += paid; });`,
+          `${ACKED} return ctx.continueAsNew(() => ({ ...input, total }));`,
+        ),
+      ),
       ['acked'],
     ],
   ])('is not lost to %s', async (_, body, notes) => {

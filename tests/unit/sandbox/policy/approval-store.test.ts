@@ -145,6 +145,14 @@ describe('an approval', () => {
     expect(await world.ask(call('c'))).not.toBe(first);
   });
 
+  it('is not spent again by a later run with the same ID', async () => {
+    const first = { ...action(['k', 1]), idempotencyKey: `run-${'a'.repeat(16)}/pay/0/1` };
+    const approval = await world.ask(first);
+    await world.vote(approval, 'ada');
+    expect(await world.store.claim(first)).toEqual(success(approval));
+    expect(await world.ask({ ...first, correlationId: 'd'.repeat(32) })).not.toBe(approval);
+  });
+
   it('on one node is not valid on another that requested the same action at the same time', async () => {
     const other = new Harness();
     other.store = other.open('n-2');
