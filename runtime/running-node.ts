@@ -104,7 +104,9 @@ export class RunningNode implements SkeinNode {
       ports: this.system,
     });
     this.#executeWhenAdmitted = withQuotaWaits({
-      execute: this.#execute,
+      // This refuses the starts that still wait when the node has closed.
+      execute: (request, onEvent, left) =>
+        this.execute(request, onEvent, left, { failsAtQuota: true }),
       hasQuota: (tenant) => this.#parts.runs.related.hasQuota(tenant),
       isInTool: isContained,
       timers: ports.timers,

@@ -30,6 +30,7 @@ import {
   continuationOf,
   GENERATION_DIGITS,
   GENERATION_LABEL,
+  SUCCESSOR_LABEL,
   withCode,
 } from '../workflow/definition.ts';
 
@@ -91,13 +92,16 @@ export class BusinessKeys implements KeyHandover {
   }
 
   /** Reopens a failed run. Fails with RUN_CONFLICT if its key has passed to a later run. */
-  reopen({ started }: RunRecord, retry: () => Promise<Result<void>>): Promise<Result<void>> {
-    const { runId, tenant, labels = {} } = started;
+  reopen(record: RunRecord, retry: () => Promise<Result<void>>): Promise<Result<void>> {
+    const { runId, tenant, labels = {} } = record.started;
     const own = labels[GENERATION_LABEL];
     if (own === undefined) return retry();
     return this.withNewest(keyIdIn(own), tenant, async (newest) => {
-      if (!newest || newest.generation === own) return retry();
-      const state = `superseded by ${newest.runId}, which has its business key`;
+      // A retry would pass on the same signals again, if their run has expired meanwhile.
+      const later =
+        newest && newest.generation !== own ? newest.runId : record.labels[SUCCESSOR_LABEL];
+      if (later === undefined) return retry();
+      const state = `superseded by ${later}, which has its business key`;
       return failure('RUN_CONFLICT', { runId, state, wish: 'retry' });
     });
   }

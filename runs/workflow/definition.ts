@@ -28,6 +28,8 @@ export const FLOW_LABEL = 'skein/flow';
 export const BUSINESS_KEY_LABEL = 'skein/business-key';
 /** The ID of that key, a dot, and the number of the run among those of the key. */
 export const GENERATION_LABEL = 'skein/generation';
+/** The run to which a failed run has passed its unread signals. That run may expire first. */
+export const SUCCESSOR_LABEL = 'skein/successor';
 export const GENERATION_DIGITS = 10;
 /** The run or actor that started a run with `ctx.runs.start`. */
 export const STARTED_BY_LABEL = 'skein/started-by';

@@ -34,7 +34,7 @@ import { handOverUnread } from '../requests/signal-handover.ts';
 import { CallTargets } from './call-targets.ts';
 import { isCallbackSignal } from './callbacks.ts';
 import { CommandSteps } from './command-steps.ts';
-import { codeOf, continuationOf } from './definition.ts';
+import { codeOf, continuationOf, SUCCESSOR_LABEL } from './definition.ts';
 import { resultOfEnding } from './endings.ts';
 import { type Command, isReplyLine, readCommand, readLogLine } from './guest-output.ts';
 import { LiveResponses } from './live-responses.ts';
@@ -425,6 +425,10 @@ export class WorkflowDriver implements RunDriver {
       this.#handedOver = passed.value.signals;
       this.#unread = this.#unread.filter((name) => passed.value.kept.includes(name));
       warnOfHandover(this.#run, passed.value);
+      if (ending.kind !== 'value') {
+        const labels = { ...this.#run.record.labels, [SUCCESSOR_LABEL]: passed.value.next };
+        this.#run.emit({ type: 'run.labelled', labels });
+      }
       this.#end(ending);
     });
   }

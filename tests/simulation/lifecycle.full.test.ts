@@ -25,6 +25,27 @@ describe('the run lifecycle', () => {
       expect(history.calls.length).toBeGreaterThan(0);
     });
 
+  it('does not pass on a signal again, if a failed run is retried after its successor has expired', async () => {
+    const charge = { kind: 'call', tool: 'charge', ms: 20 };
+    const jobs = [{ id: 'j1', key: 'a', rounds: [[{ kind: 'mail' }, charge]] }];
+    const operations = [
+      { kind: 'outage' },
+      { kind: 'signal with start', tenant: 'acme', jobs, times: 1 },
+      { kind: 'wait', ms: 60_000 },
+      { kind: 'recover and retry', afterMs: 0 },
+    ];
+    const keep = { succeededMs: 30_000, failedMs: 86_400_000 };
+    const { history } = await execute(releases, {
+      seed: 1,
+      members: 1,
+      hasInvoice: true,
+      keep,
+      operations,
+    });
+    expect(history.calls.filter(({ message }) => message === 'from-j1-0.1')).toHaveLength(1);
+    expect(history.requests.at(-1).error.message).toContain('superseded');
+  });
+
   it('lists the unread signals of a retried run while it is queued', async () => {
     const starting = (id: string, ...steps: Step[]) => ({
       kind: 'start',

@@ -204,9 +204,10 @@ withChromium("the console with a customer's key", () => {
     expect(await page.getByLabel('waiting events').textContent()).toMatch(/order-7.*sync/);
     // The list shows a total only for a run that has been suspended.
     await page.route(/\/v1\/runs\?/, async (route) => {
-      const json = await (await route.fetch()).json();
+      const response = await route.fetch();
+      const json = await response.json();
       for (const run of json.runs) run.startedAt = new Date(0).toISOString();
-      await route.fulfill({ json });
+      await route.fulfill({ response, json });
     });
     await open('Runs');
     const total = page.locator('.run-list .total');
