@@ -14,6 +14,7 @@ export class Handover {
   readonly #finishing: Finishing;
   readonly #isReserved: (message: Message) => boolean;
   readonly #consumed: number;
+  #hasReleased = false;
 
   constructor(run: Run, finishing: Finishing, { kind }: WorkflowEnding) {
     this.#run = run;
@@ -33,14 +34,25 @@ export class Handover {
     return !this.#finishing.isShielded && commands.open.size === 0 && !mailbox.isAnyShielded;
   }
 
+  /** Whether code outside a shield has got a signal since the end, and must be able to finish its work on that. */
+  get isServing(): boolean {
+    return this.#hasReleased && this.#hasConsumed;
+  }
+
+  get #hasConsumed(): boolean {
+    return this.#run.mailbox.consumed > this.#consumed;
+  }
+
   /** Is called whenever the code is idle. Returns whether it has left microtasks to run. */
   step(): boolean {
-    return this.#run.mailbox.reserve(this.needsOtherCode ? undefined : this.#isReserved);
+    const { needsOtherCode } = this;
+    this.#hasReleased ||= needsOtherCode;
+    return this.#run.mailbox.reserve(needsOtherCode ? undefined : this.#isReserved);
   }
 
   /** Returns the continuation with a newer state, if the code has consumed messages since it was taken. */
   revisedEnding(): WorkflowEnding | undefined {
-    if (this.#run.mailbox.consumed === this.#consumed) return undefined;
+    if (!this.#hasConsumed) return undefined;
     const { warning, ending } = this.#finishing;
     if (warning === undefined) return ending();
     this.#run.warn(

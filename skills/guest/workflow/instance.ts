@@ -230,7 +230,8 @@ export class Instance implements WorkflowGuest, Operations {
   }
 
   get #isRefusing(): boolean {
-    return this.#stopped !== undefined && !this.shields.current;
+    if (this.#stopped === undefined || this.shields.current) return false;
+    return this.isCancelled || !(this.isHandingOver && this.#handover?.isServing);
   }
 
   /** Whether the handlers of a run that has ended must still take messages. */

@@ -734,9 +734,9 @@ describe('a signal that arrives while a shield delays a continuation', () => {
   async function deposit(body, options) {
     const run = await start(body, options);
     await run.signal('deposit', 1);
-    await run.pass(2_000);
+    await run.pass(3_000);
     for (const [name, value] of [['next'], ['deposit', 10], ['ack']]) await run.signal(name, value);
-    await run.pass(2_000);
+    await run.pass(3_000);
     await run.signal('next', 'stop');
     const { value } = await run.outcome();
     return { total: value, notes: run.notes, warnings: await run.warnings() };
@@ -772,6 +772,16 @@ describe('a signal that arrives while a shield delays a continuation', () => {
       code(
         wallet(
           `ctx.on('deposit', async (amount) => { const paid = await ctx.call('slow', amount); total += paid; });`,
+          `${ACKED} return ctx.continueAsNew(() => ({ ...input, total }));`,
+        ),
+      ),
+      ['acked'],
+    ],
+    [
+      'a loop that makes calls, while the shield waits for a condition',
+      code(
+        wallet(
+          `void (async () => { for (;;) { const paid = await ctx.call('slow', await ctx.call('slow', await ctx.signal('deposit'))); total += paid; } })();`,
           `${ACKED} return ctx.continueAsNew(() => ({ ...input, total }));`,
         ),
       ),
