@@ -225,10 +225,11 @@ withChromium('the console', () => {
     await greet(client, 'x');
     const page = await open(api.keyOf('axes'), '#/runs');
     await page.route(/run-statistics.*bucketMs/, async (route) => {
-      const json = await (await route.fetch()).json();
+      const response = await route.fetch();
+      const json = await response.json();
       json.buckets[0].latencyMs = { p50: 100, p95: 3_300, p99: 3_400 };
       for (const bucket of json.buckets.slice(1)) bucket.latencyMs = null;
-      await route.fulfill({ json });
+      await route.fulfill({ response, json });
     });
     // A canvas has no elements, so the test records where its labels are drawn.
     await page.evaluate(`{
@@ -259,7 +260,9 @@ withChromium('the console', () => {
     const alerts = [
       { summary: 'the budget lasts two days', since: '2020-01-01T00:00:00Z', advice },
     ];
-    await page.route('**/v1/alerts', (route) => route.fulfill({ json: { alerts } }));
+    await page.route('**/v1/alerts', async (route) =>
+      route.fulfill({ response: await route.fetch(), json: { alerts } }),
+    );
     await page.getByRole('link', { name: 'Overview' }).click();
     const banner = page.getByRole('region', { name: 'alerts' });
     await banner.getByText('the budget lasts two days', { exact: true }).waitFor();
