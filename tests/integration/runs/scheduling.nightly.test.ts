@@ -61,7 +61,8 @@ withNats.it('a backoff, a quota and a burst of starts survive the loss of their 
     tenant: 'small',
   });
   await until('the first attempt has been made', () => attemptsAtMs.length > 0);
-  expect(await runWorkflow(a, 'hello', { ...HELLO, tenant: 'small' })).toMatchObject({
+  const another = { target: { kind: 'skill', skill: 'hello' }, ...HELLO, tenant: 'small' };
+  expect(await a.execute(another, undefined, undefined, { failsAtQuota: true })).toMatchObject({
     error: { code: 'QUOTA_EXCEEDED' },
   });
   const file = files.make('return input;');
