@@ -52,7 +52,7 @@ function patientTime() {
   const spin = () => --rounds > 0 && time.timers.immediate(spin);
   const patiently = (act) => (argument) => {
     if (rounds === 0) time.timers.immediate(spin);
-    rounds = 30;
+    rounds = 40;
     return act(argument);
   };
   const timers = {
