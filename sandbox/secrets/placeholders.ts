@@ -5,6 +5,20 @@ import { redactor } from './redact.ts';
 /** Captures the name of the secret. */
 export const PLACEHOLDER = /\{\{secret\.([\w-]{1,64})\}\}/;
 
+/** Matches the spellings of other tools, such as `{{ secret.crm }}` and `${{ secrets.crm }}`, and captures the name. */
+const MISSPELT = /\$?\{\{\s*secrets?\s*[.:]\s*([\w-]{1,64})\s*\}\}/i;
+
+/**
+ * Fails with HOST_CALL_INVALID if a text without correct placeholders has a misspelt one. Only use this where a template
+ * is not ordinary content.
+ */
+export function refuseMisspelt(place: string, text: string): Failure | undefined {
+  const [found, name] = MISSPELT.exec(text) ?? [];
+  if (found === undefined) return undefined;
+  const reason = `${place} has ${found}, which would be sent instead of a secret's value. Write {{secret.${name}}}`;
+  return failure('HOST_CALL_INVALID', { capability: 'secret', reason });
+}
+
 /** It knows the encodings that redaction knows, such as percent, JSON, HTML, base64 and hexadecimal. */
 function hasPlaceholder(text: string, names: readonly string[]): boolean {
   return redactor(names.map((name) => `{{secret.${name}}}`))(text) !== text;

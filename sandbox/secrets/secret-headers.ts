@@ -10,7 +10,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import { type Destination, grantedTarget } from '../egress/egress.ts';
-import { PLACEHOLDER, refusePlaceholder } from './placeholders.ts';
+import { PLACEHOLDER, refuseMisspelt, refusePlaceholder } from './placeholders.ts';
 import { awsCredentialsIn } from './secret.ts';
 import type { Secrets } from './secret-store.ts';
 
@@ -86,7 +86,8 @@ export function refuseSecrets(
       .join('\n');
   const stray =
     refusePlaceholder('the URL', () => url, granted) ??
-    refusePlaceholder('an encoded part of a header', textParts, granted);
+    refusePlaceholder('an encoded part of a header', textParts, granted) ??
+    refuseMisspelt('a header', textParts());
   if (stray) return stray;
   if (PLACEHOLDER_IN_QUERY.test(url))
     return invalid('a secret cannot be sent in a URL, and the query has a placeholder');

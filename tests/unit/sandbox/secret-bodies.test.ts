@@ -135,6 +135,19 @@ it.each([
   });
 });
 
+it.each(['{{ secret.crm }}', '{{secrets.crm}}', `$${'{{ secrets.crm }}'}`, '{{SECRET:crm}}'])(
+  'refuses %s in a header with the right spelling, and leaves it in a template',
+  async (text) => {
+    for (const authorization of [`Bearer ${text}`, `Basic ${btoa(`id:${text}`)}`])
+      expect(await post(FORM, '', { headers: { authorization } })).toMatchObject({
+        sent: undefined,
+        result: { error: { message: expect.stringContaining(`Write ${CRM}`) } },
+      });
+    const body = JSON.stringify({ template: `token: ${text}` });
+    expect((await post(JSON_TYPE, body)).sent).toBe(body);
+  },
+);
+
 it('leaves text that only resembles a placeholder as it is', async () => {
   const body = '{ "template": "Hello {{secret.santa}}" }';
   expect((await post(JSON_TYPE, body)).sent).toBe(body);
