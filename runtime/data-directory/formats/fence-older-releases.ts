@@ -40,7 +40,12 @@ const REASON = `DATA_TOO_NEW: this cluster has data format ${DATA_FORMAT}, which
 /** The steps of a migration that only has to keep older releases away. */
 export const FENCE_STEPS: Pick<Migration, 'diskSteps' | 'clusterSteps'> = {
   diskSteps: [{ name: 'remove the halt order for older releases', run: removeFence }],
-  clusterSteps: [{ name: 'halt the nodes of older releases', run: fenceOlderReleases }],
+  clusterSteps: [
+    {
+      name: 'check that no node runs an older release, and keep such nodes out',
+      run: fenceOlderReleases,
+    },
+  ],
 };
 
 /** A node that was started with its old release in an upgraded cluster has stored the order. */
