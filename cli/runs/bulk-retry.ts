@@ -3,7 +3,7 @@ import { failure, type Result, success } from '../../contracts/index.ts';
 import type { RunFilter, RunSummary } from '../../runs/index.ts';
 import { askJournals } from '../shared/ask-node.ts';
 import { printNote } from '../shared/output.ts';
-import { type SelectionOptions, selectionAmong } from './run-selection.ts';
+import { noteUnknownNames, type SelectionOptions, selectionAmong } from './run-selection.ts';
 import { inState } from './run-states.ts';
 
 const PAGE = 1_000;
@@ -70,5 +70,6 @@ export async function runsToRetry(options: SelectionOptions): Promise<Result<rea
     children,
   );
   if (safe.length === 0) printNote('No runs to retry.');
+  if (failed.length === 0) await noteUnknownNames(options);
   return success(safe.map(({ runId }) => runId));
 }

@@ -2,7 +2,8 @@
 import { failure, type Result, success } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RunSelection } from '../../runs/index.ts';
-import type { GlobalOptions } from '../shared/output.ts';
+import { askJournals } from '../shared/ask-node.ts';
+import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { inState, type ShownState } from './run-states.ts';
 
 export interface SelectionOptions extends GlobalOptions {
@@ -42,6 +43,22 @@ export function selectionAmong(
   if (state === undefined || states.includes(state)) return success(selectionOf(options));
   const expected = `${states.join(' or ')}, because this command acts on no other runs`;
   return failure('ARGUMENT_INVALID', { argument: '--state', found: state, expected });
+}
+
+/** Explains an empty selection by a name that no run has, which is probably misspelt. */
+export async function noteUnknownNames(options: SelectionOptions): Promise<void> {
+  const { data, tenant, workflow, skill } = options;
+  const names = [
+    { flag: '--tenant', name: tenant, filter: { tenant } },
+    { flag: '--workflow', name: workflow, filter: { plan: workflow } },
+    { flag: '--skill', name: skill, filter: { skill } },
+  ];
+  for (const { flag, name, filter } of names) {
+    if (name === undefined) continue;
+    const found = await askJournals(data, { kind: 'runs', ...filter, limit: 1 });
+    if (found.ok && found.value.length === 0)
+      printNote(`No stored run has ${flag} ${name}. Check its spelling.`);
+  }
 }
 
 /** The default of `--limit` is the length of a list, so only a typed one limits an action. */

@@ -9,6 +9,7 @@ import { warnIfNotReplicated } from './run-actions.ts';
 import {
   actionLimitOf,
   limitNote,
+  noteUnknownNames,
   type SelectionOptions,
   selectionAmong,
 } from './run-selection.ts';
@@ -71,5 +72,6 @@ async function selectedRuns(
   }
   const selection = selectionAmong(['running', 'interrupted', 'waiting', 'paused'], options);
   const found = selection.ok ? await openRuns(options.data, selection.value) : selection;
+  if (found.ok && found.value.length === 0) await noteUnknownNames(options);
   return found.ok ? success(found.value.map(({ runId }) => runId).reverse()) : found;
 }

@@ -59,6 +59,13 @@ it('refuses a filter that cannot apply, and a run of another tenant, before it a
     });
 });
 
+it('says so if a filter names a tenant or a workflow that no run has', async () => {
+  const { stderr } = await runs('retry --since 1h --tenant amce --workflow confirm');
+  expect(stderr).toContain('No stored run has --tenant amce.');
+  expect(stderr).not.toContain('--workflow');
+  expect((await runs('upgrade --workflow hodl')).stderr).toContain('has --workflow hodl.');
+});
+
 it('retries only the runs that every filter selects, and no more than the limit', async () => {
   expect(await actedOn('retry --since 1h --min-duration 1h')).toEqual([]);
   expect(await actedOn('retry --since 1h --skill other')).toEqual([]);
