@@ -10,7 +10,7 @@ import { type Caller, hasRole } from './api-keys.ts';
 import { type Operation, operation, type Session } from './operation.ts';
 import { withStartAdvice } from './repeat-advice.ts';
 import { RunSummarySchema } from './run-views.ts';
-import { nameOf, refuseUnlisted } from './tenant-runs.ts';
+import { nameOf, refuseUnlisted, runIdFor, tenantRun } from './tenant-runs.ts';
 import { askTriggers, changeTriggers, NextPageSchema } from './triggers.ts';
 
 const time = Type.String({ format: 'date-time' });
@@ -134,14 +134,22 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
     summary,
     body: Type.Object({}, closed),
     answer: ScheduleStatusSchema,
+    ...(action === 'run' && { takesIdempotencyKey: true }),
     handle: async (request) => {
-      const { caller, node, name, quotas } = request;
+      const { caller, node, name, quotas, idempotencyKey } = request;
       const found = await findSchedule(request, name);
       if (!found.ok) return found;
       const schedule = found.value;
       const permitted = await request.permit(schedule.definition ? '' : name);
       if (!permitted.ok) return permitted;
-      const runId = newRunId(realPorts.random);
+      const hasKey = action === 'run' && idempotencyKey !== undefined;
+      // The key of a start has no line break, so it cannot name the same run.
+      const runId = hasKey
+        ? runIdFor(caller, `schedule\n${name}\n${idempotencyKey}`)
+        : newRunId(realPorts.random);
+      // A repeat starts nothing, so the quotas do not apply and the schedule keeps its last run.
+      if (hasKey && (await tenantRun(request, runId)).ok)
+        return success(statusOf(schedule, caller));
       const post = (): Promise<Result<AnyScheduleView>> => {
         const own = { tenant: caller.tenant, id: name };
         if (schedule.definition)
@@ -162,7 +170,7 @@ const scheduleAction = (action: 'pause' | 'resume' | 'run', summary: string): Op
           )
         : post());
       if (done.ok) return success(statusOf(done.value, caller));
-      return action === 'run' ? withStartAdvice({}, done.error, runId) : done;
+      return action === 'run' ? withStartAdvice(request, done.error, runId) : done;
     },
   });
 

@@ -31,6 +31,7 @@ import {
 } from '../shared/output.ts';
 import { remoteOf } from '../shared/remote.ts';
 import { printTable, timedLine } from '../shared/table.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 import { userName } from '../shared/user-name.ts';
 import type { ChaosOptions, ChaosStopOptions } from './options.ts';
 import { BLOCKED_NOTE, confirm, NOW_BLOCKED_NOTE, showSchedule, stopOnSignal } from './preview.ts';
@@ -72,6 +73,8 @@ export async function chaosListCommand({ json }: GlobalOptions): Promise<number>
 }
 
 export async function chaosRunCommand(profile: string, options: ChaosOptions): Promise<number> {
+  const workload = { run: '--run', input: '--input', expect: '--expect' };
+  if (options.rate === 0) warnIfTyped(options, workload, 'with --rate 0, which starts no runs');
   const remote = remoteOf();
   if (remote) return runRemotely(remote, profile, options);
   const { json, for: forMs, rate } = options;

@@ -18,6 +18,7 @@ import {
   readBackupKey,
 } from '../../ops/index.ts';
 import { groupDirOf, readLastStart } from '../../runtime/data-directory/index.ts';
+import { settingFlags } from '../shared/flags.ts';
 import {
   type GlobalOptions,
   printJson,
@@ -26,6 +27,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { abortOnStopSignal } from '../shared/stop-signals.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 import { openBlobObjects } from './backup-blobs.ts';
 import { nodeAccess } from './backup-directory.ts';
 import { noteBackup } from './backup-record.ts';
@@ -68,6 +70,11 @@ export async function backupCommand(target: string, options: BackupOptions): Pro
       failure('ARGUMENT_INVALID', { argument: '--data', found, expected }).error,
       json,
     );
+  }
+  if (!source) {
+    const flags = settingFlags('cluster', 'nats', 'natsCreds', 'natsCa');
+    const managed = `because ${data} contains the data of its own NATS server`;
+    warnIfTyped(options, flags, isManaged ? managed : 'without --nats');
   }
   const [stop, printProgress] = [abortOnStopSignal(), progressPrinter()];
   await using cleanup = new AsyncDisposableStack();

@@ -26,7 +26,8 @@ export function addClusterCommands(program: CliCommand): void {
     .option('-f, --file <cluster.yaml>', 'start the node groups defined in this file')
     .option('--take-over', 'adopt the running nodes from their current supervisor')
     .option('--reset-rules', 'discard rule flags remembered from the last start')
-    .formerly('--forget-rules');
+    .formerly('--forget-rules')
+    .notWith('--file', ['--reset-rules'], 'warn');
   addHttpFlags(up);
   addSettings(up, ...ALL_SETTINGS).handle(async (options: UpOptions) =>
     (await import('./up.ts')).upCommand(options),

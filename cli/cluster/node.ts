@@ -21,7 +21,7 @@ import {
   startGatewayProcess,
 } from '../gateway/gateway-process.ts';
 import type { HttpFlags } from '../gateway/http-flags.ts';
-import { settingsAmong } from '../shared/flags.ts';
+import { settingFlags, settingsAmong } from '../shared/flags.ts';
 import { SHORT_GRACE, startLocalNode } from '../shared/local-node.ts';
 import {
   type GlobalOptions,
@@ -31,6 +31,8 @@ import {
   printNote,
   reportError,
 } from '../shared/output.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
+import { warnOfJoinSettings } from './unused-settings.ts';
 
 export interface NodeCommandOptions extends GlobalOptions, Settings, HttpFlags {
   readonly supervised?: boolean;
@@ -57,6 +59,10 @@ export async function nodeCommand(options: NodeCommandOptions): Promise<number> 
   const http: HttpFlags = link ? {} : options;
   const checked = checkHttpFlags(http);
   if (!checked.ok) return fail(checked.error);
+  if (!link) {
+    warnOfJoinSettings(options, options);
+    warnIfTyped(options, settingFlags('unsupervised'), 'outside a node group');
+  }
   // The supervisor gets the cause. The node's log has the details.
   process.on('uncaughtExceptionMonitor', (thrown) => {
     if (!isContained()) link?.send({ kind: 'failed', error: errorOf(thrown) });

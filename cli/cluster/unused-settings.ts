@@ -1,7 +1,9 @@
-/** Finds the typed settings that a single node of `skein up` would not use. */
+/** Finds the typed settings that a node or a group would not use. */
+
 import { flagOf, type SettingName, type Settings } from '../../contracts/index.ts';
 import { membershipOf } from '../../runtime/index.ts';
-import { settingsAmong } from '../shared/flags.ts';
+import { settingFlags, settingsAmong } from '../shared/flags.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 import type { UpOptions } from './up-options.ts';
 
 /** `--stream-storage` also limits the blob store of a node outside a cluster. */
@@ -24,4 +26,11 @@ export function unusedSettings(options: UpOptions, isMember: boolean): readonly 
     const missing = missingFor(name);
     return missing === undefined ? [] : `${flagOf(name)} has no effect without ${missing}`;
   });
+}
+
+/** Warns of the typed settings that a member's way of joining its cluster does not use. */
+export function warnOfJoinSettings(options: UpOptions, { nats, join }: Settings): void {
+  if ((nats ?? join) !== undefined)
+    warnIfTyped(options, settingFlags('natsSync'), 'on a NATS server that Skein does not start');
+  if (join === undefined) warnIfTyped(options, settingFlags('shareDevice'), 'without --join');
 }

@@ -51,6 +51,7 @@ import { printTable } from '../shared/table.ts';
 import { Timeline } from '../shared/timeline.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
 import { startChecks } from './startup-checks.ts';
+import { warnOfJoinSettings } from './unused-settings.ts';
 import type { UpOptions } from './up-options.ts';
 
 type GroupPlan = Pick<StartGroupOptions, 'settings' | 'nodes' | 'file'>;
@@ -65,6 +66,7 @@ export async function upGroupCommand(
 ): Promise<number> {
   const plan = await planOf(options, kept, VERSION);
   if (!plan.ok) return reportError(plan.error, options.json);
+  warnOfJoinSettings(options, plan.value.settings ?? {});
   const taken = await new ControlClient(options.data).get<{ readonly pid: number }>('/v1/status');
   const pidFile = join(options.data, SUPERVISOR_FILE);
   if (taken.ok) {

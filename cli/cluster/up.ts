@@ -26,9 +26,10 @@ import { green, printJson, printLine, printNote, reportError } from '../shared/o
 import { asJson } from '../shared/report.ts';
 import { groupFlags } from '../shared/temporary-node.ts';
 import { Timeline } from '../shared/timeline.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 import { startFeatureMonitors } from './feature-monitors.ts';
 import { startChecks } from './startup-checks.ts';
-import { unusedSettings } from './unused-settings.ts';
+import { unusedSettings, warnOfJoinSettings } from './unused-settings.ts';
 import { upGroupCommand } from './up-group.ts';
 import type { UpOptions } from './up-options.ts';
 
@@ -105,6 +106,8 @@ export async function upCommand(given: UpOptions): Promise<number> {
     [cluster, nats, directHost, join, joinSecret, joinSecretFile, trustedKeys].some(Boolean) ||
     isInCluster(options.data);
   for (const problem of unusedSettings(options, isMember)) printNote(`warning: ${problem}`);
+  if (isMember) warnOfJoinSettings(options, settings);
+  warnIfTyped(options, { takeOver: '--take-over' }, 'without --nodes or --file');
   const timeline = new Timeline('up', options);
   const started = await startLocalNode({
     dataDir: options.data,

@@ -21,5 +21,6 @@ export function addDemoCommand(program: CliCommand): void {
         'show paid workers, a cheater, an evolving skill and a peer cluster, in a temporary folder',
       ).conflicts('nodes'),
     )
+    .notWith('--network', ['--data'], 'warn')
     .handle(async (options: DemoOptions) => (await import('./demo.ts')).demoCommand(options));
 }

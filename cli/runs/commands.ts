@@ -306,16 +306,18 @@ function addSchedules(program: CliCommand): void {
     (await commands()).schedulesCommand(options),
   );
   const actions = {
-    run: 'Trigger a schedule now',
-    pause: 'Pause a schedule',
-    resume: 'Resume a paused schedule',
+    run: 'Trigger a configured schedule now',
+    pause: 'Pause a configured schedule',
+    resume: 'Resume a configured schedule',
   };
   for (const [action, description] of Object.entries(actions))
     schedules
       .add(action, description)
       .example(`skein schedules ${action} nightly`)
-      .argument('<name>', 'schedule name')
-      .inherits('--tenant')
+      .argument(
+        '<name>',
+        'schedule name; for one that a tenant has set, use the HTTP API or the console',
+      )
       .handle(async (options: SchedulesOptions, name: string) =>
         (await commands()).scheduleActionCommand(action as keyof typeof actions, name, options),
       );

@@ -108,14 +108,8 @@ const shortRowsOf = (view: ScheduleView): readonly Row[] =>
 export async function scheduleActionCommand(
   action: 'run' | 'pause' | 'resume',
   name: string,
-  { data, json, tenant }: SchedulesOptions,
+  { data, json }: GlobalOptions,
 ): Promise<number> {
-  // Ignoring the flag would act on a configured schedule of the same name.
-  if (tenant !== undefined) {
-    const expected = `none: to ${action} a schedule that a tenant has set, use the HTTP API or the console`;
-    const refused = failure('ARGUMENT_INVALID', { argument: '--tenant', found: tenant, expected });
-    return reportError(refused.error, json);
-  }
   const path = `/v1/schedules/${encodeURIComponent(name)}`;
   const view = await clientOf(data).post<ScheduleView>(path, { wish: action, by: userName() });
   if (!view.ok) return reportError(view.error, json);

@@ -138,6 +138,10 @@ export function addSettings<C extends Command>(
 export const RULES = settingNames('rules');
 export const ALL_SETTINGS = settingNames('rules', 'node', 'cluster', 'start');
 
+/** Returns the flag of each setting, by the setting's name. */
+export const settingFlags = (...names: readonly kinds.SettingName[]): Record<string, string> =>
+  Object.fromEntries(names.map((name) => [name, kinds.flagOf(name)]));
+
 /** Picks the node settings out of a command's options. */
 export const settingsAmong = (options: object): kinds.Settings =>
   kinds.settingsOf(options, 'rules', 'node', 'cluster', 'start');

@@ -32,7 +32,7 @@ export class DevNode {
   readonly secretsFile: string;
   readonly #options: GlobalOptions & Settings;
   #data: string;
-  #close: () => Promise<void> = async () => undefined;
+  #close: (() => Promise<void>) | undefined;
 
   constructor(options: GlobalOptions & Settings) {
     this.#options = options;
@@ -47,8 +47,13 @@ export class DevNode {
     return clientOf(this.#data);
   }
 
-  close(): Promise<void> {
-    return this.#close();
+  /** Whether this command has started the node, which then follows the command's flags. */
+  get isOwn(): boolean {
+    return this.#close !== undefined;
+  }
+
+  async close(): Promise<void> {
+    await this.#close?.();
   }
 
   /**

@@ -17,6 +17,7 @@ import { readManifest } from '../../skills/index.ts';
 import { testSkillFolder, watchFolder } from '../authoring/index.ts';
 import { progressPrinter } from '../runs/progress.ts';
 import { withWorkflowGrants } from '../runs/run.ts';
+import { RULES, settingFlags } from '../shared/flags.ts';
 import { readInput } from '../shared/input.ts';
 import {
   bold,
@@ -30,6 +31,7 @@ import {
   reportError,
 } from '../shared/output.ts';
 import { abortOnStopSignal } from '../shared/stop-signals.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 import { grantsFor } from './consent.ts';
 import { DevNode } from './dev-node.ts';
 import { printReport } from './testing.ts';
@@ -53,6 +55,10 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   const node = new DevNode(options);
   const ready = await node.ensure();
   if (!ready.ok) return reportError(ready.error, options.json);
+  if (!node.isOwn)
+    warnIfTyped(options, settingFlags(...RULES), 'on a running node, which uses its own settings');
+  if (first.ok && first.value.input === false)
+    warnIfTyped(options, { input: '--input' }, 'on an actor; to call it, use skein actors ask');
   const ended = abortOnStopSignal();
   if (!options.json)
     printNote(

@@ -10,6 +10,7 @@ import { type CheckReport, runDoctor } from '../../ops/index.ts';
 import { inspectNodeKey, nodeDirsIn } from '../../runtime/data-directory/index.ts';
 import type { ProbeResult } from '../../runtime/index.ts';
 import { silentLog } from '../../telemetry/index.ts';
+import { settingFlags } from '../shared/flags.ts';
 import {
   bold,
   dim,
@@ -24,6 +25,7 @@ import {
 import { asJson, type Step, saveReport, timed } from '../shared/report.ts';
 import { findRunning, type Running, unresponsiveError } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
+import { warnIfTyped } from '../shared/unused-flags.ts';
 
 export interface DoctorCommandOptions extends GlobalOptions {
   readonly nats?: string;
@@ -63,6 +65,7 @@ export async function doctorCommand(options: DoctorCommandOptions): Promise<numb
     return reportError(failure('ARGUMENT_INVALID', details).error, json);
   }
   const access = accessOf(options, running ?? storedNatsSettings(kept), kept);
+  if (!access) warnIfTyped(options, settingFlags('natsCreds', 'natsCa'), 'without --nats');
   const asked = await Promise.all(
     (running?.group ?? []).map(async ({ name, dataDir: own }) => {
       const status = (await findRunning(own))?.status;

@@ -18,6 +18,7 @@ import {
 } from '../../../cli/shared/output.ts';
 import { onStopSignal } from '../../../cli/shared/stop-signals.ts';
 import { Timeline } from '../../../cli/shared/timeline.ts';
+import { warnIfTyped } from '../../../cli/shared/unused-flags.ts';
 import { failure, type Result, reasonOf, sleep, success } from '../../../contracts/index.ts';
 import { realPorts, runProgram } from '../../../host/index.ts';
 import { packageFile, VERSION } from '../../../host/package-file.ts';
@@ -107,6 +108,7 @@ export async function upgradeCommand(
   if (!running.ok && (isGroupAway || running.error.code !== 'NODE_UNREACHABLE'))
     return reportError(running.error, json);
   const before = running.ok ? running.value.release : undefined;
+  if (!before) warnIfTyped(options, { timeout: '--timeout' }, 'without a running node group');
   const wanted = targetRelease(release, { ...own.value, now: before?.version ?? VERSION }, options);
   if (!wanted.ok) return reportError(wanted.error, json);
   const { version, folder } = wanted.value;

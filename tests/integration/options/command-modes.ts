@@ -1,5 +1,5 @@
 /**
- * The modes of every command, and a value for every flag. A line that starts with `!` would change the
+ * The modes of the commands that are not in `job-modes.ts`, and a value for every flag. A line that starts with `!` would change the
  * node, which therefore does not get its requests. Words in capitals stand for IDs and files.
  */
 export const MODES = `
@@ -175,9 +175,6 @@ export const VALUES = {
   '--wait': '7s',
 };
 
-/** These flags only waive a prompt, a check or some output, so they do nothing where there is none. */
-export const WAIVERS = ['--yes', '--force', '--quiet'];
-
 /** The flags whose effect needs a situation that a mode does not create, each with that situation. */
 export const NOT_SHOWN: Record<string, Record<string, string>> = {
   'run hello --each INPUTS': { '--detach': 'none: --each implies it' },
@@ -200,38 +197,3 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   'halt --list': { '--timeout': 'a node that hangs' },
   'sim --seeds 1 --nodes 1 --for 2s': { '--fail-fast': 'a seed that fails' },
 };
-
-/**
- * The commands without a mode. They run until they are stopped, need another installation or cluster,
- * or read a terminal. Their own tests cover their flags, and their parents' flags are refused like any other.
- */
-export const NOT_SWEPT = [
-  'create',
-  'dev',
-  'skills test',
-  'skills import',
-  'skills evolve',
-  'up',
-  'node',
-  'invite',
-  'members remove',
-  'join-secret',
-  'join-secret rotate',
-  'backup',
-  'accept-loss',
-  'secrets set',
-  'secrets remove',
-  'serve',
-  'keys create',
-  'chaos run',
-  'sim shrink',
-  'doctor',
-  'drill',
-  'demo',
-  'accounts check',
-  'dispute dismiss',
-  'worker',
-  'peers init',
-  'self verify',
-  'upgrade',
-];

@@ -1,6 +1,5 @@
 /** Finds out whether an option has an effect, by observing one command or request with and without it. */
 
-import { vi } from 'vitest';
 import { ControlClient } from '../../../api/control/client.ts';
 import { failure } from '../../../contracts/index.ts';
 
@@ -10,9 +9,9 @@ const GENERATED = [
   /\d{4}-?\d\d-?\d\d[T -]?\d\d[:-]?\d\d([:-]?\d\d)?([.-]\d+)?Z?/g,
   /\d\d:\d\d:\d\d(\.\d+)?/g,
 ];
-const withoutGenerated = (text: string): string =>
+export const withoutGenerated = (text: string): string =>
   GENERATED.reduce((rest, pattern) => rest.replace(pattern, '*'), text);
-const withoutNumbers = (text: string): string =>
+export const withoutNumbers = (text: string): string =>
   withoutGenerated(text)
     .replace(/[\d.]+(e-\d+)? ?(ms|µs|s|[kKMG]i?B)?/g, '0')
     .replace(/ +/g, ' ');
@@ -48,22 +47,17 @@ const isQuestion = (path: string, body): boolean =>
  */
 export function watchChanges() {
   const watch = { changes: [], isBlocking: false };
-  const spies = (['post', 'postFrequent', 'lines'] as const).map((method) => {
-    const original = ControlClient.prototype[method];
-    return vi.spyOn(ControlClient.prototype, method).mockImplementation(function (
-      path,
-      body,
-      ...rest
-    ) {
+  const { prototype } = ControlClient;
+  const { post, postFrequent, lines } = prototype;
+  const originals = { post, postFrequent, lines };
+  for (const [method, original] of Object.entries(originals))
+    prototype[method] = function (path, body, ...rest) {
       if (isQuestion(path, body)) return original.call(this, path, body, ...rest);
       watch.changes.push([path, body]);
       return watch.isBlocking
         ? Promise.resolve(failure('POLICY_DENIED', { reason: 'the test blocks changes' }))
         : original.call(this, path, body, ...rest);
-    });
-  });
-  const restore = (): void => {
-    for (const spy of spies) spy.mockRestore();
-  };
+    };
+  const restore = (): void => void Object.assign(prototype, originals);
   return Object.assign(watch, { restore });
 }

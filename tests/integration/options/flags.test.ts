@@ -5,47 +5,35 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { unusedSettings } from '../../../cli/cluster/unused-settings.ts';
-import { buildProgram } from '../../../cli/commands.ts';
-import { lineageOf } from '../../../cli/shared/flag-rules.ts';
 import { root } from '../../../dev/run.ts';
 import { skeinInProcess } from '../../support/in-process-command.ts';
 import { NIGHTLY } from '../../support/tiers.ts';
 import { withNats } from '../../support/with-nats.ts';
-import { MODES, NOT_SHOWN, NOT_SWEPT, VALUES, WAIVERS } from './command-modes.ts';
+import { MODES, NOT_SHOWN, VALUES } from './command-modes.ts';
+import { commandOf, flagsOf, pathOf, program, SKIPPED } from './command-tree.ts';
 import { hasEffect, watchChanges } from './effects.ts';
+import { JOB_MODES } from './job-modes.ts';
 import { startWorld } from './world.ts';
 
-const program = await buildProgram();
-/** These choose the node, print the version, or keep a command running. */
-const SKIPPED = ['--version', '--data', '--url', '--key-file', '--watch', '--follow', '--inspect'];
-
-const commandOf = (words: readonly string[], parent = program) => {
-  const named = parent.commands.find((each) => each.name() === words[0]);
-  return named ? commandOf(words.slice(1), named) : parent;
-};
-const pathOf = (command): string =>
-  lineageOf(command)
-    .map((each) => each.name())
-    .reverse()
-    .slice(1)
-    .join(' ');
-
-it('has a mode for every command that takes flags, or names it as left out', () => {
+it('has a mode for every command that takes flags', () => {
   const all = (command) => [command, ...command.commands.flatMap(all)];
-  const swept = MODES.map((mode) => commandOf(mode.replace('! ', '').split(' ')));
+  const swept = [...MODES, ...JOB_MODES].map((mode) =>
+    commandOf(mode.replace('! ', '').split(' ')),
+  );
   const hasFlags = (command) =>
     command.inheritedFlags.length > 0 ||
     command.options.some(({ long }) => !SKIPPED.includes(long));
   const others = all(program).filter(
     (each) => each.parent && hasFlags(each) && !swept.includes(each),
   );
-  expect(others.map(pathOf)).toEqual(NOT_SWEPT);
+  expect(others.map(pathOf)).toEqual([]);
 });
 
 it.each([
   ['audit --report --tenant acme', '--tenant has no effect with --report'],
   ['run hello --detach --policy strict.cedar', '--policy has no effect with --detach'],
   ['sim replay 1 --twice', "--twice has no effect on 'skein sim replay'"],
+  ['schedules pause nightly --tenant acme', "--tenant has no effect on 'skein schedules pause'"],
   ['memory --limit 1', "--limit has no effect without the argument 'agent'"],
   ['halt --tenant acme --tenant globex', 'This filter takes one value'],
 ])('refuses skein %s', async (line, reason) => {
@@ -150,10 +138,8 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
       const command = commandOf(words);
       expect(await observe(words)).not.toMatch(/^\[\{"code":[23]/);
       const ignored = [];
-      const seen = new Set([...SKIPPED, ...WAIVERS, ...Object.keys(NOT_SHOWN[mode] ?? {})]);
-      for (const { long, hidden, required } of lineageOf(command).flatMap((each) => each.options)) {
-        if (hidden || seen.has(long) || words.includes(long)) continue;
-        seen.add(long);
+      for (const { long, required } of flagsOf(command)) {
+        if (words.includes(long) || NOT_SHOWN[mode]?.[long]) continue;
         const value = VALUES[`${pathOf(command)} ${long}`] ?? VALUES[long] ?? '17';
         const flagged = [...words, long, ...(required ? [value] : [])];
         const isEffective = await hasEffect(

@@ -28,6 +28,18 @@ export const requestsFor = ({ ids }) => ({
   applyConfig: { body: { items: { tenants: 'tenants: {}' } } },
   listClusterLogs: {},
   checkExperiment: { body: { plan: 'slow-disks', seed: 7 } },
+  completeChat: {
+    body: {
+      model: 'small',
+      messages: [{ role: 'user', content: 'Hello.' }],
+      tools: [{ type: 'function', function: { name: 'charge' } }],
+    },
+  },
+  createResponse: {
+    body: { model: 'small', input: 'Hello.', tools: [{ type: 'function', name: 'charge' }] },
+  },
+  embedTexts: { body: { model: 'vectors', input: 'Hello.' }, isBlocked: false },
+  beginExperiment: { body: { plan: 'slow-disks', seed: 7 } },
   setTenant: { body: {} },
   createDeployment: {
     body: {
@@ -70,6 +82,15 @@ export const VALUES = {
   trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
   until: '2001-01-01T00:00:00Z',
   version: '000000000000',
+  'beginExperiment skill': 'remember',
+  'completeChat metadata': { team: 'none' },
+  'completeChat response_format': { type: 'json_object' },
+  'completeChat tool_choice': 'none',
+  'createResponse metadata': { team: 'none' },
+  'createResponse reasoning': { effort: 'low' },
+  'createResponse text': { verbosity: 'low' },
+  'createResponse tool_choice': 'none',
+  'embedTexts encoding_format': 'base64',
   'forecastPlan input': [1, 2],
   'getRunStatistics labels': ['team=none'],
   'listRuns labels': ['team=none'],
@@ -92,8 +113,10 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   },
   subscribeToActor: { token: 'a request without a key' },
   readRunStream: { token: 'a request without a key' },
+  completeChat: { stream_options: 'a response that is streamed' },
+  createResponse: {
+    store: 'none: a response is always stored, as its run',
+    stream_options: 'none: it only switches off a padding that Skein never adds',
+  },
   createKey: { forMs: 'using the key', serves: 'using the key' },
 };
-
-/** An experiment is not repeatable while it lasts, and the model routes pass their fields on to a provider. */
-export const NOT_SWEPT = ['beginExperiment', 'completeChat', 'createResponse', 'embedTexts'];

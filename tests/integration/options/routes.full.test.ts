@@ -3,8 +3,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { operationsWith } from '../../../api/http/operations.ts';
 import { extensions, requestViolations } from '../../support/openapi.ts';
 import { withNats } from '../../support/with-nats.ts';
+import { type DryRunProcess, startDryRun } from './dry-run/process.ts';
 import { hasEffect, watchChanges } from './effects.ts';
-import { NOT_SHOWN, NOT_SWEPT, requestsFor, VALUES } from './route-requests.ts';
+import { NOT_SHOWN, requestsFor, VALUES } from './route-requests.ts';
 import { startWorld } from './world.ts';
 
 const optionalIn = (schema, place: string) =>
@@ -15,7 +16,7 @@ const optionsOf = ({ query, body }) => [
   ...optionalIn(query, 'parameters'),
   ...optionalIn(body, 'body'),
 ];
-const operations = operationsWith(extensions).filter(({ id }) => !NOT_SWEPT.includes(id));
+const operations = operationsWith(extensions);
 
 /** Returns the values to try for a schema. One of them must have an effect. */
 function samplesOf(type): unknown[] {
@@ -29,12 +30,15 @@ function samplesOf(type): unknown[] {
 withNats.describe('on a node with some of everything', () => {
   let world: Awaited<ReturnType<typeof startWorld>>;
   let watch: ReturnType<typeof watchChanges>;
+  let dryGateway: DryRunProcess;
   beforeAll(async () => {
     world = await startWorld();
     watch = watchChanges();
+    dryGateway = startDryRun('gateway', world.node.dataDir);
   }, 300_000);
   afterAll(async () => {
     watch?.restore();
+    await dryGateway?.close();
     await world?.node[Symbol.asyncDispose]();
   });
 
@@ -48,6 +52,9 @@ withNats.describe('on a node with some of everything', () => {
     watch.isBlocking = isBlocked;
     /** A filter must change the response, because the node could ignore what the gateway passes on. */
     const observe = async (request): Promise<string> => {
+      // A real experiment cannot be repeated while it lasts.
+      if (id === 'beginExperiment')
+        return dryGateway.ask({ key: world.node.apiKeys.admin, body: request.body });
       watch.changes = [];
       const { status, response } = await world.api.send(id, request);
       return JSON.stringify([status, response, method === 'POST' && watch.changes]);
@@ -69,6 +76,30 @@ withNats.describe('on a node with some of everything', () => {
       if (!isEffective) ignored.push(name);
     }
     expect(ignored).toEqual([]);
+  });
+
+  it.each([
+    ['configured', 'greeting'],
+    ['set by a tenant', 'own'],
+  ])('starts one run for each Idempotency-Key of a schedule that is %s', async (_, id) => {
+    watch.isBlocking = false;
+    const body = { workflow: 'hello', input: { name: 'Ada' }, cron: '0 2 29 2 *' };
+    await world.api.prepare('setSchedule', { parameters: { id: 'own' }, body });
+    const runs = async (): Promise<string[]> => {
+      const parameters = { label: `schedule=${id}` };
+      return (await world.api.prepare('listRuns', { parameters })).runs.map((run) => run.id);
+    };
+    const trigger = async (key: string): Promise<string> => {
+      const request = { parameters: { id }, body: {}, headers: { 'idempotency-key': key } };
+      return (await world.api.prepare('runSchedule', request)).last.run;
+    };
+    const before = await runs();
+    const [first, concurrent] = await Promise.all([trigger('monday'), trigger('monday')]);
+    expect(concurrent).toBe(first);
+    const second = await trigger('tuesday');
+    expect(second).not.toBe(first);
+    expect(await trigger('monday')).toBe(second);
+    expect((await runs()).toSorted()).toEqual([...before, first, second].toSorted());
   });
 
   it.each(operations.filter(({ method, body }) => method === 'POST' && !body))(
