@@ -18,7 +18,9 @@ export const jetStreamCheck: Check = {
     if (!probed.ok)
       return fail(
         `the JetStream test failed: ${(probed.error.details as { reason: string }).reason}`,
-        "Check the server's log. The account may lack JetStream, storage space or permission to create streams.",
+        'hasNoLeader' in probed.error.details
+          ? 'JetStream has no leader. Check that a majority of the NATS servers is running, and that they reach each other.'
+          : "Check the server's log. The account may lack JetStream, storage space or permission to create streams.",
       );
     context.probed = probed.value;
     return ok(

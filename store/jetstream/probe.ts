@@ -3,6 +3,7 @@
  * reads it, and checks that a stale write is rejected.
  */
 import { DiscardPolicy, jetstream, jetstreamManager, StorageType } from '@nats-io/jetstream';
+import { delay } from '@nats-io/transport-node';
 import {
   BUCKETS,
   type Clock,
@@ -10,11 +11,12 @@ import {
   type Result,
   reasonOf,
   success,
+  withDetails,
 } from '../../contracts/index.ts';
 import type { Nats } from '../../transport/index.ts';
 import { writeIfLast } from './conditional-write.ts';
 import { retryingDuringReloads } from './reloads.ts';
-import { ensureStream, findStream } from './streams.ts';
+import { ensureStream, findStream, isElection } from './streams.ts';
 
 export interface JetStreamProbe {
   readonly nats: Nats;
@@ -36,9 +38,27 @@ export interface JetStreamProbeResult {
 
 const BUCKET_BYTES = 64 * 1024;
 const TRIES = 5;
+/** An election takes up to 9 s. After a longer time, the servers probably have no majority. */
+const ELECTION_MS = 10_000;
+const RETRY_MS = 250;
 
-/** Runs the probe. Fails with NATS_FAILED, naming the step that failed. */
+/**
+ * Runs the probe, and waits for one leader election. Fails with NATS_FAILED, naming the step that
+ * failed. The details have `hasNoLeader` if the servers have elected none by then.
+ */
 export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetStreamProbeResult>> {
+  const { tag, clock } = probe;
+  const untilMs = clock.monotonicMs() + ELECTION_MS;
+  for (let attempt = 1; ; attempt++) {
+    const isLast = clock.monotonicMs() >= untilMs;
+    // Each attempt has its own key, because an unanswered write may have been stored.
+    const probed = await probeOnce({ ...probe, tag: `${tag}-${attempt}` });
+    if (probed.ok || !('hasNoLeader' in probed.error.details) || isLast) return probed;
+    await delay(RETRY_MS);
+  }
+}
+
+async function probeOnce(probe: JetStreamProbe): Promise<Result<JetStreamProbeResult>> {
   const { nats, cluster, tag, clock, timeoutMs = 3_000 } = probe;
   const bucket = `SKEIN_${cluster}_${BUCKETS.probe}`;
   const stream = `KV_${bucket}`;
@@ -50,7 +70,7 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
     const jsm = await jetstreamManager(connection, { timeout: timeoutMs, checkAPI: false });
     await jsm.getAccountInfo();
     step = 'creating a bucket';
-    // This fails at once if the bucket has no leader, for which `ensureStream` would wait.
+    // This fails at once if the bucket has no leader, for which `ensureStream` would wait much longer.
     await findStream(jsm, stream);
     const bounds = {
       name: stream,
@@ -81,7 +101,10 @@ export async function probeJetStream(probe: JetStreamProbe): Promise<Result<JetS
       return refuse('the server accepted a write with a stale revision');
     return success(best);
   } catch (thrown) {
-    return refuse(`${step}: ${reasonOf(thrown)}`);
+    const refused = refuse(`${step}: ${reasonOf(thrown)}`);
+    // A single server holds no elections.
+    const hasNoLeader = Boolean(nats.connection.info?.cluster) && isElection(thrown);
+    return hasNoLeader ? withDetails(refused.error, { hasNoLeader }) : refused;
   }
 }
 

@@ -23,9 +23,11 @@ import {
 } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { jetStreamIn, LOCALHOST, startExternalNats, TLS } from '../../support/external-nats.ts';
+import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { refusingHost } from '../../support/own-addresses.ts';
 import { startSlowReader } from '../../support/slow-reader.ts';
 import { recordingLog } from '../../support/systems.ts';
+import { NIGHTLY } from '../../support/tiers.ts';
 import { until } from '../../support/until.ts';
 import { withNats } from '../../support/with-nats.ts';
 
@@ -138,6 +140,26 @@ describe('the doctor finds the failing layer', () => {
     const diagnosis = await diagnose({ access: await server(() => []) });
     expect(diagnosis).toMatchObject({ failing: { layer: 'jetstream' }, exitCode: 1 });
   });
+
+  withNats.it(
+    'jetstream: without a majority, but not during an election',
+    { ...NIGHTLY, timeout: 180_000 },
+    async () => {
+      const servers = await startNatsCluster();
+      open.push(servers.close);
+      await servers.ready();
+      const access = { url: servers.urls[2] };
+      expect(verdictOf(await diagnose({ access }), 'jetstream')).toBe('ok');
+      await servers.moveLeader('KV_SKEIN_ill_DOCTOR', 0);
+      await servers.kill(0);
+      expect(verdictOf(await diagnose({ access }), 'jetstream')).toBe('ok');
+      await servers.kill(1);
+      expect((await diagnose({ access })).failing).toMatchObject({
+        layer: 'jetstream',
+        advice: expect.stringContaining('a majority of the NATS servers'),
+      });
+    },
+  );
 
   withNats.it('jetstream: enabled, but denied to this node', async () => {
     const permissions = '{ publish: { deny: ["$JS.API.STREAM.CREATE.>"] } }';
