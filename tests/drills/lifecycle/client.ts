@@ -10,6 +10,7 @@ type Subject = Pick<Request, 'kind' | 'job' | 'signal'>;
 export type Trace = (what: string, details?: unknown) => void;
 
 const READ_MS = 5_000;
+const GRANTS = { actor: { kinds: ['wallet'] } };
 
 export class Client {
   /** The jobs whose start was acknowledged, and the inboxes that have been seen. */
@@ -37,7 +38,7 @@ export class Client {
           this.started.set(subject.job, { runId: event.runId, request });
         resolve(success(event.runId));
       };
-      void node.execute(request, onEvent, left.signal).then(resolve);
+      void node.execute({ ...request, grants: GRANTS }, onEvent, left.signal).then(resolve);
       return promise.finally(() => left.abort());
     });
   }
@@ -45,10 +46,10 @@ export class Client {
   /** Addresses a job by the ID of its first run. Does nothing for a job that has not been started. */
   async control(
     subject: Subject,
-    act: (runs: SkeinNode['runs'], runId: string) => Promise<Result<unknown>>,
+    act: (runs: SkeinNode['runs'], runId: string, node: SkeinNode) => Promise<Result<unknown>>,
   ): Promise<void> {
     const { runId } = this.started.get(subject.job) ?? {};
-    if (runId) await this.#send(subject, (node) => act(node.runs, runId));
+    if (runId) await this.#send(subject, (node) => act(node.runs, runId, node));
   }
 
   /** Reads the runs that have changed, or also all unfinished ones. Returns whether it could read them all. */
@@ -75,6 +76,8 @@ export class Client {
     const { runId, state, changedAtMs } = report.run;
     const known = this.#history.reports.get(runId)?.run;
     if (known && known.changedAtMs > changedAtMs) return;
+    if (known && this.#history.reports.get(runId).input.id !== report.input.id)
+      this.#history.retire(runId);
     this.#history.reports.set(runId, report);
     if (report.input.isInbox && !report.input.round) this.started.set(report.input.id, { runId });
     if (known?.changedAtMs === changedAtMs && known.state === state) return;

@@ -9,7 +9,7 @@ const DEPTH_MAX = 2;
 export class Draws {
   workflows: WorkflowName[];
   readonly #random: Random;
-  readonly #steps: Step['kind'][];
+  #steps: Step['kind'][];
   #jobs = 0;
 
   constructor(seed: number) {
@@ -20,7 +20,14 @@ export class Draws {
       'call',
       ...this.some(['sleep', 'signal', 'child', 'parallel'] as const),
       ...this.some(this.some(['mail', 'patch', 'abort', 'timeout'] as const)),
+      ...this.some(['credit', 'spawn'] as const),
     ];
+  }
+
+  /** Leaves out the workflows and steps that need virtual actors. */
+  avoidActors(): void {
+    this.workflows = ['plain'];
+    this.#steps = this.#steps.filter((kind) => kind !== 'credit');
   }
 
   chance(probability: number): boolean {
@@ -48,9 +55,13 @@ export class Draws {
     return `j${this.between(Math.max(1, this.#jobs - 4), this.#jobs)}`;
   }
 
+  newJobId(): string {
+    return `j${++this.#jobs}`;
+  }
+
   newJob(): Job {
     return {
-      id: `j${++this.#jobs}`,
+      id: this.newJobId(),
       key: this.chance(0.85) ? 'a' : 'b',
       ...(this.chance(0.15) && { priority: 1 }),
       ...(this.chance(0.7) && { hasHandlers: true }),
@@ -70,6 +81,7 @@ export class Draws {
   #step(depth: number): Step {
     const kind = this.pick(this.#steps);
     if (kind === 'signal' || kind === 'mail' || kind === 'patch') return { kind };
+    if (kind === 'credit' || kind === 'spawn') return { kind };
     if (kind === 'abort' || kind === 'timeout') return { kind, ms: this.pick([10, 500, 3_000]) };
     if (kind === 'sleep') return { kind, ms: this.pick([500, 3_000, 3_000, 45_000]) };
     if (kind === 'parallel' && depth < DEPTH_MAX)

@@ -28,6 +28,7 @@ import { CLUSTER, type Network, nodePortsOf } from './machine.ts';
 import type { Releases } from './releases.ts';
 import { type Deployment, SCHEDULE_PERIOD_MS } from './scenario.ts';
 import type { Services } from './services.ts';
+import { wallet } from './wallet.ts';
 
 export type StartNode = (options: NodeOptions, ports: NodePorts) => Promise<SkeinNode>;
 export const startNode: StartNode = async (options, ports) =>
@@ -120,6 +121,17 @@ export class Fleet {
     this.recovered.catch(() => undefined);
   }
 
+  /** Leaves the cluster's streams without a leader. Resolves at once, like `takeDown`. */
+  async holdElection(ms: number): Promise<void> {
+    const { time, history } = this.#parts;
+    await this.recovered;
+    if (!this.#network) return;
+    const fromMs = time.clock.wallMs();
+    history.downtimes.push({ kind: 'election', fromMs, untilMs: fromMs + ms });
+    const end = this.#network.state.loseQuorum('all');
+    this.recovered = sleep(time.timers, ms).then(() => end('discard'));
+  }
+
   deployedReleases(): number[] {
     return this.replicas
       .map(({ deployment }) => deployment.release)
@@ -185,7 +197,9 @@ export class Fleet {
       sandbox: releases.sandbox,
       log: logOf(id),
     });
-    replica.node = await start(options, ports);
+    const node = await start(options, ports);
+    valueIn(await node.actors.register(wallet));
+    replica.node = node;
     if (deployment.hasInvoice)
       history.invoiceSinceMs = Math.min(history.invoiceSinceMs, time.clock.wallMs());
   }

@@ -13,7 +13,7 @@ export function generateScenario(seed: number): Scenario {
   // restart, or use flow control and schedules.
   const mayRestart = members > 0 || draws.chance(0.4);
   const hasActors = members > 0 || !mayRestart;
-  if (!hasActors) draws.workflows = ['plain'];
+  if (!hasActors) draws.avoidActors();
   const kinds = [...new Set(['start', 'wait', ...draws.some(Object.keys(OPERATIONS))])]
     .filter((kind) => mayRestart || !OPERATIONS[kind].restartsNode)
     .flatMap((kind) => Array<string>(OPERATIONS[kind].weight).fill(kind));

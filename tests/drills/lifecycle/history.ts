@@ -12,7 +12,7 @@ export interface Period {
 export interface Call extends Period {
   readonly tool: string;
   readonly path: string;
-  readonly runId: string;
+  runId: string;
   readonly idempotencyKey: string;
   readonly attempt: number;
   /** False during an outage. */
@@ -28,6 +28,10 @@ export interface Call extends Period {
   readonly inbox?: string;
   /** That run has also acknowledged a note, whose value is the path. */
   readonly hasNoted?: boolean;
+  /** The reply that the code has got from the actor. */
+  readonly balance?: number;
+  /** The job for which the code has started an independent run. */
+  readonly spawned?: string;
 }
 
 export interface Request extends Period {
@@ -42,9 +46,9 @@ export interface Request extends Period {
   readonly releases: readonly number[];
 }
 
-/** A period in which a node does not work. */
+/** A period in which a node or the cluster's storage does not work. */
 export interface Downtime extends Period {
-  readonly kind: 'crash' | 'close' | 'drain';
+  readonly kind: 'crash' | 'close' | 'drain' | 'election';
 }
 
 export type Report = RunReport & { readonly input: Job };
@@ -82,6 +86,23 @@ export class History {
 
   get runs(): Report[] {
     return [...this.reports.values()];
+  }
+
+  /** Renames a deleted run whose ID another job has taken, so that the rules can tell the two apart. */
+  retire(runId: string): void {
+    const { input } = this.reports.get(runId);
+    const alias = `${runId} of ${input.id}`;
+    const isOfJob = (path: string): boolean => rootOf(path) === rootOf(input.id);
+    const renamed = (report: Report): Report =>
+      isOfJob(report.input.id)
+        ? JSON.parse(JSON.stringify(report).replaceAll(`"${runId}"`, `"${alias}"`))
+        : report;
+    const reports = this.runs.map(renamed);
+    this.reports.clear();
+    for (const report of reports) this.reports.set(report.run.runId, report);
+    for (const [at, report] of this.failures.entries()) this.failures[at] = renamed(report);
+    for (const call of this.calls)
+      if (call.runId === runId && isOfJob(call.path)) call.runId = alias;
   }
 
   /** Returns the last run in a job's chain of continuations. */

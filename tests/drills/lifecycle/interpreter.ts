@@ -27,6 +27,13 @@ async function mail(ctx: WorkflowContext, path: string) {
   return ctx.call('record', { path, mailed: id, inbox, hasNoted });
 }
 
+/** The new run may outlive the retention of the one that starts it. */
+async function spawn(ctx: WorkflowContext, path: string) {
+  const id = `by-${path.replaceAll('/', '-')}`;
+  await ctx.runs.start('plain', { id, key: 'a', rounds: [[{ kind: 'sleep', ms: 45_000 }]] });
+  return ctx.call('record', { path, spawned: id });
+}
+
 function addHandlers(ctx: WorkflowContext, run: string): void {
   let count = 0;
   const handle = async (message: string) => {
@@ -63,6 +70,10 @@ export async function interpret(ctx: WorkflowContext, job: Job, release: number)
         return mail(ctx, path);
       case 'receive':
         return ctx.call('record', { path, message: await ctx.signal('mail') });
+      case 'credit':
+        return ctx.call('record', { path, balance: await ctx.actor('wallet', 'shared').credit() });
+      case 'spawn':
+        return spawn(ctx, path);
       case 'patch':
         return release === 2 && ctx.patched(path) && ctx.call('record', { path });
       case 'abort':

@@ -3,6 +3,7 @@ import type { Draws } from './draws.ts';
 import type { World } from './execution.ts';
 import { isOpen } from './history.ts';
 import { RELEASES } from './releases.ts';
+import { reuseId } from './reuse.ts';
 import { rootOf } from './scenario.ts';
 
 export interface OperationType<Args = object> {
@@ -67,6 +68,14 @@ export const OPERATIONS = {
           await client.start({ kind: 'repeat start', job }, request);
       }
     },
+  }),
+  'reuse ID': define({
+    weight: 3,
+    draw: (draws) => ({
+      after: draws.pick(['erasure', 'retention'] as const),
+      job: draws.newJobId(),
+    }),
+    apply: (world, { after, job }) => reuseId(world, after, job),
   }),
   signal: define({
     weight: 4,
@@ -209,6 +218,11 @@ export const OPERATIONS = {
     weight: 1,
     draw: aDowntime,
     apply: ({ fleet }, { node, ms }) => fleet.takeDown(node, 'drain', ms),
+  }),
+  election: define({
+    weight: 1,
+    draw: (draws) => ({ ms: draws.pick([4_000, 9_000]) }),
+    apply: ({ fleet }, { ms }) => fleet.holdElection(ms),
   }),
   crash: define({
     weight: 1,

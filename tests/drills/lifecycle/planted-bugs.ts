@@ -1,5 +1,5 @@
 /** For each rule, a node with a bug that violates it, and a small scenario that shows the bug. */
-import { failure, success } from '../../../contracts/index.ts';
+import { failure, success, valueIn } from '../../../contracts/index.ts';
 import type { NodeOptions, SkeinNode } from '../../../runtime/index.ts';
 import { type StartNode, startNode } from './fleet.ts';
 import type { Report } from './history.ts';
@@ -70,6 +70,13 @@ const swallowsMessages = withOptions(({ tools }) => {
   const run = (input, ctx) => (input.message ? null : tools.record.run(input, ctx));
   return { tools: { ...tools, record: { ...tools.record, run } } };
 });
+/** Runs of data format 5 have neither a nonce nor a seed, so only the run ID identifies their calls. */
+const omitsNonces: StartNode = (options, ports) =>
+  startNode(options, {
+    ...ports,
+    openStores: async (...args) =>
+      success({ ...valueIn(await ports.openStores(...args)), activeFormat: () => 5 }),
+  });
 const acknowledge = async () => success(undefined);
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
@@ -165,6 +172,10 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
   updatesAreHandled: bug(swallowsMessages, [LISTEN, UPDATE]),
   noMailIsLost: bug(swallowsMessages, [starting('plain', 1, { kind: 'mail' })]),
   noNoteIsLost: bug(swallowsMessages, [starting('plain', 1, { kind: 'mail' })]),
+  reusedIdsAreNewRuns: bug(omitsNonces, [
+    starting('plain', 1, { kind: 'credit' }, { kind: 'spawn' }),
+    { kind: 'reuse ID', after: 'erasure', job: 'j2' },
+  ]),
   schedulesWait: bug(skipsOverlaps, [{ kind: 'wait', ms: 270_000 }], { scheduledRunMs: 130_000 }),
   runsSettle: bug(
     withRuns(() => ({ resume: acknowledge })),

@@ -34,6 +34,7 @@ function definitionOf(name: WorkflowName, release: number): string {
   );
   return `export const ${name} = workflow('${name}', (ctx, job) => interpret(ctx, job, ${release}), {
       version: '${release}.0.0',
+      capabilities: { actor: { kinds: ['wallet'] } },
       priority: (job) => job.priority ?? 0,
       ${limits.join('\n')}
     });`;

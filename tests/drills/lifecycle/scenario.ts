@@ -10,12 +10,17 @@ export type Step =
   | { kind: 'signal' }
   /** `mail` sends a signal-with-start and then a signal to the tenant's inbox, which has a step `receive`. */
   | { kind: 'mail' | 'receive' }
+  /** `credit` calls an actor, and `spawn` starts an independent run. */
+  | { kind: 'credit' | 'spawn' }
   /** A call that only release 2 makes. */
   | { kind: 'patch' }
   /** A sleep that is aborted, or a child that times out. */
   | { kind: 'abort' | 'timeout'; ms: number }
   | { kind: 'child'; workflow: WorkflowName; rounds: Step[][] }
   | { kind: 'parallel'; branches: Step[][] };
+
+/** What frees the ID of a run. */
+export type Deletion = 'erasure' | 'retention';
 
 /** The input of a workflow. It continues as new after each round but the last. */
 export interface Job {
@@ -34,6 +39,8 @@ export interface Job {
   /** The job has the business key `inbox`. */
   isInbox?: boolean;
   isTimed?: boolean;
+  /** The job has the run ID and the steps of an earlier one. */
+  reuses?: { job: string; after: Deletion };
 }
 
 /** The version of the program that starts a node. */

@@ -6,6 +6,7 @@ import * as liveness from './liveness.ts';
 import * as messages from './messages.ts';
 import * as operators from './operators.ts';
 import * as outcomes from './outcomes.ts';
+import * as reusedIds from './reused-ids.ts';
 import * as schedules from './schedules.ts';
 import * as signals from './signals.ts';
 
@@ -21,6 +22,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...flowControl,
   ...signals,
   ...messages,
+  ...reusedIds,
   ...schedules,
   ...liveness,
 };
