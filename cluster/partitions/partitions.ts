@@ -74,8 +74,11 @@ const LOAD_AT_ONCE = 8;
 const LOAD_RETRY_MS = 250;
 /** How long rebalancing waits for a partition to become idle before it suspends its work. */
 const REBALANCE_WAIT_MS = 10_000;
-/** How long an outage lasts before requests fail. An election of JetStream takes several seconds. */
-const ELECTION_MS = 8_000;
+/**
+ * How long an outage lasts before requests fail. An election of JetStream takes up to 9 s. A check
+ * of the stream and a lease renewal that were sent during it may then each take 2 s to time out.
+ */
+const ELECTION_MS = 13_000;
 const RECONNECT_MS = 2_000;
 const FLUSH_MS = 2_000;
 

@@ -132,6 +132,8 @@ withNats.it(
       await untilCopies(`every stream reports that s${at} is offline`, ({ streams }) =>
         streams.every(({ current, offline }) => current === 2 && offline.includes(`s${at}`)),
       );
+      // A split vote repeats an election, which then lasts long enough for nodes to report an outage.
+      expect((await run('status', '--wait', '60s')).code).toBe(0);
       const greeted = await run('run', 'hello', '--input', '{"name":"Ada"}');
       expect(greeted.code, greeted.stderr).toBe(0);
       if (at === 0) {
@@ -143,6 +145,8 @@ withNats.it(
         expect(await doctor()).toMatchObject({ verdict: isUnsafe ? 'fail' : 'warn', found });
       }
       await servers.restart(at);
+      // About one start in 20 on a busy machine leaves nats-server 2.10.27 unable to catch up.
+      await servers.repair();
       await untilCopies(`s${at} has caught up`, ({ current }) => current === 3);
     }
   },

@@ -46,6 +46,23 @@ describe('the run lifecycle', () => {
     expect(history.requests.at(-1).error.message).toContain('superseded');
   });
 
+  it.for([1_000, 8_900])(
+    'only delays a start %i ms into the longest election of NATS',
+    async (ms) => {
+      const jobs = [{ id: 'j1', key: 'a', rounds: [] }];
+      const operations = [
+        { kind: 'wait', ms: 10_000 },
+        { kind: 'election', ms: 9_000 },
+        { kind: 'wait', ms },
+        { kind: 'start', workflow: 'plain', tenant: 'acme', jobs },
+      ];
+      const scenario = { seed: 1, members: 3, hasInvoice: true, keep: {}, operations };
+      const { history } = await execute(releases, scenario);
+      expect(history.requests).toMatchObject([{ kind: 'start', error: undefined }]);
+      expect(history.latest('j1').run.state).toBe('succeeded');
+    },
+  );
+
   it('lists the unread signals of a retried run while it is queued', async () => {
     const starting = (id: string, ...steps: Step[]) => ({
       kind: 'start',
