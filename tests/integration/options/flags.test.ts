@@ -127,6 +127,8 @@ withNats.describe('on a node with some of everything', NIGHTLY, () => {
     process.chdir(scratch);
     watch.changes = [];
     const finished = await skein(words);
+    // A value that the parser rejects would pass for a refusal of the flag.
+    expect(finished.stderr).not.toMatch(/argument '.*' is invalid/);
     return JSON.stringify([finished, fs.readdirSync(scratch), watch.changes]);
   }
 

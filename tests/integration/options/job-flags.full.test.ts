@@ -92,6 +92,17 @@ withNats.describe('with stand-ins for the jobs', () => {
     };
   }
 
+  // These flags reach a stand-in, behind which they are not used, or the sweep skips them.
+  it.each([
+    ['up --nats DEAF_NATS --nats-sync always', '--nats-sync'],
+    ['up --nodes 2 --share-device', '--share-device'],
+    ['node --share-device', '--share-device'],
+    ['chaos run slow-disks --yes --data NODE --rate 0 --expect 7', '--expect'],
+    ['demo --network --data other', '--data'],
+  ])('warns on skein %s', async (line, flag) => {
+    expect((await dryRun(line.split(' '))).output).toContain(`warning: ${flag} has no effect`);
+  });
+
   it.each(JOB_MODES)('skein %s', async (mode) => {
     const words = mode.split(' ');
     const plain = await dryRun(words);
