@@ -48,6 +48,7 @@ export {
   type TurnRunner,
 } from './durable/durable-actor-type.ts';
 export type { TurnDependencies } from './durable/execute-turn.ts';
+export { type ActorCode, convertState, describeActor } from './durable/inspect-code.ts';
 export { inspectionOfDurableActor } from './durable/inspection.ts';
 export { turnMsOf } from './durable/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './durable/read-only-turn.ts';
@@ -67,8 +68,14 @@ export {
   checkMessages,
   checkMethod,
   failureOfStopped,
+  failureOfUnfit,
   readTurnOutput,
 } from './durable/turn-output.ts';
+export type {
+  Caller as ActorCaller,
+  DurableActorTurn,
+  StoredActorState,
+} from './durable/turn-request.ts';
 export { announce } from './effects/at-most-once.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';

@@ -95,6 +95,7 @@ export { type Candidate, place, weightUnderLoad } from './placement/rendezvous.t
 export type { ActorListOptions, ActorQueries } from './virtual-actors/actor-queries.ts';
 export { snapshotActorState } from './virtual-actors/actor-record.ts';
 export type { TurnObserver, VirtualActorStatistics } from './virtual-actors/actor-statistics.ts';
+export type { Census, CensusGroup } from './virtual-actors/census.ts';
 export type { FencingToken } from './virtual-actors/fencing-token.ts';
 export type { LocalMailbox } from './virtual-actors/live-actor.ts';
 export {

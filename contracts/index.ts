@@ -15,6 +15,8 @@ export type {
 export { type Address, formatAddress, parseAddress } from './actors/address.ts';
 export type {
   ActorDeclaration,
+  ActorShape,
+  InspectionCause,
   StorageRead,
   TurnCause,
   TurnInput,
@@ -101,6 +103,8 @@ export type { Quota } from './errors/http-errors.ts';
 export { assertNever, invariant } from './errors/invariant.ts';
 export type { LedgerRule } from './errors/ledger-errors.ts';
 export {
+  awaitingCode,
+  awaitsCode,
   isInDoubt,
   isOutage,
   isOutageBeforeEffect,
@@ -325,10 +329,13 @@ export {
   type BuiltDeployment,
   DEPLOYMENT_LABEL,
   DEPLOYMENT_PART_LENGTH,
+  type DeploymentImpact,
   type DeploymentPart,
+  type DeploymentResult,
   type DeploymentSummary,
   type DeploymentVersion,
   formatDeployment,
+  IMPACT_KINDS,
   type PackageDeployment,
   parseDeployment,
   type SourceFiles,

@@ -3,7 +3,11 @@
  * only query a node need not load them.
  */
 
-export { StorageReadSchema, TurnOutputSchema } from './actors/durable-actor.ts';
+export {
+  ReportedShapeSchema,
+  StorageReadSchema,
+  TurnOutputSchema,
+} from './actors/durable-actor.ts';
 export { ActiveFaultsSchema, KillFaultSchema } from './cluster/faults.ts';
 export { AgentProfileSchema } from './config/agent-profile.ts';
 export { EffectsFileSchema } from './config/effects-file.ts';

@@ -96,13 +96,19 @@ export interface DurableActor<Kind extends string, State, Methods, Input, Events
   readonly kind: Kind;
   /** Shown by `skein skills ls`. */
   readonly description?: string;
-  /** Creates the state of a new key: a JSON object of at most 64 KiB. Default `{}`. */
+  /**
+   * Creates the state of a new key: a JSON object of at most 64 KiB. Default `{}`. An existing actor gets the fields that a
+   * later version adds here.
+   */
   readonly state?: (key: string) => State;
   /** The version of the state, an integer from 1. Raise it when the state changes shape. Default 1. */
   readonly version?: number;
   /** For each version from 2 to `version`, a function that converts the state of the version before it. */
   // biome-ignore lint/suspicious/noExplicitAny: An older state has no type in the current file.
   readonly migrations?: Readonly<Record<number, (old: any) => object | Promise<object>>>;
+  /** The reverse of the migration with the same number. After a rollback, it lets the earlier code read a migrated state. */
+  // biome-ignore lint/suspicious/noExplicitAny: Only the newest state has a type in the current file.
+  readonly downMigrations?: Readonly<Record<number, (state: any) => object | Promise<object>>>;
   /** Schemas that validate and type the input of methods, by method name. */
   readonly input?: Input;
   /** The schema of each event that the actor publishes. `typed<T>()` gives a type without validation. */
@@ -312,6 +318,7 @@ const OPTIONS: Readonly<Record<keyof AnyDurableActor, Rule>> = {
   state: FUNCTION,
   version: integer(1, 1_000_000),
   migrations: OBJECT,
+  downMigrations: OBJECT,
   input: OBJECT,
   events: OBJECT,
   methods: [
@@ -339,6 +346,7 @@ const MEMBERS: Readonly<Record<string, readonly [name: RegExp, value: Rule]>> = 
   events: [NAME, SCHEMA],
   reminders: [NAME, FUNCTION],
   migrations: [/^[1-9]\d*$/, FUNCTION],
+  downMigrations: [/^[1-9]\d*$/, FUNCTION],
 };
 
 function problemOf(definition: unknown): string | undefined {
@@ -363,6 +371,7 @@ function problemOf(definition: unknown): string | undefined {
     methods,
     readOnly = [],
     migrations = {},
+    downMigrations = {},
     version = 1,
   } = definition as Fields & AnyDurableActor;
   const stray = Object.keys(input).find((name) => !Object.hasOwn(methods, name));
@@ -372,6 +381,9 @@ function problemOf(definition: unknown): string | undefined {
   const unused = Object.keys(migrations).find((to) => Number(to) < 2 || Number(to) > version);
   if (unused !== undefined)
     return `migrations.${unused} would never run: each is named after the version that it produces, from 2 to version (${version})`;
+  const unpaired = Object.keys(downMigrations).find((from) => !Object.hasOwn(migrations, from));
+  if (unpaired !== undefined)
+    return `downMigrations.${unpaired} reverses no migration: each has the number of the migration that it reverses`;
   if (version > 1 && !Object.hasOwn(migrations, version))
     return `version is ${version}, so migrations.${version} must convert the previous state; to release changed code with the same state, raise packageVersion instead`;
   return undefined;

@@ -726,6 +726,9 @@ export interface SkillActor<
    */
   // biome-ignore lint/suspicious/noExplicitAny: An older state has no type in the current package.
   readonly migrations?: Readonly<Record<number, (old: any) => object | Promise<object>>>;
+  /** The reverse of the migration with the same number, for a state that an earlier version must read again. */
+  // biome-ignore lint/suspicious/noExplicitAny: Only the newest state has a type in the current package.
+  readonly downMigrations?: Readonly<Record<number, (state: any) => object | Promise<object>>>;
   /**
    * Converts a state that another version of the package wrote. By default it is used unchanged.
    * If the actor declares a `version`, this runs only on a state that was stored without one.

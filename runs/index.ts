@@ -26,7 +26,7 @@ export { loadOf, RunGate } from './engine/admission.ts';
 export { type NodeApprovals, restoreApprovals, runOf } from './engine/approval-waits.ts';
 export { seedAfter, taskOf } from './engine/call-identity.ts';
 export { undoName } from './engine/compensation.ts';
-export type { DeploymentLookup } from './engine/deployment-lookup.ts';
+export type { DeploymentLookup, StartRouting } from './engine/deployment-lookup.ts';
 export { findByName } from './engine/deployment-lookup.ts';
 export type { FailureRule } from './engine/failure-rules.ts';
 export { isCallFailureCode } from './engine/failure-rules.ts';

@@ -238,6 +238,7 @@ export class NodeParts {
       stopping: this.stopping.signal,
       tenants: this.tenants,
       replicas: () => this.connected.versions(),
+      usesOf: (tenant) => this.triggers.usesOf(tenant),
       searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
     });
     this.deployments = deployments;

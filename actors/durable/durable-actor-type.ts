@@ -26,12 +26,18 @@ import {
   type TurnCause,
   type TurnOutput,
 } from '../../contracts/index.ts';
-import type { StoredActorState } from './execute-turn.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
 import { type IsSharedKind, moduleKey, namesOfStored, storedName } from './stored-address.ts';
-import { failureOfStopped } from './turn-output.ts';
-import type { DurableActorTurn, EndedTurn, QueuedTurn } from './turn-request.ts';
+import { codeIdOf } from './turn-input.ts';
+import { failureOfStopped, failureOfUnfit } from './turn-output.ts';
+import type {
+  Caller,
+  DurableActorTurn,
+  EndedTurn,
+  QueuedTurn,
+  StoredActorState,
+} from './turn-request.ts';
 
 /** The envelope of every message to such an actor. The skill's own message type is inside. */
 export interface DurableActorMessage {
@@ -41,6 +47,8 @@ export interface DurableActorMessage {
   readonly callerTrace?: TraceHeaders;
   /** The address of the actor whose turn waits for the reply. Earlier releases do not send it. */
   readonly from?: string;
+  /** Set if a run or an actor makes the call. Earlier releases do not send it. */
+  readonly caller?: Caller;
 }
 
 type DurableActorHandlers = {
@@ -53,6 +61,7 @@ type DurableActorHandlers = {
 /** The virtual actor type for a package's actor. */
 export type DurableActorType = VirtualActorDefinition<StoredActorState, DurableActorHandlers>;
 
+const CLIENT: Caller = { kind: 'client' };
 const RANDOM_BYTES = 16;
 /** The pool cancels a turn whose caller has left while it waited for a sandbox. */
 const REFUSALS: ReadonlySet<string> = new Set([
@@ -100,6 +109,8 @@ export function durableActorType(
     const { skill, tenant, key } = namesOfStored(kind, ctx.key);
     const queued = (max: number) => queuedTurns(ctx, max);
     const callerTrace = message?.callerTrace;
+    // Reminders and durable messages have no caller that could leave.
+    const caller = message && ctx.messageId === undefined ? (message.caller ?? CLIENT) : undefined;
     const ended = await run(
       {
         skill,
@@ -114,8 +125,8 @@ export function durableActorType(
         committed,
         message,
         queued,
-        // Reminders and durable messages have no caller that could leave.
-        startByMs: message && ctx.messageId === undefined ? ctx.deadlineMs : undefined,
+        caller,
+        startByMs: caller && ctx.deadlineMs,
       },
       state,
       ctx,
@@ -128,11 +139,13 @@ export function durableActorType(
       return failed;
     };
     if (!ended.ok) return fail(ended);
-    const stopped = failureOfStopped(skill, ended.value, cause);
+    const stopped =
+      failureOfUnfit(address, ended.value.code.manifest, ended.value, cause) ??
+      failureOfStopped(skill, ended.value, cause);
     if (stopped) return fail(stopped);
     const requests = runRequestsIn(ended.value);
     if (!requests.ok) return fail(requests);
-    const { reply, version, stateVersion } = ended.value;
+    const { reply, version, stateVersion, fields, code, codeId } = ended.value;
     if (isReadOnly(ended.value.code.manifest, cause)) {
       if (ended.value.passivate) ctx.passivate();
       return success(reply);
@@ -147,6 +160,7 @@ export function durableActorType(
     state.version = version;
     if (stateVersion === undefined) delete state.stateVersion;
     else state.stateVersion = stateVersion;
+    if (fields) state.$fields = { code: codeId ?? codeIdOf(code), known: fields };
     if (ended.value.erase) ctx.erase();
     return success(reply);
   };
@@ -174,9 +188,16 @@ export function durableActorType(
     },
     otherReminder: async (state: StoredActorState, fired: FiredReminder, ctx: VirtualContext) => {
       if (state.isErased) return ctx.erase();
-      const { id, name, sequence, dueAtMs } = fired;
+      const { id, name, sequence, dueAtMs, isOptional } = fired;
       const payload = (fired.payload ?? null) as Json;
-      const cause = { kind: 'reminder', name, sequence, dueAtMs, payload } as const;
+      const cause = {
+        kind: 'reminder',
+        name,
+        sequence,
+        dueAtMs,
+        payload,
+        ...(isOptional && { isOptional }),
+      } as const;
       const ended = await turn(state, cause, `${ctx.address}@${id}`, ctx);
       // Throwing makes the reminder fire again.
       if (!ended.ok) throw new SkeinException(ended.error);
@@ -207,9 +228,10 @@ function apply(
   }
   for (const wanted of reminders) {
     if ('cancel' in wanted) ctx.cancelReminder(wanted.name);
-    else if ('afterMs' in wanted) {
-      ctx.remind(wanted.name, { afterMs: wanted.afterMs }, wanted.payload);
-    } else ctx.remind(wanted.name, { everyMs: wanted.everyMs }, wanted.payload);
+    else {
+      const time = 'afterMs' in wanted ? { afterMs: wanted.afterMs } : { everyMs: wanted.everyMs };
+      ctx.remind(wanted.name, time, wanted.payload, wanted.isOptional === true);
+    }
   }
   if (passivate) ctx.passivate();
 }

@@ -1,7 +1,5 @@
 /** Executes one turn of a package's actor in a sandbox on this node. */
 
-import { gt } from 'semver';
-import type { MessageReceipt } from '../../cluster/index.ts';
 import {
   failure,
   type Json,
@@ -18,27 +16,15 @@ import {
   type PoolCall,
   type TurnDependencies,
 } from './pool-call.ts';
-import { checkReadOnly, markedCause } from './read-only-turn.ts';
+import { checkReadOnly } from './read-only-turn.ts';
 import { laneOf, type PreparedTurn, runBatched, takeComputed } from './resident-turns.ts';
 import { refuseUnknownWorkflows } from './run-messages.ts';
+import { turnInputOf } from './turn-input.ts';
 import type { TurnLane } from './turn-lane.ts';
 import { checkMethod, readTurnOutput } from './turn-output.ts';
-import type { DurableActorTurn, EndedTurn } from './turn-request.ts';
+import type { DurableActorTurn, EndedTurn, StoredActorState } from './turn-request.ts';
 
 export type { TurnDependencies };
-
-/** The stored state of an actor: the skill's data, and the version of the skill that wrote it. */
-export interface StoredActorState {
-  /** Null until the actor has stored something. */
-  data: Json;
-  version: string | null;
-  /** The `version` that the actor declared for its state, if any. */
-  stateVersion?: number;
-  /** Written only by earlier releases. The next turn moves them to rows of their own. */
-  receipts?: readonly MessageReceipt[];
-  /** An earlier release has erased the actor, and its record remains only until its receipts expire. */
-  isErased?: true;
-}
 
 /** Capabilities through which nothing that depends on the state can leave the node, except log lines. */
 const CONTAINED: ReadonlySet<string> = new Set(['log', 'clock', 'random']);
@@ -46,8 +32,8 @@ export const hasSideEffects = ({ capabilities = {}, sandbox }: SkillPackage['man
   sandbox === false || Object.keys(capabilities).some((name) => !CONTAINED.has(name));
 
 /**
- * Executes a turn without changing the stored state. Fails with the errors of a skill call,
- * MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID.
+ * Executes a turn without changing the stored state. Fails with the errors of a skill call or
+ * MESSAGE_UNHANDLED.
  * @throws SkeinException if the state is rolled back while the turn waits for it.
  */
 export async function runTurn(
@@ -66,17 +52,8 @@ export async function runTurn(
   }
   const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
   if (unhandled) return unhandled;
-  if (state.version !== null && state.version !== version && gt(state.version, version)) {
-    const reason = `the state was written by ${turn.skill}@${state.version}, and this node has the older version ${version}`;
-    return failure('VIRTUAL_STATE_INVALID', { actor, reason });
-  }
   const input: TurnInput = {
-    key: turn.key,
-    cause: markedCause(manifest, cause),
-    version,
-    state: state.data,
-    writtenBy: state.version,
-    stateVersion: state.stateVersion ?? null,
+    ...turnInputOf(found.value, turn, state),
     ...(turn.reads && { reads: turn.reads }),
     ...(turn.storage && { canRead: true }),
   };

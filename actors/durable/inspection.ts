@@ -1,7 +1,7 @@
 /** Presents the stored record of a package's actor as its author knows it. */
 import type { ActorInspection } from '../../contracts/index.ts';
 import type { DurableActorMessage } from './durable-actor-type.ts';
-import type { StoredActorState } from './execute-turn.ts';
+import type { StoredActorState } from './turn-request.ts';
 
 /** Unwraps the state and the failed messages, and leaves out the idempotency receipts. */
 export function inspectionOfDurableActor({

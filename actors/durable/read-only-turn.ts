@@ -12,6 +12,7 @@ const HARMLESS: ReadonlySet<string> = new Set([
   'reply',
   'state',
   'stateVersion',
+  'fields',
   'passivate',
   'stopped',
 ]);

@@ -110,7 +110,8 @@ export async function runBatched(
   { system }: TurnDependencies,
 ): Promise<Result<Json | undefined>> {
   // A read-only turn does not store an initial or migrated state, so the next turn cannot start from it.
-  const isDiscarded = input.writtenBy !== input.version && isReadOnly(skill.manifest, input.cause);
+  const isOfOtherCode = input.writtenBy !== input.version || input.knownFields !== undefined;
+  const isDiscarded = isOfOtherCode && isReadOnly(skill.manifest, input.cause);
   const queued =
     !isDiscarded && lane.mayChain(input.cause) ? (turn.queued?.(BATCH_TURNS - 1) ?? []) : [];
   const unfitAt = queued.findIndex(({ cause }) => !lane.mayChain(cause));

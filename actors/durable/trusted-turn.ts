@@ -1,7 +1,8 @@
 /** Executes the turns of a trusted definition in the node's process, with the results and errors of the sandbox. */
 
-import { gt } from 'semver';
+import { hash } from 'node:crypto';
 import {
+  type ActorShape,
   failure,
   type Json,
   type Log,
@@ -28,9 +29,11 @@ import {
 } from '../../sandbox/index.ts';
 import { answerReads, readableIn } from '../effects/storage-reads.ts';
 import type { TurnRunner } from './durable-actor-type.ts';
-import { checkReadOnly, markedCause } from './read-only-turn.ts';
+import { SAMPLE_KEY } from './inspect-code.ts';
+import { checkReadOnly } from './read-only-turn.ts';
 import { refuseUnknownWorkflows } from './run-messages.ts';
 import { type KindDependencies, TurnCalls } from './turn-calls.ts';
+import { turnInputOf } from './turn-input.ts';
 import { checkMessages, checkMethod, readTurnOutput } from './turn-output.ts';
 
 /** Returns the function that executes the turns of a definition. `skill` carries its manifest. */
@@ -42,24 +45,18 @@ export function trustedTurns(
   const handle = compileActorTurn()(definition) as ActorTurnHandler;
   const { manifest } = skill;
   const { name, version } = manifest;
+  let codeId: string | undefined;
   return async (turn, state, ctx) => {
-    const { address: actor, cause, key, tenant } = turn;
+    codeId ??= await fieldsHashOf(handle);
+    const { address: actor, cause, tenant } = turn;
     const error = deps.halted?.({ skill: name, tenant });
     if (error) return { ok: false, error };
     const unhandled = cause.kind === 'message' && checkMethod(manifest, actor, cause.type);
     if (unhandled) return unhandled;
-    if (state.version !== null && state.version !== version && gt(state.version, version)) {
-      const reason = `the state was written by ${name}@${state.version}, and this node has the older version ${version}`;
-      return failure('VIRTUAL_STATE_INVALID', { actor, reason });
-    }
     const input: TurnInput = {
-      key,
-      cause: markedCause(manifest, cause),
-      version,
+      ...turnInputOf(skill, turn, state, codeId),
       // The handler works on a copy, so that a failed turn changes nothing.
       state: JSON.parse(JSON.stringify(state.data)) as Json,
-      writtenBy: state.version,
-      stateVersion: state.stateVersion ?? null,
       canRead: true,
     };
     const storage = readableIn(ctx);
@@ -94,8 +91,19 @@ export function trustedTurns(
       refuseUnportable(name, output.value) ??
       checkMessages(manifest, output.value) ??
       refuseUnknownWorkflows(output.value, deps.find);
-    return refused ?? success({ ...output.value, version, code: skill });
+    return refused ?? success({ ...output.value, version, code: skill, codeId });
   };
+}
+
+/** The package of a definition has no source, so its code is told apart by the fields of its initial state. */
+async function fieldsHashOf(handle: ActorTurnHandler): Promise<string> {
+  const described = await handle(
+    { key: SAMPLE_KEY, cause: { kind: 'describe' } },
+    {},
+    async () => [],
+  );
+  const { fields } = (described as TurnOutput).reply as Pick<ActorShape, 'fields'>;
+  return hash('sha256', fields.join()).slice(0, 8);
 }
 
 /** Matches the JSON of every value that has a lone surrogate or a key `__proto__`, and little else. */

@@ -1,5 +1,6 @@
 /** The checks of a turn's output. The test kit applies them too. */
 import {
+  awaitingCode,
   checker,
   type Failure,
   failure,
@@ -18,6 +19,24 @@ const checkShape = checker(TurnOutputSchema);
 export function readTurnOutput(skill: string, returned: unknown): Result<TurnOutput> {
   const output = checkShape(returned);
   return output.ok ? output : failure('SKILL_OUTPUT_INVALID', { skill, ...output.mismatch });
+}
+
+/**
+ * Returns MESSAGE_UNHANDLED or VIRTUAL_STATE_INVALID if the code has no handler for the turn's reminder, or cannot read the
+ * state. Other code may be able to, so the work waits.
+ */
+export function failureOfUnfit(
+  actor: string,
+  { name, version }: SkillManifest,
+  { stopped }: TurnOutput,
+  cause: TurnCause,
+): Failure | undefined {
+  const behaviour = `${name}@${version}`;
+  if (stopped?.hasNoHandler && cause.kind === 'reminder')
+    return failure('MESSAGE_UNHANDLED', { actor, type: `reminder ${cause.name}`, behaviour });
+  if (!stopped?.isStateTooNew) return undefined;
+  const reason = `it was written by a later version of ${name} than the one that this node runs, and no stored version can read it`;
+  return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor, reason }).error);
 }
 
 /** Returns INPUT_INVALID or SKILL_OUTPUT_INVALID for a turn that stopped before its end. */

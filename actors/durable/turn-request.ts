@@ -1,5 +1,7 @@
 /** What the node asks the sandbox to do in one turn of a package's actor. */
+import type { MessageReceipt } from '../../cluster/index.ts';
 import type {
+  Json,
   SkillPackage,
   TenantId,
   TraceContext,
@@ -10,6 +12,21 @@ import type {
   Usage,
 } from '../../contracts/index.ts';
 
+/** The stored state of an actor: the skill's data, and the version of the skill that wrote it. */
+export interface StoredActorState {
+  /** Null until the actor has stored something. */
+  data: Json;
+  version: string | null;
+  /** The `version` that the actor declared for its state, if any. */
+  stateVersion?: number;
+  /** The fields that the initial states of its code have had, and the latest code that was checked for new ones. */
+  $fields?: { readonly code: string; readonly known: readonly string[] };
+  /** Written only by earlier releases. The next turn moves them to rows of their own. */
+  receipts?: readonly MessageReceipt[];
+  /** An earlier release has erased the actor, and its record remains only until its receipts expire. */
+  isErased?: true;
+}
+
 /** A message that waits for an actor. */
 export interface QueuedTurn {
   /** The object that the turn will have as its `message`. */
@@ -17,12 +34,22 @@ export interface QueuedTurn {
   readonly cause: TurnCause;
 }
 
+/** The sender of a call. `version` is the `NAME@VERSION` of a workflow that a tenant has deployed. */
+export type Caller =
+  | { readonly kind: 'client' }
+  | { readonly kind: 'code'; readonly version?: string | undefined };
+
+/** One turn, with what its code and its runner need to know about it. */
 export interface DurableActorTurn {
   readonly skill: string;
   readonly tenant: TenantId;
   readonly key: string;
   /** The packages of the version that executes the turn, if the tenant has deployed the actor. */
   readonly deployed?: ReadonlyMap<string, SkillPackage> | undefined;
+  /** Who has sent the message, if it is a call. Without it, the work has been accepted and must finish. */
+  readonly caller?: Caller | undefined;
+  /** The `knownFields` for a record of data format 5, which lists none. */
+  readonly earlierFields?: readonly string[] | undefined;
   /** The actor's address, for error messages. */
   readonly address: string;
   readonly cause: TurnCause;
@@ -49,4 +76,9 @@ export interface DurableActorTurn {
 }
 
 /** The checked output of a turn, with the package that executed it. */
-export type EndedTurn = TurnOutput & { readonly version: string; readonly code: SkillPackage };
+export type EndedTurn = TurnOutput & {
+  readonly version: string;
+  readonly code: SkillPackage;
+  /** Default: that of `code`. */
+  readonly codeId?: string;
+};

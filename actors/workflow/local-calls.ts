@@ -44,7 +44,11 @@ import type { ToolOutput } from './tool-output.ts';
 export interface LocalCallsParts extends Pick<SkillPoolArgs, 'policy' | 'policyGeneration'> {
   readonly system: ActorSystem;
   readonly halted?: HaltCheck | undefined;
-  readonly askActor: (message: ActorMessage, trace?: TraceContext) => Promise<Result<Json>>;
+  readonly askActor: (
+    message: ActorMessage,
+    trace?: TraceContext,
+    version?: string,
+  ) => Promise<Result<Json>>;
 }
 
 /** A workflow or an actor that uses `ctx.runs`. */
@@ -125,12 +129,14 @@ export class LocalCalls {
     given: Json,
     call: LocalCall,
     idempotencyKey = call.task,
+    /** The `NAME@VERSION` of the calling workflow, if it is deployed. */
+    version?: string,
   ): Promise<Result<Json>> {
     const { key, method: type, input: payload } = Object(given) as ActorCallInput;
     const { tenant, timeoutMs, trace, callerTrace, grants } = call;
     const message = { skill: kind, key, type, payload, tenant, timeoutMs, idempotencyKey };
     const traced = trace && callerTrace && { callerTrace: traceHeadersOf(trace, callerTrace) };
-    const ask = () => this.#parts.askActor({ ...message, ...traced }, trace);
+    const ask = () => this.#parts.askActor({ ...message, ...traced }, trace, version);
     const request = requestOf(
       'actor.ask',
       [kind, key ?? null, type ?? null, payload ?? null],

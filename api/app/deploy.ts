@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { BuiltDeployment, DeploymentSummary } from '../../contracts/index.ts';
+import type { BuiltDeployment, DeploymentResult } from '../../contracts/index.ts';
 import { invalidArgument, SkeinHttpError } from '../client/http-error.ts';
 import { BundlerProcess } from './bundler-process.ts';
 import type { Requests } from './requests.ts';
@@ -13,9 +13,10 @@ export interface DeployOptions {
   readonly workflows: string | URL | object;
   /** Default: the name in the package.json that is nearest to the folder. */
   readonly name?: string | undefined;
+  readonly share?: number | undefined;
 }
 
-export interface Deployed extends DeploymentSummary {
+export interface Deployed extends DeploymentResult {
   /** Deploys again, after a start has failed with DEPLOYMENT_NOT_FOUND. Concurrent calls share one upload. */
   redeploy(): Promise<Deployed>;
 }
@@ -33,19 +34,24 @@ export async function deploy(
   const path = given instanceof URL ? fileURLToPath(given) : given;
   if (path === '') throw invalidArgument('workflows', 'an empty path', EXPECTED);
   const workflows = typeof path === 'string' ? resolve(path) : path;
-  const post = (body: object) =>
-    requests.send<DeploymentSummary>({ path: '/v1/deployments', body });
 
   async function upload(keepsCurrent: boolean): Promise<Deployed> {
     const source = await open(workflows);
     try {
       const { name, version } = await source.scan();
-      const request = { name: options.name ?? name, version, keepsCurrent };
-      const summary = await post(request).catch(async (thrown: unknown) => {
-        if (!isNotDeployed(thrown)) throw thrown;
-        const { code } = await source.build();
-        return uploadDeployment(requests, { ...request, code }, UPLOAD_MS);
-      });
+      const request = {
+        name: options.name ?? name,
+        version,
+        keepsCurrent,
+        share: keepsCurrent ? undefined : options.share,
+      };
+      const summary = await uploadDeployment(requests, request, UPLOAD_MS).catch(
+        async (thrown: unknown) => {
+          if (!isNotDeployed(thrown)) throw thrown;
+          const { code } = await source.build();
+          return uploadDeployment(requests, { ...request, code }, UPLOAD_MS);
+        },
+      );
       return { ...summary, redeploy };
     } finally {
       await source.close();

@@ -11,6 +11,11 @@ interface CommonOptions {
   readonly workflows?: string | URL | object;
   /** The name of the application and of its deployment. */
   readonly name?: string;
+  /**
+   * Ramps the version of `workflows` if it is new: it gets this share of new runs, events and actor keys, from 0 to 1,
+   * until it is promoted or withdrawn. By default a new version becomes current.
+   */
+  readonly share?: number;
   /** The most tool calls that this replica executes at once. Default 100. An embedded node has no such limit. */
   readonly concurrency?: number;
   /** How long a request is retried while the nodes are unavailable or busy. Default 60,000. */
@@ -40,7 +45,7 @@ export interface EmbeddedOptions extends CommonOptions {
 /** The options of {@link connect}. */
 export type ConnectOptions = RemoteOptions | EmbeddedOptions;
 
-const COMMON = ['tools', 'workflows', 'name', 'concurrency', 'timeoutMs', 'onError'];
+const COMMON = ['tools', 'workflows', 'name', 'share', 'concurrency', 'timeoutMs', 'onError'];
 
 export const shown = (value: unknown): string =>
   typeof value === 'string' ? JSON.stringify(value.slice(0, 100)) : String(value).slice(0, 100);
@@ -58,6 +63,12 @@ export function checkText(name: string, value: unknown): void {
     throw invalidArgument(name, shown(value), 'a string that is not empty');
 }
 
+/** Throws ARGUMENT_INVALID unless the value is a number from 0 to 1. */
+export function checkShare(share: unknown): void {
+  if (typeof share !== 'number' || !(share >= 0 && share <= 1))
+    throw invalidArgument('share', shown(share), 'a number from 0 to 1, such as 0.1');
+}
+
 /** Throws ARGUMENT_INVALID. Tools and workflows are checked where they are read. */
 export function checkOptions(options: ConnectOptions): void {
   checkFields('connect', options, [...COMMON, 'url', 'key', 'dataDir', 'node']);
@@ -71,6 +82,9 @@ export function checkOptions(options: ConnectOptions): void {
   for (const [field, value] of Object.entries({ concurrency, timeoutMs }))
     if (value !== undefined && !(Number.isInteger(value) && value > 0))
       throw invalidArgument(field, shown(value), 'a positive integer');
+  if (options.share !== undefined) checkShare(options.share);
+  if (options.share !== undefined && options.workflows === undefined)
+    throw invalidArgument('share', 'no `workflows`', 'the code that is to get the share');
   if (onError !== undefined && typeof onError !== 'function')
     throw invalidArgument('onError', shown(onError), 'a function');
   if (options.url === undefined) checkEmbedded(options);

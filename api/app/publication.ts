@@ -25,11 +25,13 @@ export async function publish(
   key: string,
   options: ConnectOptions,
 ): Promise<Publication> {
-  const { workflows, name, concurrency, onError } = options;
+  const { workflows, name, share, concurrency, onError } = options;
   const tools = toolSetOf(options.tools);
   const requests = new Requests(connection, key, options.timeoutMs);
   await greet(requests, options);
-  let deployed = workflows === undefined ? undefined : await deploy(requests, { workflows, name });
+  let deployed =
+    workflows === undefined ? undefined : await deploy(requests, { workflows, name, share });
+  for (const { message } of deployed?.impact ?? []) report(options, new Error(message));
   // An embedded node calls the tools itself.
   const isReplica = options.url !== undefined && (tools.size > 0 || deployed);
   const replica = isReplica

@@ -1,10 +1,33 @@
 /** Deploys, lists and rolls back the code of a tenant. */
-import type { BuiltDeployment, DeploymentSummary, SourceFiles } from '../../contracts/index.ts';
+import type {
+  BuiltDeployment,
+  DeploymentResult,
+  DeploymentVersion,
+  SourceFiles,
+} from '../../contracts/index.ts';
 import { queryOf } from '../client/request-parts.ts';
 import type { DeploymentView } from '../http/deployments.ts';
-import { checkFields, checkText } from './options.ts';
+import { checkFields, checkShare, checkText } from './options.ts';
 import type { Requests } from './requests.ts';
 import { isNotDeployed, uploadDeployment } from './upload.ts';
+
+/** The options of a change of version. */
+export interface RolloutOptions {
+  /** Only reports the `impact` that the change would have. */
+  readonly dryRun?: boolean;
+}
+
+/** The options of `deploy`. */
+export interface DeployOptions extends RolloutOptions {
+  /** Ramps the version: it gets this share of new runs, events and actor keys, from 0 to 1, and does not become current. */
+  readonly share?: number;
+}
+
+type Change = (
+  name: string,
+  version: string,
+  options?: RolloutOptions,
+) => Promise<DeploymentResult>;
 
 /** The deployed workflows and actors of a tenant. */
 export interface TenantCode {
@@ -14,15 +37,27 @@ export interface TenantCode {
    */
   deploy(
     code: { readonly name?: string; readonly files: SourceFiles } | BuiltDeployment,
-  ): Promise<DeploymentSummary>;
+    options?: DeployOptions,
+  ): Promise<DeploymentResult>;
   /** Manages what `deploy` has stored. */
   readonly deployments: {
     /** Returns each deployment with its versions, newest first. */
     list(): Promise<readonly DeploymentView[]>;
     /** Returns the files of a version, by default the current one, or null if it was uploaded as a bundle. */
     files(name: string, version?: string): Promise<SourceFiles | null>;
-    /** Makes a stored version the current one. Open runs keep their own. */
-    rollBack(name: string, version: string): Promise<void>;
+    /** Makes an earlier version the current one, whichever replicas are connected. Open runs keep their own. */
+    rollBack: Change;
+    /** Gives a stored version a share of new runs, events and actor keys, from 0 to 1. */
+    ramp(
+      name: string,
+      version: string,
+      share: number,
+      options?: RolloutOptions,
+    ): Promise<DeploymentResult>;
+    /** Makes a ramped, withdrawn or other stored version the current one. */
+    promote: Change;
+    /** Takes all new work from a version, also that of its own replicas. If it is current, the previous one returns. */
+    withdraw: Change;
     /** Deletes a deployment that has no unfinished runs, and keeps its data. */
     delete(name: string): Promise<void>;
   };
@@ -39,10 +74,20 @@ function pathOf(name: string): string {
   return `${path}/${encodeURIComponent(name)}`;
 }
 
+async function change(
+  requests: Pick<Requests, 'send'>,
+  body: DeploymentVersion & { readonly share?: number; readonly withdraws?: true },
+  options: RolloutOptions = {},
+): Promise<DeploymentResult> {
+  checkFields('a change of version', options, ['dryRun']);
+  return uploadDeployment(requests, { ...body, ...options }, BUILD_MS);
+}
+
 export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
-  deploy: async (code) => {
+  deploy: async (code, options = {}) => {
     checkFields('deploy', code, ['name', 'files', 'version', 'code']);
-    return uploadDeployment(requests, { ...code, name: code.name ?? 'main' }, BUILD_MS);
+    checkFields('deploy', options, ['share', 'dryRun']);
+    return uploadDeployment(requests, { ...code, ...options, name: code.name ?? 'main' }, BUILD_MS);
   },
   deployments: {
     list: async () =>
@@ -51,8 +96,15 @@ export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
       const request = { path: `${pathOf(name)}/files?${queryOf({ version })}` };
       return (await requests.send<{ files: SourceFiles | null }>(request)).files;
     },
-    rollBack: async (name, version) =>
-      void (await requests.send({ path, body: { name, version } })),
+    rollBack: (name, version, options) => change(requests, { name, version }, options),
+    promote: (name, version, options) => change(requests, { name, version }, options),
+    ramp: async (name, version, share, options) => {
+      // Without a share, the request would promote the version.
+      checkShare(share);
+      return change(requests, { name, version, share }, options);
+    },
+    withdraw: (name, version, options) =>
+      change(requests, { name, version, withdraws: true }, options),
     delete: async (name) => {
       await requests.send({ path: `${pathOf(name)}/delete`, body: {} }).catch((thrown: unknown) => {
         if (!isNotDeployed(thrown)) throw thrown;

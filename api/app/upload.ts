@@ -1,6 +1,6 @@
 /** Uploads a deployment. If a proxy refuses its size, it is sent again in parts. */
 import { createHash } from 'node:crypto';
-import type { DeploymentSummary } from '../../contracts/index.ts';
+import type { DeploymentResult } from '../../contracts/index.ts';
 import { DEPLOYMENT_PART_LENGTH } from '../../contracts/tenants/deployment.ts';
 import { CONTENT_TOO_LARGE } from '../client/foreign-answers.ts';
 import { isForeign, SkeinHttpError } from '../client/http-error.ts';
@@ -8,6 +8,7 @@ import type { Requests } from './requests.ts';
 
 interface Upload {
   readonly name: string;
+  readonly version?: string;
   readonly code?: string | undefined;
   readonly files?: object | undefined;
 }
@@ -29,9 +30,9 @@ export async function uploadDeployment(
   requests: Pick<Requests, 'send'>,
   body: Upload,
   holdMs: number,
-): Promise<DeploymentSummary> {
+): Promise<DeploymentResult> {
   try {
-    return await requests.send({ path, body, holdMs });
+    return await send(requests, body, holdMs);
   } catch (refusal) {
     if (!isForeign(refusal) || refusal.status !== CONTENT_TOO_LARGE) throw refusal;
     return sendParts(requests, body, holdMs).catch((thrown: unknown) => {
@@ -40,11 +41,21 @@ export async function uploadDeployment(
   }
 }
 
+/** Nodes up to release 454d930a answer without `current` and `impact`. */
+async function send(
+  requests: Pick<Requests, 'send'>,
+  body: object,
+  holdMs: number,
+): Promise<DeploymentResult> {
+  const answer = await requests.send<DeploymentResult>({ path, body, holdMs });
+  return { ...answer, current: answer.current ?? answer.version, impact: answer.impact ?? [] };
+}
+
 async function sendParts(
   requests: Pick<Requests, 'send'>,
   { code, files, ...request }: Upload,
   holdMs: number,
-): Promise<DeploymentSummary> {
+): Promise<DeploymentResult> {
   const whole = Buffer.from(JSON.stringify({ code, files })).toString('base64');
   const hash = createHash('sha256').update(whole).digest('hex');
   const count = Math.ceil(whole.length / DEPLOYMENT_PART_LENGTH);
@@ -52,7 +63,7 @@ async function sendParts(
     const text = whole.slice(index * DEPLOYMENT_PART_LENGTH, (index + 1) * DEPLOYMENT_PART_LENGTH);
     const part = { hash, count, index, text };
     try {
-      return await requests.send({ path, body: { ...request, part }, holdMs });
+      return await send(requests, { ...request, part }, holdMs);
     } catch (thrown) {
       if (index === count - 1 || !isNotDeployed(thrown)) throw thrown;
     }

@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox';
 import {
   closed,
+  IMPACT_KINDS,
   LIMITS,
   type Result,
   type SkillManifest,
@@ -22,7 +23,20 @@ const VersionSchema = Type.Object(
     version: text,
     deployedAt: Type.String({ format: 'date-time' }),
     replicas: Type.Integer({ description: 'The connected replicas that run this version.' }),
+    isWithdrawn: Type.Optional(Type.Boolean({ description: 'It gets no new work.' })),
     ...names,
+  },
+  closed,
+);
+const ImpactSchema = Type.Object(
+  {
+    kind: Type.Enum(IMPACT_KINDS),
+    name: text,
+    severity: Type.Enum(['warning', 'error'], {
+      description: 'With `error`, some work fails or waits until the next deploy.',
+    }),
+    count: Type.Integer({ description: 'How much existing work it affects.' }),
+    message: text,
   },
   closed,
 );
@@ -31,6 +45,12 @@ const DeploymentSchema = Type.Object(
     name: text,
     current: Type.String({ description: 'The version of actors, and of starts that name none.' }),
     isPinned: Type.Boolean({ description: 'An operator has chosen the current version.' }),
+    ramp: Type.Optional(
+      Type.Object(
+        { version: text, share: Type.Number() },
+        { ...closed, description: 'Another version that gets a share of the new work.' },
+      ),
+    ),
     versions: Type.Array(VersionSchema, { description: 'The newest comes first.' }),
   },
   closed,
@@ -65,11 +85,15 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     path: '/v1/deployments',
     role: 'runner',
     status: 200,
-    summary: 'Deploys a version of workflows and actors. It is safe to repeat.',
+    summary:
+      'Deploys, ramps, promotes or withdraws a version of workflows and actors. It is safe to repeat.',
     body: DeployRequestSchema,
     maxBodyBytes: LIMITS.deploymentBytes + 1024,
     bodyAdvice: 'split the folder into several deployments',
-    answer: Type.Object({ name: text, version: text, ...names }, closed),
+    answer: Type.Object(
+      { name: text, version: text, ...names, current: text, impact: Type.Array(ImpactSchema) },
+      closed,
+    ),
     handle: async ({ node, caller, body, permit }) => {
       const permitted = await permit(body.version ? `${body.name}@${body.version}` : body.name);
       return permitted.ok

@@ -86,6 +86,10 @@ export interface StateSnapshot {
   readonly state: Json;
 }
 
+/** A durable actor's record lists the fields of its state. That list takes nothing from the limit. */
+const bookkeepingBytesIn = (state: object): number =>
+  '$fields' in state ? Buffer.byteLength(`,"$fields":${JSON.stringify(state.$fields)}`) : 0;
+
 /**
  * Copies an actor's state for storage. Fails with VIRTUAL_STATE_INVALID if the state
  * is too large or not a JSON object.
@@ -100,7 +104,7 @@ export function snapshotActorState(actor: string, state: unknown): Result<StateS
   }
   const text = JSON.stringify(copied.value);
   const bytes = Buffer.byteLength(text);
-  if (bytes > LIMITS.actorStateBytes)
+  if (bytes > LIMITS.actorStateBytes && bytes - bookkeepingBytesIn(state) > LIMITS.actorStateBytes)
     return invalid(`the state is ${bytes} bytes, over the limit of ${LIMITS.actorStateBytes}`);
   return success({ text, state: copied.value as Json });
 }

@@ -34,7 +34,13 @@ import { outgoingRow } from './outbox.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { receiptRows } from './stored-receipts.ts';
 import { Turn } from './turn.ts';
-import { type Cause, type CauseParts, dueCause, messageCause } from './turn-causes.ts';
+import {
+  type Cause,
+  type CauseParts,
+  dueCause,
+  messageCause,
+  reminderHandlerOf,
+} from './turn-causes.ts';
 import { TurnData } from './turn-data.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
@@ -187,6 +193,7 @@ export class LiveActor implements LocalMailbox {
       durable: this.#partition.durable(key),
       lastEvent: () => lastEventIn(view),
       queued: (max) => this.backlog.first(max),
+      hasHandler: (name) => reminderHandlerOf(this.#type.definition, name) !== undefined,
       deadlineMs,
       fired: cause.fired,
       messageId: cause.messageId,

@@ -11,6 +11,7 @@ import {
 import type { Row } from '../../store/index.ts';
 import type { Activation, ActivationHome } from './activations.ts';
 import type { StoredState } from './actor-record.ts';
+import { type CensusPage, type CensusRequest, countPage } from './census.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import type { HostedType } from './hosted-type.ts';
 import { messageDeletions } from './outbox.ts';
@@ -38,6 +39,8 @@ export interface Requests {
     { prefix: string; after: string; limit: number },
     readonly ActorListing[],
   ];
+  /** Counts one page of the durable actors whose keys start with a prefix. */
+  readonly $census: readonly [CensusRequest, CensusPage];
   /** Stores an actor's rows, and replies with false if the partition has that actor already. */
   readonly $import: readonly [readonly Row[], boolean];
   /** Returns the size of a tenant's actors. */
@@ -52,6 +55,7 @@ const REQUESTS: ReadonlySet<string> = new Set<keyof Requests>([
   '$events',
   '$inspect',
   '$list',
+  '$census',
   '$import',
   '$measure',
   '$erase',
@@ -107,6 +111,7 @@ export class PartitionRequests {
   #serve(type: keyof Requests, key: string, payload: never): unknown {
     if (type === '$events') return this.#events(key, payload);
     if (type === '$inspect') return this.#inspect(key);
+    if (type === '$census') return this.#census(payload);
     if (type === '$measure') return bytesOfTenant(this.#home.partition.rows, payload);
     if (type === '$erase') return this.#erase(payload);
     if (type === '$purge') return this.#purge(payload);
@@ -168,15 +173,17 @@ export class PartitionRequests {
   }
 
   #list({ prefix, after, limit }: Requests['$list'][0]): readonly ActorListing[] {
-    const listed: ActorListing[] = [];
-    let from = compareTexts(prefix, after) > 0 ? prefix : `${after}\0`;
-    while (listed.length < Math.min(limit, LIST_MAX)) {
-      const key = this.#firstStored(from);
-      if (!key?.startsWith(prefix)) break;
-      listed.push(this.#listing(key));
-      from = `${key}\0`;
-    }
-    return listed;
+    const keys = this.#storedKeys(prefix, after).take(Math.min(limit, LIST_MAX));
+    return Array.from(keys, (key) => this.#listing(key));
+  }
+
+  #census({ prefix, after, handlers }: CensusRequest): CensusPage {
+    return countPage(this.#storedKeys(prefix, after), (key) => this.#written(key), handlers);
+  }
+
+  *#storedKeys(prefix: string, after: string): Generator<string> {
+    let key = this.#firstStored(compareTexts(prefix, after) > 0 ? prefix : `${after}\0`);
+    for (; key?.startsWith(prefix); key = this.#firstStored(`${key}\0`)) yield key;
   }
 
   /** The first step avoids a scan of all the events and receipts of a busy actor. */

@@ -16,6 +16,8 @@ export interface Reminder {
   readonly payload?: Json;
   /** Tells this setting of the reminder from earlier ones. Reminders of earlier releases have none. */
   readonly nonce?: string | undefined;
+  /** The code that has set it had no handler for it, so it is dropped unless a later one has. Any other waits for its handler. */
+  readonly isOptional?: true;
   /** Set while a firing that has failed waits for its retry. */
   readonly retry?: { readonly failures: number; readonly atMs: number } | undefined;
 }
@@ -34,6 +36,7 @@ export function withReminder(
     readonly time: ReminderTime;
     readonly payload: Json | undefined;
     readonly nonce?: string;
+    readonly isOptional?: boolean | undefined;
     /** The reminder that is firing, whose sequence continues if it is set again. */
     readonly fired?: Reminder | undefined;
   },
@@ -64,6 +67,7 @@ export function withReminder(
     nonce,
     everyMs,
     payload,
+    ...(request.isOptional && { isOptional: true }),
   };
   return success([...others, reminder]);
 }
@@ -88,12 +92,20 @@ export function withoutFired(
 }
 
 /** Returns what a reminder's handler is told about its next firing. */
-export const firingOf = ({ name, sequence, dueAtMs, payload, nonce }: Reminder): FiredReminder => ({
+export const firingOf = ({
+  name,
+  sequence,
+  dueAtMs,
+  payload,
+  nonce,
+  isOptional,
+}: Reminder): FiredReminder => ({
   name,
   sequence,
   dueAtMs,
   payload,
   id: `${name}/${sequence}${nonce === undefined ? '' : `-${nonce}`}`,
+  ...(isOptional && { isOptional }),
 });
 
 /** Returns the reminder that is due first. */

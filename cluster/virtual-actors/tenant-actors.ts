@@ -1,7 +1,8 @@
-/** Measures and erases a tenant's actors, over all types whose keys start with a tenant. */
+/** Measures, counts and erases a tenant's actors, over all types whose keys start with a tenant. */
 
 import { failure, type Result, SkeinException, valueIn } from '../../contracts/index.ts';
 import type { ActorQueries } from './actor-queries.ts';
+import { type Census, type CensusPage, mergeCensus } from './census.ts';
 import type { Requests } from './partition-requests.ts';
 import type { Route, Router } from './router.ts';
 import { formOf } from './type-access.ts';
@@ -9,6 +10,7 @@ import type { VirtualAddress } from './virtual-address.ts';
 
 /** The rewrite of a large partition takes a while. */
 const REQUEST_MS = 50_000;
+const CENSUS_PAGE_MS = 10_000;
 
 /** Its methods work on one partition at a time, and reject with a `SkeinException` if one is unavailable. */
 export class TenantActors {
@@ -25,6 +27,22 @@ export class TenantActors {
     for (const route of await this.#routes(['durable']))
       bytes += await this.#request(route, '$measure', tenant);
     return bytes;
+  }
+
+  /** Counts the actors of a type whose keys start with a prefix, by their state version. */
+  async census(kind: string, prefix: string, handlers: readonly string[]): Promise<Census> {
+    const router = valueIn(await this.#opened());
+    const pages: Census[] = [];
+    const count = async (partition: number): Promise<void> => {
+      const route = { kind, key: '', partition, timeoutMs: CENSUS_PAGE_MS };
+      for (let after: string | null = ''; after !== null; ) {
+        const page: CensusPage = await this.#request(route, '$census', { prefix, after, handlers });
+        pages.push(page.groups);
+        after = page.next;
+      }
+    };
+    await Promise.all(Array.from({ length: router.placement.count }, (_, at) => count(at)));
+    return mergeCensus(pages.flat());
   }
 
   /** Yields the number of durable actors in each batch that it has deleted. */
@@ -82,12 +100,12 @@ export class TenantActors {
     );
   }
 
-  async #request<T extends '$measure' | '$erase' | '$purge'>(
+  async #request<T extends '$census' | '$measure' | '$erase' | '$purge'>(
     route: Route,
     type: T,
-    tenant: string,
+    payload: Requests[T][0],
   ): Promise<Requests[T][1]> {
-    const answer = await valueIn(await this.#opened()).request(route, type, tenant);
+    const answer = await valueIn(await this.#opened()).request(route, type, payload);
     if (answer.kind === 'answered') return answer.value;
     throw new SkeinException(answer.error);
   }

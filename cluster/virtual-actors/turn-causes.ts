@@ -95,17 +95,28 @@ export function dueCause(field: string, parts: CauseParts): Cause | undefined {
   };
 }
 
+export const reminderHandlerOf = (
+  { reminders = {}, otherReminder }: AnyVirtualDefinition,
+  name: string,
+): AnyVirtualDefinition['otherReminder'] =>
+  Object.hasOwn(reminders, name) ? reminders[name] : otherReminder;
+
 function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | undefined {
   const { definition, address: actor, nowMs, log } = parts;
   if (!fired || (fired.retry?.atMs ?? fired.dueAtMs) > nowMs()) return undefined;
   const { name } = fired;
-  const named = definition.reminders ?? {};
-  const handler = Object.hasOwn(named, name) ? named[name] : definition.otherReminder;
-  if (!handler) log.warn('reminder has no handler; dropping it', { actor, name });
+  const handler = reminderHandlerOf(definition, name);
+  if (!handler && fired.isOptional)
+    log.warn('reminder has no handler; dropping it', { actor, name });
   return {
     type: name,
     fired,
-    handle: (state, context) => handler?.(state, firingOf(structuredClone(fired)), context),
+    handle: (state, context) => {
+      // The reminder is kept, because the definition that has set it may return.
+      if (!handler && !fired.isOptional)
+        throw new Error(`the actor has no handler for the reminder ${name}`);
+      return handler?.(state, firingOf(structuredClone(fired)), context);
+    },
     consume: (data) => {
       const [next] = withoutFired([fired], fired, nowMs());
       if (next) data.setReminder(next, true);

@@ -36,6 +36,7 @@ export interface TurnOptions {
   /** Returns the sequence of the last event of earlier turns. */
   readonly lastEvent: () => number;
   readonly queued: NonNullable<VirtualContext['queued']>;
+  readonly hasHandler: (reminder: string) => boolean;
   readonly deadlineMs: number;
   readonly meter: VirtualContext['meter'];
   /** The reminder or the durable message that has caused the turn, if one has. */
@@ -102,10 +103,17 @@ export class Turn {
           this.receipts.push(receipt);
         },
       },
-      remind: (name, time, given) => {
+      remind: (name, time, given, isOptional = !options.hasHandler(name)) => {
         const data = this.#data();
         const nonce = Buffer.from(random.bytes(NONCE_BYTES)).toString('hex');
-        const wanted = { name, time, payload: data.copy('payload', given), nonce, fired };
+        const wanted = {
+          name,
+          time,
+          payload: data.copy('payload', given),
+          nonce,
+          fired,
+          isOptional,
+        };
         const before = data.reminder(name);
         for (const set of valueIn(withReminder(before ? [before] : [], wanted, clock.wallMs())))
           data.setReminder(set);

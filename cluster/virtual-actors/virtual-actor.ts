@@ -27,6 +27,8 @@ export type ReminderTime = { readonly afterMs: number } | { readonly everyMs: nu
 
 /** The reminder that is passed to a reminder handler. */
 export interface FiredReminder {
+  /** @internal See `Reminder.isOptional`. */
+  readonly isOptional?: true;
   readonly name: string;
   /**
    * Identifies this firing among all that the actor ever has, and is the same in a retry. With the
@@ -73,7 +75,13 @@ export interface VirtualContext {
    * @throws SkeinException with ARGUMENT_INVALID for an invalid name, time or payload, or with
    * ACTOR_STORAGE_FULL.
    */
-  readonly remind: (name: string, time: ReminderTime, payload?: unknown) => void;
+  readonly remind: (
+    name: string,
+    time: ReminderTime,
+    payload?: unknown,
+    /** @internal See `Reminder.isOptional`. */
+    isOptional?: boolean,
+  ) => void;
   /** Cancels a reminder, and returns whether it existed. */
   readonly cancelReminder: (name: string) => boolean;
   /**

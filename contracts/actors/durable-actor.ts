@@ -75,7 +75,41 @@ export type TurnCause =
       readonly sequence: number;
       readonly dueAtMs: number;
       readonly payload: Json;
+      /** The code that has set it had no handler for it, so it need not wait for one. */
+      readonly isOptional?: true;
     };
+
+/** Asks the code for its shape, or for a state in the state version `to`. Neither calls a handler. */
+export type InspectionCause =
+  | { readonly kind: 'describe' }
+  | { readonly kind: 'convert'; readonly to: number };
+
+const names = Type.Array(Type.String());
+const versions = Type.Array(Type.Number());
+
+/** What the code of an actor reports about itself. */
+export const ReportedShapeSchema = Type.Object(
+  {
+    /** It is a result of `defineDurableActor`, and no package with a `skill.json`. */
+    isOneFile: Type.Boolean(),
+    stateVersion: Type.Integer({ minimum: 1 }),
+    /** The state versions that it can migrate to, and those that it can migrate back from. */
+    migrations: versions,
+    downMigrations: versions,
+    /** It converts states by the version of the package that wrote them. */
+    hasMigrate: Type.Boolean(),
+    reminders: names,
+    /** The fields of its initial state. The name of a nested one has dots. */
+    fields: names,
+  },
+  closed,
+);
+
+/** What one version of an actor can handle and read. */
+export type ActorShape = Static<typeof ReportedShapeSchema> & {
+  readonly packageVersion: string;
+  readonly methods: readonly string[];
+};
 
 /** The input of one turn inside the sandbox. */
 export interface TurnInput {
@@ -89,6 +123,13 @@ export interface TurnInput {
   readonly stateVersion: number | null;
   /** The package version that is running. */
   readonly version: string;
+  /** `writtenBy` is higher than `version`. */
+  readonly isWrittenByNewer?: true;
+  /**
+   * Set if other code has written the state: the fields that the initial states of earlier code had. Any other field of
+   * this code's initial state is new, and gets its default. Null if they are unknown, and then no field counts as new.
+   */
+  readonly knownFields?: readonly string[] | null;
   /** The storage reads at which earlier executions of this turn stopped, each with its answer. */
   readonly reads?: readonly (readonly [request: string, answer: string])[];
   /** The turn may read its storage through host calls. Otherwise it stops at an unanswered read. */
@@ -137,6 +178,8 @@ export const TurnOutputSchema = Type.Object(
     state: Type.Unsafe<Readonly<Record<string, Json>>>({ type: 'object' }),
     /** The `version` that the actor declares for its state, if any. */
     stateVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })),
+    /** The `knownFields` of later turns, if the input had that. */
+    fields: Type.Optional(Type.Array(Type.String({ maxLength: 128 }), { maxItems: 256 })),
     /** Set only by a read-only method, whose state the node never stores. */
     isStateChanged: Type.Optional(Type.Boolean()),
     /** Reminders to set or cancel, in this order. */
@@ -147,6 +190,7 @@ export const TurnOutputSchema = Type.Object(
             name: safeName,
             afterMs: Type.Number({ minimum: 0 }),
             payload: Type.Unsafe<Json>({}),
+            isOptional: Type.Optional(Type.Literal(true)),
           },
           closed,
         ),
@@ -155,6 +199,7 @@ export const TurnOutputSchema = Type.Object(
             name: safeName,
             everyMs: Type.Number({ minimum: 0 }),
             payload: Type.Unsafe<Json>({}),
+            isOptional: Type.Optional(Type.Literal(true)),
           },
           closed,
         ),
@@ -193,8 +238,8 @@ export const TurnOutputSchema = Type.Object(
     /** The calls of `ctx.runs`, which `readRunsRequest` validates. */
     runs: Type.Optional(Type.Array(Type.Object({ action: safeName }))),
     /**
-     * Why the turn did not finish: it needs these reads, its input is invalid, or it produced an
-     * invalid value. All other fields are then ignored.
+     * Why the turn did not finish: it needs these reads, its input is invalid, it produced an invalid value,
+     * or this code cannot handle its reminder or read its state. All other fields are then ignored.
      */
     stopped: Type.Optional(
       Type.Object(
@@ -202,6 +247,8 @@ export const TurnOutputSchema = Type.Object(
           reads: Type.Optional(Type.Array(Type.String())),
           input: Type.Optional(mismatch),
           output: Type.Optional(mismatch),
+          hasNoHandler: Type.Optional(Type.Literal(true)),
+          isStateTooNew: Type.Optional(Type.Literal(true)),
         },
         closed,
       ),

@@ -31,6 +31,7 @@ const INTERRUPTIONS: ReadonlySet<string> = new Set([
 
 interface OutageDetails {
   readonly reason?: string;
+  readonly awaitsCode?: true;
   readonly isUnsent?: true;
   readonly isUnsafeToRepeat?: true;
   readonly mayHaveHappened?: boolean;
@@ -81,6 +82,13 @@ export const withDetails = (error: SkeinError, more: object): Failure => ({
   ok: false,
   error: { ...error, details: { ...error.details, ...more } } as SkeinError,
 });
+
+/** Marks the refusal of an actor's call that a deploy or a rollback can lift. A run then waits, as for a missing tool. */
+export const awaitingCode = (error: SkeinError): Failure =>
+  withDetails(error, { awaitsCode: true });
+
+/** Returns whether an error comes from `awaitingCode`. */
+export const awaitsCode = (error: SkeinError): boolean => detailsOf(error).awaitsCode === true;
 
 /** Returns the failure for a caller whose run may have started. A repeat of the request could start a second run. */
 export const unconfirmedStart = (runId: string, cause: string): Failure => ({

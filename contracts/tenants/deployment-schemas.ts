@@ -35,14 +35,34 @@ export const DeployRequestSchema = Type.Object(
     ),
     keepsCurrent: Type.Optional(
       Type.Boolean({
-        description: 'Restores a deleted version as the oldest one, without making it current.',
+        description:
+          'Sent by a replica, which overrules no pin, ramp or withdrawal. With true, a deleted version is restored as the oldest one.',
       }),
+    ),
+    share: Type.Optional(
+      Type.Number({
+        minimum: 0,
+        maximum: 1,
+        takes: 'a number from 0 to 1',
+        description:
+          'Gives the version this share of new runs, events and actor keys instead of making it current.',
+        examples: [0.1],
+      }),
+    ),
+    withdraws: Type.Optional(
+      Type.Boolean({
+        description:
+          'Takes all new work from a stored version. If it is current, the previous one returns.',
+      }),
+    ),
+    dryRun: Type.Optional(
+      Type.Boolean({ description: 'Reports the impact, and neither stores nor changes anything.' }),
     ),
     code: Type.Optional(
       Type.String({
         maxLength: LIMITS.deploymentBytes,
         description:
-          'As in the file of `skein workflows pack`. A stored version needs none, which is how to roll back.',
+          'As in the file of `skein workflows pack`. A stored version needs none, which is how to promote it or to roll back.',
       }),
     ),
     part: Type.Optional(

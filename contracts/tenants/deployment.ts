@@ -28,6 +28,37 @@ export interface DeploymentSummary extends DeploymentVersion {
   readonly actors: readonly string[];
 }
 
+/** What a change of version can affect. `unchecked` means that the check has not finished. */
+export const IMPACT_KINDS = [
+  'workflow',
+  'subscriber',
+  'actor',
+  'method',
+  'reminder',
+  'migration',
+  'state',
+  'unchecked',
+] as const;
+
+/** One way in which a change of version affects existing work. */
+export interface DeploymentImpact {
+  readonly kind: (typeof IMPACT_KINDS)[number];
+  /** The workflow, event or actor kind, or `KIND.NAME` for a method or a reminder. */
+  readonly name: string;
+  /** With `error`, some work fails or waits until the next deploy. */
+  readonly severity: 'warning' | 'error';
+  /** The number of runs, events, schedules, actors, reminders or messages that it affects. */
+  readonly count: number;
+  readonly message: string;
+}
+
+/** The outcome of a deploy, a ramp, a promotion, a rollback or a withdrawal, or of its dry run. */
+export interface DeploymentResult extends DeploymentSummary {
+  /** The version that is current afterwards. */
+  readonly current: string;
+  readonly impact: readonly DeploymentImpact[];
+}
+
 /**
  * The tools that uploaded code may call, from the least to the most. Any key gives it the public ones, a key that
  * serves tools also the tenant's connected ones, and an admin key also those of the nodes.

@@ -11,6 +11,7 @@ import {
   checkMethod,
   checkReadOnly,
   failureOfStopped,
+  failureOfUnfit,
   isReadOnly,
   markedCause,
   readActorMessage,
@@ -72,6 +73,8 @@ export interface ActorTestOptions extends Pick<SkillTest, 'grants' | 'fakes' | '
     /** Default: the version of the actor under test. */
     readonly version?: string;
     readonly stateVersion?: number;
+    /** The fields of the earlier code's initial state. With them, a field that is new gets its default, as after a deploy. */
+    readonly fields?: readonly string[];
   };
   /** The start time in Unix epoch milliseconds. Default: 2026-01-01. */
   readonly startWallMs?: number;
@@ -178,6 +181,7 @@ export class ActorTest {
   #state: Json;
   #version: string | null;
   #stateVersion: number | null;
+  #knownFields: readonly string[] | undefined;
   #reminders: readonly Reminder[] = [];
   #storage: MemoryStorage;
   readonly #events: ActorEvent[] = [];
@@ -199,6 +203,7 @@ export class ActorTest {
     this.#storage = new MemoryStorage(Object.entries(structuredClone(options.storage ?? {})));
     this.#version = kept ? (kept.version ?? manifest.version) : null;
     this.#stateVersion = kept?.stateVersion ?? null;
+    this.#knownFields = kept?.fields;
     this.#nowMs = options.startWallMs ?? START_WALL_MS;
   }
 
@@ -283,8 +288,15 @@ export class ActorTest {
   }
 
   async #fire(due: Reminder): Promise<FiredTurn> {
-    const { name, sequence, dueAtMs, payload = null } = due;
-    const cause = { kind: 'reminder', name, sequence, dueAtMs, payload } as const;
+    const { name, sequence, dueAtMs, payload = null, isOptional } = due;
+    const cause = {
+      kind: 'reminder',
+      name,
+      sequence,
+      dueAtMs,
+      payload,
+      ...(isOptional && { isOptional }),
+    } as const;
     const turn = await this.#turn(cause, withoutFired(this.#reminders, due, this.#nowMs));
     if (!turn.result.ok) {
       const again = { ...due, dueAtMs: this.#nowMs + RETRY_MS };
@@ -303,6 +315,7 @@ export class ActorTest {
       state: this.state,
       writtenBy: this.#version,
       stateVersion: this.#stateVersion,
+      ...(this.#knownFields && { knownFields: this.#knownFields }),
       canRead: true,
     };
     const { result, calls, lines, thrown, kv } = await runSkill({
@@ -355,6 +368,7 @@ export class ActorTest {
   /** Commits everything that the turn has changed, or nothing. */
   #commit(output: TurnOutput, cause: TurnCause, before: readonly Reminder[]): Result<Json> {
     const refused =
+      failureOfUnfit(this.#address, this.#manifest, output, cause) ??
       failureOfStopped(this.#manifest.name, output, cause) ??
       checkReadOnly(this.#manifest, cause, output) ??
       checkMessages(this.#manifest, output) ??
@@ -371,9 +385,9 @@ export class ActorTest {
         reminders = reminders.filter(({ name }) => name !== wanted.name);
         continue;
       }
-      const { name, payload } = wanted;
+      const { name, payload, isOptional } = wanted;
       const time = 'afterMs' in wanted ? { afterMs: wanted.afterMs } : { everyMs: wanted.everyMs };
-      const set = withReminder(reminders, { name, time, payload }, this.#nowMs);
+      const set = withReminder(reminders, { name, time, payload, isOptional }, this.#nowMs);
       if (!set.ok) return set;
       reminders = set.value;
     }
@@ -393,6 +407,7 @@ export class ActorTest {
     this.#state = output.erase ? null : (output.state as Json);
     this.#version = output.erase ? null : version;
     this.#stateVersion = output.erase ? null : (stateVersion ?? null);
+    this.#knownFields = undefined;
     return success(output.reply);
   }
 

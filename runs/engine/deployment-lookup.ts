@@ -3,20 +3,37 @@ import {
   DEPLOYMENT_LABEL,
   type DeploymentVersion,
   formatDeployment,
+  isBuiltInHash,
   type Result,
   resultOf,
   type SkeinError,
   type SkillPackage,
+  success,
   valueIn,
 } from '../../contracts/index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
 import type { RunDefinition } from './run-definition.ts';
 
-/** Both methods fail with SKILL_NOT_FOUND, with DEPLOYMENT_NOT_FOUND, or as the store does. */
+/** What decides the version of a new run, beside its name. */
+export interface StartRouting {
+  /** Its hash tells whether a ramp takes the run. Without it, none does. */
+  readonly key?: string | undefined;
+  /** An event or an actor has been promised the run, so an earlier version may start it. */
+  readonly isAccepted?: boolean;
+}
+
+/** Its methods fail with SKILL_NOT_FOUND, with DEPLOYMENT_NOT_FOUND, or as the store does. */
 export interface DeploymentLookup {
   /** Finds the code for a new run, by default in the current version. */
-  toStart(tenant: string, name: string, id?: DeploymentVersion): Promise<Result<SkillPackage>>;
+  toStart(
+    tenant: string,
+    name: string,
+    id?: DeploymentVersion,
+    routing?: StartRouting,
+  ): Promise<Result<SkillPackage>>;
+  /** Returns whether a version that takes new work has a name. */
+  defines(tenant: string, name: string): Promise<Result<boolean>>;
   /** Finds the code that a run of a version calls. */
   inVersion(tenant: string, name: string, id: DeploymentVersion): Promise<Result<SkillPackage>>;
 }
@@ -29,29 +46,40 @@ export interface NameScope {
   readonly tenant?: string | undefined;
   /** The version that the caller has named. */
   readonly deployment?: DeploymentVersion | undefined;
+  readonly routing?: StartRouting | undefined;
+  /** The name is all that the caller has given, so no grants were meant for a built-in skill of that name. */
+  readonly isBareName?: boolean;
   /** The packages that the run has had so far. A deployed one stays deployed, whatever the registry has. */
   readonly before?: RunDefinition['skills'];
 }
 
 /**
  * Finds a skill or a deployed workflow. Unless the caller names a version, the registry comes first, so
- * that an upload never takes the place, and the grants, of the operator's code.
+ * that an upload never takes the place, and the grants, of the operator's code. The tenant's own name only
+ * wins over a built-in skill, in a start by that name.
  */
 export async function findByName(
   name: string,
-  { registry, deployments, tenant, deployment, before }: NameScope,
+  { registry, deployments, tenant, deployment, routing, isBareName, before }: NameScope,
 ): Promise<Result<SkillPackage>> {
   if (deployments && tenant && before?.get(name)?.deployment)
     return deployments.toStart(tenant, name);
   const registered = registry.find(name);
   // A run keeps its grants, so one of the operator's code must not move to an upload of the same name.
   if (before) return registered;
-  if (!deployments || tenant === undefined || !(deployment || isMissing(registered)))
-    return registered;
-  const found = await deployments.toStart(tenant, name, deployment);
+  if (!deployments || tenant === undefined) return registered;
+  if (!deployment && !isMissing(registered)) {
+    const mayBeOwn = isBareName && registered.ok && isBuiltInHash(registered.value.contentHash);
+    const isOwn = mayBeOwn ? await deployments.defines(tenant, name) : success(false);
+    if (!isOwn.ok) return isOwn;
+    if (!isOwn.value) return registered;
+  }
+  const found = await deployments.toStart(tenant, name, deployment, routing);
   if (!isMissing(found)) return found;
   // An application can also start the workflows of its tenant's other deployments.
-  const other = deployment ? await findByName(name, { registry, deployments, tenant }) : registered;
+  const other = deployment
+    ? await findByName(name, { registry, deployments, tenant, routing, isBareName })
+    : registered;
   return isMissing(other) && found.error.details.nearest ? found : other;
 }
 

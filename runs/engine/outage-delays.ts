@@ -1,6 +1,7 @@
 /** Decides whether an attempt that an infrastructure fault has stopped can wait, and from where it resumes. */
 import { type Execution, hasSideEffects, isHeldInTime, isOnce } from '../../actors/index.ts';
 import {
+  awaitsCode,
   isOutage,
   isOutageBeforeEffect,
   isUnsafeToRepeat,
@@ -10,7 +11,7 @@ import {
 import { isDelivered, revealsSecret } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
-import { type CallRecord, isLost } from '../history/run-record.ts';
+import { type CallRecord, isLost, type RunRecord } from '../history/run-record.ts';
 import { isInterruption, placeOf } from './attempt.ts';
 import { mayWait, storeHeld } from './held-calls.ts';
 import type { LiveCall } from './live-step.ts';
@@ -49,6 +50,14 @@ export function delayOf(
   return { type: 'attempt.delayed', ...placeOf(call), error, retryInMs, usage, ...from };
 }
 
+/** Returns whether a call waits for a version of an actor that can handle it. */
+export const waitsForActorCode = ({ steps }: RunRecord): boolean =>
+  steps
+    .values()
+    .filter(({ state }) => state === 'running')
+    .flatMap(({ called }) => called.values())
+    .some(({ state, error }) => state === 'retrying' && error !== undefined && awaitsCode(error));
+
 /** Returns whether an actor did not reply in time, although its node answers now. */
 const isUnanswered = ({ details }: SkeinError): boolean => 'isUnanswered' in (details ?? {});
 
@@ -58,6 +67,7 @@ function isFaultOfNode(
   { lost = 0, error: previous }: Partial<CallRecord>,
 ): boolean {
   if (isUnsafeToRepeat(error)) return false;
+  if (call.perform && awaitsCode(error)) return true;
   // An outage that has just ended may have used up the time. If it happens again, the actor is slow.
   if (call.perform && isUnanswered(error))
     return call.step.timeoutMs === undefined && !(previous && isUnanswered(previous));

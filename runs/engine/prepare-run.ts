@@ -7,6 +7,7 @@ import { type Origin, refusalByWorkers } from '../../actors/index.ts';
 import {
   type CapabilityGrants,
   DEFAULT_TENANT,
+  EVENT_ID_LABEL,
   failure,
   isOutage,
   type Json,
@@ -146,6 +147,7 @@ export type Prepared = Pick<
 export async function prepare(
   request: ExecuteRequest,
   parts: PrepareParts,
+  runId?: RunId,
 ): Promise<Result<Prepared>> {
   const { policy, hasPolicyFile } = parts;
   const { target, profile, grants, origin, tenant = DEFAULT_TENANT } = request;
@@ -171,7 +173,17 @@ export async function prepare(
   const plan = { ...whole.value, ...(Object.keys(labels).length > 0 ? { labels } : {}) };
   const named = target.kind === 'skill' ? target.deployment : undefined;
   const deployment = named === undefined ? undefined : parseDeployment(named);
-  const skills = await findSkills(plan, folder, { ...parts, tenant, deployment });
+  // All subscribers of an event, and all runs with one business key, get the same version of a ramp.
+  const eventId = request.labels?.[EVENT_ID_LABEL];
+  const routing = { key: eventId ?? request.key ?? runId, isAccepted: eventId !== undefined };
+  const isBareName = target.kind === 'skill' && grants === undefined;
+  const skills = await findSkills(plan, folder, {
+    ...parts,
+    tenant,
+    deployment,
+    routing,
+    isBareName,
+  });
   if (!skills.ok) return skills;
   const input = mergeInput(plan.input, request.input);
   const problem = analysePlan(plan, input, skills.value);

@@ -166,7 +166,7 @@ export class RunStarts {
     let mustLeave = !refused;
     try {
       const prepared = await scheduler.intake.during(tenant, 'start', () =>
-        prepare(request, this.#parts),
+        prepare(request, this.#parts, runId),
       );
       const given = this.#runOf(request, valueIn(prepared), identity);
       const chosenId = chosenIdOf(given, request);

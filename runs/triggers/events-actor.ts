@@ -259,13 +259,34 @@ class Events {
       const event = { ...stored, payload: this.#payloadOf(key, stored) };
       const workflows = stored.waiting.map(({ workflow }) => workflow);
       const ended = await startSubscribers(this.#tenant, event, workflows, parts, RETRY_WAIT_MS);
-      this.#record(stored, ended);
+      this.#record(...(await this.#withSuccessors(stored, ended, parts)));
       return ended;
     });
     const wasRefused = isRefused((await Promise.all(attempts)).flat());
     this.#table.pace(wasRefused);
     this.#state.isBehind = wasRefused || (this.#state.isBehind === true && this.#table.hasDue);
     this.#table.remind();
+  }
+
+  /** Hands the event from each subscriber that has been withdrawn to those that have taken its place. */
+  async #withSuccessors(
+    event: WaitingEvent,
+    attempts: readonly Attempt[],
+    { successorsOf }: TriggerParts,
+  ): Promise<readonly [WaitingEvent, readonly Attempt[]]> {
+    let [workflows, open] = [event.workflows, attempts];
+    for (const { workflow, error } of attempts) {
+      if (error?.code !== 'SKILL_NOT_FOUND') continue;
+      const successors = await successorsOf?.(this.#tenant, workflow, event.name);
+      if (!successors?.ok || successors.value.length === 0) continue;
+      const added = successors.value.filter((each) => !workflows.includes(each));
+      workflows = [...workflows.filter((each) => each !== workflow), ...added];
+      open = [
+        ...open.filter((each) => each.workflow !== workflow),
+        ...added.map((each) => ({ workflow: each, error })),
+      ];
+    }
+    return [{ ...event, workflows, waiting: open }, open];
   }
 
   #isKnown(event: EventId): boolean {

@@ -24,6 +24,12 @@ export interface TriggerParts {
   readonly limitsOf: (tenant: TenantId) => ResourceLimits;
   /** Fails while a tenant is suspended or being deleted. */
   readonly refusal: (tenant: TenantId) => Failure | undefined;
+  /** Returns the subscribers of an event that take the place of a workflow which only withdrawn versions have. */
+  readonly successorsOf?: (
+    tenant: TenantId,
+    workflow: string,
+    event: string,
+  ) => Promise<Result<readonly string[]>>;
   /** Counts new data against the tenant's storage quota. Fails with QUOTA_EXCEEDED. */
   readonly admitBytes: (tenant: TenantId, bytes: number) => Result<void>;
 }

@@ -13,6 +13,7 @@ import {
   encodedJsonOf,
   type Failure,
   failure,
+  formatDeployment,
   type Json,
   LIMITS,
   NO_USAGE,
@@ -331,6 +332,7 @@ export class CallTargets {
 
   #actor(kind: string, input: Json): Result<CallTarget> {
     const { calls } = this.#run.args.workflows;
+    const version = this.#code.deployment && formatDeployment(this.#code.deployment);
     const contract = contractOf(this.#code.manifest, termsNow(this.#run.args));
     if (!contract.ok) return contract;
     return success({
@@ -341,7 +343,7 @@ export class CallTargets {
       isSingleEffect: true,
       perform: (attempt) =>
         this.#perform(attempt, ACTOR_TIMEOUT_MS, (call) =>
-          calls.actor(kind, input, call, withNonce(call.task, this.#run.record.started)),
+          calls.actor(kind, input, call, withNonce(call.task, this.#run.record.started), version),
         ),
     });
   }

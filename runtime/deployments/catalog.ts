@@ -6,8 +6,9 @@ import {
   formatDeployment,
   TOOL_ACCESS,
   type ToolAccess,
+  valueIn,
 } from '../../contracts/index.ts';
-import type { DefinedNames } from '../../skills/index.ts';
+import { type DefinedNames, type DeployedCode, namesIn } from '../../skills/index.ts';
 
 /** The place of one upload's code. Its ID is random, so deleting it never touches a later upload of the same code. */
 export interface Upload {
@@ -21,6 +22,10 @@ export interface VersionRecord extends Upload {
   readonly access: ToolAccess;
   /** No run can start from a retired version. It is deleted unless it turns out to be in use. */
   retiredAtMs?: number;
+  /** The version only finishes the work that it has. */
+  isWithdrawn?: true;
+  /** The folder that it was built from, if the deployment is named after a package.json above that. */
+  readonly folder?: string;
 }
 
 export interface DeploymentRecord {
@@ -30,6 +35,10 @@ export interface DeploymentRecord {
   defines: DefinedNames;
   /** An operator has chosen the current version. */
   isPinned: boolean;
+  /** The version that was current before. */
+  previous?: string;
+  /** Another version that gets a share of the new work, from 0 to 1. */
+  ramp?: { readonly version: string; readonly share: number; readonly defines: DefinedNames };
   /** The newest comes first. */
   versions: VersionRecord[];
 }
@@ -46,27 +55,39 @@ export const deploymentIn = (catalog: Catalog, name: string): DeploymentRecord |
 export const versionIn = (catalog: Catalog, id: DeploymentVersion): VersionRecord | undefined =>
   deploymentIn(catalog, id.name)?.versions.find(({ version }) => version === id.version);
 
+/** Throws DEPLOYMENT_NOT_FOUND. */
+export const existingDeployment = (catalog: Catalog, name: string): DeploymentRecord =>
+  deploymentIn(catalog, name) ?? valueIn<never>(notDeployed({ name, version: '' }));
+
+/** Throws DEPLOYMENT_NOT_FOUND. */
+export const storedVersion = (catalog: Catalog, id: DeploymentVersion): VersionRecord =>
+  versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));
+
 export const allNames = ({ workflows, actors }: DefinedNames): string[] => [
   ...workflows,
   ...actors,
 ];
 
-/** Returns the deployment whose current version has a workflow or an actor. */
+/** Returns the deployment whose current or ramped version has a workflow or an actor. */
 export const ownerOf = (catalog: Catalog, name: string): DeploymentRecord | undefined =>
-  catalog.deployments.find(({ defines }) => allNames(defines).includes(name));
+  catalog.deployments.find(({ defines, ramp }) =>
+    [defines, ramp?.defines].some((names) => names && allNames(names).includes(name)),
+  );
 
 /**
  * Returns the version that should be current: the newest one that a replica runs. An old replica that
  * restarts during a rollout then changes nothing, and a rollback applies once the newer replicas have left.
+ * A ramp lasts until it is promoted or withdrawn.
  */
 export function wantedVersion(
-  { name, current, isPinned, versions }: DeploymentRecord,
+  { name, current, isPinned, ramp, versions }: DeploymentRecord,
   running: readonly string[],
 ): string {
-  const newest = versions.find(({ version }) =>
-    running.includes(formatDeployment({ name, version })),
+  const newest = versions.find(
+    ({ version, isWithdrawn }) =>
+      !isWithdrawn && running.includes(formatDeployment({ name, version })),
   );
-  return isPinned || !newest ? current : newest.version;
+  return isPinned || ramp || !newest ? current : newest.version;
 }
 
 export const notDeployed = (id: DeploymentVersion): Failure =>
@@ -74,6 +95,10 @@ export const notDeployed = (id: DeploymentVersion): Failure =>
 
 export const refused = (id: DeploymentVersion, reason: string): Failure =>
   failure('DEPLOYMENT_REFUSED', { deployment: formatDeployment(id), reason });
+
+export function refuse(refusal: Failure | undefined): void {
+  if (refusal) valueIn(refusal);
+}
 
 /** Business keys, limits and stored data belong to a tenant and a name, so two deployments cannot share a name. */
 export function refuseSharedNames(
@@ -88,6 +113,27 @@ export function refuseSharedNames(
     return refused(id, `${name} belongs to the deployment ${owner}. ${remedy}`);
   }
   return undefined;
+}
+
+/**
+ * Two services below one package.json get the same default name. Code from another folder is a new version only if it
+ * shares a workflow or an actor with the current one, as it does when a folder has been moved.
+ */
+export function refuseOtherService(
+  catalog: Catalog,
+  id: DeploymentVersion,
+  code: DeployedCode,
+): Failure | undefined {
+  const { origin } = code;
+  const deployment = deploymentIn(catalog, id.name);
+  if (!deployment || origin?.name !== id.name) return undefined;
+  const { folder = origin.folder } =
+    versionIn(catalog, { ...id, version: deployment.current }) ?? {};
+  const names = allNames(deployment.defines);
+  if (folder === origin.folder || allNames(namesIn(code)).some((name) => names.includes(name)))
+    return undefined;
+  const reason = `it would replace the code of the folder ${folder} with that of ${origin.folder}, and the two have no workflow or actor in common. Give each service its own \`name\` in connect(), or remove the deployment if it is obsolete`;
+  return refused(id, reason);
 }
 
 /** A key does not rely on the upload of a weaker key, whose bundles the version does not vouch for. */

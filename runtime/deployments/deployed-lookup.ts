@@ -2,6 +2,7 @@
 import {
   type DeploymentVersion,
   failure,
+  formatDeployment,
   keepNewest,
   LIMITS,
   nearest,
@@ -11,121 +12,225 @@ import {
   resultOf,
   type SkillManifest,
   type SkillPackage,
+  success,
   valueIn,
 } from '../../contracts/index.ts';
 import type { DeploymentLookup } from '../../runs/index.ts';
 import {
+  type DefinedNames,
   type DeployedCode,
   type DeployedPackages,
   decompress,
   packagesOf,
 } from '../../skills/index.ts';
-import { allNames, type Catalog, notDeployed, ownerOf, versionIn } from './catalog.ts';
+import type { ActorSource, StoredActorCode } from './actor-source.ts';
+import {
+  allNames,
+  type Catalog,
+  type DeploymentRecord,
+  deploymentIn,
+  notDeployed,
+  ownerOf,
+  refused,
+  type Upload,
+  versionIn,
+} from './catalog.ts';
 import type { DeployedKinds, DeploymentStore } from './deployment-store.ts';
+import { versionForKey, versionsForStart } from './routing.ts';
 
 /** A node relies on its copy of a catalog for this long, unless the copy lacks what it looks for. */
 export const CATALOG_VALID_MS = 500;
 const CATALOGS_MAX = 1_000;
+const UPLOADS_MAX = 10_000;
 const CACHED_LENGTH_MAX = 2 * LIMITS.deploymentSourceBytes;
+const NO_NAMES: DefinedNames = { workflows: [], actors: [] };
 
 interface Cached {
   readonly packages: Promise<DeployedPackages>;
   length: number;
 }
 
+export interface LookupParts {
+  readonly store: DeploymentStore;
+  readonly ports: Pick<Ports, 'clock' | 'timers'>;
+  /** Returns the `NAME@VERSION` that each of a tenant's replicas runs. */
+  readonly running: (tenant: string) => readonly string[];
+}
+
 export class DeployedLookup implements DeploymentLookup {
-  readonly #store: DeploymentStore;
-  readonly #clock: Ports['clock'];
+  readonly #parts: LookupParts;
   readonly #reads: RequestCoalescer;
   readonly #catalogs = new Map<string, { readonly catalog: Catalog; readonly atMs: number }>();
   /** The least recently used comes first. */
   readonly #versions = new Map<string, Cached>();
+  readonly #names = new Map<string, DefinedNames>();
+  readonly #earlierFields = new Map<string, readonly string[] | undefined>();
 
-  constructor(store: DeploymentStore, { clock, timers }: Pick<Ports, 'clock' | 'timers'>) {
-    this.#store = store;
-    this.#clock = clock;
-    this.#reads = new RequestCoalescer(timers);
+  constructor(parts: LookupParts) {
+    this.#parts = parts;
+    this.#reads = new RequestCoalescer(parts.ports.timers);
   }
 
-  readonly toStart: DeploymentLookup['toStart'] = (tenant, name, id) =>
+  readonly toStart: DeploymentLookup['toStart'] = (tenant, name, id, routing = {}) =>
     resultOf(async () => {
-      if (!id) return packageIn(await this.#current(tenant, name), name);
       const isOffered = (catalog: Catalog): boolean => {
+        if (!id) return ownerOf(catalog, name) !== undefined;
         const record = versionIn(catalog, id);
         return record !== undefined && record.retiredAtMs === undefined;
       };
       const catalog = await this.#catalogWith(tenant, isOffered);
-      if (!isOffered(catalog)) valueIn(notDeployed(id));
-      return packageIn(await this.#load(tenant, catalog, id), name);
+      if (id && !isOffered(catalog)) valueIn(notDeployed(id));
+      const owner = id ? deploymentIn(catalog, id.name) : ownerOf(catalog, name);
+      for (const deployment of owner ? [owner] : catalog.deployments)
+        for (const version of versionsForStart(deployment, id?.version, routing)) {
+          const each = { name: deployment.name, version };
+          if (!(await this.#defines(tenant, catalog, each, name))) continue;
+          return packageIn(await this.load(tenant, catalog, each), name);
+        }
+      if (!id) return missing(name, currentNamesIn(catalog));
+      packageIn(await this.load(tenant, catalog, id), name);
+      const reason = `it has been withdrawn, and the current version has no workflow ${name}`;
+      return valueIn<never>(refused(id, reason));
     });
 
   readonly inVersion: DeploymentLookup['inVersion'] = (tenant, name, id) =>
     resultOf(async () => {
       const catalog = await this.#catalogWith(tenant, (each) => versionIn(each, id));
-      return packageIn(await this.#load(tenant, catalog, id), name);
+      return packageIn(await this.load(tenant, catalog, id), name);
     });
 
+  readonly defines: DeploymentLookup['defines'] = (tenant, name) =>
+    resultOf(async () => ownerOf(await this.#catalogWith(tenant, () => true), name) !== undefined);
+
   /** Returns the current version of the deployment that has a name. Fails with SKILL_NOT_FOUND, or as the store does. */
-  current(tenant: string, name: string): Promise<Result<DeployedPackages>> {
-    return resultOf(() => this.#current(tenant, name));
+  async current(tenant: string, name: string): Promise<Result<DeployedPackages>> {
+    const { preferred } = await this.actorSource(tenant, name, undefined);
+    return preferred.ok ? success(preferred.value.packages) : preferred;
   }
 
-  /** Returns the manifests of a tenant's current workflows. */
-  workflows(tenant: string): Promise<Result<readonly SkillManifest[]>> {
+  /** Returns the code for the turns of one actor. Its failure is SKILL_NOT_FOUND, or that of the store. */
+  async actorSource(tenant: string, kind: string, key: string | undefined): Promise<ActorSource> {
+    let catalog: Catalog | undefined;
+    const preferred = await resultOf(async () => {
+      catalog = await this.#catalogWith(tenant, (each) => ownerOf(each, kind));
+      const owner = ownerOf(catalog, kind) ?? missing(kind, currentNamesIn(catalog));
+      for (const version of versionsForStart(owner, undefined, { key })) {
+        const id = { name: owner.name, version };
+        const packages = await this.load(tenant, catalog, id);
+        if (packages.has(kind)) return { codeId: versionIn(catalog, id)?.id ?? '', packages };
+      }
+      return missing(kind, []);
+    });
+    return {
+      preferred,
+      stored: async () => (catalog ? this.actorCode(tenant, catalog, kind) : []),
+    };
+  }
+
+  /** Lists the versions that have an actor, newest first. Another deployment may have had the kind before. */
+  async actorCode(tenant: string, catalog: Catalog, kind: string): Promise<StoredActorCode[]> {
+    const running = this.#parts.running(tenant);
+    const found: StoredActorCode[] = [];
+    for (const { name, versions } of catalog.deployments)
+      for (const record of versions) {
+        if (!(await this.namesOf(tenant, record)).actors.includes(kind)) continue;
+        const id = { name, version: record.version };
+        found.push({
+          id: formatDeployment(id),
+          codeId: record.id,
+          isWithdrawn: record.isWithdrawn === true,
+          hasReplicas: running.includes(formatDeployment(id)),
+          load: () => this.load(tenant, catalog, id),
+        });
+      }
+    return found;
+  }
+
+  /** Returns the fields that the kind had when records did not list them yet. A deploy stores them before its code serves. */
+  earlierFields(
+    tenant: string,
+    kind: string,
+    codeId: string,
+  ): Promise<Result<readonly string[] | undefined>> {
+    return resultOf(async () => {
+      const key = `${codeId} ${kind}`;
+      if (this.#earlierFields.has(key)) return this.#earlierFields.get(key);
+      const fields = await this.#parts.store.earlierFields(tenant, kind);
+      keepNewest(this.#earlierFields, key, fields, UPLOADS_MAX);
+      return fields;
+    });
+  }
+
+  /** Returns the manifests of a tenant's current workflows, or of those that serve the event with the ID `key`. */
+  workflows(tenant: string, key?: string): Promise<Result<readonly SkillManifest[]>> {
     return resultOf(async () => {
       const catalog = await this.refresh(tenant);
-      const all: SkillPackage[] = [];
-      for (const { name, current: version } of catalog.deployments)
-        all.push(...(await this.#load(tenant, catalog, { name, version })).values());
-      return all.flatMap(({ manifest }) => (manifest.workflow ? manifest : []));
+      const all: SkillManifest[] = [];
+      for (const each of catalog.deployments)
+        all.push(...(await this.#workflowsIn(tenant, catalog, each, versionForKey(each, key))));
+      return all;
+    });
+  }
+
+  /** Returns the subscribers of an event that take the place of one which only withdrawn versions have. */
+  successorsOf(
+    tenant: string,
+    workflow: string,
+    event: string,
+  ): Promise<Result<readonly string[]>> {
+    return resultOf(async () => {
+      const catalog = await this.#catalogWith(tenant, () => true);
+      for (const deployment of catalog.deployments) {
+        const subscribersIn = async (version: string): Promise<readonly string[]> =>
+          subscribersOf(await this.#workflowsIn(tenant, catalog, deployment, version), event);
+        for (const { version, isWithdrawn } of deployment.versions) {
+          const replaced = isWithdrawn ? await subscribersIn(version) : [];
+          if (!replaced.includes(workflow)) continue;
+          return (await subscribersIn(deployment.current)).filter(
+            (each) => !replaced.includes(each),
+          );
+        }
+      }
+      return [];
     });
   }
 
   /** Returns the actor kinds that only other tenants have deployed. */
   foreignKinds(tenant: string): Promise<Result<readonly string[]>> {
     return resultOf(async () => {
-      const [kinds, catalog] = await Promise.all([this.#store.kinds(), this.refresh(tenant)]);
+      const [kinds, catalog] = await Promise.all([this.#parts.store.kinds(), this.refresh(tenant)]);
       return Object.keys(kinds).filter((kind) => !ownerOf(catalog, kind));
     });
   }
 
   kinds(): Promise<Result<DeployedKinds>> {
-    return resultOf(() => this.#store.kinds());
+    return resultOf(() => this.#parts.store.kinds());
   }
 
   /** Reads a catalog again. Concurrent callers share a read that starts after all their calls. */
   refresh(tenant: string): Promise<Catalog> {
     return this.#reads.ask(tenant, async () => {
-      const atMs = this.#clock.monotonicMs();
-      const catalog = await this.#store.catalog(tenant);
+      const atMs = this.#parts.ports.clock.monotonicMs();
+      const catalog = await this.#parts.store.catalog(tenant);
       keepNewest(this.#catalogs, tenant, { catalog, atMs }, CATALOGS_MAX);
       return catalog;
     });
   }
 
-  async #current(tenant: string, name: string): Promise<DeployedPackages> {
-    const catalog = await this.#catalogWith(tenant, (each) => ownerOf(each, name));
-    const owner = ownerOf(catalog, name);
-    if (owner) return this.#load(tenant, catalog, { name: owner.name, version: owner.current });
-    return missing(
-      name,
-      catalog.deployments.flatMap(({ defines }) => allNames(defines)),
-    );
+  /** Returns no names once the code has been deleted. Rejects as the store does. */
+  async namesOf(tenant: string, upload: Upload): Promise<DefinedNames> {
+    const names = this.#names.get(upload.id) ?? (await this.#parts.store.names(tenant, upload));
+    if (names) keepNewest(this.#names, upload.id, names, UPLOADS_MAX);
+    return names ?? NO_NAMES;
   }
 
-  async #catalogWith(tenant: string, has: (catalog: Catalog) => unknown): Promise<Catalog> {
-    const known = this.#catalogs.get(tenant);
-    if (!known || !has(known.catalog)) return this.refresh(tenant);
-    if (this.#clock.monotonicMs() - known.atMs < CATALOG_VALID_MS) return known.catalog;
-    // While the store elects a leader, work continues with the last known version.
-    return this.refresh(tenant).catch(() => known.catalog);
-  }
-
-  #load(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DeployedPackages> {
+  /** Rejects with DEPLOYMENT_NOT_FOUND, or as the store does. */
+  load(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DeployedPackages> {
     const upload = versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));
     const read = async (): Promise<DeployedPackages> => {
       try {
-        const text = (await this.#store.code(tenant, upload)) ?? valueIn<never>(notDeployed(id));
+        const text =
+          (await this.#parts.store.code(tenant, upload)) ?? valueIn<never>(notDeployed(id));
         const code = (await decompress(text)) as DeployedCode;
         cached.length = code.sources.reduce((sum, source) => sum + source.length, 0);
         this.#trim();
@@ -141,6 +246,34 @@ export class DeployedLookup implements DeploymentLookup {
     return cached.packages;
   }
 
+  async #defines(
+    tenant: string,
+    catalog: Catalog,
+    id: DeploymentVersion,
+    name: string,
+  ): Promise<boolean> {
+    const [deployment, upload] = [deploymentIn(catalog, id.name), versionIn(catalog, id)];
+    if (deployment?.current === id.version) return allNames(deployment.defines).includes(name);
+    return upload !== undefined && allNames(await this.namesOf(tenant, upload)).includes(name);
+  }
+
+  async #workflowsIn(
+    tenant: string,
+    catalog: Catalog,
+    { name }: DeploymentRecord,
+    version: string,
+  ): Promise<readonly SkillManifest[]> {
+    return workflowsIn(await this.load(tenant, catalog, { name, version }));
+  }
+
+  async #catalogWith(tenant: string, has: (catalog: Catalog) => unknown): Promise<Catalog> {
+    const known = this.#catalogs.get(tenant);
+    if (!known || !has(known.catalog)) return this.refresh(tenant);
+    if (this.#parts.ports.clock.monotonicMs() - known.atMs < CATALOG_VALID_MS) return known.catalog;
+    // While the store elects a leader, work continues with the last known version.
+    return this.refresh(tenant).catch(() => known.catalog);
+  }
+
   #trim(): void {
     let total = [...this.#versions.values()].reduce((sum, { length }) => sum + length, 0);
     for (const [key, { length }] of this.#versions) {
@@ -150,6 +283,16 @@ export class DeployedLookup implements DeploymentLookup {
     }
   }
 }
+
+export const workflowsIn = (packages: DeployedPackages): readonly SkillManifest[] =>
+  [...packages.values()].flatMap(({ manifest }) => (manifest.workflow ? manifest : []));
+
+/** Returns the sorted names of the workflows that an event starts. */
+export const subscribersOf = (workflows: readonly SkillManifest[], event: string): string[] =>
+  workflows.flatMap(({ name, workflow }) => (workflow?.on?.includes(event) ? name : [])).sort();
+
+const currentNamesIn = ({ deployments }: Catalog): readonly string[] =>
+  deployments.flatMap(({ defines }) => allNames(defines));
 
 const packageIn = (packages: DeployedPackages, name: string): SkillPackage =>
   packages.get(name) ?? missing(name, [...packages.keys()]);

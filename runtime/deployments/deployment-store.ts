@@ -89,6 +89,19 @@ export class DeploymentStore {
     return this.#read(spaceOf(tenant), id);
   }
 
+  /** Returns the fields that the state of an actor kind had in data format 5. */
+  earlierFields(tenant: string, kind: string): Promise<readonly string[] | undefined> {
+    return this.#read(spaceOf(tenant), `fields.${kind}`);
+  }
+
+  async writeEarlierFields(tenant: string, kind: string, fields: readonly string[]): Promise<void> {
+    await changeValue<readonly string[] | undefined>(
+      this.#values,
+      { space: spaceOf(tenant), key: `fields.${kind}` },
+      async (stored) => stored ?? fields,
+    );
+  }
+
   async deleteCode(tenant: string, upload: Upload): Promise<void> {
     for (const key of [upload.id, ...chunkKeysOf(upload)])
       valueIn(await this.#values.delete(spaceOf(tenant), key));

@@ -1,50 +1,52 @@
-/** Accepts, lists, pins and removes the deployments of tenants. */
+/** Deploys, lists, rolls out and removes the deployments of tenants. */
 import {
-  type BuiltDeployment,
-  canonicalJson,
-  type DeploymentPart,
-  type DeploymentSummary,
+  type DeploymentImpact,
+  type DeploymentResult,
   type DeploymentVersion,
-  type Failure,
+  errorOf,
   failure,
   formatDeployment,
   KeyedMutex,
   type Log,
-  type Ports,
   type Result,
   resultOf,
   type SourceFiles,
   sleep,
+  type TenantId,
   type ToolAccess,
   valueIn,
+  within,
 } from '../../contracts/index.ts';
-import type { RunFilter } from '../../runs/index.ts';
 import {
-  compress,
   type DefinedNames,
   type DeployedCode,
   decompress,
   namesIn,
-  versionOf,
+  packagesOf,
 } from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
-import type { NodeTenants } from '../tenants/node-tenants.ts';
 import {
   type Catalog,
   deploymentIn,
+  existingDeployment,
   isStoredFor,
   notDeployed,
+  refuse,
   refused,
-  refuseSharedNames,
   refuseWeakerKey,
-  type Upload,
-  versionIn,
+  storedVersion,
   wantedVersion,
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
-import { chunksIn, type DeploymentStore } from './deployment-store.ts';
-import { reserveParts, storePart } from './upload-parts.ts';
-import { addKinds, refuseFull } from './upload-quotas.ts';
+import { LiveWork, type LiveWorkParts } from './live-work.ts';
+import { makeCurrent, type NamedVersion, promote, ramp, successorOf, withdraw } from './rollout.ts';
+import {
+  type DeployRequest,
+  type RequestedVersion,
+  refuseUpload,
+  type UploadParts,
+  Uploads,
+} from './uploads.ts';
 
 /** A connected replica, with the `NAME@VERSION` that it runs. */
 export interface RunningVersion {
@@ -57,100 +59,106 @@ export interface DeploymentReport {
   readonly name: string;
   readonly current: string;
   readonly isPinned: boolean;
+  readonly ramp?: { readonly version: string; readonly share: number };
   readonly versions: readonly (DefinedNames & {
     readonly version: string;
     readonly deployedAt: string;
     readonly replicas: number;
+    readonly isWithdrawn?: boolean;
   })[];
 }
 
-export interface DeployRequest {
-  readonly name: string;
-  readonly version?: string;
-  readonly files?: SourceFiles;
-  readonly code?: string;
-  readonly part?: DeploymentPart;
-  readonly keepsCurrent?: boolean;
-  readonly access: ToolAccess;
-  /** The code is a customer's, so its new actor kinds go to the shared type. */
-  readonly isHosted?: boolean;
-}
-
-export interface NodeDeploymentsParts {
-  readonly store: DeploymentStore;
-  readonly ports: Pick<Ports, 'clock' | 'timers' | 'random'>;
-  readonly log: Pick<Log, 'info'>;
+export interface NodeDeploymentsParts extends UploadParts, Omit<LiveWorkParts, 'lookup'> {
+  readonly log: Pick<Log, 'info' | 'warn'>;
   readonly isInCluster: boolean;
-  readonly tenants?: Pick<NodeTenants, 'sharedKindsOf' | 'addSharedKinds' | 'guardAgainstDeletion'>;
-  /** Finds a run of a `NAME@VERSION`. It fails unless all nodes answer. */
-  readonly search: (
-    tenant: string,
-    id: string,
-    which: Pick<RunFilter, 'isOpen' | 'state'>,
-  ) => Promise<Result<readonly { readonly runId: string }[]>>;
-  /** Bundles source files with the packages that the tenant is offered. */
-  readonly build: (tenant: string, files: SourceFiles) => Promise<Result<BuiltDeployment>>;
-  /** Reads an upload in the sandbox, and applies the operator's rules to it. */
-  readonly admit: (tenant: string, upload: BuiltDeployment) => Promise<Result<DeployedCode>>;
+  /** Returns the data format that the node writes. */
+  readonly format: () => number;
   /** Lists the replicas of the cluster. */
   readonly replicas: () => readonly RunningVersion[];
   readonly audit: (event: AuditEvent) => Promise<void>;
 }
 
-/** An upload that has not finished after this time is deleted. */
-export const UPLOAD_MS_MAX = 600_000;
-
-/** The parts of an upload are deleted this long after the latest one. */
-const PARTS_KEPT_MS = 180_000;
+/** Nodes of an earlier data format ignore ramps and withdrawals. */
+const ROLLOUT_FORMAT = 6;
+/** A change has taken effect before its report, which must not hold up the answer for long. */
+const REPORT_MS = 10_000;
 
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
+  readonly work: LiveWork;
   /** The tenants whose catalogs this node has changed, until they have nothing left to delete. */
   readonly changedTenants = new Set<string>();
   readonly #parts: NodeDeploymentsParts;
+  readonly #uploads: Uploads;
   /** Of the replicas that upload one version to this node at once, only the first has it evaluated. */
-  readonly #uploads = new KeyedMutex();
+  readonly #oneAtATime = new KeyedMutex();
 
   constructor(parts: NodeDeploymentsParts) {
+    const { store, ports } = parts;
     this.#parts = parts;
-    this.lookup = new DeployedLookup(parts.store, parts.ports);
+    this.lookup = new DeployedLookup({ store, ports, running: (tenant) => this.#running(tenant) });
+    this.work = new LiveWork({ ...parts, lookup: this.lookup });
+    this.#uploads = new Uploads(parts, (tenant, change) => this.#change(tenant, change));
   }
 
   /**
-   * Stores a version unless it exists. Fails with DEPLOYMENT_NOT_FOUND if that needs `code`, with
-   * DEPLOYMENT_REFUSED, or as `build`, `admit` and the store do.
+   * Stores a version unless it exists, and lets it serve as the request says. Fails with DEPLOYMENT_NOT_FOUND if that needs
+   * `code`, with ARGUMENT_INVALID or DEPLOYMENT_REFUSED, or as `build`, `admit` and the store do.
    */
-  deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentSummary>> {
-    const { keepsCurrent, access } = request;
+  deploy(tenant: string, request: DeployRequest): Promise<Result<DeploymentResult>> {
     const guard = this.#parts.tenants?.guardAgainstDeletion(tenant);
     return resultOf(async () => {
-      const id = await this.#uploads.take(tenant, async () =>
-        this.#store(tenant, await this.#joined(tenant, request, guard), guard),
-      );
-      const running = [formatDeployment(id), ...this.#running(tenant)];
-      const catalog = await this.#change(tenant, async (catalog) => {
-        if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
-        delete stored(catalog, id).retiredAtMs;
-        if (keepsCurrent || refuseWeakerKey(catalog, id, access)) return;
-        await this.#follow(tenant, catalog, id.name, running);
-      });
-      return { ...id, ...(await this.#namesOf(tenant, catalog, id)) };
+      this.#checkRollout(request);
+      const receive = async () => {
+        const requested = await this.#uploads.read(tenant, request, guard);
+        const { code, ...id } = requested;
+        const before = await this.#parts.store.catalog(tenant);
+        if (request.dryRun) return { requested, before };
+        await this.#keepEarlierFields(tenant, before, id);
+        if (code) await this.#uploads.add(tenant, { ...request, ...id }, code);
+        return { requested, before };
+      };
+      // A rollback does not wait for the builds of other requests.
+      const { requested, before } = await (hasContent(request)
+        ? this.#oneAtATime.take(tenant, receive)
+        : receive());
+      if (request.dryRun && requested.code)
+        return this.#dryRun(tenant, before, request, requested, requested.code);
+      const apply = (catalog: Catalog) => this.#apply(tenant, catalog, request, requested);
+      const draft = request.dryRun ? structuredClone(before) : undefined;
+      if (draft) await apply(draft);
+      const after = draft ?? (await this.#change(tenant, apply));
+      const { defines, ...id } = await this.#named(tenant, after, requested);
+      const { current } = existingDeployment(after, id.name);
+      const impact = await this.#impactOf(tenant, before, after, id.name, request.dryRun);
+      return { ...id, ...defines, current, impact };
     });
   }
 
   list(tenant: string): Promise<Result<readonly DeploymentReport[]>> {
     return resultOf(async () => {
-      const { store } = this.#parts;
-      const [catalog, running] = [await store.catalog(tenant), this.#running(tenant)];
-      const reports = catalog.deployments.map(async ({ name, current, isPinned, versions }) => {
-        const described = versions.map(async ({ version, deployedAtMs, ...upload }) => ({
-          version,
-          deployedAt: new Date(deployedAtMs).toISOString(),
-          replicas: running.filter((each) => each === formatDeployment({ name, version })).length,
-          ...((await store.names(tenant, upload)) ?? { workflows: [], actors: [] }),
-        }));
-        return { name, current, isPinned, versions: await Promise.all(described) };
-      });
+      const [catalog, running] = [await this.#parts.store.catalog(tenant), this.#running(tenant)];
+      const reports = catalog.deployments.map(
+        async ({ name, current, isPinned, ramp, versions }) => {
+          const described = versions.map(
+            async ({ version, deployedAtMs, isWithdrawn, ...upload }) => ({
+              version,
+              deployedAt: new Date(deployedAtMs).toISOString(),
+              replicas: running.filter((each) => each === formatDeployment({ name, version }))
+                .length,
+              ...(isWithdrawn && { isWithdrawn }),
+              ...(await this.lookup.namesOf(tenant, upload)),
+            }),
+          );
+          return {
+            name,
+            current,
+            isPinned,
+            ...(ramp && { ramp: { version: ramp.version, share: ramp.share } }),
+            versions: await Promise.all(described),
+          };
+        },
+      );
       return Promise.all(reports);
     });
   }
@@ -160,24 +168,31 @@ export class NodeDeployments {
     return resultOf(async () => {
       const { store } = this.#parts;
       const catalog = await store.catalog(tenant);
-      const id = { name, version: version ?? existing(catalog, name).current };
+      const id = { name, version: version ?? existingDeployment(catalog, name).current };
       const text =
-        (await store.code(tenant, stored(catalog, id))) ?? valueIn<never>(notDeployed(id));
+        (await store.code(tenant, storedVersion(catalog, id))) ?? valueIn<never>(notDeployed(id));
       return ((await decompress(text)) as DeployedCode).files ?? null;
     });
   }
 
   /** Makes a version current until a new one is uploaded. With null, the replicas decide again. */
-  pin(tenant: string, name: string, version: string | null, by: string): Promise<Result<unknown>> {
+  pin(
+    tenant: string,
+    name: string,
+    version: string | null,
+    by: string,
+  ): Promise<Result<{ readonly name: string; readonly impact: readonly DeploymentImpact[] }>> {
     return resultOf(async () => {
       const running = this.#running(tenant);
-      await this.#change(tenant, async (catalog) => {
-        existing(catalog, name).isPinned = version !== null;
+      const before = await this.#parts.store.catalog(tenant);
+      if (version !== null) await this.#keepEarlierFields(tenant, before, { name, version });
+      const after = await this.#change(tenant, async (catalog) => {
+        existingDeployment(catalog, name).isPinned = version !== null;
         if (version === null) await this.#follow(tenant, catalog, name, running);
-        else await this.#makeCurrent(tenant, catalog, { name, version });
+        else makeCurrent(catalog, await this.#named(tenant, catalog, { name, version }));
       });
       await this.#parts.audit({ type: 'deployment.pinned', body: { tenant, name, version, by } });
-      return { name };
+      return { name, impact: await this.#impactOf(tenant, before, after, name) };
     });
   }
 
@@ -191,7 +206,7 @@ export class NodeDeployments {
     return resultOf(async () => {
       const inUse = await this.#openRunOf(tenant, name);
       await this.#change(tenant, (catalog) => {
-        const removed = existing(catalog, name);
+        const removed = existingDeployment(catalog, name);
         refuse(refuseWeakerKey(catalog, { name, version: removed.current }, access));
         if (inUse)
           refuse(
@@ -222,102 +237,120 @@ export class NodeDeployments {
     });
   }
 
-  /** Returns the request with the content of all its parts. Fails with DEPLOYMENT_NOT_FOUND while one is missing. */
-  async #joined(
-    tenant: string,
-    { part, ...request }: DeployRequest,
-    guard?: () => void,
-  ): Promise<DeployRequest> {
-    if (!part) return request;
-    if ((request.code ?? request.files) !== undefined) refuse(invalidUpload('`part` as well'));
-    const { store, ports } = this.#parts;
-    const dueAtMs = Math.floor(ports.clock.wallMs()) + PARTS_KEPT_MS;
-    guard?.();
-    await this.#change(tenant, (catalog) => reserveParts(catalog, part, dueAtMs));
-    const content = await storePart(store, tenant, part);
-    if (!content) refuse(notDeployed({ name: request.name, version: request.version ?? '' }));
-    return { ...request, ...content };
+  #checkRollout(request: DeployRequest): void {
+    const { name, version = '', share, withdraws, keepsCurrent } = request;
+    const invalid = (argument: string, found: string, expected: string): void =>
+      refuse(failure('ARGUMENT_INVALID', { argument, found, expected }));
+    if (withdraws && (hasContent(request) || share !== undefined || keepsCurrent !== undefined))
+      invalid('withdraws', 'code, `share` or `keepsCurrent` as well', 'only `name` and `version`');
+    if (keepsCurrent && share !== undefined)
+      invalid('share', '`keepsCurrent` as well', 'one of them');
+    if ((withdraws || share !== undefined) && this.#parts.format() < ROLLOUT_FORMAT)
+      refuse(
+        refused(
+          { name, version },
+          'nodes of the previous release would ignore a ramp or a withdrawal. Run `skein upgrade finalize` first',
+        ),
+      );
   }
 
-  /** Stores the code of a request, if it has any that is new, and returns its version. */
-  async #store(
+  /** Edits a draft of the catalog, which has the version by now. */
+  async #apply(
     tenant: string,
+    catalog: Catalog,
     request: DeployRequest,
-    guard?: () => void,
-  ): Promise<DeploymentVersion> {
-    const { store, build, admit } = this.#parts;
-    const { name, files, access } = request;
-    if (files && (request.version ?? request.code) !== undefined) refuse(invalidUpload('both'));
-    guard?.();
-    const { version, code } = files ? valueIn(await build(tenant, files)) : request;
-    if (version === undefined) return valueIn<never>(invalidUpload('neither'));
-    // An editor reads the files back, so even a change that leaves the bundles alike is a new version.
-    const id = { name, version: files ? versionOf(canonicalJson([version, files])) : version };
-    if (code === undefined || isStoredFor(await store.catalog(tenant), id, access)) return id;
-    const admitted = valueIn(await admit(tenant, { name, version, code }));
-    guard?.();
-    await this.#add(tenant, { ...request, ...id }, { ...admitted, files });
-    return id;
+    { name, version }: DeploymentVersion,
+  ): Promise<void> {
+    const { keepsCurrent, access, share, withdraws } = request;
+    const [id, running] = [{ name, version }, this.#running(tenant)];
+    // Only a replica that connects sends `keepsCurrent`. It offers its version, and overrules no operator.
+    if (keepsCurrent !== undefined) {
+      if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
+      delete storedVersion(catalog, id).retiredAtMs;
+      if (keepsCurrent || share !== undefined || refuseWeakerKey(catalog, id, access)) return;
+      return this.#follow(tenant, catalog, name, [formatDeployment(id), ...running]);
+    }
+    const named = await this.#named(tenant, catalog, id);
+    const deployment = existingDeployment(catalog, name);
+    const isCurrent = deployment.current === version;
+    const weaker = refuseWeakerKey(catalog, id, access);
+    if (weaker && isCurrent && !withdraws && share === undefined) return;
+    refuse(weaker);
+    if (withdraws) {
+      const successor = { name, version: successorOf(deployment, version) };
+      return withdraw(catalog, id, await this.#named(tenant, catalog, successor), running);
+    }
+    if (share === undefined) return promote(catalog, named, running);
+    // The first version of a deployment has no other to share the work with.
+    if (!(isCurrent && hasContent(request))) ramp(catalog, named, share);
   }
 
-  /** The code counts as garbage until it is whole, so that a crash leaves nothing behind. */
-  async #add(
+  /** Reports on code that is not stored. */
+  async #dryRun(
     tenant: string,
-    built: DeployRequest & DeploymentVersion,
+    catalog: Catalog,
+    { access, share }: DeployRequest,
+    { name, version }: RequestedVersion,
     code: DeployedCode,
-  ): Promise<void> {
-    const { store, ports, tenants } = this.#parts;
-    const { name, version, access, keepsCurrent } = built;
-    const [defines, text] = [namesIn(code), await compress(code)];
-    const id = Buffer.from(ports.random.bytes(12)).toString('base64url');
-    const upload: Upload = { id, chunks: chunksIn(text) };
-    const deployedAtMs = Math.floor(ports.clock.wallMs());
-    const before = await this.#change(tenant, (catalog) => {
-      refuse(refuseWeakerKey(catalog, built, access) ?? refuseSharedNames(catalog, built, defines));
-      refuse(refuseFull(catalog, built, defines, upload));
-      catalog.garbage.push({ ...upload, dueAtMs: deployedAtMs + UPLOAD_MS_MAX });
+  ): Promise<DeploymentResult> {
+    const id = { name, version };
+    refuse(refuseUpload(catalog, { ...id, access }, code));
+    const replaced = deploymentIn(catalog, name)?.current;
+    const summary = { ...id, ...namesIn(code) };
+    if (replaced === undefined) return { ...summary, current: version, impact: [] };
+    const impact = await this.work.impactOf(tenant as TenantId, {
+      catalog,
+      from: { name, version: replaced },
+      to: id,
+      packages: packagesOf({ ...id, access }, code),
     });
-    const known = before.deployments.flatMap((each) => each.defines.actors);
-    const added = defines.actors.filter((kind) => !known.includes(kind));
-    if (built.isHosted) await tenants?.addSharedKinds(tenant, added);
-    const shared = tenants?.sharedKindsOf(tenant) ?? [];
-    await store.changeKinds((kinds) => {
-      const problem = addKinds(kinds, code, tenant, deployedAtMs, shared);
-      if (problem) refuse(refused(built, problem));
+    return { ...summary, current: share === undefined ? version : replaced, impact };
+  }
+
+  /** Only a dry run fails if the report does, because any other change has been made. */
+  async #impactOf(
+    tenant: string,
+    before: Catalog,
+    catalog: Catalog,
+    name: string,
+    isDryRun = false,
+  ): Promise<readonly DeploymentImpact[]> {
+    const [old, { current, ramp }] = [
+      deploymentIn(before, name),
+      existingDeployment(catalog, name),
+    ];
+    if (!old) return [];
+    const [was, is] = [old.ramp?.version ?? old.current, ramp?.version ?? current];
+    // A promotion gives the ramped version the work that the old current one still had.
+    const from = { name, version: was === is || ramp ? old.current : was };
+    if (from.version === is || (ramp && was === is)) return [];
+    const to = { name, version: is };
+    const reported = resultOf(async () => {
+      const packages = await this.lookup.load(tenant, catalog, to);
+      return this.work.impactOf(tenant as TenantId, { catalog, from, to, packages });
     });
-    await store.writeCode(tenant, upload, text, defines);
-    await this.#change(tenant, async (catalog) => {
-      // Another node has stored the same version meanwhile, so this copy stays garbage.
-      if (isStoredFor(catalog, built, access)) return;
-      if (ports.clock.wallMs() - deployedAtMs > UPLOAD_MS_MAX / 2)
-        refuse(failure('OVERLOADED', { reason: 'storing the deployment took too long' }));
-      refuse(refuseWeakerKey(catalog, built, access));
-      catalog.garbage = catalog.garbage.filter((each) => each.id !== id);
-      const weaker = versionIn(catalog, built);
-      if (weaker) {
-        catalog.garbage.push({
-          id: weaker.id,
-          chunks: weaker.chunks,
-          dueAtMs: deployedAtMs + UPLOAD_MS_MAX,
-        });
-        return void Object.assign(weaker, upload, { access });
-      }
-      if (!deploymentIn(catalog, name))
-        catalog.deployments.push({
-          name,
-          current: version,
-          defines,
-          isPinned: false,
-          versions: [],
-        });
-      const deployment = existing(catalog, name);
-      const record = { version, deployedAtMs, access, ...upload };
-      if (keepsCurrent && deployment.current !== version)
-        return void deployment.versions.push(record);
-      deployment.isPinned = false;
-      deployment.versions.unshift(record);
-      await this.#makeCurrent(tenant, catalog, built);
-    });
+    if (isDryRun) return valueIn(await reported);
+    const ended = await within(this.#parts.ports.timers, REPORT_MS, reported);
+    if (ended !== 'late' && ended.ok) return ended.value;
+    const reason = ended === 'late' ? `it took over ${REPORT_MS} ms` : ended.error.message;
+    const message = `The change has been made, but the check of its impact has not finished: ${reason}`;
+    return [{ kind: 'unchecked', name, severity: 'warning', count: 0, message }];
+  }
+
+  async #keepEarlierFields(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<void> {
+    const deployment = deploymentIn(catalog, id.name);
+    if (!deployment || deployment.current === id.version) return;
+    // A rollback must work even if the current code cannot be executed.
+    const kept = this.work
+      .keepEarlierFields(tenant as TenantId, catalog, deployment)
+      .catch((thrown) =>
+        this.#parts.log.warn('actors of data format 5 may not get the defaults of new fields', {
+          tenant,
+          deployment: id.name,
+          error: errorOf(thrown),
+        }),
+      );
+    await within(this.#parts.ports.timers, REPORT_MS, kept);
   }
 
   async #follow(
@@ -326,41 +359,33 @@ export class NodeDeployments {
     name: string,
     running: readonly string[],
   ): Promise<void> {
-    const deployment = existing(catalog, name);
+    const deployment = existingDeployment(catalog, name);
     const version = wantedVersion(deployment, running);
-    if (version !== deployment.current) await this.#makeCurrent(tenant, catalog, { name, version });
+    if (version !== deployment.current)
+      makeCurrent(catalog, await this.#named(tenant, catalog, { name, version }));
   }
 
-  async #makeCurrent(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<void> {
-    const defines = await this.#namesOf(tenant, catalog, id);
-    refuse(refuseSharedNames(catalog, id, defines));
-    delete stored(catalog, id).retiredAtMs;
-    Object.assign(existing(catalog, id.name), { current: id.version, defines });
-  }
-
-  /** Resolves once no node uses a version that the change has replaced as the current one. */
+  /** Resolves once every node routes work as the change says. */
   async #change(tenant: string, change: (catalog: Catalog) => unknown): Promise<Catalog> {
     const { store, ports, log, isInCluster } = this.#parts;
-    const currentIn = ({ deployments }: Catalog): string[] =>
-      deployments.map(({ name, current }) => formatDeployment({ name, version: current }));
-    let before: readonly string[] = [];
+    let before = { currents: [] as readonly string[], routing: '' };
     const catalog = await store.changeCatalog(tenant, (draft) => {
-      before = currentIn(draft);
+      before = { currents: currentsIn(draft), routing: routingOf(draft) };
       return change(draft);
     });
     this.changedTenants.add(tenant);
     await this.lookup.refresh(tenant);
-    const after = currentIn(catalog);
-    for (const deployment of after)
-      if (!before.includes(deployment)) log.info('current version changed', { tenant, deployment });
-    if (isInCluster && before.some((each) => !after.includes(each)))
+    for (const deployment of currentsIn(catalog))
+      if (!before.currents.includes(deployment))
+        log.info('current version changed', { tenant, deployment });
+    if (isInCluster && before.routing !== routingOf(catalog))
       await sleep(ports.timers, CATALOG_VALID_MS);
     return catalog;
   }
 
   async #openRunOf(tenant: string, name: string): Promise<string | undefined> {
     const { store, search } = this.#parts;
-    for (const { version } of existing(await store.catalog(tenant), name).versions) {
+    for (const { version } of existingDeployment(await store.catalog(tenant), name).versions) {
       const [run] = valueIn(
         await search(tenant, formatDeployment({ name, version }), { isOpen: true }),
       );
@@ -369,9 +394,14 @@ export class NodeDeployments {
     return undefined;
   }
 
-  async #namesOf(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DefinedNames> {
-    const names = await this.#parts.store.names(tenant, stored(catalog, id));
-    return names ?? valueIn<never>(notDeployed(id));
+  async #named(
+    tenant: string,
+    catalog: Catalog,
+    { name, version }: DeploymentVersion,
+  ): Promise<NamedVersion> {
+    const id = { name, version };
+    const defines = await this.#parts.store.names(tenant, storedVersion(catalog, id));
+    return { ...id, defines: defines ?? valueIn<never>(notDeployed(id)) };
   }
 
   #running(tenant: string): readonly string[] {
@@ -381,19 +411,19 @@ export class NodeDeployments {
   }
 }
 
-const invalidUpload = (found: string): Failure =>
-  failure('ARGUMENT_INVALID', {
-    argument: 'body',
-    found,
-    expected: 'either `files`, or `version` with its `code`',
-  });
+const hasContent = ({ code, files, part }: DeployRequest): boolean =>
+  (code ?? files ?? part) !== undefined;
 
-const stored = (catalog: Catalog, id: DeploymentVersion) =>
-  versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));
+const currentsIn = ({ deployments }: Catalog): readonly string[] =>
+  deployments.map(({ name, current }) => formatDeployment({ name, version: current }));
 
-const existing = (catalog: Catalog, name: string) =>
-  deploymentIn(catalog, name) ?? valueIn<never>(notDeployed({ name, version: '' }));
-
-function refuse(refusal: Failure | undefined): void {
-  if (refusal) valueIn(refusal);
-}
+/** Returns a text that changes with anything that decides where new work goes. */
+const routingOf = ({ deployments }: Catalog): string =>
+  JSON.stringify(
+    deployments.map(({ name, current, ramp, versions }) => [
+      name,
+      current,
+      ramp,
+      versions.filter(({ isWithdrawn }) => isWithdrawn).map(({ version }) => version),
+    ]),
+  );

@@ -1,5 +1,12 @@
 /** Connects deployments to the other parts of a node. */
-import { DEPLOYMENT_LABEL, isBuiltInHash, type TenantId } from '../../contracts/index.ts';
+import {
+  DATA_FORMAT,
+  DEPLOYMENT_LABEL,
+  failure,
+  isBuiltInHash,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
 import type { RunFilter } from '../../runs/index.ts';
 import { SourceBuilder } from '../../skills/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
@@ -11,7 +18,7 @@ import { NodeDeployments, type NodeDeploymentsParts } from './node-deployments.t
 import { DeploymentUpkeep } from './upkeep.ts';
 
 /** The parts of the node that do not exist yet when deployments are opened. */
-interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants'> {
+interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants' | 'usesOf'> {
   readonly stopping: AbortSignal;
   readonly actors: () => NodeActors | undefined;
   readonly searchRuns: (filter: RunFilter) => ReturnType<NodeDeploymentsParts['search']>;
@@ -20,7 +27,7 @@ interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants'> 
 export function openDeployments(
   { options, ports, opened, main }: NodeBase,
   { halts, effects }: NodeServices,
-  { actors, replicas, searchRuns, stopping, tenants }: LaterParts,
+  { actors, replicas, searchRuns, stopping, tenants, usesOf }: LaterParts,
 ): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
   const builder = new SourceBuilder();
@@ -30,11 +37,15 @@ export function openDeployments(
     ports,
     log: main.system.log,
     isInCluster: opened.cluster !== undefined,
+    format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
+    actors: () =>
+      actors()?.stored ?? valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' })),
+    usesOf,
     replicas,
     tenants,
     audit: auditTo(opened.stores.journal, main.system.log),
     search: (tenant, id, which) =>
-      searchRuns({ ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true, limit: 1 }),
+      searchRuns({ limit: 1, ...which, tenant, label: `${DEPLOYMENT_LABEL}=${id}`, isWhole: true }),
     build: (tenant, files) =>
       builder.build({
         files,

@@ -1,16 +1,19 @@
 /** The periodic work on deployments: following the replicas, and deleting what nothing needs. */
-import { type Clock, formatDeployment, valueIn } from '../../contracts/index.ts';
+import {
+  type Clock,
+  formatDeployment,
+  keepNewest,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
 import {
   type Catalog,
   type DeploymentRecord,
   type VersionRecord,
   wantedVersion,
 } from './catalog.ts';
-import {
-  type NodeDeployments,
-  type NodeDeploymentsParts,
-  UPLOAD_MS_MAX,
-} from './node-deployments.ts';
+import type { NodeDeployments, NodeDeploymentsParts } from './node-deployments.ts';
+import { UPLOAD_MS_MAX } from './uploads.ts';
 
 export interface UpkeepParts extends Pick<NodeDeploymentsParts, 'store' | 'replicas' | 'search'> {
   readonly deployments: NodeDeployments;
@@ -23,12 +26,17 @@ export const ABSENCE_MS = 15_000;
 export const RETIRED_MS = 120_000;
 /** An operator can always roll back to one of the newest versions. */
 const VERSIONS_KEPT = 3;
+/** Finding out that actors need a version reads all of them, so that finding is trusted for this long. */
+export const NEEDED_MS = 3_600_000;
+const NEEDED_MAX = 10_000;
 
 /** Its methods reject if the store or a search fails. Several nodes may call them at once. */
 export class DeploymentUpkeep {
   readonly #parts: UpkeepParts;
   /** Since when the replicas have called for each change of a current version. */
   #wantedSince = new Map<string, number>();
+  /** When each upload was last found to be needed. */
+  readonly #neededAtMs = new Map<string, number>();
 
   constructor(parts: UpkeepParts) {
     this.#parts = parts;
@@ -80,12 +88,16 @@ export class DeploymentUpkeep {
   async #retire(tenant: string, catalog: Catalog, running: readonly string[]): Promise<void> {
     const nowMs = Math.floor(this.#parts.clock.wallMs());
     for (const deployment of catalog.deployments) {
-      const { name, current, versions } = deployment;
+      const { name, current, previous, ramp, versions } = deployment;
       const deleted: VersionRecord[] = [];
+      const isNeeded = this.#neededIn(tenant, catalog, deployment);
       for (const record of versions.slice(VERSIONS_KEPT)) {
         const id = formatDeployment({ name, version: record.version });
         const isUsed =
-          record.version === current || running.includes(id) || (await this.#hasRuns(tenant, id));
+          [current, previous, ramp?.version].includes(record.version) ||
+          running.includes(id) ||
+          (await this.#hasRuns(tenant, id)) ||
+          (await isNeeded(record));
         if (isUsed) delete record.retiredAtMs;
         else if (record.retiredAtMs === undefined) record.retiredAtMs = nowMs;
         else if (nowMs - record.retiredAtMs >= RETIRED_MS) deleted.push(record);
@@ -93,6 +105,24 @@ export class DeploymentUpkeep {
       deployment.versions = versions.filter((each) => !deleted.includes(each));
       catalog.garbage.push(...deleted.map(({ id, chunks }) => ({ id, chunks, dueAtMs: 0 })));
     }
+  }
+
+  /** Returns a function that tells whether actors, reminders, messages or events need a version. */
+  #neededIn(
+    tenant: string,
+    catalog: Catalog,
+    deployment: DeploymentRecord,
+  ): (record: VersionRecord) => Promise<boolean> {
+    const { deployments, clock } = this.#parts;
+    let needed: ReadonlySet<string> | undefined;
+    return async ({ id, version }) => {
+      const nowMs = clock.monotonicMs();
+      if (nowMs - (this.#neededAtMs.get(id) ?? -Infinity) < NEEDED_MS) return true;
+      needed ??= await deployments.work.neededVersions(tenant as TenantId, catalog, deployment);
+      const isNeeded = needed.has(formatDeployment({ name: deployment.name, version }));
+      if (isNeeded) keepNewest(this.#neededAtMs, id, nowMs, NEEDED_MAX);
+      return isNeeded;
+    };
   }
 
   /** A failed run counts for as long as it is retained, because it can be retried. */

@@ -4,6 +4,7 @@
  */
 
 import {
+  type ActorCaller,
   type ActorMessage,
   type ActorName,
   type DurableActorType,
@@ -13,7 +14,6 @@ import {
   type KindOptions,
   namesOfStored,
   readActorMessage,
-  sandboxedTurns,
   storedName,
   type TurnDependencies,
   type TurnRunner,
@@ -52,7 +52,10 @@ import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../.
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/index.ts';
 import type { TenantLimits } from '../config-files/tenants-file.ts';
+import { registeredSource } from '../deployments/actor-source.ts';
+import { ActorVersions } from '../deployments/actor-versions.ts';
 import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
+import { type StoredActors, storedActors } from '../deployments/stored-actors.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
 import { hasNoHost, type LocatedActor, type LocateOptions, locateActor } from './actor-locator.ts';
@@ -101,12 +104,17 @@ interface Asker {
   readonly isApi?: boolean;
   /** Whether the caller is a step of a run, which waits out an outage and so must tell it from a slow actor. */
   readonly isStep?: boolean;
+  /** Default: a client. */
+  readonly caller?: ActorCaller;
 }
 
 export interface NodeActorsParts {
   readonly system: ActorSystem;
   readonly registry: SkillRegistry;
-  readonly deployments?: Pick<DeployedLookup, 'current' | 'kinds' | 'foreignKinds'>;
+  readonly deployments?: Pick<
+    DeployedLookup,
+    'actorSource' | 'earlierFields' | 'kinds' | 'foreignKinds'
+  >;
   readonly virtual: VirtualActors;
   readonly pool: ActorRef;
   readonly terms: TurnDependencies['terms'];
@@ -146,6 +154,9 @@ const DEPLOYED_TURN_MS = LIMITS.skillWallMsMax + LIMITS.skillCpuMsMax;
 const PER_PACKAGE_ERRORS: ReadonlySet<string> = new Set(['NAME_TAKEN', 'OVERLOADED']);
 
 export class NodeActors {
+  /** @internal */
+  readonly stored: StoredActors;
+  readonly #versions: ActorVersions;
   readonly #parts: NodeActorsParts;
   readonly #world: KindDependencies;
   /** The durable actor types that this node hosts. */
@@ -169,6 +180,13 @@ export class NodeActors {
         return deployed ? success(deployed) : this.#find(skill);
       },
     };
+    this.#versions = new ActorVersions(this.#world);
+    this.stored = storedActors({
+      versions: this.#versions,
+      virtual: parts.virtual,
+      hostDeployed: () => this.hostDeployed(),
+      isSharedKind: this.isSharedKind,
+    });
   }
 
   /**
@@ -318,7 +336,10 @@ export class NodeActors {
    * Like `ask`, on behalf of a caller.
    * @internal
    */
-  async askAs({ from, trace, isApi, isStep }: Asker, message: ActorMessage): Promise<Result<Json>> {
+  async askAs(
+    { from, trace, isApi, isStep, caller }: Asker,
+    message: ActorMessage,
+  ): Promise<Result<Json>> {
     const read = readActorMessage(message);
     if (!read.ok) return read;
     const { skill: kind, key, type, payload, tenant, idempotencyKey } = read.value;
@@ -345,7 +366,7 @@ export class NodeActors {
       kind: actor.value.kind,
       key: actor.value.key,
       type: isDurable ? 'message' : type,
-      payload: isDurable ? envelopeOf(read.value, from) : (payload ?? null),
+      payload: isDurable ? envelopeOf(read.value, { from, caller }) : (payload ?? null),
       idempotencyKey: isDurable ? undefined : idempotencyKey,
       timeoutMs,
       trace,
@@ -440,14 +461,13 @@ export class NodeActors {
 
   /** Each turn executes the registered package of the kind, or else the one that its tenant has deployed. */
   #hostSandboxed(skill: string, passivateAfterIdleMs: number | undefined): Promise<Result<void>> {
-    const { deployments } = this.#parts;
-    const execute = sandboxedTurns(this.#world);
-    const executeDeployed: typeof execute = async (turn, state, ctx) => {
-      const found = await deployments?.current(turn.tenant, turn.skill);
-      return found?.ok === false ? found : execute({ ...turn, deployed: found?.value }, state, ctx);
+    const { deployments, registry } = this.#parts;
+    const run: TurnRunner = (turn, state, ctx) => {
+      const registered = this.#find(skill);
+      return registered.ok || !deployments
+        ? this.#versions.run(registeredSource(registry, skill, registered), turn, state, ctx)
+        : this.#versions.runDeployed(deployments, turn, state, ctx);
     };
-    const run: typeof execute = (...turn) =>
-      (this.#find(skill).ok ? execute : executeDeployed)(...turn);
     const turnMs = (): number => {
       const current = this.#find(skill);
       return current.ok ? turnMsOf(current.value) : DEPLOYED_TURN_MS;
@@ -496,13 +516,14 @@ export class NodeActors {
 
 const envelopeOf = (
   { type, payload, idempotencyKey, callerTrace }: Omit<ActorMessage, 'skill' | 'key'>,
-  from: string | undefined,
+  { from, caller }: Asker,
 ): object => ({
   type,
   ...(payload !== undefined && { payload }),
   ...(idempotencyKey !== undefined && { idempotencyKey }),
   ...(callerTrace && { callerTrace }),
   ...(from && { from }),
+  ...(caller && { caller }),
 });
 
 /** Returns the newest version of a skill that this node can run. */

@@ -30,8 +30,8 @@ export function openWorkflows(
     policy: rules.poolArgs.policy,
     policyGeneration: rules.poolArgs.policyGeneration,
     halted: halts.judge,
-    askActor: async (message, trace) =>
-      actors()?.askAs({ trace, isStep: true }, message) ??
+    askActor: async (message, trace, version) =>
+      actors()?.askAs({ trace, isStep: true, caller: { kind: 'code', version } }, message) ??
       failure('OVERLOADED', { reason: 'the node is starting' }),
   });
   const tools = new ToolRegistry(valueIn(readTools(options.tools)));

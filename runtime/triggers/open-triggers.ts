@@ -34,9 +34,15 @@ export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node'])
     admitBytes: (tenant, bytes) => parts.storage.admitNow(tenant, 'actors', bytes),
     limitsOf: (tenant) => tenants.ceilingOf(tenant),
     schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
-    workflowsOf: (tenant) => lookup.workflows(tenant),
+    workflowsOf: (tenant, id) => lookup.workflows(tenant, id),
+    successorsOf: (tenant, workflow, event) => lookup.successorsOf(tenant, workflow, event),
     find: (tenant, name) =>
-      findByName(name, { registry: opened.skills.registry, deployments: lookup, tenant }),
+      findByName(name, {
+        registry: opened.skills.registry,
+        deployments: lookup,
+        tenant,
+        isBareName: true,
+      }),
     isConfigured: (tenant, id) => {
       const configured = parts.config.schedules.get(id);
       return configured !== undefined && (configured.request.tenant ?? DEFAULT_TENANT) === tenant;

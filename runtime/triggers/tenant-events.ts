@@ -22,6 +22,7 @@ import {
   startSubscribers,
   type TriggerParts,
 } from '../../runs/index.ts';
+import { subscribersOf } from '../deployments/deployed-lookup.ts';
 import {
   TenantActor,
   type TenantActorOf,
@@ -29,8 +30,8 @@ import {
 } from '../services/tenant-actor.ts';
 
 export interface TenantEventsParts extends TriggerParts, TenantActorParts {
-  /** Returns the current workflows of a tenant. */
-  readonly workflowsOf: (tenant: string) => Promise<Result<readonly SkillManifest[]>>;
+  /** Returns the workflows of a tenant that serve the event with an ID. */
+  readonly workflowsOf: (tenant: string, id: string) => Promise<Result<readonly SkillManifest[]>>;
 }
 
 const ERASED_AT_ONCE = 500;
@@ -109,10 +110,8 @@ export class TenantEvents {
     return id;
   }
 
-  async #subscribersOf(tenant: TenantId, { name }: NewEvent): Promise<readonly string[]> {
-    return valueIn(await this.#parts.workflowsOf(tenant))
-      .flatMap((manifest) => (manifest.workflow?.on?.includes(name) ? manifest.name : []))
-      .sort();
+  async #subscribersOf(tenant: TenantId, { name, id }: NewEvent): Promise<readonly string[]> {
+    return subscribersOf(valueIn(await this.#parts.workflowsOf(tenant, id)), name);
   }
 
   async #start(

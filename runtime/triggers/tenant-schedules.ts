@@ -35,6 +35,8 @@ export interface TenantSchedulesParts extends TriggerParts, TenantActorParts {
 /** The status of a schedule. Only one that a tenant has set has a `definition`. */
 export type AnyScheduleView = ScheduleView & { readonly definition?: ScheduleDefinition };
 
+const LISTED_AT_ONCE = 500;
+
 export class TenantSchedules {
   readonly actor: TenantActorOf<ReturnType<typeof schedulesActor>>;
   readonly #parts: TenantSchedulesParts;
@@ -83,6 +85,18 @@ export class TenantSchedules {
       this.#viewOf({ tenant, id, schedule, input: undefined }),
     );
     return { schedules: await Promise.all(views), next };
+  }
+
+  /** Returns the workflow of each schedule. */
+  async workflows(tenant: TenantId): Promise<readonly string[]> {
+    const workflows: string[] = [];
+    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null; ) {
+      const page: PageRequest = { after, limit: LISTED_AT_ONCE };
+      const { entries, next } = await this.actor.ask(tenant, 'list', page);
+      workflows.push(...entries.map(([, { definition }]) => definition.workflow));
+      after = next;
+    }
+    return workflows;
   }
 
   /** An application sets its schedules at each start, so one that is stored can be set again with the same times. */

@@ -4,6 +4,7 @@
  * must not contain line comments.
  */
 import { compileFunction } from 'node:vm';
+import { ACTOR_STATE } from './actor-state.ts';
 import { ACTOR_STORAGE, GUEST_LIMITS } from './actor-storage.ts';
 import { GUEST_SPLIT_CHARACTERS } from './split-characters.ts';
 
@@ -15,12 +16,6 @@ export const ACTOR_TURN = `${ACTOR_STORAGE}
 const isObject = (value) => typeof value === 'object' && value !== null;
 const own = (object, name) => (Object.hasOwn(Object(object), name) ? object[name] : undefined);
 const isInvalidValue = (thrown) => Error.isError(thrown) && thrown instanceof InvalidValue;
-const stateVersionOf = ({ version, migrations }) => {
-  if (typeof version !== 'number' && !isObject(migrations)) return undefined;
-  if (version === undefined) return 1;
-  if (Number.isSafeInteger(version) && version >= 1) return version;
-  throw new RangeError('the version of the actor is ' + String(version) + ', but must be an integer of at least 1');
-};
 
 /* Copies the arrays and plain objects of a value, which the module may share between keys. Anything else, such as a getter, is left for the check of the turn's output. */
 const unshared = (value, parents = []) => {
@@ -37,28 +32,7 @@ const unshared = (value, parents = []) => {
   return copy;
 };
 
-const stateOf = async (actor, { state, stateVersion, writtenBy, version, key }, declared) => {
-  if (state === null) return typeof actor.initial === 'function' ? unshared(await actor.initial(key)) : {};
-  const stored = stateVersion ?? 1;
-  const wanted = declared ?? 1;
-  if (stored > wanted) throw new RangeError('the stored state has version ' + stored + ', but the actor declares version ' + wanted);
-  const isUnversioned = stateVersion === null || declared === undefined;
-  let next = state;
-  if (isUnversioned && writtenBy !== version && typeof actor.migrate === 'function') next = unshared(await actor.migrate(next, writtenBy));
-  for (let to = stored + 1; to <= wanted; to++) {
-    const migration = own(actor.migrations, to);
-    if (typeof migration !== 'function') throw new Error('the actor has no migration to version ' + to + ' of its state');
-    try {
-      next = unshared(await migration(next));
-    } catch (thrown) {
-      if (Error.isError(thrown)) Reflect.set(thrown, 'message', 'the migration of the state to version ' + to + ' failed: ' + thrown.message);
-      throw thrown;
-    }
-    if (!isObject(next)) throw new TypeError('the migration to version ' + to + ' returned ' + String(next) + ', but must return the new state');
-  }
-  return next;
-};
-
+${ACTOR_STATE}
 const validated = async (schema, value, pointer) => {
   const result = await schema['~standard'].validate(value);
   if (!result.issues) return result.value;
@@ -73,8 +47,8 @@ const turnOf = (actor) => {
   if (!isObject(actor)) return undefined;
   if (isObject(actor.receive)) return (input, ctx, readStorage) => turn(actor, undefined, input, ctx, readStorage);
   if (!isObject(actor.methods)) return undefined;
-  const { state: initial, methods: receive, reminders, version, migrations, input = {}, events = {} } = actor;
-  const handlers = { initial, receive, reminders, version, migrations };
+  const { state: initial, methods: receive, reminders, version, migrations, downMigrations, input = {}, events = {} } = actor;
+  const handlers = { initial, receive, reminders, version, migrations, downMigrations };
   return (given, ctx, readStorage) => turn(handlers, { input, events }, given, ctx, readStorage);
 };
 
@@ -126,6 +100,11 @@ const warnIfGranted = ({ log }, message, fields) => {
 
 const execute = async (actor, schemas, input, ctx, reader) => {
   const { key, cause } = input;
+  if (cause.kind === 'describe' || cause.kind === 'convert') return inspect(actor, schemas !== undefined, input);
+  const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
+  if (cause.kind === 'reminder' && !cause.isOptional && typeof reminderOf(cause.name) !== 'function') return stoppedBy({ hasNoHandler: true });
+  const stateVersion = stateVersionOf(actor);
+  if (isTooNew(input, stateVersion, schemas !== undefined)) return stoppedBy({ isStateTooNew: true });
   let argument = schemas && cause.isOmitted ? undefined : cause.payload;
   const schema = cause.kind === 'message' ? own(schemas?.input, cause.type) : undefined;
   try {
@@ -134,8 +113,8 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     if (thrown instanceof InvalidValue) return stoppedBy({ input: thrown.mismatch });
     throw thrown;
   }
-  const stateVersion = stateVersionOf(actor);
   const state = await stateOf(actor, input, stateVersion);
+  const fields = input.knownFields === undefined ? undefined : schemas ? await addNewFields(actor, state, input) : [];
   const wanted = { reminders: [], passivate: false, erase: false };
   const writes = new Map();
   /* Only a sandbox passes assertCurrent, which refuses a ctx that was kept for a later turn. */
@@ -154,7 +133,6 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     reading++;
     answer.then(settle(resolve), settle(reject));
   });
-  const reminderOf = (name) => own(actor.reminders, name) ?? (schemas && own(actor.reminders, String(name).split('.')[0]));
   const ask = (request) => {
     checkOpen();
     (wanted.runs ??= []).push(copyOf(request, '/runs/' + request.action));
@@ -168,7 +146,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
       if (schemas && !reminderOf(name)) throw new InvalidValue('/reminders', String(name), 'a name that has a handler in reminders');
       const when = reminderTime(time);
       if (schemas) checkReminder(name, when);
-      wanted.reminders.push({ name, ...when, payload: unshared(payload) });
+      wanted.reminders.push({ name, ...when, payload: unshared(payload), ...(typeof reminderOf(name) !== 'function' && { isOptional: true }) });
     },
     cancelReminder: (name) => { assertCurrent(); wanted.reminders.push({ name, cancel: true }); },
     passivate: () => { assertCurrent(); wanted.passivate = true; },
@@ -216,6 +194,7 @@ const execute = async (actor, schemas, input, ctx, reader) => {
     event.payload = (await validated(schemas.events[event.type], event.payload, '/events/' + event.type)) ?? null;
   if (writes.size > 0) wanted.writes = Array.from(writes, ([key, value]) => ({ key, value }));
   if (cause.isReadOnly) wanted.isStateChanged = JSON.stringify(state) !== stateBefore;
+  if (fields) wanted.fields = fields;
   return { reply: reply === undefined ? null : reply, state, stateVersion, ...wanted };
 };
 ${GUEST_SPLIT_CHARACTERS}

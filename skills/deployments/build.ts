@@ -1,6 +1,6 @@
 /** Bundles a folder of workflows and actors. None of its code runs, so no sandbox is needed. */
 import { readFile } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { basename, join, relative, resolve, sep } from 'node:path';
 import {
   type BuiltDeployment,
   type DeploymentVersion,
@@ -18,7 +18,13 @@ import { bundleSkill, type GeneratedModules } from '../bundler/bundle.ts';
 import { ImportBoundary } from '../bundler/importable-paths.ts';
 import { ancestorsOf } from '../bundler/npm-project.ts';
 import { REPORTER } from '../packages/actor-file.ts';
-import { type Bundles, compress, type DefinitionKind, versionOf } from './bundles.ts';
+import {
+  type Bundles,
+  compress,
+  type DefinitionKind,
+  type DeploymentOrigin,
+  versionOf,
+} from './bundles.ts';
 import { definitionFiles } from './definition-files.ts';
 import type { DefinitionSite } from './definition-sites.ts';
 import { entryOf, reporterModules } from './entries.ts';
@@ -36,6 +42,8 @@ interface BuildOptions {
   readonly onProgress?: (line: string) => void;
 }
 
+/** Each version's folder is stored in its tenant's catalog, which has a limit. */
+const FOLDER_LENGTH_MAX = 40;
 const FILES_PER_REPORT = 10;
 /** A bundle is several times as large until it has been pruned. */
 const FILES_AT_ONCE = 6;
@@ -66,7 +74,8 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
     bundleSkill(folder, join(folder, file), manifest, boundary, generated);
   const reporter = await bundle(names[0], REPORTER, await reporterModules(names));
   if (!reporter.ok) return reporter;
-  const id = { name: await defaultNameOf(folder), version: versionOf(reporter.value.source) };
+  const origin = await originOf(folder);
+  const id = { name: origin.name, version: versionOf(reporter.value.source) };
   const build: ScannedFolder['build'] = ({ sites, onProgress } = {}) =>
     resultOf(async () => {
       const inTurn = limitConcurrency(FILES_AT_ONCE);
@@ -84,6 +93,8 @@ export async function scanDeployment(path: string): Promise<Result<ScannedFolder
         reporter: reporter.value.source,
         files: await Promise.all(building),
         sites,
+        // A node builds source files in a temporary folder.
+        origin: sites ? undefined : origin,
       };
       return { ...id, code: valueIn(await encode(bundles, folder)) };
     });
@@ -99,8 +110,8 @@ async function encode(bundles: Bundles, file: string): Promise<Result<string>> {
   return failure('SKILL_BUILD_FAILED', { file, reason });
 }
 
-/** Returns the name in the nearest package.json that has one, or else that of the folder. */
-async function defaultNameOf(folder: string): Promise<string> {
+/** The name is that in the nearest package.json that has one, or else that of the folder. */
+async function originOf(folder: string): Promise<DeploymentOrigin> {
   const usable = (name: string): string =>
     name
       .replace(/[^\w.-]+/g, '-')
@@ -108,9 +119,10 @@ async function defaultNameOf(folder: string): Promise<string> {
       .slice(0, 50) || 'app';
   for (const directory of ancestorsOf(folder)) {
     const name: unknown = await readFile(join(directory, 'package.json'), 'utf8')
-      .then((text) => JSON.parse(text).name)
+      .then((text) => JSON.parse(text.replace(/^\uFEFF/, '')).name)
       .catch(() => undefined);
-    if (typeof name === 'string') return usable(name);
+    const below = relative(directory, folder).replaceAll(sep, '/').slice(-FOLDER_LENGTH_MAX);
+    if (typeof name === 'string') return { name: usable(name), folder: below || '.' };
   }
-  return usable(basename(folder));
+  return { name: usable(basename(folder)), folder: '.' };
 }

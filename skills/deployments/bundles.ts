@@ -14,7 +14,14 @@ export interface FileBundle {
   readonly source: string;
 }
 
+/** Where a deployment was built: its default name, and its folder relative to the package.json that has given it that. */
+export interface DeploymentOrigin {
+  readonly name: string;
+  readonly folder: string;
+}
+
 export interface Bundles {
+  readonly origin?: DeploymentOrigin | undefined;
   /** Imports every file and reports what it exports, so its hash covers all the code. */
   readonly reporter: string;
   readonly files: readonly FileBundle[];

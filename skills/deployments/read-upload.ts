@@ -25,6 +25,7 @@ import { noDefinitions } from './build.ts';
 import {
   type Bundles,
   type DefinitionKind,
+  type DeploymentOrigin,
   decompress,
   type FileBundle,
   versionOf,
@@ -37,6 +38,7 @@ export interface DeployedCode {
   readonly sources: readonly string[];
   /** What was uploaded, if a node has built the version. */
   readonly files?: SourceFiles | undefined;
+  readonly origin?: DeploymentOrigin | undefined;
 }
 
 const source = Type.String({ minLength: 1, maxLength: LIMITS.skillSourceBytes });
@@ -48,6 +50,7 @@ const checkBundles = checker(
     files: Type.Array(Type.Object({ file, kind: Type.Enum(['workflow', 'actor']), source }), {
       maxItems: 1_000,
     }),
+    origin: Type.Optional(Type.Object({ name: file, folder: file })),
     sites: Type.Optional(Type.Array(DefinitionSiteSchema)),
   }),
 );
@@ -135,6 +138,7 @@ function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<
   return success({
     definitions: all.map(({ manifest, bundle }) => ({ manifest, source: used.indexOf(bundle) })),
     sources: used.map((bundle) => bundle.source),
+    origin: bundles.origin,
   });
 }
 

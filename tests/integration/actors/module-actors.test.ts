@@ -179,9 +179,10 @@ describe('an actor from a package', () => {
     await release('1.1.1', second);
     expect([valueIn(await add('old')), valueIn(await add('new'))]).toEqual([22, 2]);
     await release('1.1.2', '');
-    expect(codeIn(await add('old'))).toBe('SKILL_THREW');
-    await release('1.1.3', second);
+    // This version cannot read the state, so the actor stays on 1.1.1.
     expect(valueIn(await add('old'))).toBe(23);
+    await release('1.1.3', second);
+    expect(valueIn(await add('old'))).toBe(24);
   });
 
   it('shares a resident context between the keys of one tenant and package version only', async () => {

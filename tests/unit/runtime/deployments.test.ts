@@ -6,9 +6,9 @@ import { DeploymentStore } from '../../../runtime/deployments/deployment-store.t
 import {
   NodeDeployments,
   type NodeDeploymentsParts,
-  UPLOAD_MS_MAX,
 } from '../../../runtime/deployments/node-deployments.ts';
 import { ABSENCE_MS, DeploymentUpkeep, RETIRED_MS } from '../../../runtime/deployments/upkeep.ts';
+import { UPLOAD_MS_MAX } from '../../../runtime/deployments/uploads.ts';
 import { memoryKeyValue } from '../../../store/index.ts';
 import { manifestOf } from '../../support/packages.ts';
 
@@ -22,6 +22,7 @@ function cluster() {
     open: [] as string[],
     failed: [] as string[],
     isWhole: true,
+    format: 6,
   };
   const clock = { ...realPorts.clock, wallMs: () => facts.nowMs, monotonicMs: () => facts.nowMs };
   const values = memoryKeyValue(clock);
@@ -29,7 +30,9 @@ function cluster() {
   const parts: NodeDeploymentsParts = {
     store,
     ports: { ...realPorts, clock },
-    log: { info: ignore },
+    log: { info: ignore, warn: ignore },
+    format: () => facts.format,
+    actors: () => ({ versions: { describe: async () => [] }, census: async () => [] }),
     isInCluster: false,
     audit: async () => undefined,
     replicas: () => facts.replicas.map((version) => ({ tenant, deployment: `shop@${version}` })),
@@ -50,12 +53,14 @@ function cluster() {
   const node = new NodeDeployments(parts);
   const upkeep = new DeploymentUpkeep({ ...parts, deployments: node, clock });
   const upload = (version: string, access: ToolAccess = 'connected', code = version, to = node) =>
-    to.deploy(tenant, { name: 'shop', version, access, code });
+    to.deploy(tenant, { name: 'shop', version, access, code, keepsCurrent: false });
   return {
     facts,
     node,
     store,
     upload,
+    operate: (version: string, request = {}) =>
+      node.deploy(tenant, { name: 'shop', version, access: 'all', ...request }),
     otherNode: () => new NodeDeployments(parts),
     deploy: async (...versions: string[]) => {
       for (const version of versions) valueIn(await upload(version));
@@ -159,4 +164,91 @@ test('a removal waits for unfinished runs, and frees the code and the actor kind
   valueIn(await node.remove(tenant, 'shop', 'Ada'));
   await after(0);
   expect([await store.kinds(), await storedKeys()]).toEqual([{}, 1]);
+});
+
+test('a rollback outlasts the replicas of the newer version, and their restarts', async () => {
+  const { facts, deploy, operate, current, after } = cluster();
+  await deploy('v1', 'v2');
+  facts.replicas = ['v2'];
+  expect(valueIn(await operate('v1'))).toMatchObject({ version: 'v1', current: 'v1' });
+  await deploy('v2');
+  await after(ABSENCE_MS);
+  await after(ABSENCE_MS);
+  expect(await current()).toBe('v1');
+});
+
+test('a deploy stays current although only replicas of an older version are connected', async () => {
+  const { facts, deploy, operate, current, after } = cluster();
+  await deploy('v1');
+  facts.replicas = ['v1'];
+  valueIn(await operate('v2', { code: 'v2' }));
+  await after(ABSENCE_MS);
+  await after(ABSENCE_MS);
+  expect(await current()).toBe('v2');
+});
+
+test('a key that cannot change a deployment is told so', async () => {
+  const { deploy, operate, current } = cluster();
+  await deploy('v1', 'v2');
+  for (const request of [{}, { share: 0.5 }, { withdraws: true }])
+    expect(await operate('v1', { ...request, access: 'public' })).toMatchObject({
+      error: { code: 'DEPLOYMENT_REFUSED' },
+    });
+  expect(await current()).toBe('v2');
+});
+
+test('a ramp takes its share whichever version a replica names, until it is withdrawn', async () => {
+  const { facts, node, deploy, operate, after } = cluster();
+  const served = async (version?: string) => {
+    const id = version && { name: 'shop', version };
+    const starts = Array.from({ length: 400 }, (_, key) =>
+      node.lookup.toStart(tenant, 'cart', id, { key: `${key}` }),
+    );
+    return (await Promise.all(starts)).flatMap((found, key) =>
+      valueIn(found).source === 'v2' ? key : [],
+    );
+  };
+  await deploy('v1');
+  valueIn(await operate('v2', { code: 'v2', share: 0.25, keepsCurrent: false }));
+  facts.replicas = ['v1', 'v2'];
+  await after(ABSENCE_MS);
+  const quarter = await served();
+  expect(Math.abs(quarter.length - 100)).toBeLessThan(25);
+  expect([await served('v1'), await served('v2')]).toEqual([quarter, quarter]);
+  valueIn(await operate('v2', { share: 0.5 }));
+  // A replica that restarts does not reset the share.
+  valueIn(await operate('v2', { share: 0.25, keepsCurrent: false }));
+  const half = await served();
+  expect(half).toEqual(expect.arrayContaining(quarter));
+  expect(Math.abs(half.length - 200)).toBeLessThan(30);
+  valueIn(await operate('v2', { withdraws: true }));
+  await deploy('v2');
+  await after(ABSENCE_MS);
+  expect([await served(), await served('v2')]).toEqual([[], []]);
+  valueIn(await operate('v2'));
+  expect(await served()).toHaveLength(400);
+});
+
+test('withdrawing the current version brings back the one that it replaced', async () => {
+  const { deploy, operate, current } = cluster();
+  await deploy('v1');
+  expect(await operate('v1', { withdraws: true })).toMatchObject({
+    error: { code: 'DEPLOYMENT_REFUSED' },
+  });
+  await deploy('bad');
+  valueIn(await operate('v1'));
+  await deploy('worse');
+  expect(valueIn(await operate('worse', { withdraws: true, dryRun: true })).current).toBe('v1');
+  expect(await current()).toBe('worse');
+  valueIn(await operate('worse', { withdraws: true }));
+  expect(await current()).toBe('v1');
+});
+
+test('a ramp or a withdrawal waits for the end of an upgrade, and a rollback does not', async () => {
+  const { facts, deploy, operate } = cluster();
+  await deploy('v1', 'v2');
+  facts.format = 5;
+  for (const request of [{ share: 0.5 }, { withdraws: true }])
+    expect((await operate('v1', request)).error.message).toContain('skein upgrade finalize');
+  expect(valueIn(await operate('v1')).current).toBe('v1');
 });

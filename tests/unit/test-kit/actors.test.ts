@@ -104,13 +104,20 @@ describe('testActor', () => {
 
     it.each([
       [{ version: 3, migrations: { 2: step(2) } }, 1, 'no migration to version 3'],
-      [{ version: 2 }, 3, 'the stored state has version 3, but the actor declares version 2'],
       [{ version: 1.5 }, 1, 'must be an integer of at least 1'],
       [{ version: '2', migrations: {} }, 1, 'must be an integer of at least 1'],
     ])('fails the turn and keeps the state with %j', async (fields, stored, text) => {
       const actor = await versioned(fields, stored);
       expect((await actor.ask('read')).result).toMatchObject({
         error: { code: 'SKILL_THREW', message: expect.stringContaining(text) },
+      });
+      expect(actor.state).toEqual({ steps: [] });
+    });
+
+    it('refuses a state of a later version, as a node does that has no other code', async () => {
+      const actor = await versioned({ version: 2 }, 3);
+      expect((await actor.ask('read')).result).toMatchObject({
+        error: { code: 'VIRTUAL_STATE_INVALID' },
       });
       expect(actor.state).toEqual({ steps: [] });
     });

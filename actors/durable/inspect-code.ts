@@ -1,0 +1,90 @@
+/** Asks the code of an actor what it can handle, and has it convert a state, without calling a handler. */
+import {
+  type ActorShape,
+  checker,
+  failure,
+  type InspectionCause,
+  type Json,
+  type Result,
+  type SkillPackage,
+  success,
+  type TenantId,
+  type TurnOutput,
+} from '../../contracts/index.ts';
+import { ReportedShapeSchema } from '../../contracts/schemas.ts';
+import { contractOf } from '../resource-contract.ts';
+import { askMsOf, callPool, type TurnDependencies } from './pool-call.ts';
+import { readTurnOutput } from './turn-output.ts';
+import type { StoredActorState } from './turn-request.ts';
+
+/** The code of one version of an actor, as a tenant executes it. */
+export interface ActorCode {
+  readonly skill: SkillPackage;
+  readonly tenant: TenantId;
+}
+
+const checkShape = checker(ReportedShapeSchema);
+const NO_STATE: StoredActorState = { data: null, version: null };
+/** The key for which a description creates an initial state. */
+export const SAMPLE_KEY = 'key';
+
+/** Fails with SKILL_OUTPUT_INVALID, or with the errors of a skill call. */
+export async function describeActor(
+  code: ActorCode,
+  deps: TurnDependencies,
+): Promise<Result<ActorShape>> {
+  const { name: skill, version: packageVersion, actor } = code.skill.manifest;
+  const output = await inspect(code, { kind: 'describe' }, SAMPLE_KEY, NO_STATE, deps);
+  if (!output.ok) return output;
+  const shape = checkShape(output.value.reply);
+  if (!shape.ok) return failure('SKILL_OUTPUT_INVALID', { skill, ...shape.mismatch });
+  return success({ ...shape.value, packageVersion, methods: Object.keys(actor?.messages ?? {}) });
+}
+
+/**
+ * Returns a state as an earlier state version has it, or as the code's own. Nothing is stored. Fails with the errors of a
+ * skill call.
+ */
+export async function convertState(
+  code: ActorCode,
+  {
+    key,
+    state,
+    to,
+  }: { readonly key: string; readonly state: StoredActorState; readonly to: number },
+  deps: TurnDependencies,
+): Promise<Result<StoredActorState>> {
+  const output = await inspect(code, { kind: 'convert', to }, key, state, deps);
+  if (!output.ok) return output;
+  const { state: data, fields } = output.value;
+  const known = fields && { $fields: { code: '', known: fields } };
+  return success({ ...state, data, stateVersion: to, ...known });
+}
+
+/** The code gets no capability, because a dry run must have no effects. */
+async function inspect(
+  { skill, tenant }: ActorCode,
+  cause: InspectionCause,
+  key: string,
+  state: StoredActorState,
+  deps: TurnDependencies,
+): Promise<Result<TurnOutput>> {
+  const { capabilities: _, ...manifest } = skill.manifest;
+  const contract = contractOf(manifest, deps.terms(tenant, skill));
+  if (!contract.ok) return contract;
+  const input: Json = {
+    key,
+    cause,
+    version: manifest.version,
+    state: state.data,
+    writtenBy: state.version,
+    stateVersion: state.stateVersion ?? null,
+    knownFields: state.$fields?.known ?? null,
+  };
+  const task = `${tenant}/${manifest.name}/${key}#${cause.kind}`;
+  const call = { skill, tenant, task, input, entry: { kind: 'actor' } } as const;
+  const options = { trace: undefined, timeoutMs: askMsOf(skill) };
+  const executed = await callPool(call, contract.value, deps, options);
+  const result = executed.ok ? executed.value.execution.result : executed;
+  return result.ok ? readTurnOutput(manifest.name, result.value) : result;
+}

@@ -1,0 +1,224 @@
+/** Compares two versions, and says what a change from one to the other means for the work that exists. These are pure functions. */
+import type { Census } from '../../cluster/index.ts';
+import { counted, type DeploymentImpact, type SkillManifest } from '../../contracts/index.ts';
+import { subscribersOf } from './deployed-lookup.ts';
+import { type ActorVersion, handles, routeTurn, type TurnNeeds, wayBack } from './routing.ts';
+
+/** The work of a tenant that names a workflow, by that name. */
+export interface WorkflowUses {
+  readonly waitingEvents: ReadonlyMap<string, number>;
+  readonly schedules: ReadonlyMap<string, number>;
+}
+
+/** What is known about one actor kind. */
+export interface KindFacts<Version extends ActorVersion = ActorVersion> {
+  readonly kind: string;
+  /** The version that is to serve, unless it has no such actor. */
+  readonly target: Version | undefined;
+  /** All stored versions, newest first, with the target. */
+  readonly stored: readonly Version[];
+  readonly census: Census;
+}
+
+type Severity = DeploymentImpact['severity'];
+
+const impactOf =
+  (kind: DeploymentImpact['kind'], name: string) =>
+  (severity: Severity, count: number, message: string): DeploymentImpact => ({
+    kind,
+    name,
+    severity,
+    count,
+    message,
+  });
+
+export function impactOnWorkflows(
+  before: readonly SkillManifest[],
+  after: readonly SkillManifest[],
+  uses: WorkflowUses,
+): readonly DeploymentImpact[] {
+  const found: DeploymentImpact[] = [];
+  for (const { name } of before.filter((each) => !after.some(({ name }) => name === each.name))) {
+    const impact = impactOf('workflow', name);
+    const [events = 0, schedules = 0] = [uses.waitingEvents.get(name), uses.schedules.get(name)];
+    const removed = `The workflow ${name} is removed.`;
+    if (events > 0)
+      found.push(
+        impact(
+          'warning',
+          events,
+          `${removed} Another version takes its ${counted(events, 'waiting event')}.`,
+        ),
+      );
+    if (schedules > 0)
+      found.push(
+        impact(
+          'error',
+          schedules,
+          `${removed} ${counted(schedules, 'schedule')} can no longer start it.`,
+        ),
+      );
+  }
+  for (const event of new Set(before.flatMap(({ workflow }) => workflow?.on ?? []))) {
+    if (subscribersOf(after, event).length > 0) continue;
+    const message = `No workflow of the deployment subscribes to ${event} any more. ${subscribersOf(before, event).join(' and ')} did.`;
+    found.push(impactOf('subscriber', event)('warning', 0, message));
+  }
+  return found;
+}
+
+/** Whether a census can show any impact. It reads every actor of the kind, so it is left out otherwise. */
+export const needsCensus = ({ target, stored }: Omit<KindFacts, 'census'>): boolean =>
+  stored.some(
+    ({ shape }) =>
+      shape.stateVersion !== target?.shape.stateVersion ||
+      shape.methods.some((name) => !target.shape.methods.includes(name)) ||
+      shape.reminders.some((name) => !target.shape.reminders.includes(name)),
+  );
+
+/** Pending work for a handler that the target lacks. `version` serves it, unless it must wait. */
+interface Leftover<Version> {
+  readonly handler: TurnNeeds['handler'];
+  readonly count: number;
+  readonly version: Version | undefined;
+}
+
+function leftoversOf<Version extends ActorVersion>({
+  target,
+  stored,
+  census,
+}: KindFacts<Version>): readonly Leftover<Version>[] {
+  return census.flatMap(({ stateVersion, reminders, messages }) =>
+    [
+      ...reminders.map(([name, count]) => ({
+        handler: { kind: 'reminder', name } as const,
+        count,
+      })),
+      ...messages.map(([name, count]) => ({ handler: { kind: 'method', name } as const, count })),
+    ]
+      .filter(({ handler }) => !target || !handles(target.shape, handler))
+      .map(({ handler, count }) => {
+        const route = routeTurn(target, stored, { handler, state: { stateVersion } });
+        return { handler, count, version: route.kind === 'execute' ? route.version : undefined };
+      }),
+  );
+}
+
+/** Returns the IDs of the versions that stored actors, their reminders or their messages still need. */
+export function versionsNeededBy(facts: KindFacts): readonly string[] {
+  const { target, stored, census } = facts;
+  const needed = leftoversOf(facts).map(({ version }) => version);
+  const wanted = target?.shape.stateVersion;
+  for (const { stateVersion } of census) {
+    if (wanted === undefined || stateVersion === wanted) continue;
+    // An actor stays on such a version if its migration fails, or if it has no way back.
+    const readers = stored.filter(({ shape }) => shape.stateVersion === stateVersion);
+    needed.push(readers.find(({ isWithdrawn }) => !isWithdrawn) ?? readers[0]);
+    needed.push(...(wayBack(stored, stateVersion, wanted) ?? []).map(({ by }) => by));
+  }
+  return needed.flatMap((version) => version?.id ?? []);
+}
+
+/** `openRuns` has the number of unfinished runs of each version that may call the kind. */
+export function impactOnActors(
+  facts: KindFacts,
+  replaced: ActorVersion | undefined,
+  openRuns: ReadonlyMap<string, number>,
+): readonly DeploymentImpact[] {
+  return [
+    ...impactOnStates(facts, replaced),
+    ...impactOnPendingWork(facts),
+    ...impactOnCalls(facts, openRuns),
+  ];
+}
+
+function impactOnStates(
+  { kind, target, stored, census }: KindFacts,
+  replaced: ActorVersion | undefined,
+): readonly DeploymentImpact[] {
+  const total = census.reduce((sum, { actors }) => sum + actors, 0);
+  if (!target) {
+    const message = `The actor ${kind} is removed. ${counted(total, 'stored actor')} can no longer be called.`;
+    return replaced && total > 0 ? [impactOf('actor', kind)('warning', total, message)] : [];
+  }
+  const found: DeploymentImpact[] = [];
+  const to = target.shape.stateVersion;
+  const from = replaced?.shape.stateVersion ?? to;
+  if (to > from && !wayBack(stored, to, from)) {
+    const message = `The migration of ${kind} from state version ${from} to ${to} has no way back. After a rollback, migrated actors stay on this code. Add downMigrations to avoid that.`;
+    found.push(impactOf('migration', kind)('warning', total, message));
+  }
+  for (const { stateVersion, actors } of census) {
+    if (stateVersion <= to || wayBack(stored, stateVersion, to)) continue;
+    const routes = target.shape.methods.map((name) => ({
+      name,
+      route: routeTurn(target, stored, {
+        handler: { kind: 'method', name },
+        state: { stateVersion },
+      }),
+    }));
+    const lost = routes.flatMap(({ name, route }) => (route.kind === 'execute' ? [] : name));
+    const ids = new Set(
+      routes.flatMap(({ route }) => (route.kind === 'execute' ? route.version.id : [])),
+    );
+    const message = [
+      `${counted(actors, `${kind} actor`)} at state version ${stateVersion} cannot migrate back to ${to}.`,
+      ...(ids.size > 0 ? [`They stay on ${[...ids].join(' and ')}.`] : []),
+      ...(lost.length > 0 ? [`No version can serve their calls of ${lost.join(', ')}.`] : []),
+    ].join(' ');
+    found.push(impactOf('state', kind)(lost.length > 0 ? 'error' : 'warning', actors, message));
+  }
+  return found;
+}
+
+/** A version that the target's migration leaves behind can serve an actor only until its next turn. */
+const isOvertaken = (version: ActorVersion, target: ActorVersion | undefined): boolean =>
+  version.shape.stateVersion < (target?.shape.stateVersion ?? 0);
+
+function impactOnPendingWork(facts: KindFacts): readonly DeploymentImpact[] {
+  const { kind, target } = facts;
+  const byHandler = Map.groupBy(
+    leftoversOf(facts),
+    ({ handler }) => `${handler.kind} ${handler.name}`,
+  );
+  return [...byHandler.values()].flatMap((all) => {
+    const [first] = all;
+    if (!first) return [];
+    const { handler } = first;
+    const count = all.reduce((sum, each) => sum + each.count, 0);
+    const work = counted(
+      count,
+      handler.kind === 'reminder' ? 'pending reminder' : 'waiting message',
+    );
+    const mayWait = all.some(({ version }) => !version || isOvertaken(version, target));
+    const fate = mayWait
+      ? `${work} may have to wait, because no version has it and can read the migrated state.`
+      : `${first.version?.id} handles ${work}.`;
+    const name = `${kind}.${handler.name}`;
+    const message = `The ${handler.kind} ${name} is removed. ${fate}`;
+    return impactOf(handler.kind, name)(mayWait ? 'error' : 'warning', count, message);
+  });
+}
+
+function impactOnCalls(
+  { kind, target, stored }: KindFacts,
+  openRuns: ReadonlyMap<string, number>,
+): readonly DeploymentImpact[] {
+  const removed = stored
+    .filter(({ id }) => openRuns.get(id))
+    .flatMap((version) => version.shape.methods.map((method) => ({ method, version })))
+    .filter(({ method }) => !target?.shape.methods.includes(method));
+  return Array.from(
+    Map.groupBy(removed, ({ method }) => method),
+    ([method, callers]) => {
+      const count = callers.reduce((sum, { version }) => sum + (openRuns.get(version.id) ?? 0), 0);
+      const mayWait = callers.some(({ version }) => isOvertaken(version, target));
+      const fate = mayWait
+        ? 'Such a call waits once its actor has migrated. Keep the method until the runs have finished.'
+        : 'Their own version serves such a call.';
+      const name = `${kind}.${method}`;
+      const message = `The method ${name} is removed, and ${counted(count, 'unfinished run')} may call it. ${fate}`;
+      return impactOf('method', name)(mayWait ? 'error' : 'warning', count, message);
+    },
+  );
+}

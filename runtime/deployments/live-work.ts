@@ -1,0 +1,237 @@
+/** Gathers the facts about a tenant's existing work for `impact.ts`. Its methods reject if a part of the cluster does not answer. */
+import type { StoredActorState } from '../../actors/index.ts';
+import {
+  counted,
+  type DeploymentImpact,
+  type DeploymentVersion,
+  formatDeployment,
+  type Result,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { RunFilter } from '../../runs/index.ts';
+import type { DeployedPackages } from '../../skills/index.ts';
+import type { StoredActorCode } from './actor-source.ts';
+import type { DescribedVersion } from './actor-versions.ts';
+import { type Catalog, type DeploymentRecord, ownerOf } from './catalog.ts';
+import { type DeployedLookup, workflowsIn } from './deployed-lookup.ts';
+import type { DeploymentStore } from './deployment-store.ts';
+import {
+  impactOnActors,
+  impactOnWorkflows,
+  type KindFacts,
+  needsCensus,
+  versionsNeededBy,
+  type WorkflowUses,
+} from './impact.ts';
+import { wayBack } from './routing.ts';
+import type { StoredActors } from './stored-actors.ts';
+
+export interface LiveWorkParts {
+  readonly store: DeploymentStore;
+  readonly lookup: DeployedLookup;
+  readonly actors: () => StoredActors;
+  readonly usesOf: (tenant: TenantId) => Promise<WorkflowUses>;
+  /** Finds up to `limit` runs of a `NAME@VERSION`, by default one. It fails unless all nodes answer. */
+  readonly search: (
+    tenant: string,
+    id: string,
+    which: Pick<RunFilter, 'isOpen' | 'state'> & { readonly limit?: number },
+  ) => Promise<Result<readonly { readonly runId: string }[]>>;
+}
+
+/** A version that is to serve in the place of another. Its code need not be stored. */
+export interface Change {
+  readonly catalog: Catalog;
+  readonly from: DeploymentVersion;
+  readonly to: DeploymentVersion;
+  readonly packages: DeployedPackages;
+}
+
+/** A report counts the unfinished runs of a version up to this number. */
+const RUNS_COUNTED = 1_000;
+
+const kindsIn = (packages: DeployedPackages): readonly string[] =>
+  [...packages.values()].flatMap(({ manifest }) => (manifest.actor ? manifest.name : []));
+
+export class LiveWork {
+  readonly #parts: LiveWorkParts;
+
+  constructor(parts: LiveWorkParts) {
+    this.#parts = parts;
+  }
+
+  async impactOf(tenant: TenantId, change: Change): Promise<readonly DeploymentImpact[]> {
+    const { lookup, usesOf } = this.#parts;
+    const { catalog, from, packages } = change;
+    const replaced = await lookup.load(tenant, catalog, from);
+    const [before, after] = [workflowsIn(replaced), workflowsIn(packages)];
+    const removesWorkflow = before.some(({ name }) => !packages.has(name));
+    const uses = removesWorkflow
+      ? await usesOf(tenant)
+      : { waitingEvents: new Map(), schedules: new Map() };
+    const found = [...impactOnWorkflows(before, after, uses)];
+    for (const kind of new Set([...kindsIn(replaced), ...kindsIn(packages)]))
+      found.push(...(await this.#impactOnKind(tenant, kind, change)));
+    return found;
+  }
+
+  /** Returns the `NAME@VERSION` of each version of a deployment that actors, reminders, messages or events need. */
+  async neededVersions(
+    tenant: TenantId,
+    catalog: Catalog,
+    { name, versions }: DeploymentRecord,
+  ): Promise<ReadonlySet<string>> {
+    const { lookup, usesOf } = this.#parts;
+    const needed = new Set<string>();
+    const [kinds, workflows] = [new Set<string>(), new Set<string>()];
+    let uses: WorkflowUses | undefined;
+    for (const record of versions) {
+      const names = await lookup.namesOf(tenant, record);
+      for (const kind of names.actors) kinds.add(kind);
+      for (const workflow of record.isWithdrawn ? [] : names.workflows) {
+        if (workflows.has(workflow) || ownerOf(catalog, workflow)) continue;
+        workflows.add(workflow);
+        uses ??= await usesOf(tenant);
+        if (uses.waitingEvents.has(workflow))
+          needed.add(formatDeployment({ name, version: record.version }));
+      }
+    }
+    for (const kind of kinds) {
+      const owner = ownerOf(catalog, kind);
+      const target = owner && formatDeployment({ name: owner.name, version: owner.current });
+      const facts = await this.#factsOf(
+        tenant,
+        kind,
+        await lookup.actorCode(tenant, catalog, kind),
+        target,
+      );
+      for (const id of facts ? versionsNeededBy(facts) : []) needed.add(id);
+    }
+    return needed;
+  }
+
+  /**
+   * Records of data format 5 do not list their fields. Before other code replaces theirs for the first time, this stores
+   * the fields that it has, so that the new ones can be told apart.
+   */
+  async keepEarlierFields(
+    tenant: TenantId,
+    catalog: Catalog,
+    deployment: DeploymentRecord,
+  ): Promise<void> {
+    const { store, lookup, actors } = this.#parts;
+    const current = formatDeployment({ name: deployment.name, version: deployment.current });
+    for (const kind of deployment.defines.actors) {
+      if (await store.earlierFields(tenant, kind)) continue;
+      const code = (await lookup.actorCode(tenant, catalog, kind)).filter(
+        ({ id }) => id === current,
+      );
+      const [described] = await actors().versions.describe(tenant, kind, code);
+      if (described) await store.writeEarlierFields(tenant, kind, described.shape.fields);
+    }
+  }
+
+  async #impactOnKind(
+    tenant: TenantId,
+    kind: string,
+    { catalog, from, to, packages }: Change,
+  ): Promise<readonly DeploymentImpact[]> {
+    const id = formatDeployment(to);
+    const stored = await this.#parts.lookup.actorCode(tenant, catalog, kind);
+    const skill = packages.get(kind);
+    if (skill?.manifest.actor && !stored.some((each) => each.id === id)) {
+      const load = async (): Promise<DeployedPackages> => packages;
+      stored.unshift({
+        id,
+        codeId: skill.contentHash,
+        isWithdrawn: false,
+        hasReplicas: false,
+        load,
+      });
+    }
+    const facts = await this.#factsOf(tenant, kind, stored, id);
+    if (!facts) return [];
+    const replaced = facts.stored.find((each) => each.id === formatDeployment(from));
+    return [
+      ...impactOnActors(facts, replaced, await this.#openRuns(tenant, facts)),
+      ...(await this.#failedMigrations(tenant, facts)),
+    ];
+  }
+
+  /** Returns undefined if all versions of the kind are alike. */
+  async #factsOf(
+    tenant: TenantId,
+    kind: string,
+    code: readonly StoredActorCode[],
+    targetId: string | undefined,
+  ): Promise<KindFacts<DescribedVersion> | undefined> {
+    if (code.every(({ id }) => id === targetId)) return undefined;
+    const actors = this.#parts.actors();
+    const stored = await actors.versions.describe(tenant, kind, code);
+    const facts = { kind, stored, target: stored.find(({ id }) => id === targetId) };
+    if (!needsCensus(facts)) return undefined;
+    const handlers = [...new Set(stored.flatMap(({ shape }) => shape.reminders))];
+    return { ...facts, census: await actors.census(tenant, kind, handlers) };
+  }
+
+  /** Counts the unfinished runs of each version that has a method which the target lacks, and a workflow that may call it. */
+  async #openRuns(
+    tenant: TenantId,
+    { kind, target, stored }: KindFacts<DescribedVersion>,
+  ): Promise<ReadonlyMap<string, number>> {
+    const counts = new Map<string, number>();
+    for (const { id, shape, load } of stored) {
+      if (shape.methods.every((name) => target?.shape.methods.includes(name))) continue;
+      const runs = valueIn(
+        await this.#parts.search(tenant, id, { isOpen: true, limit: RUNS_COUNTED }),
+      );
+      const mayCall = async (): Promise<boolean> =>
+        workflowsIn(await load()).some(({ capabilities }) =>
+          capabilities?.actor?.kinds.includes(kind),
+        );
+      if (runs.length > 0 && (await mayCall())) counts.set(id, runs.length);
+    }
+    return counts;
+  }
+
+  /** Tries the migrations that the target needs, in either direction, on a sample of the stored states. */
+  async #failedMigrations(
+    tenant: TenantId,
+    { kind, target, stored, census }: KindFacts<DescribedVersion>,
+  ): Promise<readonly DeploymentImpact[]> {
+    if (!target) return [];
+    const actors = this.#parts.actors();
+    const to = target.shape.stateVersion;
+    const found: DeploymentImpact[] = [];
+    for (const { stateVersion: from, sample } of census) {
+      const steps = from < to ? [{ by: target, to }] : (wayBack(stored, from, to) ?? []);
+      const failures: string[] = [];
+      for (const key of steps.length > 0 ? sample : []) {
+        let state = await actors.record(tenant, kind, key);
+        // The actor may have migrated since the census.
+        if (!state?.data || (state.stateVersion ?? 1) !== from) continue;
+        for (const step of steps) {
+          const next: Result<StoredActorState> = await actors.versions.convert(
+            { tenant, skill: kind, key },
+            state,
+            step,
+          );
+          if (!next.ok) failures.push(`the key ${key}: ${next.error.message}`);
+          if (!next.ok) break;
+          state = next.value;
+        }
+      }
+      if (failures.length === 0) continue;
+      const message = `The migration of ${kind} from state version ${from} to ${to} fails for ${failures.length} of ${counted(sample.length, 'sampled state')}, such as that of ${failures[0]}`;
+      found.push({
+        kind: 'migration',
+        name: kind,
+        severity: 'error',
+        count: failures.length,
+        message,
+      });
+    }
+    return found;
+  }
+}
