@@ -38,6 +38,7 @@ export const NIGHTLY_DRILLS: readonly string[] = [
   'workers',
   'clients',
   'shop',
+  'bad-release',
   'tenants',
 ];
 

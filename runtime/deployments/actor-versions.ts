@@ -1,4 +1,5 @@
 /** Executes each turn of a sandboxed actor on the version that `routeTurn` chooses, of a deployment or of a registered package. */
+import { isDeepStrictEqual } from 'node:util';
 import { gt } from 'semver';
 import {
   type ActorCode,
@@ -14,6 +15,8 @@ import type { VirtualContext } from '../../cluster/index.ts';
 import {
   type ActorShape,
   awaitingCode,
+  awaitsCode,
+  type Failure,
   failure,
   isOutage,
   keepNewest,
@@ -139,19 +142,21 @@ export class ActorVersions {
       if (prepared.ok && hasRun) return undefined;
       if (prepared.ok)
         return this.#execute({ ...turn, deployed: await version.load() }, prepared.value, ctx);
-      ctx.log.warn('a migration has failed, so the actor stays on code that can read its state', {
-        actor: turn.address,
-        version: version.id,
-        error: prepared.error,
-      });
-      failed = prepared;
+      if (!awaitsCode(prepared.error))
+        ctx.log.warn('a migration has failed, so the actor stays on code that can read its state', {
+          actor: turn.address,
+          version: version.id,
+          error: prepared.error,
+        });
+      // A state that cannot go back is no fault of the work, which waits.
+      if (route.downMigrations.length === 0) failed = prepared;
       unreachable.push(version.shape.stateVersion);
     }
   }
 
   /** Returns the state for a route. It fails if a migration does, which must not be taken for a failure of the handler. */
   async #prepare(
-    { version, downMigrations }: Execution,
+    { version, downMigrations, restoredBy }: Execution,
     turn: DurableActorTurn,
     state: Readonly<StoredActorState>,
   ): Promise<Result<StoredActorState>> {
@@ -166,6 +171,12 @@ export class ActorVersions {
       const next = await this.convert(turn, converted, step);
       if (!next.ok) return next;
       converted = next.value;
+    }
+    if (restoredBy) {
+      const step = { by: restoredBy, to: restoredBy.shape.stateVersion };
+      const restored = await this.convert(turn, converted, step);
+      if (!restored.ok || !isDeepStrictEqual(restored.value.data, state.data))
+        return noVersionFor(turn, state);
     }
     // The route says that this package can read what a later one has written, so its own check must pass.
     const isOfLater = !isOneFile && gt(state.version ?? packageVersion, packageVersion);
@@ -208,7 +219,7 @@ const needsOf = (
   state: data === null ? undefined : { stateVersion, writtenBy: version },
 });
 
-function noVersionFor(turn: DurableActorTurn, state: Readonly<StoredActorState>): Ended {
+function noVersionFor(turn: DurableActorTurn, state: Readonly<StoredActorState>): Failure {
   const { kind, name } = needsOf(turn, state).handler;
   const reason = `no stored version has the ${kind} ${name} and can read state version ${state.stateVersion ?? 1}. Deploy one that does, or roll back`;
   return awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor: turn.address, reason }).error);

@@ -81,6 +81,7 @@ interface Leftover<Version> {
   readonly handler: TurnNeeds['handler'];
   readonly count: number;
   readonly version: Version | undefined;
+  readonly converters: readonly Version[];
 }
 
 function leftoversOf<Version extends ActorVersion>({
@@ -99,7 +100,12 @@ function leftoversOf<Version extends ActorVersion>({
       .filter(({ handler }) => !target || !handles(target.shape, handler))
       .map(({ handler, count }) => {
         const route = routeTurn(target, stored, { handler, state: { stateVersion } });
-        return { handler, count, version: route.kind === 'execute' ? route.version : undefined };
+        if (route.kind !== 'execute') return { handler, count, version: undefined, converters: [] };
+        const converters = [
+          ...route.downMigrations.map(({ by }) => by),
+          ...(route.restoredBy ? [route.restoredBy] : []),
+        ];
+        return { handler, count, version: route.version, converters };
       }),
   );
 }
@@ -107,7 +113,7 @@ function leftoversOf<Version extends ActorVersion>({
 /** Returns the IDs of the versions that stored actors, their reminders or their messages still need. */
 export function versionsNeededBy(facts: KindFacts): readonly string[] {
   const { target, stored, census } = facts;
-  const needed = leftoversOf(facts).map(({ version }) => version);
+  const needed = leftoversOf(facts).flatMap(({ version, converters }) => [version, ...converters]);
   const wanted = target?.shape.stateVersion;
   for (const { stateVersion } of census) {
     if (wanted === undefined || stateVersion === wanted) continue;
@@ -171,12 +177,27 @@ function impactOnStates(
   return found;
 }
 
-/** A version that the target's migration leaves behind can serve an actor only until its next turn. */
-const isOvertaken = (version: ActorVersion, target: ActorVersion | undefined): boolean =>
-  version.shape.stateVersion < (target?.shape.stateVersion ?? 0);
+const SEVERITIES = { served: 'warning', reversible: 'warning', waits: 'error' } as const;
+const FATES = {
+  served: 'A stored version serves that work.',
+  reversible:
+    'A stored version serves that work, which waits only if the down migration would lose data.',
+  waits: 'That work waits once its actor has migrated. Keep the handler until it has finished.',
+} as const;
+
+/** Says what becomes of work that needs these versions, once the target has migrated its actors. */
+function fateOf(
+  versions: readonly (ActorVersion | undefined)[],
+  { target, stored }: KindFacts,
+): keyof typeof FATES {
+  const migrated = target?.shape.stateVersion ?? 0;
+  const oldest = Math.min(...versions.map((version) => version?.shape.stateVersion ?? 0));
+  if (oldest > 0 && oldest >= migrated) return 'served';
+  return oldest > 0 && wayBack(stored, migrated, oldest) ? 'reversible' : 'waits';
+}
 
 function impactOnPendingWork(facts: KindFacts): readonly DeploymentImpact[] {
-  const { kind, target } = facts;
+  const { kind } = facts;
   const byHandler = Map.groupBy(
     leftoversOf(facts),
     ({ handler }) => `${handler.kind} ${handler.name}`,
@@ -190,20 +211,21 @@ function impactOnPendingWork(facts: KindFacts): readonly DeploymentImpact[] {
       count,
       handler.kind === 'reminder' ? 'pending reminder' : 'waiting message',
     );
-    const mayWait = all.some(({ version }) => !version || isOvertaken(version, target));
-    const fate = mayWait
-      ? `${work} may have to wait, because no version has it and can read the migrated state.`
-      : `${first.version?.id} handles ${work}.`;
+    const fate = fateOf(
+      all.map(({ version }) => version),
+      facts,
+    );
     const name = `${kind}.${handler.name}`;
-    const message = `The ${handler.kind} ${name} is removed. ${fate}`;
-    return impactOf(handler.kind, name)(mayWait ? 'error' : 'warning', count, message);
+    const message = `The ${handler.kind} ${name} is removed, and has ${work}. ${FATES[fate]}`;
+    return impactOf(handler.kind, name)(SEVERITIES[fate], count, message);
   });
 }
 
 function impactOnCalls(
-  { kind, target, stored }: KindFacts,
+  facts: KindFacts,
   openRuns: ReadonlyMap<string, number>,
 ): readonly DeploymentImpact[] {
+  const { kind, target, stored } = facts;
   const removed = stored
     .filter(({ id }) => openRuns.get(id))
     .flatMap((version) => version.shape.methods.map((method) => ({ method, version })))
@@ -212,13 +234,13 @@ function impactOnCalls(
     Map.groupBy(removed, ({ method }) => method),
     ([method, callers]) => {
       const count = callers.reduce((sum, { version }) => sum + (openRuns.get(version.id) ?? 0), 0);
-      const mayWait = callers.some(({ version }) => isOvertaken(version, target));
-      const fate = mayWait
-        ? 'Such a call waits once its actor has migrated. Keep the method until the runs have finished.'
-        : 'Their own version serves such a call.';
+      const fate = fateOf(
+        callers.map(({ version }) => version),
+        facts,
+      );
       const name = `${kind}.${method}`;
-      const message = `The method ${name} is removed, and ${counted(count, 'unfinished run')} may call it. ${fate}`;
-      return impactOf('method', name)(mayWait ? 'error' : 'warning', count, message);
+      const message = `The method ${name} is removed, and ${counted(count, 'unfinished run')} may call it. ${FATES[fate]}`;
+      return impactOf('method', name)(SEVERITIES[fate], count, message);
     },
   );
 }

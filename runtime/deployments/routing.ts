@@ -79,6 +79,11 @@ export type TurnRoute<Version> =
       readonly kind: 'execute';
       readonly version: Version;
       readonly downMigrations: readonly DownMigration<Version>[];
+      /**
+       * Set if the state goes down only for this turn, because the handler exists only there. That is allowed if this
+       * version's migration brings the state back as it was.
+       */
+      readonly restoredBy?: Version;
     }
   /** A version has the handler, but none of those can read the state. */
   | { readonly kind: 'wait' }
@@ -114,10 +119,13 @@ export function routeTurn<Version extends ActorVersion>(
     if (unreachable.includes(to)) continue;
     if (!state || canRead(version.shape, state, stored))
       return { kind: 'execute', version, downMigrations: [] };
-    // A down migration may drop data, so it never goes below what the preferred version reads.
-    const isRollback = to < from && to >= (preferred?.shape.stateVersion ?? from);
-    const downMigrations = isRollback ? wayBack(stored, from, to) : undefined;
-    if (downMigrations) return { kind: 'execute', version, downMigrations };
+    const downMigrations = to < from ? wayBack(stored, from, to) : undefined;
+    if (!downMigrations) continue;
+    // A down migration may drop data, which only a rollback accepts.
+    if (preferred && to >= preferred.shape.stateVersion)
+      return { kind: 'execute', version, downMigrations };
+    const restoredBy = [preferred, ...stored].find((each) => each?.shape.stateVersion === from);
+    if (restoredBy) return { kind: 'execute', version, downMigrations, restoredBy };
   }
   return { kind: candidates.length > 0 ? 'wait' : 'refuse' };
 }

@@ -10,16 +10,12 @@
  * Exits with 1 if a check fails.
  */
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { root } from '../../dev/run.ts';
-import { jetStreamIn, startExternalNats } from '../support/external-nats.ts';
-import { startPostgres } from '../support/postgres.ts';
-import { installShop, startShop } from '../support/shop.ts';
+import { installShop } from '../support/shop.ts';
 import { until } from '../support/until.ts';
-import { SoakCluster } from './soak/cluster.ts';
+import { check, folder, print, problems, runDrill } from './shop/site.ts';
 
 const { values } = parseArgs({
   options: {
@@ -30,45 +26,18 @@ const { values } = parseArgs({
 });
 const [ORDERS, CLIENTS] = [Number(values.orders), Number(values.clients)];
 const CUSTOMERS = 50;
-const THREE = [0, 1, 2];
 const STOCK = 1_000_000;
-const folder = fs.mkdtempSync(join(tmpdir(), 'skein-shop-'));
-const problems = [];
 const latenciesMs = [];
 let placed = 0;
-const print = (line) =>
-  process.stderr.write(`${(performance.now() / 1_000).toFixed(0).padStart(5)} s  ${line}\n`);
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(2));
 
-const postgres = await startPostgres();
-const nats = await startExternalNats((at) => [jetStreamIn(at)]);
-const cluster = new SoakCluster({ folder, source: values.source, natsUrl: nats.url, flags: [] });
-const replicas = [];
-try {
-  await Promise.all(THREE.map((at) => cluster.start(at)));
-  const key = await cluster.skein('keys', 'create', 'shop', '--tools', '*');
-  const releases = { old: installShop(join(folder, 'old'), values.source), new: newRelease() };
-  const start = (release) =>
-    startShop(releases[release], {
-      DATABASE_URL: postgres.url,
-      SKEIN_URL: cluster.nodes.map(({ url }) => new URL(url).origin).join(),
-      SKEIN_API_KEY: key,
-    });
-  replicas.push(...(await Promise.all(THREE.map(() => start('old')))));
-  print(`three nodes and three replicas are ready; logs in ${folder}`);
+const releases = { old: installShop(join(folder, 'old'), values.source), new: newRelease() };
+await runDrill(values.source, releases.old, async (site) => {
   const progress = setInterval(() => print(`${latenciesMs.length} of ${ORDERS} orders`), 30_000);
-  await Promise.all([...Array.from({ length: CLIENTS }, placeOrders), injectFaults(start, key)]);
+  const clients = Array.from({ length: CLIENTS }, () => placeOrders(site));
+  await Promise.all([...clients, injectFaults(site)]);
   clearInterval(progress);
-  await checkDatabase();
-} catch (thrown) {
-  problems.push(thrown.stack);
-}
-await Promise.all(replicas.map(({ stop }) => stop('SIGKILL')));
-await Promise.all(cluster.nodes.map((_, at) => cluster.stop(at, 'SIGTERM')));
-await Promise.all([nats.close(), postgres.stop()]);
-for (const problem of problems.slice(0, 30)) print(problem);
-print(problems.length === 0 ? 'passed' : `${problems.length} checks failed`);
-process.exit(problems.length === 0 ? 0 : 1);
+  await checkDatabase(site);
+});
 
 /** The new release makes another call before the payment, so neither can replay the other's runs. */
 function newRelease() {
@@ -85,18 +54,8 @@ function newRelease() {
   return release;
 }
 
-/** Repeats a request on the next replica, as a load balancer does. */
-async function request(first, ...what) {
-  for (let at = first; at < first + 100; at++) {
-    const answer = await replicas[at % 3].request(...what).catch(() => undefined);
-    if (answer && answer.status !== 503 && !/APP_CLOSED/.test(answer.error)) return answer;
-    await delay(100);
-  }
-  throw new Error(`no replica answers ${what}`);
-}
-
 /** Every tenth order is sent to two replicas, and every twentieth needs an approval. */
-async function placeOrders() {
+async function placeOrders({ request }) {
   while (placed < ORDERS) {
     const id = placed++;
     const needsApproval = id % 20 === 1;
@@ -115,17 +74,10 @@ async function placeOrders() {
   }
 }
 
-async function injectFaults(start, key) {
-  const rollOut = async (release) => {
-    for (const at of THREE) {
-      const [previous] = replicas.splice(at, 1, await start(release));
-      const code = await previous.stop('SIGTERM');
-      if (code !== 0) problems.push(`a replica exited with ${code} after SIGTERM`);
-    }
-  };
+async function injectFaults({ cluster, replicas, key, start, rollOut }) {
   const killReplica = async () => {
     await replicas[0].stop('SIGKILL');
-    replicas[0] = await start('new');
+    replicas[0] = await start(releases.new);
   };
   const killNode = async () => {
     const headers = { authorization: `Bearer ${key}` };
@@ -135,9 +87,9 @@ async function injectFaults(start, key) {
     await cluster.start(at);
   };
   for (const [share, name, inject] of [
-    [0.1, 'a rolling deploy', () => rollOut('new')],
+    [0.1, 'a rolling deploy', () => rollOut(releases.new)],
     [0.3, 'SIGKILL of a replica', killReplica],
-    [0.45, 'a rollback', () => rollOut('old')],
+    [0.45, 'a rollback', () => rollOut(releases.old)],
     [0.7, 'SIGKILL of a node that a replica is connected to', killNode],
   ]) {
     await until(`the turn of ${name}`, () => placed >= share * ORDERS, 3_600_000);
@@ -147,13 +99,7 @@ async function injectFaults(start, key) {
   }
 }
 
-async function checkDatabase() {
-  const count = (sql) => Number(postgres.ask(`SELECT ${sql}`));
-  const check = (name, found, least, most = least) => {
-    print(`${name.padEnd(36)} ${found}`);
-    if (!(found >= least && found <= most))
-      problems.push(`${name}: ${found}, not ${least} to ${most}`);
-  };
+async function checkDatabase({ count, request }) {
   check('orders shipped', count("count(*) FROM orders WHERE state = 'shipped'"), ORDERS);
   check('payments', count('count(*) FROM payments'), ORDERS);
   const paid =

@@ -50,21 +50,26 @@ const REVERSIBLE = cart(
 const summaryOf = ({ impact }) =>
   impact.map(({ severity, kind, name, count }) => `${severity} ${kind} ${name} ${count}`);
 
-test('a rollback migrates actors back, and a call that had to wait then finishes', async () => {
+test('a rollback migrates actors back, and an old call waits for it only if that loses data', async () => {
   const acme = await tenant('reversible');
-  const { call } = acme.actor('cart', 'ada');
+  const [ada, bob] = ['ada', 'bob'].map((key) => acme.actor('cart', key).call);
   const first = await acme.deploy(V1);
-  await call.add('tea');
-  const run = await acme.start('order', 'ada');
-  const second = await acme.deploy(REVERSIBLE);
-  expect(summaryOf(second)).toEqual(['error method cart.add 1']);
-  expect(await call.read()).toEqual(['v2', { items: ['TEA'] }]);
-  await run.signal('paid');
+  await Promise.all([ada.add('tea'), bob.add('jam')]);
+  const [run, lossless] = await Promise.all(['ada', 'bob'].map((key) => acme.start('order', key)));
+  expect(summaryOf(await acme.deploy(ONE_WAY, { dryRun: true }))).toContain(
+    'error method cart.add 2',
+  );
+  expect(summaryOf(await acme.deploy(REVERSIBLE))).toEqual(['warning method cart.add 2']);
+  await Promise.all([ada.put('Milk'), bob.put('RYE')]);
+  await Promise.all([run.signal('paid'), lossless.signal('paid')]);
+  expect(await lossless.result()).toBe(3);
+  expect(await bob.read()).toEqual(['v2', { items: ['JAM', 'RYE', 'PAID'] }]);
   await until('the run waits', async () => (await run.status()).code === 'TOOL_MISSING');
+  expect(await ada.read()).toEqual(['v2', { items: ['TEA', 'Milk'] }]);
   const back = await acme.deployments.rollBack('main', first.version);
   expect([back.current, back.impact]).toEqual([first.version, []]);
-  expect(await run.result()).toBe(2);
-  expect(await call.read()).toEqual(['v1', { names: ['tea', 'paid'] }]);
+  expect(await run.result()).toBe(3);
+  expect(await ada.read()).toEqual(['v1', { names: ['tea', 'milk', 'paid'] }]);
 });
 
 test('without a way back, migrated actors stay on their code, and the rollback counts them', async () => {
