@@ -200,5 +200,8 @@ export const NOT_SHOWN: Record<string, Record<string, string>> = {
   audit: { '--here': 'a second node' },
   'audit --report': { '--here': 'a second node' },
   'halt --list': { '--timeout': 'a node that hangs' },
-  'sim --seeds 1 --nodes 1 --for 2s': { '--fail-fast': 'a seed that fails' },
+  'sim --seeds 1 --nodes 1 --for 2s': {
+    '--fail-fast': 'a seed that fails',
+    '--threads': 'comparing the number of events, which the sweep masks',
+  },
 };
