@@ -259,7 +259,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
   const failing = {
     name: 'runs are failing',
     summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts two days`}`,
-    advice: 'skein failures, and skein runbook bad-release if a skill has changed',
+    advice: 'skein failures, and skein runbook bad-release if code has changed',
   };
   const awaited = {
     name: 'operator action is overdue',
@@ -314,7 +314,7 @@ function missingToolAlert({ runs, reason }: MissingTool): Alert {
     name: 'runs wait for a missing tool',
     summary: `${counted(runs.length, 'run is', 'runs are')} waiting for a missing tool: ${named.join(', ')}${runs.length > RUNS_NAMED ? ', …' : ''}`,
     advice:
-      'deploy the tool to every node, and the runs continue by themselves; skein runs --state paused lists them',
+      'deploy the tool to every node, or the actor method that skein runs ID names, and the runs continue by themselves; skein runs --state paused lists them',
   };
 }
 
