@@ -376,7 +376,7 @@ function nextLines({ run, steps, waits, signals, failed, workflow }: RunReport):
   if (code === 'TOOL_MISSING' && !waits.some((each) => each.kind === 'tool' && each.untilMs))
     return [
       '',
-      dim('The run continues once a replica or its node has the tool. After a rollback:'),
+      dim('The run continues once the tool or the actor method is deployed. After a rollback:'),
       dim(`  skein runs upgrade ${runId}   # move it to the deployed code`),
     ];
   if (code === 'EFFECT_UNKNOWN')

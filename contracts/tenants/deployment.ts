@@ -28,8 +28,9 @@ export interface DeploymentSummary extends DeploymentVersion {
   readonly actors: readonly string[];
 }
 
-/** What a change of version can affect. `unchecked` means that the check has not finished. */
+/** What a change of version can affect. `version` means that an operator has overruled a replica's version, and `unchecked` that the check has not finished. */
 export const IMPACT_KINDS = [
+  'version',
   'workflow',
   'subscriber',
   'actor',
@@ -43,7 +44,7 @@ export const IMPACT_KINDS = [
 /** One way in which a change of version affects existing work. */
 export interface DeploymentImpact {
   readonly kind: (typeof IMPACT_KINDS)[number];
-  /** The workflow, event or actor kind, or `KIND.NAME` for a method or a reminder. */
+  /** The version, workflow, event or actor kind, or `KIND.NAME` for a method or a reminder. */
   readonly name: string;
   /** With `error`, some work fails or waits until the next deploy. */
   readonly severity: 'warning' | 'error';

@@ -11,7 +11,7 @@ import {
 import { isDelivered, revealsSecret } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import type { RunEvent } from '../history/events.ts';
-import { type CallRecord, isLost, type RunRecord } from '../history/run-record.ts';
+import { type CallRecord, isLost } from '../history/run-record.ts';
 import { isInterruption, placeOf } from './attempt.ts';
 import { mayWait, storeHeld } from './held-calls.ts';
 import type { LiveCall } from './live-step.ts';
@@ -49,14 +49,6 @@ export function delayOf(
   const retryInMs = Math.round(delayMs * (1 - JITTER_RATIO * run.system.random.next()));
   return { type: 'attempt.delayed', ...placeOf(call), error, retryInMs, usage, ...from };
 }
-
-/** Returns whether a call waits for a version of an actor that can handle it. */
-export const waitsForActorCode = ({ steps }: RunRecord): boolean =>
-  steps
-    .values()
-    .filter(({ state }) => state === 'running')
-    .flatMap(({ called }) => called.values())
-    .some(({ state, error }) => state === 'retrying' && error !== undefined && awaitsCode(error));
 
 /** Returns whether an actor did not reply in time, although its node answers now. */
 const isUnanswered = ({ details }: SkeinError): boolean => 'isUnanswered' in (details ?? {});

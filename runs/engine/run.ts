@@ -32,6 +32,7 @@ import {
   applyEvent,
   type CallRecord,
   isLost,
+  missingActorCodeIn,
   newRecord,
   type RunRecord,
   waitsIn,
@@ -70,7 +71,7 @@ import { linkedInvocation } from './linked-invocation.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { DETACHED } from './long-tools.ts';
 import { isMidwayFailure } from './midway-failures.ts';
-import { delayOf, waitsForActorCode } from './outage-delays.ts';
+import { delayOf } from './outage-delays.ts';
 import { Forwarding } from './peer-cluster-calls.ts';
 import { PlanDriver } from './plan-driver.ts';
 import { CLOCK_CHECK_MS, earliest, SUSPEND_MIN_MS, type Wait, waitOf } from './plan-waits.ts';
@@ -720,7 +721,7 @@ export class Run implements RunContext {
     if (mayPark) this.notes.release();
     if (mayPark && !this.isResting) {
       this.#driver.suspend?.();
-      const code = waitsForActorCode(this.record) ? 'TOOL_MISSING' : this.#connected?.waitCode;
+      const code = missingActorCodeIn(this.record) ? 'TOOL_MISSING' : this.#connected?.waitCode;
       this.emit({ type: 'run.parked', wakeAtMs, ...(code && { code }) });
     }
     this.#isParked = mayPark;

@@ -6,6 +6,7 @@
 import type { Cost } from '../../actors/index.ts';
 import {
   addUsage,
+  awaitsCode,
   type Budget,
   CODE_LABEL,
   NO_USAGE,
@@ -650,3 +651,11 @@ export const waitsIn = ({ steps }: RunRecord): readonly Wait[] =>
   [...steps.values()].flatMap(({ called, state: ofStep }) =>
     [...(ofStep === 'running' ? called.values() : [])].flatMap(waitsOfCall),
   );
+
+/** Returns the refusal of a call that waits for a version of an actor which can handle it. */
+export const missingActorCodeIn = ({ steps }: RunRecord): SkeinError | undefined =>
+  steps
+    .values()
+    .filter(({ state }) => state === 'running')
+    .flatMap(({ called }) => called.values())
+    .find(({ state, error }) => state === 'retrying' && error && awaitsCode(error))?.error;

@@ -21,7 +21,7 @@ import type { Wait } from '../engine/plan-waits.ts';
 import { applyNotes } from './call-report.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
-import { type RunRecord, usageOfStep, waitsIn } from './run-record.ts';
+import { missingActorCodeIn, type RunRecord, usageOfStep, waitsIn } from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RunTable } from './run-table.ts';
 import { reportStep, type StepReport, versionOf } from './step-report.ts';
@@ -160,7 +160,10 @@ async function reportOf(
     attempts,
     left: leftOf(record, run),
     input: definition.input,
-    error: outcome?.ok === false ? whyFailed(outcome) : (record.paused?.spent?.message ?? null),
+    error:
+      outcome?.ok === false
+        ? whyFailed(outcome)
+        : ((record.paused?.spent ?? missingActorCodeIn(record))?.message ?? null),
     ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
     ...(thrown !== undefined && { thrown }),

@@ -132,8 +132,10 @@ export class ActorVersions {
     ctx: VirtualContext,
   ): Promise<Ended | undefined> {
     const unreachable: number[] = [];
+    const isInputRefused = first?.ok === true && first.value.stopped?.input !== undefined;
+    const needs = { ...needsOf(turn, state), isInputRefused, unreachable };
     for (let failed: Ended | undefined; ; ) {
-      const route = routeTurn(preferred, versions, { ...needsOf(turn, state), unreachable });
+      const route = routeTurn(preferred, versions, needs);
       if (route.kind === 'refuse') return undefined;
       if (route.kind === 'wait') return failed ?? noVersionFor(turn, state);
       const prepared = await this.#prepare(route, turn, state);
@@ -194,12 +196,15 @@ async function codeOf(tenant: TenantId, kind: string, code: StoredActorCode): Pr
 /** Whether another version may do better. An error that the code has thrown may come from a migration. */
 function mayBeUnfit(
   ended: Ended,
-  { skill }: DurableActorTurn,
+  { skill, caller }: DurableActorTurn,
   { data, version }: Readonly<StoredActorState>,
   preferred: ActorSource['preferred'],
 ): boolean {
-  if (ended.ok)
-    return Boolean(ended.value.stopped?.hasNoHandler ?? ended.value.stopped?.isStateTooNew);
+  if (ended.ok) {
+    const { hasNoHandler, isStateTooNew, input } = ended.value.stopped ?? {};
+    const isFromRun = caller?.kind === 'code' && caller.version !== undefined;
+    return Boolean(hasNoHandler ?? isStateTooNew ?? (isFromRun && input));
+  }
   const { code } = ended.error;
   if (!preferred.ok) return code === 'SKILL_NOT_FOUND';
   if (code === 'MESSAGE_UNHANDLED') return true;

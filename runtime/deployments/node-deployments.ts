@@ -39,7 +39,15 @@ import {
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
-import { makeCurrent, type NamedVersion, promote, ramp, successorOf, withdraw } from './rollout.ts';
+import {
+  makeCurrent,
+  type NamedVersion,
+  promote,
+  ramp,
+  successorOf,
+  whyOverruled,
+  withdraw,
+} from './rollout.ts';
 import {
   type DeployRequest,
   type RequestedVersion,
@@ -131,7 +139,8 @@ export class NodeDeployments {
       const { defines, ...id } = await this.#named(tenant, after, requested);
       const { current } = existingDeployment(after, id.name);
       const impact = await this.#impactOf(tenant, before, after, id.name, request.dryRun);
-      return { ...id, ...defines, current, impact };
+      const overruled = request.keepsCurrent === false ? whyOverruled(after, id) : [];
+      return { ...id, ...defines, current, impact: [...overruled, ...impact] };
     });
   }
 

@@ -1,5 +1,10 @@
 /** The changes with which a version starts or stops serving. Each edits a draft of the catalog, and throws DEPLOYMENT_REFUSED. */
-import { type DeploymentVersion, valueIn } from '../../contracts/index.ts';
+import {
+  type DeploymentImpact,
+  type DeploymentVersion,
+  formatDeployment,
+  valueIn,
+} from '../../contracts/index.ts';
 import type { DefinedNames } from '../../skills/index.ts';
 import {
   type Catalog,
@@ -69,6 +74,23 @@ export function withdraw(
   storedVersion(catalog, id).isWithdrawn = true;
   if (deployment.ramp?.version === id.version) delete deployment.ramp;
   if (deployment.current === id.version) promote(catalog, successor, running);
+}
+
+/** Tells a replica that an operator's choice keeps its version from serving. Starting it again does not undo that. */
+export function whyOverruled(catalog: Catalog, id: DeploymentVersion): readonly DeploymentImpact[] {
+  const { current, isPinned, ramp, versions } = existingDeployment(catalog, id.name);
+  const positionOf = (wanted: string): number =>
+    versions.findIndex(({ version }) => version === wanted);
+  const { isWithdrawn } = storedVersion(catalog, id);
+  const isHeldBack =
+    isPinned && ramp?.version !== id.version && positionOf(id.version) < positionOf(current);
+  if (!isWithdrawn && !isHeldBack) return [];
+  const name = formatDeployment(id);
+  const reason = isWithdrawn
+    ? 'has been withdrawn and gets no new work'
+    : `is not current, because ${current} is pinned`;
+  const message = `${name} ${reason}. To make it current: skein workflows deployments ${id.name} --promote ${id.version}`;
+  return [{ kind: 'version', name, severity: 'warning', count: 0, message }];
 }
 
 function offer(catalog: Catalog, named: NamedVersion): DeploymentRecord {

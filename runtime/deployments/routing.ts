@@ -58,6 +58,8 @@ export interface TurnNeeds {
   readonly caller?: ActorCaller | undefined;
   /** Undefined if the actor has stored no state. */
   readonly state?: StateOrigin | undefined;
+  /** The preferred version's schema has refused the input, which the caller's own version may accept. */
+  readonly isInputRefused?: boolean;
   /** The state versions to which this state has failed to migrate, or to migrate back. */
   readonly unreachable?: readonly number[];
 }
@@ -105,13 +107,13 @@ export function routeTurn<Version extends ActorVersion>(
   needs: TurnNeeds,
 ): TurnRoute<Version> {
   const { handler, state, unreachable = [] } = needs;
-  const isOffered = preferred !== undefined && handles(preferred.shape, handler);
+  const isOffered = preferred && !needs.isInputRefused && handles(preferred.shape, handler);
   const from = state?.stateVersion ?? 1;
   // An actor that cannot use the preferred version should not migrate any further than it must.
   const distanceOf = ({ shape }: Version): number => Math.abs(shape.stateVersion - from);
   const others = stored
     .filter((each) => each !== preferred && handles(each.shape, handler))
-    .filter((each) => isOffered || mayServeRemovedMethod(each, stored, needs.caller))
+    .filter((each) => isOffered || mayServeRemovedMethod(each, stored, needs))
     .sort((a, b) => Number(a.isWithdrawn) - Number(b.isWithdrawn) || distanceOf(a) - distanceOf(b));
   const candidates = isOffered ? [preferred, ...others] : others;
   for (const version of candidates) {
@@ -134,12 +136,12 @@ export function routeTurn<Version extends ActorVersion>(
 function mayServeRemovedMethod(
   version: ActorVersion,
   stored: readonly ActorVersion[],
-  caller: ActorCaller | undefined,
+  { caller, isInputRefused }: TurnNeeds,
 ): boolean {
   if (caller === undefined) return true;
   if (caller.kind === 'client') return version.hasReplicas && !version.isWithdrawn;
   const own = stored.find(({ id }) => id === caller.version);
-  return own ? version === own : !version.isWithdrawn;
+  return own ? version === own : !version.isWithdrawn && !isInputRefused;
 }
 
 function canRead(shape: ActorShape, state: StateOrigin, stored: readonly ActorVersion[]): boolean {

@@ -9,6 +9,7 @@ import { valueIn } from '../../../contracts/index.ts';
 import {
   CRM,
   CRM_TOKEN,
+  filesOf,
   SCHEDULES,
   WEBHOOK_SECRET,
 } from '../../../dev/data-fixtures/application-code.ts';
@@ -117,11 +118,28 @@ async function expectActors({ acme }) {
   }
 }
 
+/** The records of format 5 do not say which fields their code had. */
+async function expectNewField({ acme }) {
+  const files = filesOf(2);
+  await acme.deploy({
+    name: 'shop',
+    files: {
+      ...files,
+      'cart.ts': files['cart.ts'].replace('items: {}, reminded: 0', '$&, limit: 20'),
+    },
+  });
+  expect(await acme.actor('cart', 'migrated').call.read()).toMatchObject({
+    items: { tea: 2 },
+    limit: 20,
+  });
+}
+
 async function expectWhole(fixture: string, options = {}): Promise<void> {
   const opened = await open(fixture, options);
   const parts = [expectTenants, expectSecret, expectTriggers, expectStreams, expectActors];
   await Promise.all(parts.map((part) => part(opened)));
   expect(await opened.acme.run('long-call').result()).toEqual({ page: 3 });
+  await expectNewField(opened);
 }
 
 describe.each(['454d930a'])('the tenants of %s open whole', { timeout: 240_000 }, (commit) => {

@@ -65,6 +65,7 @@ test('a rollback migrates actors back, and an old call waits for it only if that
   expect(await lossless.result()).toBe(3);
   expect(await bob.read()).toEqual(['v2', { items: ['JAM', 'RYE', 'PAID'] }]);
   await until('the run waits', async () => (await run.status()).code === 'TOOL_MISSING');
+  expect(JSON.stringify(await run.status())).toContain('no stored version has the method add');
   expect(await ada.read()).toEqual(['v2', { items: ['TEA', 'Milk'] }]);
   const back = await acme.deployments.rollBack('main', first.version);
   expect([back.current, back.impact]).toEqual([first.version, []]);
@@ -126,6 +127,18 @@ test('a removed handler still serves its reminders and its runs, but no client',
   await Promise.all([run.signal('paid'), mistaken.signal('paid')]);
   expect(await run.result()).toBe('v1');
   await expect(mistaken.result()).rejects.toThrow('no handler for message add');
+});
+
+test('a schema that a deploy tightens refuses the calls of new runs only', async () => {
+  const acme = await tenant('tightened');
+  await acme.deploy(cart(`methods: { add: () => 'v1' }`, order('add')));
+  const run = await acme.start('order', 'ada');
+  const schema = `{ '~standard': { version: 1, validate: () => ({ issues: [{ message: 'no' }] }) } }`;
+  await acme.deploy(cart(`input: { add: ${schema} }, methods: { add: () => 'v2' }`, order('add')));
+  const mistaken = await acme.start('order', 'ada');
+  await Promise.all([run.signal('paid'), mistaken.signal('paid')]);
+  expect(await run.result()).toBe('v1');
+  await expect(mistaken.result()).rejects.toThrow('a value that its schema accepts');
 });
 
 test('a reminder that a run of the old version sets fires although its handler has been removed', async () => {

@@ -167,11 +167,13 @@ test('a removal waits for unfinished runs, and frees the code and the actor kind
 });
 
 test('a rollback outlasts the replicas of the newer version, and their restarts', async () => {
-  const { facts, deploy, operate, current, after } = cluster();
+  const { facts, deploy, upload, operate, current, after } = cluster();
   await deploy('v1', 'v2');
   facts.replicas = ['v2'];
   expect(valueIn(await operate('v1'))).toMatchObject({ version: 'v1', current: 'v1' });
-  await deploy('v2');
+  expect(valueIn(await upload('v2')).impact).toMatchObject([
+    { message: expect.stringContaining('shop@v2 is not current, because v1 is pinned') },
+  ]);
   await after(ABSENCE_MS);
   await after(ABSENCE_MS);
   expect(await current()).toBe('v1');
