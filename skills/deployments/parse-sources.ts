@@ -19,7 +19,7 @@ export interface ParsedSource {
   readonly positionOf: (node: AnyNode) => SourcePosition;
 }
 
-/** In the trees, this precedes `workflow` and `defineDurableActor` where the file does not declare them. */
+/** In the trees, this precedes `workflow`, `defineDurableActor` and `module` where the file does not declare them. */
 export const UNDECLARED = '__skein_undeclared_';
 const ERRORS_SHOWN = 10;
 
@@ -56,6 +56,7 @@ async function withoutTypes(file: string, text: string): Promise<Result<Transfor
     define: {
       workflow: `${UNDECLARED}workflow`,
       defineDurableActor: `${UNDECLARED}defineDurableActor`,
+      module: `${UNDECLARED}module`,
     },
   } as const;
   try {

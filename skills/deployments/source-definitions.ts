@@ -5,6 +5,7 @@ import { childrenOf } from '../../contracts/text/syntax-tree.ts';
 import type { DefinitionKind } from './bundles.ts';
 import type { DefinitionSite } from './definition-sites.ts';
 import { type ParsedSource, UNDECLARED } from './parse-sources.ts';
+import { nameOf } from './references.ts';
 
 const KINDS: ReadonlyMap<string, DefinitionKind> = new Map([
   ['workflow', 'workflow'],
@@ -20,7 +21,7 @@ export function definitionSites(sources: readonly ParsedSource[]): Result<Defini
     const imports = importsOfSkein(source.tree);
     for (const call of callsIn(source.tree)) {
       const { callee } = call;
-      const local = textOf(callee.type === 'MemberExpression' ? callee.property : callee) ?? '';
+      const local = nameOf(callee.type === 'MemberExpression' ? callee.property : callee) ?? '';
       const imported = callee.type === 'Identifier' ? imports.get(local) : undefined;
       const name = imported?.name ?? local.replace(UNDECLARED, '');
       const kind = KINDS.get(name);
@@ -52,7 +53,7 @@ function importsOfSkein({ body }: Program): ReadonlyMap<string, Imported> {
     const from = String(node.source.value);
     if (!/^skein(\/|$)/.test(from)) continue;
     for (const each of node.specifiers) {
-      const named = each.type === 'ImportSpecifier' ? textOf(each.imported) : undefined;
+      const named = each.type === 'ImportSpecifier' ? nameOf(each.imported) : undefined;
       imports.set(each.local.name, { name: named ?? each.local.name, from, isDefault: !named });
     }
   }
@@ -99,12 +100,7 @@ function partsOf({ pointer, value }: Part): Part[] {
   if (value.type !== 'ObjectExpression') return [];
   return value.properties.flatMap((each) =>
     each.type === 'Property' && !each.computed
-      ? { pointer: `${pointer}/${textOf(each.key)}`, start: each, value: each.value }
+      ? { pointer: `${pointer}/${nameOf(each.key)}`, start: each, value: each.value }
       : [],
   );
-}
-
-function textOf(node: AnyNode): string | undefined {
-  if (node.type === 'Identifier') return node.name;
-  return node.type === 'Literal' ? String(node.value) : undefined;
 }

@@ -4,7 +4,7 @@
  */
 import { isBuiltin } from 'node:module';
 import { posix } from 'node:path';
-import type { AnyNode } from 'acorn';
+import type { AnyNode, Program } from 'acorn';
 import {
   type Failure,
   failure,
@@ -13,8 +13,9 @@ import {
   type SourceFiles,
   success,
 } from '../../contracts/index.ts';
-import { childrenOf } from '../../contracts/text/syntax-tree.ts';
-import type { ParsedSource, SourcePosition } from './parse-sources.ts';
+import { topLevelNames } from '../bundler/scopes.ts';
+import { type ParsedSource, type SourcePosition, UNDECLARED } from './parse-sources.ts';
+import { isOuterName, nameOf, propertyOf, visitsOf } from './references.ts';
 
 const FILE_NAME = /^(?:\w[\w-]*\/){0,10}\w[\w.-]*\.(?:m?[jt]s|json)$/;
 /** These would change how imports are resolved. */
@@ -66,16 +67,32 @@ export function importedPackages(
   return success(imported);
 }
 
-/** Yields the path of each import, and each mention of `require`, which esbuild recognises in many forms. */
-function* importsIn(root: AnyNode): Generator<AnyNode> {
-  const nodes = [root];
-  for (const node of nodes) {
+/** Yields the path of each import, and each use of the CommonJS function `require`. */
+function* importsIn(tree: Program): Generator<AnyNode> {
+  const declared = new Set(topLevelNames(tree.body));
+  for (const node of tree.body)
+    if (node.type === 'ImportDeclaration')
+      for (const { local } of node.specifiers) declared.add(local.name);
+  const visits = [...visitsOf(tree)];
+  // esbuild finds `module.require` behind many expressions, so any object of such a file may be the module.
+  const hasModule = visits.some(({ node }) => isCommonJsModule(node));
+  for (const visit of visits) {
+    const { node } = visit;
     if ('source' in node && node.source) yield node.source;
-    if (node.type === 'Identifier' && /^(__)?require\d*$/.test(node.name)) yield node;
-    const children = node.type === 'Property' && !node.computed ? [node.value] : childrenOf(node);
-    for (const child of children) nodes.push(child);
+    if (isOuterName(visit) && visit.node.name === 'require' && !declared.has('require')) yield node;
+    if (propertyOf(node) !== 'require') continue;
+    if (node.type === 'MemberExpression' && (hasModule || isGlobalObject(node.object))) yield node;
+    if (hasModule && visit.parent?.node.type === 'ObjectPattern') yield node;
   }
 }
+
+/** esbuild wraps a file in `__commonJS` if it uses `module` and has no exports. Otherwise it marks the name. */
+const isCommonJsModule = (node: AnyNode): boolean =>
+  node.type === 'Identifier' &&
+  (node.name === `${UNDECLARED}module` || /^__commonJS\d*$/.test(node.name));
+
+const isGlobalObject = (node: AnyNode): boolean =>
+  /^(globalThis|global)$/.test(nameOf(node) ?? '') || propertyOf(node) === 'mainModule';
 
 const packageOf = (path: string): string => path.split('/', path.startsWith('@') ? 2 : 1).join('/');
 
