@@ -42,6 +42,7 @@ import type { WebhookView } from '../api/http/triggers.ts';
 import type { TenantUsage } from '../api/http/usage.ts';
 import type { StreamEvent } from '../contracts/runs/run-stream.ts';
 import { withoutAbandoned } from '../contracts/runs/stream-reading.ts';
+import type { DeploymentResult, DeploymentVersion } from '../contracts/tenants/deployment.ts';
 import type { PublishedEvent } from '../contracts/tenants/triggers.ts';
 import { canonicalJson } from '../contracts/values/canonical-json.ts';
 import type { ActorClient, AnyDurableActor } from './actor.ts';
@@ -609,10 +610,23 @@ export class SkeinClient {
     return (await this.#request<{ skills: readonly SkillView[] }>('/v1/skills')).skills;
   }
 
-  /** Lists the tenant's deployments with their versions. */
-  async deployments(): Promise<readonly DeploymentView[]> {
-    return (await this.#request<{ deployments: readonly DeploymentView[] }>('/v1/deployments'))
-      .deployments;
+  /** Lists the tenant's deployments with their versions. `outcomes` adds how their recent runs and actor turns have ended. */
+  async deployments(
+    options: { readonly include?: 'outcomes' } = {},
+  ): Promise<readonly DeploymentView[]> {
+    const path = options.include ? `/v1/deployments?${queryOf(options)}` : '/v1/deployments';
+    return (await this.#request<{ deployments: readonly DeploymentView[] }>(path)).deployments;
+  }
+
+  /** Makes a stored version current. With `share` it is ramped instead, and with `withdraws` it is withdrawn. */
+  rollOut(
+    change: DeploymentVersion & {
+      readonly share?: number;
+      readonly withdraws?: boolean;
+      readonly dryRun?: boolean;
+    },
+  ): Promise<DeploymentResult> {
+    return this.#request('/v1/deployments', change);
   }
 
   /** Lists the connected replicas of the tenant's applications, with the tools that they serve. */

@@ -257,6 +257,7 @@ export class NodeLifecycle {
       virtual: virtual.actors,
       sharedKindsOf: parts.tenants.sharedKindsOf,
       hiddenKinds: (tenant) => actors.hiddenKinds(tenant),
+      turnsOf: (tenant) => actors.stored.versions.turns.of(tenant),
     });
     opened.skills.onTaken(() => actors.host());
     return this.#deferDuringLoss(() => actors.host());

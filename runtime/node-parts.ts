@@ -240,6 +240,10 @@ export class NodeParts {
       replicas: () => this.connected.versions(),
       usesOf: (tenant) => this.triggers.usesOf(tenant),
       searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
+      outcomes: {
+        runTotals: (query) => node.query({ kind: 'run-statistics', ...query }),
+        turnsOf: async (tenant) => (await this.actorBrowser?.turnsOf(tenant)) ?? [],
+      },
     });
     this.deployments = deployments;
     this.#prepare = {

@@ -41,8 +41,8 @@ export interface TenantCode {
   ): Promise<DeploymentResult>;
   /** Manages what `deploy` has stored. */
   readonly deployments: {
-    /** Returns each deployment with its versions, newest first. */
-    list(): Promise<readonly DeploymentView[]>;
+    /** Returns each deployment with its versions, newest first. `outcomes` adds how their recent runs and actor turns have ended. */
+    list(options?: { readonly include?: 'outcomes' }): Promise<readonly DeploymentView[]>;
     /** Returns the files of a version, by default the current one, or null if it was uploaded as a bundle. */
     files(name: string, version?: string): Promise<SourceFiles | null>;
     /** Makes an earlier version the current one, whichever replicas are connected. Open runs keep their own. */
@@ -90,8 +90,11 @@ export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
     return uploadDeployment(requests, { ...code, ...options, name: code.name ?? 'main' }, BUILD_MS);
   },
   deployments: {
-    list: async () =>
-      (await requests.send<{ deployments: DeploymentView[] }>({ path })).deployments,
+    list: async (options = {}) => {
+      checkFields('list', options, ['include']);
+      const request = { path: options.include ? `${path}?${queryOf(options)}` : path };
+      return (await requests.send<{ deployments: DeploymentView[] }>(request)).deployments;
+    },
     files: async (name, version) => {
       const request = { path: `${pathOf(name)}/files?${queryOf({ version })}` };
       return (await requests.send<{ files: SourceFiles | null }>(request)).files;

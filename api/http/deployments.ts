@@ -8,6 +8,8 @@ import {
   type SkillManifest,
   success,
   type ToolAccess,
+  type VersionOutcomes,
+  withOutcomes,
 } from '../../contracts/index.ts';
 import { DeployRequestSchema } from '../../contracts/schemas.ts';
 import { isUnknownRoute } from '../control/protocol.ts';
@@ -18,12 +20,23 @@ import { nameOf } from './tenant-runs.ts';
 const text = Type.String();
 const names = { workflows: Type.Array(text), actors: Type.Array(text) };
 
+const OutcomesSchema = Type.Object({ succeeded: Type.Integer(), failed: Type.Integer() }, closed);
 const VersionSchema = Type.Object(
   {
     version: text,
     deployedAt: Type.String({ format: 'date-time' }),
     replicas: Type.Integer({ description: 'The connected replicas that run this version.' }),
     isWithdrawn: Type.Optional(Type.Boolean({ description: 'It gets no new work.' })),
+    outcomes: Type.Optional(
+      Type.Object(
+        { runs: OutcomesSchema, turns: OutcomesSchema },
+        {
+          ...closed,
+          description:
+            'With `include=outcomes`: how its runs and actor turns of the last hour have ended. Old versions that serve nothing have none.',
+        },
+      ),
+    ),
     ...names,
   },
   closed,
@@ -96,9 +109,11 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     ),
     handle: async ({ node, caller, body, permit }) => {
       const permitted = await permit(body.version ? `${body.name}@${body.version}` : body.name);
+      const isRollout = (body.code ?? body.files ?? body.part ?? body.keepsCurrent) === undefined;
       return permitted.ok
         ? node.post(`/v1/tenants/${caller.tenant}/deployments`, {
             ...body,
+            ...(isRollout && { by: nameOf(caller) }),
             access: accessOf(caller),
             isHosted: caller.isHosted,
           })
@@ -144,10 +159,24 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     role: 'reader',
     status: 200,
     summary: "Lists the deployments of the caller's tenant, with their versions.",
+    query: Type.Object(
+      {
+        include: Type.Optional(
+          Type.Enum(['outcomes'], { description: 'Adds the figures that compare the versions.' }),
+        ),
+      },
+      closed,
+    ),
     answer: Type.Object({ deployments: Type.Array(DeploymentSchema) }, closed),
-    handle: async ({ node, caller }) => {
-      const found = await node.get(`/v1/tenants/${caller.tenant}/deployments`);
-      return found.ok ? success({ deployments: found.value }) : found;
+    handle: async ({ node, caller, query }) => {
+      const path = `/v1/tenants/${caller.tenant}/deployments`;
+      const found = await node.get<readonly DeploymentView[]>(path);
+      if (!found.ok) return found;
+      if (!query.include) return success({ deployments: found.value });
+      const outcomes = await node.get<Record<string, VersionOutcomes>>(`${path}/outcomes`);
+      return outcomes.ok
+        ? success({ deployments: withOutcomes(found.value, outcomes.value) })
+        : outcomes;
     },
   }),
 ];

@@ -40,6 +40,8 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/packages': admin('publishSkill'),
   'POST /v1/yanks': admin('yankSkill'),
   'GET /v1/tenants/:name/deployments': admin(),
+  'GET /v1/tenants/:name/deployments/outcomes': admin(),
+  'POST /v1/tenants/:name/deployments': admin('createDeployment'),
   'POST /v1/tenants/:name/deployments/pin': admin('pinDeployment'),
   'POST /v1/tenants/:name/deployments/remove': admin('removeDeployment'),
   'GET /v1/traces/:id': admin(),
@@ -149,6 +151,7 @@ function roleOfKind(route: string, kind: unknown): Role | undefined {
 function resourceOf({ route, name, body = {} }: ControlRequest): string {
   const resources: Readonly<Record<string, () => unknown>> = {
     'POST /v1/halts': () => Object(body.scope).kind,
+    'POST /v1/tenants/:name/deployments': () => `${body.name}@${body.version}`,
     'POST /v1/approvals': () => body.approval,
     'POST /v1/actors': () => `${body.skill}/${body.key}`,
     'POST /v1/config': () => Object.keys(Object(body.items)).join(' '),

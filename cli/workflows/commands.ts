@@ -1,4 +1,5 @@
 /** Declares the commands that list, test, package and deploy workflows. */
+import { InvalidArgumentError } from 'commander';
 import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { oneValue } from '../shared/flags.ts';
 import type { DeploymentsOptions } from './deployments.ts';
@@ -43,18 +44,37 @@ export function addWorkflowCommands(program: CliCommand): void {
     );
 }
 
+/** A bare whole number is refused, because 1 could mean 1% or everything. */
+function share(text: string): number {
+  const [, percent] = /^(\d+(?:\.\d+)?) ?%$/.exec(text.trim()) ?? [];
+  if (percent !== undefined && Number(percent) <= 100) return Number(`${percent}e-2`);
+  if (/^(0|0?\.\d+)$/.test(text.trim())) return Number(text);
+  throw new InvalidArgumentError('Expected a share from 0% to 100%, such as 10% or 0.1.');
+}
+
 /** `skein skills` has it too, unlisted, for the scripts that call it there. */
 export function addDeployments(parent: CliCommand, hidden = false): void {
   parent
     .command('deployments', { hidden })
-    .description('List the deployments of applications, or roll one back')
+    .description('List, check, ramp or roll back the deployments of applications')
     .remote()
-    .example(`skein ${parent.name()} deployments shop --pin 3f9c2a71be04`)
+    .example(`skein ${parent.name()} deployments shop --withdraw 3f9c2a71be04`)
     .argument('[name]', 'deployment (default: all)')
     .option('--tenant <name>', 'tenant that owns the deployments (default: default)', oneValue)
+    .option(
+      '--check <path>',
+      'report what deploying this folder or packed file would affect',
+      oneValue,
+    )
+    .option('--ramp <version>', 'give this version a share of the new work', oneValue)
+    .option('--share <percent>', 'share for --ramp, such as 10%', share)
+    .option('--promote <version>', 'make this version the current one', oneValue)
+    .option('--withdraw <version>', 'take all new work from this version', oneValue)
+    .option('--dry-run', 'only report what --ramp, --promote or --withdraw would affect')
     .option('--pin <version>', 'make this version current until a new one is deployed')
     .option('--unpin', 'let the connected replicas decide the current version again')
     .option('--remove', 'delete the deployment with all its versions')
+    .onlyWith('--ramp', ['--share'])
     .handle(async (options: DeploymentsOptions, name?: string) =>
       (await import('./deployments.ts')).deploymentsCommand(name, options),
     );

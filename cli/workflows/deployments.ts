@@ -1,5 +1,15 @@
-/** `skein workflows deployments`: lists a tenant's deployments, pins a version, or removes a deployment. */
-import { DEFAULT_TENANT, failure, type Result, skeinError } from '../../contracts/index.ts';
+/** `skein workflows deployments`: lists a tenant's deployments, after the change that a flag asks for. */
+import {
+  DEFAULT_TENANT,
+  formatFailureRate,
+  formatShare,
+  type Outcomes,
+  type Result,
+  skeinError,
+  success,
+  type VersionOutcomes,
+  withOutcomes,
+} from '../../contracts/index.ts';
 import type { DeploymentReport } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import {
@@ -8,17 +18,29 @@ import {
   green,
   printJson,
   printLine,
+  printNote,
+  red,
   reportError,
+  wrap,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
-import { userName } from '../shared/user-name.ts';
+import { type Change, type ChangeFlags, changeDeployment } from './deployment-changes.ts';
 
-export interface DeploymentsOptions extends GlobalOptions {
+export interface DeploymentsOptions extends GlobalOptions, ChangeFlags {
   readonly tenant?: string;
-  readonly pin?: string;
-  readonly unpin?: boolean;
-  readonly remove?: boolean;
 }
+
+type Version = DeploymentReport['versions'][number];
+
+const HEADER = [
+  'version',
+  'state',
+  'deployed (UTC)',
+  'replicas',
+  'failed runs (1 h)',
+  'failed turns (1 h)',
+  'workflows and actors',
+];
 
 export async function deploymentsCommand(
   name: string | undefined,
@@ -26,60 +48,82 @@ export async function deploymentsCommand(
 ): Promise<number> {
   const { data, json, remove, tenant = DEFAULT_TENANT } = options;
   const path = `/v1/tenants/${encodeURIComponent(tenant)}/deployments`;
-  const changed = await change(path, name, options);
-  if (changed?.ok === false) return reportError(changed.error, json);
+  const changed = await changeDeployment({ data, path, name }, options);
+  if (!changed.ok) return reportError(changed.error, json);
+  const change = changed.value;
   if (remove) {
     if (json) printJson({ name });
     else printLine(`${green('removed')} the deployment ${name}`);
     return 0;
   }
-  const all = await askNode<readonly DeploymentReport[]>(data, {
-    path,
-    isReadOnly: true,
-    isClusterWide: true,
-  });
+  if (change?.summary) return reportChange(change, json);
+  const all = await listDeployments(data, path);
   if (!all.ok) return reportError(all.error, json);
   const shown = all.value.filter((each) => each.name === (name ?? each.name));
   if (name !== undefined && shown.length === 0)
     return reportError(skeinError('DEPLOYMENT_NOT_FOUND', { deployment: name }), json);
-  const header = ['version', 'state', 'deployed (UTC)', 'replicas', 'workflows and actors'];
-  if (json) printJson(shown);
-  else if (shown.length > 0) printTable(shown.flatMap(rowsOf), { header, fit: 'wrap' });
+  if (json) printJson(shown.map((each) => ({ ...each, impact: change?.answer.impact })));
+  else if (shown.length > 0) printTable(shown.flatMap(rowsOf), { header: HEADER, fit: 'wrap' });
   else printLine(`The tenant ${tenant} has no deployments. connect({ workflows }) creates one.`);
+  if (change && !json) printImpact(change);
   return 0;
 }
 
-async function change(
+/** An operator needs the versions in an incident too, when the runs may not be countable. */
+async function listDeployments(
+  data: string,
   path: string,
-  name: string | undefined,
-  { data, pin, unpin, remove }: DeploymentsOptions,
-): Promise<Result<unknown> | undefined> {
-  const [argument, second] = Object.entries({ pin, unpin, remove }).flatMap(([flag, value]) =>
-    value === undefined ? [] : `--${flag}`,
-  );
-  if (argument === undefined) return undefined;
-  if (second)
-    return failure('ARGUMENT_INVALID', {
-      argument,
-      found: `${second} as well`,
-      expected: 'one of them',
-    });
-  if (name === undefined)
-    return failure('ARGUMENT_INVALID', {
-      argument,
-      found: 'no name',
-      expected: 'the name of a deployment',
-    });
-  const version = pin?.replace(`${name}@`, '') ?? null;
-  const body = { name, by: userName(), ...(!remove && { version }) };
-  return askNode(data, { path: `${path}/${remove ? 'remove' : 'pin'}`, body, isClusterWide: true });
+): Promise<Result<readonly DeploymentReport[]>> {
+  const request = { isReadOnly: true, isClusterWide: true };
+  const all = await askNode<readonly DeploymentReport[]>(data, { ...request, path });
+  if (!all.ok || all.value.length === 0) return all;
+  const outcomes = await askNode<Record<string, VersionOutcomes>>(data, {
+    isClusterWide: true,
+    path: `${path}/outcomes`,
+  });
+  if (outcomes.ok) return success(withOutcomes(all.value, outcomes.value));
+  printNote(`warning: the failure rates are unavailable: ${outcomes.error.message}`);
+  return all;
 }
 
-const rowsOf = ({ name, current, isPinned, versions }: DeploymentReport): string[][] =>
-  versions.map(({ version, deployedAt, replicas, workflows, actors }) => [
-    bold(`${name}@${version}`),
-    version === current ? green(isPinned ? 'pinned' : 'current') : '',
-    deployedAt.slice(0, 16).replace('T', ' '),
-    String(replicas),
-    [...workflows, ...actors].join(', '),
+/** Only a dry run fails on its findings, because any other change has been made. */
+function reportChange(change: Change, json: boolean): number {
+  const { answer, summary, isDryRun } = change;
+  if (json) printJson(answer);
+  else {
+    printLine(summary);
+    printImpact(change);
+    if (answer.impact.length === 0) printLine('No existing work is affected.');
+  }
+  return isDryRun && answer.impact.some(({ severity }) => severity === 'error') ? 1 : 0;
+}
+
+function printImpact({ answer }: Change): void {
+  for (const { severity, message } of answer.impact)
+    printLine(wrap(`${severity}: ${message}`, 2).replace(/^error/, red));
+}
+
+const rowsOf = (deployment: DeploymentReport): string[][] =>
+  deployment.versions.map((each) => [
+    bold(`${deployment.name}@${each.version}`),
+    stateOf(deployment, each),
+    each.deployedAt.slice(0, 16).replace('T', ' '),
+    String(each.replicas),
+    failureRate(each.outcomes?.runs),
+    failureRate(each.outcomes?.turns),
+    [...each.workflows, ...each.actors].join(', '),
   ]);
+
+function stateOf(
+  { current, isPinned, ramp }: DeploymentReport,
+  { version, isWithdrawn }: Version,
+): string {
+  if (version === current) return green(isPinned ? 'pinned' : 'current');
+  if (version === ramp?.version) return `ramp ${formatShare(ramp.share)}`;
+  return isWithdrawn ? red('withdrawn') : '';
+}
+
+function failureRate(outcomes: Outcomes | undefined): string {
+  if (!outcomes) return '';
+  return outcomes.failed > 0 ? red(formatFailureRate(outcomes)) : formatFailureRate(outcomes);
+}

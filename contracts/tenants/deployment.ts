@@ -60,6 +60,50 @@ export interface DeploymentResult extends DeploymentSummary {
   readonly impact: readonly DeploymentImpact[];
 }
 
+/** How many runs or actor turns have succeeded, and how many have failed. */
+export interface Outcomes {
+  readonly succeeded: number;
+  readonly failed: number;
+}
+
+/** The outcomes of a version in the last hour. Runs count by their start, and cancelled ones do not count. */
+export interface VersionOutcomes {
+  readonly runs: Outcomes;
+  readonly turns: Outcomes;
+}
+
+/** Gives each version of a list its `outcomes`, which are keyed by `NAME@VERSION`. */
+export const withOutcomes = <
+  Listed extends {
+    readonly name: string;
+    readonly versions: readonly { readonly version: string }[];
+  },
+>(
+  deployments: readonly Listed[],
+  outcomes: Readonly<Record<string, VersionOutcomes>>,
+): readonly Listed[] =>
+  deployments.map((deployment) => ({
+    ...deployment,
+    versions: deployment.versions.map((each) => ({
+      ...each,
+      outcomes: outcomes[formatDeployment({ name: deployment.name, version: each.version })],
+    })),
+  }));
+
+/** Returns the share of a ramp as a percentage. */
+export const formatShare = (share: number): string => `${Number((share * 100).toPrecision(12))}%`;
+
+/** Returns a text such as `2.5% of 200`, or a dash if nothing has finished. */
+export function formatFailureRate({ succeeded, failed }: Outcomes): string {
+  const total = succeeded + failed;
+  if (total === 0) return '–';
+  // Rounding must not hide a single failure or a single success.
+  const rounded = Math.round((1_000 * failed) / total) / 10;
+  const hidden =
+    (rounded === 0 && failed > 0 && '<0.1') || (rounded === 100 && succeeded > 0 && '>99.9');
+  return `${hidden || rounded}% of ${total}`;
+}
+
 /**
  * The tools that uploaded code may call, from the least to the most. Any key gives it the public ones, a key that
  * serves tools also the tenant's connected ones, and an admin key also those of the nodes.

@@ -20,6 +20,7 @@ import {
   failure,
   isOutage,
   keepNewest,
+  type Outcomes,
   type Result,
   resultOf,
   type SkeinError,
@@ -31,6 +32,7 @@ import {
 import type { ActorSource, StoredActorCode } from './actor-source.ts';
 import type { DeployedLookup } from './deployed-lookup.ts';
 import { type ActorVersion, routeTurn, type TurnNeeds, type TurnRoute } from './routing.ts';
+import { TurnCounts } from './turn-counts.ts';
 
 export type DescribedVersion = StoredActorCode & ActorVersion;
 
@@ -40,13 +42,15 @@ type Execution = Extract<TurnRoute<DescribedVersion>, { readonly kind: 'execute'
 const SHAPES_MAX = 10_000;
 
 export class ActorVersions {
+  readonly turns: TurnCounts;
   readonly #deps: KindDependencies;
-  readonly #execute: TurnRunner;
+  readonly #runTurn: TurnRunner;
   readonly #shapes = new Map<string, ActorShape>();
 
   constructor(deps: KindDependencies) {
     this.#deps = deps;
-    this.#execute = sandboxedTurns(deps);
+    this.#runTurn = sandboxedTurns(deps);
+    this.turns = new TurnCounts(deps.system.clock);
   }
 
   /** Nearly every turn suits the preferred version, so the others are looked at only once it has been found unfit. */
@@ -122,6 +126,13 @@ export class ActorVersions {
     return converted;
   }
 
+  async #execute(...[turn, state, ctx]: Parameters<TurnRunner>): Promise<Ended> {
+    const ended = await this.#runTurn(turn, state, ctx);
+    const [version, outcome] = [turn.deployed?.get(turn.skill)?.deployment, outcomeOf(ended)];
+    if (version && outcome) this.turns.count(turn.tenant, version, outcome);
+    return ended;
+  }
+
   /** Returns undefined if the outcome of the preferred version stands. */
   async #reroute(
     preferred: DescribedVersion | undefined,
@@ -188,6 +199,17 @@ export class ActorVersions {
 
 const mayPass = (error: SkeinError): boolean =>
   error.retryable || isOutage(error) || error.code === 'HALTED';
+
+/** An outage, a refused input and a turn that is meant for other code say nothing about a version. */
+function outcomeOf(ended: Ended): keyof Outcomes | undefined {
+  if (ended.ok && !ended.value.stopped) return 'succeeded';
+  if (ended.ok) return ended.value.stopped?.output ? 'failed' : undefined;
+  const { error } = ended;
+  const isUnfit = error.code === 'MESSAGE_UNHANDLED' || error.code === 'INPUT_INVALID';
+  return isUnfit || isOutage(error) || awaitsCode(error) || error.code === 'HALTED'
+    ? undefined
+    : 'failed';
+}
 
 async function codeOf(tenant: TenantId, kind: string, code: StoredActorCode): Promise<ActorCode> {
   return { tenant, skill: (await code.load()).get(kind) as SkillPackage };

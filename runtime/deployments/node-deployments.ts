@@ -14,6 +14,7 @@ import {
   sleep,
   type TenantId,
   type ToolAccess,
+  type VersionOutcomes,
   valueIn,
   within,
 } from '../../contracts/index.ts';
@@ -39,6 +40,7 @@ import {
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
+import { type OutcomeSources, outcomesOf } from './outcomes.ts';
 import {
   makeCurrent,
   type NamedVersion,
@@ -73,6 +75,7 @@ export interface DeploymentReport {
     readonly deployedAt: string;
     readonly replicas: number;
     readonly isWithdrawn?: boolean;
+    readonly outcomes?: VersionOutcomes;
   })[];
 }
 
@@ -83,6 +86,7 @@ export interface NodeDeploymentsParts extends UploadParts, Omit<LiveWorkParts, '
   readonly format: () => number;
   /** Lists the replicas of the cluster. */
   readonly replicas: () => readonly RunningVersion[];
+  readonly outcomes: OutcomeSources;
   readonly audit: (event: AuditEvent) => Promise<void>;
 }
 
@@ -137,6 +141,7 @@ export class NodeDeployments {
       if (draft) await apply(draft);
       const after = draft ?? (await this.#change(tenant, apply));
       const { defines, ...id } = await this.#named(tenant, after, requested);
+      if (!draft) await this.#auditRollout(tenant, id, request);
       const { current } = existingDeployment(after, id.name);
       const impact = await this.#impactOf(tenant, before, after, id.name, request.dryRun);
       const overruled = request.keepsCurrent === false ? whyOverruled(after, id) : [];
@@ -170,6 +175,14 @@ export class NodeDeployments {
       );
       return Promise.all(reports);
     });
+  }
+
+  /** Returns the outcomes of the last hour by `NAME@VERSION`. Fails as a count of runs does. */
+  outcomes(tenant: string): Promise<Result<Readonly<Record<string, VersionOutcomes>>>> {
+    const { store, outcomes, ports } = this.#parts;
+    return resultOf(async () =>
+      outcomesOf(outcomes, ports.clock, tenant, await store.catalog(tenant), this.#running(tenant)),
+    );
   }
 
   /** Returns the uploaded files of a version, by default the current one. Fails with DEPLOYMENT_NOT_FOUND. */
@@ -292,6 +305,17 @@ export class NodeDeployments {
     if (share === undefined) return promote(catalog, named, running);
     // The first version of a deployment has no other to share the work with.
     if (!(isCurrent && hasContent(request))) ramp(catalog, named, share);
+  }
+
+  async #auditRollout(
+    tenant: string,
+    { name, version }: DeploymentVersion,
+    { by, share, withdraws }: DeployRequest,
+  ): Promise<void> {
+    if (by === undefined) return;
+    const change = withdraws ? 'withdrawn' : share === undefined ? 'promoted' : 'ramped';
+    const body = { tenant, name, version, ...(share !== undefined && { share }), by };
+    await this.#parts.audit({ type: `deployment.${change}`, body });
   }
 
   /** Reports on code that is not stored. */

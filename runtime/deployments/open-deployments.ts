@@ -18,7 +18,8 @@ import { NodeDeployments, type NodeDeploymentsParts } from './node-deployments.t
 import { DeploymentUpkeep } from './upkeep.ts';
 
 /** The parts of the node that do not exist yet when deployments are opened. */
-interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants' | 'usesOf'> {
+interface LaterParts
+  extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants' | 'usesOf' | 'outcomes'> {
   readonly stopping: AbortSignal;
   readonly actors: () => NodeActors | undefined;
   readonly searchRuns: (filter: RunFilter) => ReturnType<NodeDeploymentsParts['search']>;
@@ -27,7 +28,7 @@ interface LaterParts extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants' |
 export function openDeployments(
   { options, ports, opened, main }: NodeBase,
   { halts, effects }: NodeServices,
-  { actors, replicas, searchRuns, stopping, tenants, usesOf }: LaterParts,
+  { actors, outcomes, replicas, searchRuns, stopping, tenants, usesOf }: LaterParts,
 ): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
   const builder = new SourceBuilder();
@@ -41,6 +42,7 @@ export function openDeployments(
     actors: () =>
       actors()?.stored ?? valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' })),
     usesOf,
+    outcomes,
     replicas,
     tenants,
     audit: auditTo(opened.stores.journal, main.system.log),

@@ -44,6 +44,8 @@ export interface DeployRequest {
   readonly share?: number;
   readonly withdraws?: boolean;
   readonly dryRun?: boolean;
+  /** Who has decided on a ramp, a promotion or a withdrawal, for the audit log. */
+  readonly by?: string;
   readonly access: ToolAccess;
   /** The code is a customer's, so its new actor kinds go to the shared type. */
   readonly isHosted?: boolean;

@@ -26,7 +26,8 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import { type ClusterReports, shareTypeReports, type TypeReport } from './actor-type-reports.ts';
+import type { VersionTurns } from '../deployments/outcomes.ts';
+import { type ReportCollector, shareTypeReports, type TypeReport } from './actor-type-reports.ts';
 
 /** Who looks at actors. */
 export interface ActorViewer {
@@ -68,6 +69,8 @@ export interface ActorBrowserParts {
   readonly members: () => readonly MemberReport[];
   readonly virtual: VirtualActors;
   readonly sharedKindsOf?: (tenant: string) => readonly string[];
+  /** @internal */
+  readonly turnsOf?: (tenant: string) => readonly VersionTurns[];
   readonly hiddenKinds?: (tenant: string) => Promise<Result<readonly string[]>>;
 }
 
@@ -82,18 +85,29 @@ const PAGE_DEFAULT = 100;
 /** Lists and inspects actors without activating them. Each method can fail as `ActorQueries` does. */
 export class ActorBrowser {
   readonly #parts: ActorBrowserParts;
-  readonly #collect: (tenant: string | null) => Promise<ClusterReports>;
+  readonly #collect: ReportCollector;
 
   constructor(parts: ActorBrowserParts) {
     this.#parts = parts;
-    this.#collect = shareTypeReports(parts.system, parts.members, (tenant) => this.#report(tenant));
+    this.#collect = shareTypeReports(parts.system, parts.members, {
+      report: (tenant) => this.#report(tenant),
+      turns: (tenant) => parts.turnsOf?.(tenant) ?? [],
+    });
+  }
+
+  /**
+   * Returns the recent turns of a tenant's deployed versions on all nodes.
+   * @internal
+   */
+  turnsOf(tenant: string): Promise<readonly VersionTurns[]> {
+    return this.#collect.turns(tenant);
   }
 
   /** Lists the types that the viewer may see, by name. */
   async types(viewer: ActorViewer): Promise<Result<ActorTypes>> {
     const [kinds, { reports, unavailable }] = await Promise.all([
       this.#kindsFor(viewer),
-      this.#collect(viewer.tenant),
+      this.#collect.types(viewer.tenant),
     ]);
     if (!kinds.ok) return kinds;
     const types = kinds.value
@@ -158,7 +172,7 @@ export class ActorBrowser {
   async probe(): Promise<Result<number>> {
     const { queries } = this.#parts.virtual;
     // A query would open the actors' storage, which a cluster without actor types never needs.
-    if ((await this.#collect(null)).reports.length === 0) return success(0);
+    if ((await this.#collect.types(null)).reports.length === 0) return success(0);
     const kinds = await queries.kinds();
     if (!kinds.ok) return kinds;
     for (const { kind } of kinds.value) {

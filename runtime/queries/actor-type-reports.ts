@@ -4,6 +4,7 @@ import type { MemberReport } from '../../cluster/index.ts';
 import { checker, closed, LIMITS, type NodeId } from '../../contracts/index.ts';
 import { type ActorSystem, defineActor, type RefOf } from '../../kernel/index.ts';
 import { treeOf } from '../../supervisor/index.ts';
+import type { VersionTurns } from '../deployments/outcomes.ts';
 
 const NAME = 'actor-types';
 const ASK_MS = 2_000;
@@ -30,8 +31,23 @@ const ReportSchema = Type.Object(
 export type TypeReport = Static<typeof ReportSchema>;
 const checkReports = checker(Type.Array(ReportSchema, { maxItems: LIMITS.virtualKinds }));
 
-/** Without a tenant, `activeOfTenant` is not counted. */
-type Report = (tenant: string | null) => readonly TypeReport[];
+const checkTurns = checker(
+  Type.Array(Type.Object({ id: Type.String(), succeeded: count, failed: count }, closed)),
+);
+
+/** What a node reports about itself. */
+interface Reporter {
+  /** Without a tenant, `activeOfTenant` is not counted. */
+  readonly report: (tenant: string | null) => readonly TypeReport[];
+  readonly turns: (tenant: string) => readonly VersionTurns[];
+}
+
+/** Asks every member. */
+export interface ReportCollector {
+  readonly types: (tenant: string | null) => Promise<ClusterReports>;
+  /** Leaves out the members that do not answer. */
+  readonly turns: (tenant: string) => Promise<readonly VersionTurns[]>;
+}
 
 export interface ClusterReports {
   readonly reports: readonly TypeReport[];
@@ -41,34 +57,51 @@ export interface ClusterReports {
 
 const reportsActor = defineActor({
   kind: NAME,
-  initial: (args: { readonly report: Report }) => args,
-  receive: { report: ({ report }, tenant: string | null) => report(tenant) },
+  initial: (reporter: Reporter) => reporter,
+  receive: {
+    report: ({ report }, tenant: string | null) => report(tenant),
+    turns: ({ turns }, tenant: string | null) => (tenant === null ? [] : turns(tenant)),
+  },
 });
 
-/** Serves `report` to other nodes, and returns a function that asks every member. */
+/** Serves the reports of this node to the others. */
 export function shareTypeReports(
   system: ActorSystem,
   members: () => readonly MemberReport[],
-  report: Report,
-): (tenant: string | null) => Promise<ClusterReports> {
-  treeOf(system).start('peers', NAME, reportsActor, { report });
-  const ask = async (node: NodeId, tenant: string | null) => {
+  reporter: Reporter,
+): ReportCollector {
+  treeOf(system).start('peers', NAME, reportsActor, reporter);
+  const ask = async (node: NodeId, type: keyof Reporter, tenant: string | null) => {
     const ref = system.refAt(`skein://${node}/main/root/${NAME}`);
     if (!ref.ok) return undefined;
     const actor = ref.value as RefOf<typeof reportsActor>;
-    const answer = await system.ask(actor, 'report', tenant, { timeoutMs: ASK_MS });
-    const checked = answer.kind === 'answered' ? checkReports(answer.value) : undefined;
-    return checked?.ok ? checked.value : undefined;
+    const answer = await system.ask(actor, type, tenant, { timeoutMs: ASK_MS });
+    return answer.kind === 'answered' ? (answer.value as unknown) : undefined;
   };
-  return async (tenant) => {
-    const others = members()
+  const otherMembers = (): readonly NodeId[] =>
+    members()
       .filter(({ status }) => status === 'alive' || status === 'suspect')
       .map(({ node }) => node)
       .filter((node) => node !== system.node);
-    const answers = await Promise.all(others.map((node) => ask(node, tenant)));
-    return {
-      reports: [...report(tenant), ...answers.flatMap((answer) => answer ?? [])],
-      unavailable: others.filter((_, at) => answers[at] === undefined),
-    };
+  return {
+    types: async (tenant) => {
+      const others = otherMembers();
+      const answers = await Promise.all(
+        others.map(async (node) => checkReports(await ask(node, 'report', tenant))),
+      );
+      return {
+        reports: [
+          ...reporter.report(tenant),
+          ...answers.flatMap((each) => (each.ok ? each.value : [])),
+        ],
+        unavailable: others.filter((_, at) => !answers[at]?.ok),
+      };
+    },
+    turns: async (tenant) => {
+      const answers = await Promise.all(
+        otherMembers().map(async (node) => checkTurns(await ask(node, 'turns', tenant))),
+      );
+      return [...reporter.turns(tenant), ...answers.flatMap((each) => (each.ok ? each.value : []))];
+    },
   };
 }

@@ -113,7 +113,10 @@ await runDrill(values.source, releases[0], async (site) => {
     print(`order ${load.placed}: a rolling deploy of version 2`);
     await rollOut(releases[1]);
     await moreOrders();
-    const [{ current: bad }] = await app.deployments.list();
+    const [{ current: bad, versions }] = await app.deployments.list({ include: 'outcomes' });
+    const [newer, older] = versions.map(({ outcomes }) => outcomes);
+    check('failed runs of version 2', newer.runs.failed, 1, load.placed);
+    check('failed runs and turns of version 1', older.runs.failed + older.turns.failed, 0);
     await skein('workflows', 'deployments', 'shop');
     await skein('workflows', 'deployments', 'shop', '--withdraw', bad);
     const firstAfter = load.placed;

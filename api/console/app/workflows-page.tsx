@@ -1,48 +1,13 @@
 /** The tenant's deployed workflows with their versions, its waiting events and webhooks, and the replicas that serve its tools. */
-import type { DeploymentView, ReplicaView, SkeinClient } from 'skein/client';
+import type { ReplicaView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
-import { dayAndTime } from './format.ts';
-import { linkTo } from './parameters.ts';
+import { DeploymentCard, runsOf } from './deployment-card.tsx';
 import { ago, useQuery } from './session.ts';
 import { WaitingEventsCard } from './waiting-events-card.tsx';
 import { WebhooksCard } from './webhooks-card.tsx';
 
 const EVERY_MS = 3_000;
-
-const runsOf = (deployment: string, workflow = ''): string =>
-  linkTo('runs', { label: `skein/deployment=${deployment}`, workflow });
-
-function VersionRow({ of, at }: { of: DeploymentView; at: DeploymentView['versions'][number] }) {
-  const id = `${of.name}@${at.version}`;
-  return (
-    <tr>
-      <td>
-        <a href={runsOf(id)} title="List its runs">
-          <code>{at.version}</code>
-        </a>{' '}
-        {at.version === of.current && (
-          <span class="state succeeded">{of.isPinned ? 'pinned' : 'current'}</span>
-        )}
-      </td>
-      <td data-name="Deployed" title={dayAndTime(at.deployedAt)}>
-        {ago(at.deployedAt)}
-      </td>
-      <td data-name="Replicas">{at.replicas}</td>
-      <td data-name="Workflows and actors" class="names">
-        {at.workflows.map((name) => (
-          <a key={name} href={runsOf(id, name)}>
-            {name}
-          </a>
-        ))}
-        {at.actors.map((kind) => (
-          <span key={kind}>
-            <a href={`#/actors/${kind}`}>{kind}</a> <span class="dim">actor</span>
-          </span>
-        ))}
-      </td>
-    </tr>
-  );
-}
+const OUTCOMES_EVERY_MS = 10_000;
 
 function ReplicaRow({ replica }: { replica: ReplicaView }) {
   const { id, name, node, deployment, tools, active, concurrency, connectedAt, isDraining } =
@@ -70,10 +35,16 @@ function ReplicaRow({ replica }: { replica: ReplicaView }) {
   );
 }
 
-export function WorkflowsPage({ client }: { client: SkeinClient }) {
+export function WorkflowsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
   const query = useQuery(
     () => Promise.all([client.deployments(), client.replicas()]),
     EVERY_MS,
+    [],
+  );
+  // The versions must show in an incident too, when the runs may not be countable.
+  const compared = useQuery(
+    () => client.deployments({ include: 'outcomes' }),
+    OUTCOMES_EVERY_MS,
     [],
   );
   const [deployments, replicas] = query.value ?? [];
@@ -82,7 +53,7 @@ export function WorkflowsPage({ client }: { client: SkeinClient }) {
       <div class="row heading">
         <h1>Workflows</h1>
       </div>
-      <StaleNotice seen={query} />
+      <StaleNotice seen={query.problem ? query : compared} />
       {deployments?.length === 0 && (
         <p class="card empty">
           This tenant has no deployments. An application creates one with{' '}
@@ -91,17 +62,13 @@ export function WorkflowsPage({ client }: { client: SkeinClient }) {
         </p>
       )}
       {deployments?.map((deployment) => (
-        <section key={deployment.name} class="card">
-          <h2>{deployment.name}</h2>
-          <table class="stacked deployed" aria-label={`versions of ${deployment.name}`}>
-            <TableHead columns={['Version', 'Deployed', 'Replicas', 'Workflows and actors']} />
-            <tbody>
-              {deployment.versions.map((each) => (
-                <VersionRow key={each.version} of={deployment} at={each} />
-              ))}
-            </tbody>
-          </table>
-        </section>
+        <DeploymentCard
+          key={deployment.name}
+          client={client}
+          deployment={deployment}
+          compared={compared.value?.find(({ name }) => name === deployment.name)}
+          mayAct={mayAct}
+        />
       ))}
       <WaitingEventsCard client={client} />
       <WebhooksCard client={client} />

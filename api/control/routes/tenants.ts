@@ -19,6 +19,7 @@ const Deploy = closed({
   ...DeployRequestSchema.properties,
   access: Type.Enum(TOOL_ACCESS),
   isHosted: Type.Optional(Type.Boolean()),
+  by: Type.Optional(text(HALT_TEXT_MAX)),
 });
 const Erase = closed({
   target: Type.Union([
@@ -73,6 +74,10 @@ export const TENANT_ROUTES: readonly Route[] = [
 
   get('/v1/tenants/:name/deployments', {
     node: ({ deployments }, { name }) => deployments.list(name),
+    group: anyNode,
+  }),
+  get('/v1/tenants/:name/deployments/outcomes', {
+    node: ({ deployments }, { name }) => deployments.outcomes(name),
     group: anyNode,
   }),
   post('/v1/tenants/:name/deployments', Deploy, {

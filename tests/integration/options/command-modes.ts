@@ -40,6 +40,8 @@ examples copy
 workflows ls
 workflows deployments
 ! workflows deployments main --unpin
+! workflows deployments main --ramp 000000000000 --share 5%
+! workflows deployments main --withdraw 000000000000
 workflows pack WORKFLOW
 ! workflows add WORKFLOW
 skills init greeter
@@ -170,6 +172,8 @@ export const VALUES = {
   '--seed': '2',
   '--seeds': '2',
   '--share': 'all',
+  'workflows deployments --share': '10%',
+  'skills deployments --share': '10%',
   '--signal-value': '1',
   '--since': '2999-01-01',
   '--state': 'paused',

@@ -1,0 +1,146 @@
+/** Sends the check, ramp, promotion, withdrawal, pin or removal that the flags of `skein workflows deployments` ask for. */
+import { readFile } from 'node:fs/promises';
+import {
+  type BuiltDeployment,
+  DEPLOYMENT_VERSION,
+  type DeploymentResult,
+  type Failure,
+  failure,
+  formatDeployment,
+  formatShare,
+  type Result,
+  reasonOf,
+  resultOf,
+  success,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { DeploymentReport } from '../../runtime/index.ts';
+import { askNode } from '../shared/ask-node.ts';
+import { printNote } from '../shared/output.ts';
+import { userName } from '../shared/user-name.ts';
+
+export interface ChangeFlags {
+  readonly check?: string;
+  readonly ramp?: string;
+  readonly share?: number;
+  readonly promote?: string;
+  readonly withdraw?: string;
+  readonly dryRun?: boolean;
+  readonly pin?: string;
+  readonly unpin?: boolean;
+  readonly remove?: boolean;
+}
+
+interface Target {
+  readonly data: string;
+  /** The control route of the tenant's deployments. */
+  readonly path: string;
+  readonly name: string | undefined;
+}
+
+export interface Change {
+  readonly answer: Pick<DeploymentResult, 'impact'>;
+  /** One sentence about the outcome. A pin has none, because the list shows it. */
+  readonly summary?: string;
+  readonly isDryRun?: boolean;
+}
+
+const ACTIONS = ['check', 'ramp', 'promote', 'withdraw', 'pin', 'unpin', 'remove'] as const;
+
+const invalid = (argument: string, found: string, expected: string): Failure =>
+  failure('ARGUMENT_INVALID', { argument, found, expected });
+
+/** Returns undefined if the flags ask for no change. */
+export async function changeDeployment(
+  target: Target,
+  flags: ChangeFlags,
+): Promise<Result<Change | undefined>> {
+  const [action, second] = ACTIONS.filter((each) => flags[each] !== undefined);
+  const rolledOut = flags.ramp ?? flags.promote ?? flags.withdraw;
+  if (second) return invalid(`--${action}`, `--${second} as well`, 'one of them');
+  if (flags.dryRun && (rolledOut ?? flags.check) === undefined)
+    return invalid(
+      '--dry-run',
+      action ? `--${action}` : 'no change',
+      '--ramp, --promote or --withdraw',
+    );
+  if (action === undefined) return success(undefined);
+  if (flags.check !== undefined) return check(target, flags.check);
+  const { data, path, name } = target;
+  if (name === undefined) return invalid(`--${action}`, 'no name', 'the name of a deployment');
+  const version = (rolledOut ?? flags.pin)?.trim().replace(`${name}@`, '') ?? null;
+  if (rolledOut !== undefined) return rollOut({ data, path, name }, version ?? '', flags);
+  const changed = await askNode<Partial<Change['answer']>>(data, {
+    path: `${path}/${flags.remove ? 'remove' : 'pin'}`,
+    body: { name, by: userName(), ...(!flags.remove && { version }) },
+    isClusterWide: true,
+  });
+  return changed.ok ? success({ answer: { impact: changed.value.impact ?? [] } }) : changed;
+}
+
+const deploy = ({ data, path }: Target, request: object): Promise<Result<DeploymentResult>> =>
+  askNode(data, { path, body: { ...request, access: 'all' }, isClusterWide: true });
+
+async function rollOut(
+  target: Target & { readonly name: string },
+  version: string,
+  { ramp, share, withdraw, dryRun }: ChangeFlags,
+): Promise<Result<Change>> {
+  const { name } = target;
+  if (ramp !== undefined && share === undefined)
+    return invalid('--ramp', 'no share', '--share as well, such as --share 10%');
+  if (!new RegExp(`^${DEPLOYMENT_VERSION}$`).test(version))
+    return failure('DEPLOYMENT_NOT_FOUND', { deployment: formatDeployment({ name, version }) });
+  const withdraws = withdraw === undefined ? undefined : true;
+  const changed = await deploy(target, { name, version, share, withdraws, dryRun, by: userName() });
+  if (!changed.ok) return changed;
+  const [is, gets] = dryRun ? ['would be', 'would get'] : ['is', 'gets'];
+  const [named, current] = [version, changed.value.current].map((each) =>
+    formatDeployment({ name, version: each }),
+  );
+  const outcome =
+    share === undefined
+      ? withdraws && `${named} ${is} withdrawn.`
+      : `${named} ${gets} ${formatShare(share)} of the new work.`;
+  const summary = [outcome, `${current} ${is} current.`].filter(Boolean).join(' ');
+  return success({ answer: changed.value, summary, isDryRun: dryRun });
+}
+
+function check(target: Target, source: string): Promise<Result<Change>> {
+  return resultOf(async () => {
+    const { data, path } = target;
+    const stored = valueIn(
+      await askNode<readonly DeploymentReport[]>(data, {
+        path,
+        isReadOnly: true,
+        isClusterWide: true,
+      }),
+    );
+    const built = valueIn(await (source.endsWith('.json') ? readPacked(source) : build(source)));
+    const name = target.name ?? built.name;
+    const answer = valueIn(await deploy(target, { ...built, name, dryRun: true }));
+    const current = stored.find((each) => each.name === name)?.current;
+    const checked = formatDeployment(answer);
+    const summary = current
+      ? `Checked ${checked} against the current version, ${current}.`
+      : `${checked} would be a new deployment, because the tenant has none named ${name}.`;
+    return { answer, summary, isDryRun: true };
+  });
+}
+
+async function build(folder: string): Promise<Result<BuiltDeployment>> {
+  const { scanDeployment } = await import('../../skills/index.ts');
+  const scanned = await scanDeployment(folder);
+  return scanned.ok ? scanned.value.build({ onProgress: printNote }) : scanned;
+}
+
+async function readPacked(file: string): Promise<Result<BuiltDeployment>> {
+  try {
+    const { name, version, code } = JSON.parse(await readFile(file, 'utf8'));
+    return [name, version, code].every((each) => typeof each === 'string')
+      ? success({ name, version, code })
+      : invalid('--check', file, 'a folder, or a file that `skein workflows pack` has written');
+  } catch (thrown) {
+    return failure('FILE_UNREADABLE', { file, reason: reasonOf(thrown) });
+  }
+}
