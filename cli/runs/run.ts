@@ -234,7 +234,7 @@ async function warnOfMissingGrants(
   skill: string,
   { data }: RunOptions,
 ): Promise<Result<ControlRun>> {
-  if (!/\.[cm]?[jt]s(#.+)?$/.test(skill)) return success(request);
+  if (!/\.([cm]?[jt]s|[jt]sx)(#.+)?$/.test(skill)) return success(request);
   const manifest = await (await import('../skills/describe.ts')).findManifest(skill, data);
   if (!manifest.ok) return success(request);
   const { requestedCapabilities } = await import('../skills/consent.ts');
@@ -501,7 +501,7 @@ export async function requestOf(
     const plan = files.length > 0 && (await callForEach(skill, files, input.value, dataDir));
     return success({ target: plan ? { kind: 'plan', plan } : { kind: 'skill', skill }, ...given });
   };
-  if (/\.m?[jt]s#[\w$-]+$/.test(target))
+  if (/\.([cm]?[jt]s|[jt]sx)#[\w$-]+$/.test(target))
     return success({ target: { kind: 'skill', skill: resolve(target) }, ...given });
   const found = await stat(target).catch(() => undefined);
   if (found?.isDirectory()) {
@@ -513,6 +513,8 @@ export async function requestOf(
     const { readPlan } = await import('../../runs/index.ts');
     const { readBounded } = await import('../../host/index.ts');
     const { isModule, loadModule } = await import('../authoring/plan-module.ts');
+    if (/\.[jt]sx$/.test(target))
+      return success({ target: { kind: 'skill', skill: resolve(target) }, ...given });
     const module = isModule(target) ? await loadModule(target) : undefined;
     if (module?.ok === false) return module;
     if (module?.value.kind === 'workflow')

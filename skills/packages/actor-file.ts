@@ -33,7 +33,7 @@ import { manifestOfWorkflow, workflowEntry } from './workflow-manifest.ts';
 /** Whether a path names the source file of an actor or a workflow instead of a skill folder. */
 export function isActorFile(given: string): boolean {
   const { file: path } = splitDefinitionPath(given);
-  if (!/\.m?[jt]s$/.test(path)) return false;
+  if (!/\.([cm]?[jt]s|[jt]sx)$/.test(path)) return false;
   try {
     return !statSync(path).isDirectory();
   } catch {

@@ -7,7 +7,7 @@ export function splitDefinitionPath(path: string): {
   readonly file: string;
   readonly name?: string;
 } {
-  const [, file = path, name] = /^(.*\.m?[jt]s)#([\w$-]+)$/.exec(path) ?? [];
+  const [, file = path, name] = /^(.*\.(?:[cm]?[jt]s|[jt]sx))#([\w$-]+)$/.exec(path) ?? [];
   return { file, name };
 }
 
