@@ -34,7 +34,7 @@ export interface QueuedTurn {
   readonly cause: TurnCause;
 }
 
-/** The sender of a call. `version` is the `NAME@VERSION` of a workflow that a tenant has deployed. */
+/** The sender of a call. `version` is the `NAME@VERSION` of a workflow or an actor that a tenant has deployed. */
 export type Caller =
   | { readonly kind: 'client' }
   | { readonly kind: 'code'; readonly version?: string | undefined };

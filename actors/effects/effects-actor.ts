@@ -4,7 +4,15 @@
  * threads share the same state and limits apply to the whole node. This file also has the proxies
  * that call it.
  */
-import { failure, type Json, LIMITS, type Result, type RunId } from '../../contracts/index.ts';
+import {
+  type DeploymentVersion,
+  failure,
+  formatDeployment,
+  type Json,
+  LIMITS,
+  type Result,
+  type RunId,
+} from '../../contracts/index.ts';
 import {
   type ActorContext,
   type ActorRef,
@@ -171,12 +179,18 @@ export function remoteServices(
   {
     from,
     output,
-  }: { readonly from?: string | undefined; readonly output?: OutputSender | undefined } = {},
+    deployment,
+  }: {
+    readonly from?: string | undefined;
+    readonly output?: OutputSender | undefined;
+    readonly deployment?: DeploymentVersion | undefined;
+  } = {},
 ): Required<Pick<HostEffects, 'notify' | 'llm' | 'actor' | 'memory'>> {
   const effects = ref as RefOf<typeof effectsActor>;
   const answered = (answer: AskResult<Result<Json>>): Result<Json> =>
     answer.kind === 'answered' ? answer.value : { ok: false, error: answer.error };
   const within = (timeoutMs: number) => ({ timeoutMs: timeoutMs + GRACE_MS });
+  const sender = deployment && { version: formatDeployment(deployment) };
   return {
     notify: {
       send: async (note) =>
@@ -203,10 +217,11 @@ export function remoteServices(
     },
     actor: {
       ask: async (request) => {
-        const call = from === undefined ? request : { ...request, from };
+        const call = { ...request, ...sender, ...(from !== undefined && { from }) };
         return answered(await send.ask(effects, 'askActor', call, within(call.timeoutMs)));
       },
-      tell: async (call) => answered(await send.ask(effects, 'tellActor', call, within(ASK_MS))),
+      tell: async (call) =>
+        answered(await send.ask(effects, 'tellActor', { ...call, ...sender }, within(ASK_MS))),
     },
   };
 }

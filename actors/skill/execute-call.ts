@@ -239,7 +239,10 @@ function effectsOf(
   const files = owner.run === '' ? {} : { fs: remoteFiles(effects, owner, send) };
   // The task of an actor turn is the actor's address followed by a suffix that starts with # or @.
   const from = request.entry?.kind === 'actor' ? request.task?.split(/[#@]/, 1)[0] : undefined;
-  return { ...remoteServices(effects, send, { from, output }), ...files };
+  return {
+    ...remoteServices(effects, send, { from, output, deployment: state.skill.deployment }),
+    ...files,
+  };
 }
 
 /** Opens a span when each host call starts, so that a call that hangs is visible in the trace. */

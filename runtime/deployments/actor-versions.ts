@@ -161,8 +161,8 @@ export class ActorVersions {
           version: version.id,
           error: prepared.error,
         });
-      // A state that cannot go back is no fault of the work, which waits.
-      if (route.downMigrations.length === 0) failed = prepared;
+      // A state that cannot be migrated is no fault of the work, which waits for a deploy that can.
+      if (route.downMigrations.length === 0) failed = awaitingCode(prepared.error);
       unreachable.push(version.shape.stateVersion);
     }
   }

@@ -111,10 +111,16 @@ export function routeTurn<Version extends ActorVersion>(
   const from = state?.stateVersion ?? 1;
   // An actor that cannot use the preferred version should not migrate any further than it must.
   const distanceOf = ({ shape }: Version): number => Math.abs(shape.stateVersion - from);
+  const own = isOffered ? undefined : versionOfCaller(stored, needs);
   const others = stored
     .filter((each) => each !== preferred && handles(each.shape, handler))
-    .filter((each) => isOffered || mayServeRemovedMethod(each, stored, needs))
-    .sort((a, b) => Number(a.isWithdrawn) - Number(b.isWithdrawn) || distanceOf(a) - distanceOf(b));
+    .filter((each) => isOffered || mayServeRemovedMethod(each, own, needs))
+    .sort(
+      (a, b) =>
+        Number(b === own) - Number(a === own) ||
+        Number(a.isWithdrawn) - Number(b.isWithdrawn) ||
+        distanceOf(a) - distanceOf(b),
+    );
   const candidates = isOffered ? [preferred, ...others] : others;
   for (const version of candidates) {
     const to = version.shape.stateVersion;
@@ -132,16 +138,21 @@ export function routeTurn<Version extends ActorVersion>(
   return { kind: candidates.length > 0 ? 'wait' : 'refuse' };
 }
 
+const versionOfCaller = <Version extends ActorVersion>(
+  stored: readonly Version[],
+  { caller }: TurnNeeds,
+): Version | undefined => stored.find(({ id }) => caller?.kind === 'code' && id === caller.version);
+
 /** A method may have been removed so that it cannot be called. It stays available only to what was written for it. */
 function mayServeRemovedMethod(
   version: ActorVersion,
-  stored: readonly ActorVersion[],
-  { caller, isInputRefused }: TurnNeeds,
+  own: ActorVersion | undefined,
+  { caller, handler, isInputRefused }: TurnNeeds,
 ): boolean {
   if (caller === undefined) return true;
   if (caller.kind === 'client') return version.hasReplicas && !version.isWithdrawn;
-  const own = stored.find(({ id }) => id === caller.version);
-  return own ? version === own : !version.isWithdrawn && !isInputRefused;
+  if (version === own) return true;
+  return !version.isWithdrawn && !isInputRefused && (!own || handles(own.shape, handler));
 }
 
 function canRead(shape: ActorShape, state: StateOrigin, stored: readonly ActorVersion[]): boolean {

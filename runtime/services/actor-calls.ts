@@ -10,8 +10,6 @@ import { failure, type Json, LIMITS, type Result, success } from '../../contract
 import type { ActorCall, Actors } from '../../sandbox/index.ts';
 import type { NodeActors } from './durable-actors.ts';
 
-const CODE = { kind: 'code' } as const;
-
 /** `actors` returns undefined until the node is ready. */
 export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWaits): Actors {
   let inFlight = 0;
@@ -27,8 +25,9 @@ export function actorCalls(actors: () => NodeActors | undefined, waits: ActorWai
     const { kind: skill, key, message: type, tenant, timeoutMs, idempotencyKey } = call;
     const payload = call.isBodyOmitted ? undefined : call.body;
     const message = { skill, key, type, payload, tenant, timeoutMs };
-    if (idempotencyKey === undefined) return packages.askAs({ from, caller: CODE }, message);
-    return packages.askAs({ from, caller: CODE, isStep: true }, { ...message, idempotencyKey });
+    const caller = { kind: 'code', ...(call.version && { version: call.version }) } as const;
+    if (idempotencyKey === undefined) return packages.askAs({ from, caller }, message);
+    return packages.askAs({ from, caller, isStep: true }, { ...message, idempotencyKey });
   };
   const tell = async (call: ActorCall): Promise<Result<Json>> => {
     if (inFlight >= LIMITS.actorTells) {

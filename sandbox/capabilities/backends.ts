@@ -27,6 +27,8 @@ export interface ActorCall {
   readonly timeoutMs: number;
   /** The sending actor, if the call is made during an actor turn. */
   readonly from?: string;
+  /** @internal The `NAME@VERSION` of the sending code, if a tenant has deployed it. */
+  readonly version?: string;
   /** @internal Set for an ask that is sent again after an outage. */
   readonly idempotencyKey?: string;
 }

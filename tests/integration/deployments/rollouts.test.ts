@@ -103,6 +103,36 @@ test('a dry run finds the states on which a migration fails, and such an actor s
   expect([(await ada.read())[0], await bob.read()]).toEqual(['v2', ['v1', { names: [7] }]]);
 });
 
+test('a run whose call needs a migration that fails waits for a deploy that fixes it', async () => {
+  const acme = await tenant('fixed');
+  const { call } = acme.actor('cart', 'bob');
+  await acme.deploy(V1);
+  await call.add(7);
+  await acme.deploy(ONE_WAY);
+  await expect(call.put('jam')).rejects.toThrow('toUpperCase');
+  const run = await acme.start('order', 'bob');
+  await run.signal('paid');
+  await until('the run waits', async () => (await run.status()).code === 'TOOL_MISSING');
+  await acme.deploy(cart(MIGRATION.replace('name.toUpperCase()', 'String(name)'), order('put')));
+  expect(await run.result()).toBe(2);
+});
+
+test('an actor that finishes the work of a withdrawn version can call the methods of that version', async () => {
+  const acme = await tenant('nested');
+  await acme.deploy(V1);
+  const second = await acme.deploy(
+    cart(
+      `capabilities: { actor: { kinds: ['cart'] } },
+      methods: { relay: (_, __, ctx) => ctx.actor.ask('cart', 'bob', 'which'), which: () => 'v2' }`,
+      order('relay'),
+    ),
+  );
+  const run = await acme.start('order', 'ada');
+  await acme.deployments.withdraw('main', second.version);
+  await run.signal('paid');
+  expect(await run.result()).toBe('v2');
+});
+
 test('a removed handler still serves its reminders and its runs, but no client', async () => {
   const acme = await tenant('removed');
   const { call } = acme.actor('cart', 'ada');

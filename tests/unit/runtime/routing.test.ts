@@ -53,6 +53,18 @@ test('a removed method is served only to what was written for it', () => {
   ]);
 });
 
+test("a run's removed method is served by another version if its own cannot read the state", () => {
+  const old = { methods: ['read', 'reset'] };
+  const stored = [
+    version('c', { stateVersion: 2 }),
+    version('b', { ...old, stateVersion: 2 }),
+    version('a', old, { isWithdrawn: true }),
+  ];
+  const caller = { kind: 'code', version: 'a' };
+  const at = (stateVersion: number) => served(stored, { caller, state: { stateVersion } }, 'reset');
+  expect([at(1), at(2)]).toEqual(['a', 'b']);
+});
+
 test('a way back can span versions, and without one an actor migrates no further', () => {
   const stored = (downMigrations: number[]) => [
     version('one'),
