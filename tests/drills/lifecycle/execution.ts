@@ -5,9 +5,9 @@ import {
   seededRandom,
   simulatedTime,
 } from '../../../chaos/environment/index.ts';
-import { type Log, reasonOf, sleep } from '../../../contracts/index.ts';
-import { silentLog } from '../../../telemetry/index.ts';
+import { sleep } from '../../../contracts/index.ts';
 import { Client, type Trace } from './client.ts';
+import { drive, tracing } from './driver.ts';
 import { Fleet, SCHEDULE, type StartNode, startNode } from './fleet.ts';
 import { History } from './history.ts';
 import { OPERATIONS } from './operations.ts';
@@ -47,19 +47,7 @@ export async function execute(
 ): Promise<{ history: History; violations: Violation[] }> {
   releases.reset();
   const time = simulatedTime();
-  const trace: Trace = (what, details = '') =>
-    print?.(`${(time.clock.monotonicMs() / 1_000).toFixed(3)} ${what} ${JSON.stringify(details)}`);
-  const logOf = (node: string): Log => {
-    const write: Trace = (message, fields) => trace(`${node}: ${message}`, fields);
-    const log = {
-      ...silentLog(time.clock),
-      info: write,
-      warn: write,
-      error: write,
-      child: () => log,
-    };
-    return log;
-  };
+  const { trace, logOf } = tracing(time, print);
   const history = new History(scenario);
   const services = new Services(time, (call) => {
     history.calls.push(call);
@@ -69,27 +57,12 @@ export async function execute(
   const fleet = new Fleet({ time, random, history, releases, services, start, logOf });
   const client = new Client(fleet, history, time, trace);
   const world = { fleet, client, services, history, time, sleep: (ms) => sleep(time.timers, ms) };
-  const problem = await drive(time, play(world, trace));
+  const problem = await drive(time, play(world, trace), SCENARIO_MS_MAX);
   fleet.killAll();
   // The garbage of a scenario is released only in a turn of the real event loop.
   await setImmediate();
   const violations = problem ? [{ rule: 'nodesRespond', message: problem }] : violationsIn(history);
   return { history, violations };
-}
-
-/** Advances time until the work ends. Returns why it did not succeed. */
-async function drive(time: SimulatedTime, work: Promise<void>): Promise<string | undefined> {
-  let ended: { problem?: string } | undefined;
-  work.then(
-    () => {
-      ended = {};
-    },
-    (thrown) => {
-      ended = { problem: reasonOf(thrown) };
-    },
-  );
-  while (!ended && time.clock.monotonicMs() < SCENARIO_MS_MAX) await time.advance(5);
-  return ended ? ended.problem : 'an operation did not return';
 }
 
 async function play(world: World, trace: Trace): Promise<void> {

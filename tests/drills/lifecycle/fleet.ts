@@ -24,9 +24,9 @@ import {
 } from '../../../runtime/index.ts';
 import { memoryKeyValue, memoryObjects } from '../../../store/index.ts';
 import type { Downtime, History } from './history.ts';
-import { CLUSTER, type Network, nodePortsOf } from './machine.ts';
+import { CLUSTER, type Machine, type Network, nodePortsOf } from './machine.ts';
 import type { Releases } from './releases.ts';
-import { type Deployment, SCHEDULE_PERIOD_MS } from './scenario.ts';
+import { type Deployment, SCHEDULE_PERIOD_MS, type Scenario } from './scenario.ts';
 import type { Services } from './services.ts';
 import { wallet } from './wallet.ts';
 
@@ -37,9 +37,11 @@ export const startNode: StartNode = async (options, ports) =>
 export interface FleetParts {
   readonly time: SimulatedTime;
   readonly random: Random;
-  readonly history: History;
-  readonly releases: Releases;
-  readonly services: Services;
+  readonly history: Pick<History, 'downtimes' | 'deployedAtMs' | 'invoiceSinceMs'> & {
+    readonly scenario: Pick<Scenario, 'members'> & Partial<Scenario>;
+  };
+  readonly releases: Pick<Releases, 'packagesOf' | 'sandbox'> & Pick<Machine, 'hosted'>;
+  readonly services: Pick<Services, 'toolsOf'>;
   readonly start: StartNode;
   readonly logOf: (node: string) => Log;
 }
@@ -195,6 +197,7 @@ export class Fleet {
       network: this.#network,
       packages: releases.packagesOf(deployment.release),
       sandbox: releases.sandbox,
+      hosted: releases.hosted,
       log: logOf(id),
     });
     const node = await start(options, ports);

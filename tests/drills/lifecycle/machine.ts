@@ -7,6 +7,7 @@ import {
   type SimulatedBus,
   type SimulatedDisk,
   type SimulatedLife,
+  type SimulatedSkill,
   type SimulatedState,
   type SimulatedThreads,
   type SimulatedTime,
@@ -57,6 +58,8 @@ export interface Machine {
   readonly network: Network | undefined;
   readonly packages: readonly SkillPackage[];
   readonly sandbox: WorkflowSandbox;
+  /** The code that the sandbox hosts can execute, by its source text. */
+  readonly hosted?: ReadonlyMap<string, SimulatedSkill>;
   readonly log: Log;
 }
 
@@ -154,8 +157,8 @@ function threadsOf(machine: Machine, name: 'gossip' | 't1'): SimulatedThreads {
   return threads;
 }
 
-function equip({ time, random }: Machine, system: ActorSystem, owner: SimulatedLife): void {
-  const main = simulatedHost(new Map());
+function equip({ time, random, hosted }: Machine, system: ActorSystem, owner: SimulatedLife): void {
+  const main = simulatedHost(hosted ?? new Map());
   processesOf(system, simulatedProcesses({ time, random: random.fork('hosts'), owner, main }));
   httpClientOf(system, NO_HTTP);
 }

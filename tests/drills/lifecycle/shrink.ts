@@ -20,16 +20,20 @@ function* reductions(value: unknown): Generator<unknown> {
   }
 }
 
-const simplificationsOf = (scenario: Scenario): Scenario[] => [
+/** What the scenarios of both families have. */
+export type AnyScenario = Pick<Scenario, 'seed' | 'members' | 'operations'> &
+  Partial<Pick<Scenario, 'hasInvoice'>>;
+
+const simplificationsOf = <S extends AnyScenario>(scenario: S): S[] => [
   ...(scenario.members > 1 ? [{ ...scenario, members: 1 }] : []),
-  ...(scenario.hasInvoice ? [] : [{ ...scenario, hasInvoice: true }]),
-  ...(reductions(scenario) as Generator<Scenario>),
+  ...(scenario.hasInvoice === false ? [{ ...scenario, hasInvoice: true }] : []),
+  ...(reductions(scenario) as Generator<S>),
 ];
 
-export async function shrink(
-  scenario: Scenario,
-  fails: (candidate: Scenario) => Promise<boolean>,
-): Promise<Scenario> {
+export async function shrink<S extends AnyScenario>(
+  scenario: S,
+  fails: (candidate: S) => Promise<boolean>,
+): Promise<S> {
   let smallest = scenario;
   let candidates = simplificationsOf(smallest);
   for (let at = 0; at < candidates.length; ) {

@@ -28,7 +28,12 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
 };
 
 /** Returns the first violation of each rule. */
-export const violationsIn = (history: History): Violation[] =>
-  Object.entries(RULES).flatMap(([rule, check]) =>
+export const violationsOf = <H>(
+  rules: Record<string, (history: H) => Generator<string>>,
+  history: H,
+): Violation[] =>
+  Object.entries(rules).flatMap(([rule, check]) =>
     [...check(history).take(1)].map((message) => ({ rule, message })),
   );
+
+export const violationsIn = (history: History): Violation[] => violationsOf(RULES, history);
