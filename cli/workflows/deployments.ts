@@ -14,6 +14,7 @@ import type { DeploymentReport } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
 import {
   bold,
+  dim,
   type GlobalOptions,
   green,
   printJson,
@@ -32,15 +33,7 @@ export interface DeploymentsOptions extends GlobalOptions, ChangeFlags {
 
 type Version = DeploymentReport['versions'][number];
 
-const HEADER = [
-  'version',
-  'state',
-  'deployed (UTC)',
-  'replicas',
-  'failed runs (1 h)',
-  'failed turns (1 h)',
-  'workflows and actors',
-];
+const HEADER = ['version', 'state', 'deployed (UTC)', 'replicas', 'failed runs', 'failed turns'];
 
 export async function deploymentsCommand(
   name: string | undefined,
@@ -63,7 +56,7 @@ export async function deploymentsCommand(
   if (name !== undefined && shown.length === 0)
     return reportError(skeinError('DEPLOYMENT_NOT_FOUND', { deployment: name }), json);
   if (json) printJson(shown.map((each) => ({ ...each, impact: change?.answer.impact })));
-  else if (shown.length > 0) printTable(shown.flatMap(rowsOf), { header: HEADER, fit: 'wrap' });
+  else if (shown.length > 0) printDeployments(shown);
   else printLine(`The tenant ${tenant} has no deployments. connect({ workflows }) creates one.`);
   if (change && !json) printImpact(change);
   return 0;
@@ -103,6 +96,16 @@ function printImpact({ answer }: Change): void {
     printLine(wrap(`${severity}: ${message}`, 2).replace(/^error/, red));
 }
 
+function printDeployments(deployments: readonly DeploymentReport[]): void {
+  printTable(deployments.flatMap(rowsOf), { header: HEADER, fit: 'wrap' });
+  printLine(dim('The failure rates cover the last hour.'));
+  for (const { name, current, versions } of deployments) {
+    const { workflows = [], actors = [] } =
+      versions.find(({ version }) => version === current) ?? {};
+    printLine(wrap(`${name}@${current} has ${[...workflows, ...actors].join(', ')}.`, 2));
+  }
+}
+
 const rowsOf = (deployment: DeploymentReport): string[][] =>
   deployment.versions.map((each) => [
     bold(`${deployment.name}@${each.version}`),
@@ -111,7 +114,6 @@ const rowsOf = (deployment: DeploymentReport): string[][] =>
     String(each.replicas),
     failureRate(each.outcomes?.runs),
     failureRate(each.outcomes?.turns),
-    [...each.workflows, ...each.actors].join(', '),
   ]);
 
 function stateOf(

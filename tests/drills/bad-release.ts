@@ -77,7 +77,7 @@ await runDrill(values.source, releases[0], async (site) => {
   const load = { placed: 0, isOver: false, actorCalls: 0, failedCalls: 0, slowestMs: 0 };
   const failed = [];
   const skein = async (...args) => {
-    const output = await cluster.skein(...args);
+    const output = await cluster.skeinIn(releases[2].folder, ...args);
     print(`$ skein ${args.join(' ')}\n${output.split('\n').slice(0, 12).join('\n')}`);
   };
   const moreOrders = () => {
@@ -123,13 +123,7 @@ await runDrill(values.source, releases[0], async (site) => {
     await moreOrders();
     print(`order ${load.placed}: the replicas return to version 1`);
     await rollOut(releases[0]);
-    await skein(
-      'workflows',
-      'deployments',
-      'shop',
-      '--check',
-      join(releases[2].folder, 'workflows'),
-    );
+    await skein('workflows', 'deployments', 'shop', '--check', 'workflows');
     print(`order ${load.placed}: a rolling deploy of version 3`);
     await rollOut(releases[2]);
     await moreOrders();

@@ -32,10 +32,15 @@ export function dataDir(): { readonly path: string; readonly remove: () => void 
 }
 
 /** `from` is the Skein installation to run. Default: this repository. */
-export function startSkein(args: readonly string[], data: string, from = root): ChildProcess {
+export function startSkein(
+  args: readonly string[],
+  data: string,
+  from = root,
+  cwd = root,
+): ChildProcess {
   const launcher = ['--disable-warning=ExperimentalWarning', join(from, 'bin/skein.js')];
   const child = spawn(process.execPath, [...launcher, ...args], {
-    cwd: root,
+    cwd,
     // Nodes exit immediately if a test kills their supervisor, so none is left behind.
     env: { SKEIN_UNSUPERVISED: '0s', ...process.env, SKEIN_DATA_DIR: data },
   });

@@ -48,9 +48,13 @@ export class SoakCluster {
   }
 
   /** Runs a command on the first node, and returns its output. */
-  async skein(...args) {
+  skein(...args) {
+    return this.skeinIn(undefined, ...args);
+  }
+
+  async skeinIn(cwd, ...args) {
     const { code, stdout, stderr } = await finished(
-      startSkein(args, this.nodes[0].data, this.#source),
+      startSkein(args, this.nodes[0].data, this.#source, cwd),
     );
     if (code !== 0) throw new Error(`skein ${args.join(' ')}: ${stdout}${stderr}`);
     return stdout.trim();
