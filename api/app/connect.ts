@@ -4,6 +4,7 @@ import type { Workflow } from '../../entry/workflow.ts';
 import { Connection } from '../client/connection.ts';
 import { embedNode } from './embedded-node.ts';
 import { publishWithReload } from './hot-reload.ts';
+import { closeBeforeNextExits } from './next-shutdown.ts';
 import { type ConnectOptions, checkOptions, urlsIn } from './options.ts';
 import { publish } from './publication.ts';
 import { listTenants } from './tenant-admin.ts';
@@ -48,9 +49,10 @@ export async function connect<Workflows = Workflow>(
   };
   let closed: Promise<void> | undefined;
   const close = (): Promise<void> => {
-    closed ??= disconnect();
+    closed ??= disconnect().finally(unregister);
     return closed;
   };
+  const unregister = closeBeforeNextExits({ drain: () => publication.close(), close });
   const app: App = {
     url: connection.url,
     ...own.client,
