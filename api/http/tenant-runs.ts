@@ -379,6 +379,12 @@ export function refuseGrants(
         ? "no such grant: the tenant's own secrets need none, and the operator's come from its `offers`"
         : 'the operator to grant it by policy',
     );
+  if (http?.tenantSecrets)
+    return invalidPlan(
+      '/grants/http/tenantSecrets',
+      'true',
+      "no such grant: the tenant's own code needs none, and other code requests a secret by name",
+    );
   if (http?.privateHosts)
     return invalidPlan(
       '/grants/http/privateHosts',

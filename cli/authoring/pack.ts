@@ -39,7 +39,7 @@ export async function packSkill(path: string, signal?: AbortSignal): Promise<Res
   const bundled = await bundleFolder(given);
   if (!bundled.ok) return bundled;
   const { manifest, entry, source, inputs, notes, origin } = bundled.value;
-  const types = await checkTypes(given, entry, manifest, signal);
+  const types = await checkTypes(folder === given ? folder : entry, entry, manifest, signal);
   if (!types.ok) return types;
   const sbom = await sbomOf(folder, manifest, inputs);
   if (!sbom.ok) return sbom;

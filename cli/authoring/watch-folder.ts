@@ -21,8 +21,8 @@ export interface WatchOptions {
   readonly timers: Timers;
   /** Stops watching. */
   readonly signal: AbortSignal;
-  /** An additional file to watch, outside the folder. */
-  readonly extraFile?: string;
+  /** Additional files to watch, outside the folder. */
+  readonly extraFiles?: readonly string[];
   /**
    * Runs one round. `changed` names the trigger and is undefined in the first round. `signal`
    * aborts when the next round is due.
@@ -38,7 +38,7 @@ const POLL_MS = 500;
  * Resolves once the signal has aborted and the last round has ended. Fails with FILE_UNREADABLE.
  */
 export async function watchFolder(options: WatchOptions): Promise<Result<void>> {
-  const { timers, signal, extraFile } = options;
+  const { timers, signal, extraFiles = [] } = options;
   const folder = isActorFile(options.folder) ? dirname(options.folder) : options.folder;
   let wake: () => void = () => undefined;
   let changed: string | undefined;
@@ -85,7 +85,7 @@ export async function watchFolder(options: WatchOptions): Promise<Result<void>> 
       });
     };
     follow();
-    if (extraFile !== undefined) outside.add(extraFile);
+    for (const file of extraFiles) outside.add(file);
     signal.addEventListener('abort', stop);
     while (!signal.aborted) {
       if (!isDue)

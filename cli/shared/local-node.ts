@@ -31,7 +31,7 @@ import { printNote } from './output.ts';
 import { onStopSignal, type StopSignal } from './stop-signals.ts';
 
 export interface LocalNodeOptions
-  extends Pick<NodeOptions, 'dataDir' | 'effects' | 'log' | 'onPhase' | 'resumesRuns'> {
+  extends Pick<NodeOptions, 'dataDir' | 'effects' | 'log' | 'onPhase' | 'resumesRuns' | 'tools'> {
   /** The settings from flags and the environment. */
   readonly settings: Settings;
   /** The node joins a cluster. By default it is standalone. */
@@ -115,6 +115,7 @@ export async function startLocalNode(options: LocalNodeOptions): Promise<Result<
     {
       ...configured.value,
       ...(options.effects && { effects: { ...configured.value.effects, ...options.effects } }),
+      ...(options.tools && { tools: options.tools }),
       dataDir,
       cluster,
       log,

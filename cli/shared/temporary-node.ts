@@ -34,6 +34,7 @@ export interface TemporaryNodeOptions extends Settings {
   /** Ctrl-C is the command's normal end. */
   readonly endsByInterrupt?: boolean;
   readonly beforeClose?: LocalNodeOptions['beforeClose'];
+  readonly tools?: LocalNodeOptions['tools'];
 }
 
 /** Fails with NODE_UNREACHABLE if the directory belongs to a group, or with a startup error. */
@@ -41,18 +42,18 @@ export async function startTemporaryNode(
   options: TemporaryNodeOptions,
 ): Promise<Result<SkeinNode>> {
   const { data, local = false, mayBeLocal = false, isInMemory = false } = options;
-  const { endsByInterrupt = false, beforeClose } = options;
-  const ends = { endsByInterrupt, beforeClose };
+  const { endsByInterrupt = false, beforeClose, tools } = options;
+  const ofCommand = { endsByInterrupt, beforeClose, tools };
   const given = settingsAmong(options);
   const last = readLastStart(data);
   if (!last.ok) return last;
   const [first] = last.value?.nodes ?? [];
   if (first === undefined)
-    return start(isInMemory ? 'memory' : data, { ...rulesOf(last.value), ...given }, ends);
+    return start(isInMemory ? 'memory' : data, { ...rulesOf(last.value), ...given }, ofCommand);
   if (!local) return groupNotRunning(data, last.value ?? {}, mayBeLocal);
   const dataDir = join(data, 'nodes', first);
   const own = readLastStart(dataDir);
-  return own.ok ? start(dataDir, { ...rulesOf(own.value), ...given }, ends) : own;
+  return own.ok ? start(dataDir, { ...rulesOf(own.value), ...given }, ofCommand) : own;
 }
 
 /** Only rules carry over. Schedules are for long-running nodes. */
@@ -62,15 +63,15 @@ const rulesOf = (last: LastStart | undefined): Settings => settingsOf(last ?? {}
 async function start(
   dataDir: string,
   settings: Settings,
-  ends: Pick<LocalNodeOptions, 'endsByInterrupt' | 'beforeClose'>,
+  ofCommand: Pick<LocalNodeOptions, 'endsByInterrupt' | 'beforeClose' | 'tools'>,
 ): Promise<Result<SkeinNode>> {
   const node = await startLocalNode({
     dataDir,
     settings,
-    ...ends,
+    ...ofCommand,
     log: { level: 'error', format: 'plain' },
     // A one-off command does not resume other runs.
-    resumesRuns: ends.endsByInterrupt ?? false,
+    resumesRuns: ofCommand.endsByInterrupt ?? false,
   });
   if (node.ok && operatingSystem.name === 'portable') {
     const [first] = (await node.value.status()).sandboxes;

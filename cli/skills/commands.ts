@@ -19,8 +19,13 @@ export function addSkillCommands(program: CliCommand): void {
     .add('dev', 'Run and test a workflow, actor or skill on every save')
     .helpGroup(HELP_GROUPS.skills)
     .example('skein dev workflows/order.ts')
+    .example('skein dev workflows/orders.ts#refund --tools tools.ts')
     .argument('[folder]', 'workflow or actor file, or skill folder', '.')
     .option('--input <json>', 'input as JSON or @file (default: the first example in skill.json)')
+    .option(
+      '--tools <file>',
+      'module that exports `tools`, for when the application is not running',
+    )
     .option('--yes', 'grant the declared capabilities without asking', false);
   addSettings(dev, ...RULES).handle(async (options: DevOptions, folder: string) =>
     (await import('./dev.ts')).devCommand(folder, options),

@@ -5,20 +5,20 @@
 
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { basename, dirname, join, relative, resolve } from 'node:path';
-import { parseDocument } from 'yaml';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { ControlClient } from '../../api/control/client.ts';
 import {
+  DEFAULT_TENANT,
   type Result,
   type Settings,
   type SkillManifest,
   sleep,
   success,
 } from '../../contracts/index.ts';
-import { makeFolder, readTextFile, realPorts } from '../../host/index.ts';
+import { makeFolder, realPorts } from '../../host/index.ts';
 import { type GlobalOptions, printNote } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
-import { isLoopbackHost } from './consent.ts';
+import { loadTools, revisionOf } from './dev-tools.ts';
 import { type AddedSkill, warnIfShadowed } from './shadowed-version.ts';
 
 const SECRETS_TEXT =
@@ -26,15 +26,22 @@ const SECRETS_TEXT =
 /** The retry delay while another node is starting or stopping. */
 const RETRY_MS = 500;
 const TRIES = 20;
+/** The save that starts a round may also restart the application, which needs its data directory back. */
+const RESTART_TRIES = 12;
+
+type DevNodeOptions = GlobalOptions & Settings & { readonly tools?: string };
 
 /** Finds a running node or starts one, whenever one is needed. */
 export class DevNode {
   readonly secretsFile: string;
-  readonly #options: GlobalOptions & Settings;
+  readonly #options: DevNodeOptions;
   #data: string;
   #close: (() => Promise<void>) | undefined;
+  /** The state of the tools' file when this command started its node. */
+  #toolsRevision = '';
+  #wasAttached = false;
 
-  constructor(options: GlobalOptions & Settings) {
+  constructor(options: DevNodeOptions) {
     this.#options = options;
     this.#data = options.data;
     const data = resolve(options.data);
@@ -53,18 +60,27 @@ export class DevNode {
   }
 
   async close(): Promise<void> {
-    await this.#close?.();
+    const close = this.#close;
+    this.#close = undefined;
+    await close?.();
   }
 
   /**
-   * Fails like `startTemporaryNode`.
+   * Fails like `startTemporaryNode` and `loadTools`.
    * @returns a display name for the node
    */
   async ensure(): Promise<Result<string>> {
+    if (this.#toolsRevision !== revisionOf(this.#options.tools)) await this.close();
     for (let tries = 1; ; tries++) {
       const status = await this.client.get<{ readonly node?: string }>('/v1/status');
+      if (status.ok) this.#wasAttached = !this.isOwn;
       if (status.ok) return success(status.value.node ?? 'the running nodes');
       if (status.error.code !== 'NODE_UNREACHABLE') return status;
+      if (this.#wasAttached && tries <= RESTART_TRIES) {
+        await sleep(realPorts.timers, RETRY_MS);
+        continue;
+      }
+      this.#wasAttached = false;
       const started = await this.#start();
       if (started.ok || tries === TRIES) return started;
       const { code } = started.error;
@@ -79,21 +95,12 @@ export class DevNode {
     }
   }
 
-  /** Adds a placeholder to the secrets file for each secret that the skill declares. */
-  async addSecretPlaceholders({
-    capabilities: { secret, http } = {},
-  }: SkillManifest): Promise<void> {
-    const text = secret && readTextFile(this.secretsFile);
-    if (!secret || !text?.ok) return;
-    const document = parseDocument(text.value);
-    const missing = secret.names.filter((name) => name !== '*' && !document.has(name));
-    if (missing.length === 0 || document.errors.length > 0) return;
-    const hosts = (http && 'hosts' in http ? http.hosts : []).filter((host) => host !== '*');
-    const plain = hosts.some(isLoopbackHost) ? { plain: true } : {};
-    for (const name of missing)
-      document.set(name, document.createNode({ value: 'replace-this-text', hosts, ...plain }));
-    await writeFile(this.secretsFile, document.toString());
-    printNote(`Set ${missing.join(', ')} in ${relative('.', this.secretsFile)}`);
+  /** Whether an application has deployed code on this data directory. */
+  async hasDeployments(): Promise<boolean> {
+    const all = await this.client.get<readonly unknown[]>(
+      `/v1/tenants/${DEFAULT_TENANT}/deployments`,
+    );
+    return all.ok && all.value.length > 0;
   }
 
   /** Registers the current version of a folder's actor. */
@@ -111,6 +118,9 @@ export class DevNode {
   }
 
   async #start(): Promise<Result<string>> {
+    this.#toolsRevision = revisionOf(this.#options.tools);
+    const tools = await loadTools(this.#options.tools);
+    if (!tools.ok) return tools;
     makeFolder(dirname(this.secretsFile));
     if (!existsSync(this.secretsFile))
       await writeFile(this.secretsFile, SECRETS_TEXT, { mode: 0o600 });
@@ -122,6 +132,7 @@ export class DevNode {
       secrets: this.secretsFile,
       threads: 1,
       ...this.#options,
+      tools: tools.value,
       data: this.#data,
       mayBeLocal: true,
       endsByInterrupt: true,

@@ -34,10 +34,13 @@ import { abortOnStopSignal } from '../shared/stop-signals.ts';
 import { warnIfTyped } from '../shared/unused-flags.ts';
 import { grantsFor } from './consent.ts';
 import { DevNode } from './dev-node.ts';
+import { addPlaceholders, tenantSecretsOf, withTenantSecrets } from './dev-secrets.ts';
 import { printReport } from './testing.ts';
 
 export interface DevOptions extends GlobalOptions, Settings {
   readonly input?: string;
+  /** A module that exports the tools for a node that the command starts. */
+  readonly tools?: string;
   /** Grants the declared capabilities without a prompt. */
   readonly yes?: boolean;
 }
@@ -57,6 +60,16 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
   if (!ready.ok) return reportError(ready.error, options.json);
   if (!node.isOwn)
     warnIfTyped(options, settingFlags(...RULES), 'on a running node, which uses its own settings');
+  if (!node.isOwn)
+    warnIfTyped(
+      options,
+      { tools: '--tools' },
+      'on a running node, whose application has the tools',
+    );
+  else if (options.tools === undefined && (await node.hasDeployments()))
+    printNote(
+      'The application is not running, so calls of its tools will wait. Start it before this command, or pass --tools FILE.',
+    );
   if (first.ok && first.value.input === false)
     warnIfTyped(options, { input: '--input' }, 'on an actor; to call it, use skein actors ask');
   const ended = abortOnStopSignal();
@@ -70,7 +83,10 @@ export async function devCommand(path: string, options: DevOptions): Promise<num
     folder,
     timers,
     signal: ended.signal,
-    extraFile: node.secretsFile,
+    extraFiles: [
+      node.secretsFile,
+      ...(options.tools === undefined ? [] : [resolve(options.tools)]),
+    ],
     round: async (signal, changed) => {
       const startMs = clock.monotonicMs();
       if (changed !== undefined && !options.json) printLine(dim(`${changed} changed`));
@@ -119,11 +135,13 @@ async function runOnce({
   // The node may have belonged to another `skein dev` or a group that has since stopped.
   const ready = await node.ensure();
   if (!ready.ok) return ready;
-  await node.addSecretPlaceholders(manifest.value);
+  const secrets = await tenantSecretsOf(node.client);
+  const placeholders = await addPlaceholders(node.secretsFile, manifest.value, secrets);
   const isKnown = manifest.value.actor ? await node.register(folder, manifest.value) : success('');
   if (!isKnown.ok) return isKnown;
   if (manifest.value.input === false) return undefined;
-  const granted = await grantsFor(folder, manifest.value, options);
+  const requesting = withTenantSecrets(manifest.value, secrets, placeholders);
+  const granted = await grantsFor(folder, requesting, options);
   if (!granted.ok) return granted;
   const [example] = manifest.value.examples ?? [];
   const value = input ?? (example?.input as Json | undefined);

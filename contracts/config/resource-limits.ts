@@ -26,6 +26,12 @@ export const GrantSchema = Type.Object(
           privateHosts: Type.Optional(
             Type.Array(HostSchema, { description: 'Allows the same for these hosts only.' }),
           ),
+          tenantSecrets: Type.Optional(
+            Type.Boolean({
+              description:
+                'Allows a workflow to send its tenant’s secrets without requesting them, as a deployed one can.',
+            }),
+          ),
         },
         { additionalProperties: false },
       ),
@@ -106,6 +112,8 @@ export interface CapabilityGrants {
     readonly privateAddresses?: boolean;
     /** Allows the same for these hosts only. */
     readonly privateHosts?: readonly string[];
+    /** Allows a workflow to send its tenant's secrets without requesting them, as a deployed one can. */
+    readonly tenantSecrets?: boolean;
   };
   readonly fs?: 'read' | 'write';
   readonly kv?: boolean;
@@ -205,6 +213,7 @@ const INTERSECTIONS: {
     ...smaller('maxBytes', left.maxBytes, right.maxBytes),
     ...smaller('timeoutMs', left.timeoutMs, right.timeoutMs),
     ...(left.privateAddresses && right.privateAddresses ? { privateAddresses: true } : {}),
+    ...(left.tenantSecrets && right.tenantSecrets ? { tenantSecrets: true } : {}),
     ...((left.privateHosts ?? right.privateHosts) && {
       privateHosts: inBoth(privateIn(left), privateIn(right)),
     }),

@@ -54,6 +54,7 @@ export const http: Capability<'http'> = {
       ...smaller('timeoutMs', asked.timeoutMs, granted.timeoutMs),
       ...(granted.privateAddresses ? { privateAddresses: true } : {}),
       ...(granted.privateHosts && { privateHosts: granted.privateHosts }),
+      ...(granted.tenantSecrets ? { tenantSecrets: true } : {}),
     };
   },
   lacks: 'network access for skills',

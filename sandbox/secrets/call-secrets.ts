@@ -23,7 +23,9 @@ export function withOwnSecrets(
   if (stored.length === 0 || !(grants.http || grants.llm || grants.notify)) return operator;
   const granted = grants.secret?.names ?? [];
   const requested = manifest.capabilities?.secret?.names ?? [];
-  const getsAll = deployment || manifest.workflow?.sealed || requested.includes('*');
+  const isOwnWorkflow =
+    manifest.workflow && (manifest.workflow.sealed || grants.http?.tenantSecrets);
+  const getsAll = deployment || isOwnWorkflow || requested.includes('*');
   const isUsable = (name: string): boolean =>
     Boolean(getsAll || requested.includes(name)) &&
     !(granted.includes(name) && secrets.find(name).ok);

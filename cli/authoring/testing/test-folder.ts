@@ -10,7 +10,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { LIMITS, type Result, success } from '../../../contracts/index.ts';
 import { moduleBeside, readBounded, runProgram } from '../../../host/index.ts';
-import { isActorFile } from '../../../skills/index.ts';
+import { isActorFile, splitDefinitionPath } from '../../../skills/index.ts';
 import { type Packed, packSkill } from '../pack.ts';
 import type { TypeCheck } from '../type-check.ts';
 import {
@@ -134,7 +134,11 @@ function jsonOr(text: string): unknown {
 
 /** The tests of `room.ts` are in `room.test.ts` beside it. */
 async function testsIn(folder: string): Promise<readonly string[]> {
-  if (isActorFile(folder)) return [folder.replace(/\.\w+$/, '.test$&')].filter(existsSync);
+  if (isActorFile(folder)) {
+    // Node.js cannot load a test with JSX, so that of `mail.tsx` is `mail.test.ts`.
+    const test = splitDefinitionPath(folder).file.replace(/(\.\w+?)x?$/, '.test$1');
+    return [test].filter(existsSync);
+  }
   const found: string[] = [];
   const queue = [folder];
   for (let at = queue.shift(); at !== undefined && found.length < FILES_MAX; at = queue.shift()) {

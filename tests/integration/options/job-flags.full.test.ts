@@ -46,6 +46,7 @@ async function prepareFiles({ folder, dataDir, apiKeys }: ExampleNode) {
     EFFECTS: join(dataDir, 'effects.yaml'),
     GROUPS: file('cluster.yaml', 'groups:\n  - { name: web, count: 2 }\n'),
     EXAMPLES: file('examples.jsonl', '{"input":{},"output":7}\n'),
+    TOOLS: file('tools.mjs', 'export const tools = { charge: () => 1 };'),
     PEM: file('first.pem', 'first'),
     OTHER_PEM: file('second.pem', 'second'),
     API_KEY: file('worker.key', apiKeys.worker),

@@ -114,6 +114,7 @@ export const JOB_VALUES: Readonly<Record<string, string>> = {
   '--tls-cert': 'OTHER_PEM',
   '--tls-client-ca': 'OTHER_PEM',
   '--tls-key': 'OTHER_PEM',
+  '--tools': 'TOOLS',
   '--unsupervised': '7s',
   '--with': 'delayMs=7',
 };
