@@ -78,7 +78,7 @@ async function open(
 
 async function readJson(file: string): Promise<unknown> {
   try {
-    return JSON.parse(await readFile(file, 'utf8'));
+    return JSON.parse((await readFile(file, 'utf8')).replace(/^\uFEFF/, ''));
   } catch (thrown) {
     const detail = `cannot read ${file}: ${(thrown as Error).message}`;
     throw new SkeinHttpError({ code: 'FILE_UNREADABLE', status: 400, detail, retryable: false });

@@ -1,4 +1,5 @@
 /** Bundles a folder of workflows and actors. None of its code runs, so no sandbox is needed. */
+import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { basename, join, relative, resolve, sep } from 'node:path';
 import {
@@ -117,12 +118,25 @@ async function originOf(folder: string): Promise<DeploymentOrigin> {
       .replace(/[^\w.-]+/g, '-')
       .replace(/^[_.-]+/, '')
       .slice(0, 50) || 'app';
+  let unnamed: string | undefined;
   for (const directory of ancestorsOf(folder)) {
-    const name: unknown = await readFile(join(directory, 'package.json'), 'utf8')
-      .then((text) => JSON.parse(text.replace(/^\uFEFF/, '')).name)
+    const fields: { readonly name?: unknown } | undefined = await readFile(
+      join(directory, 'package.json'),
+      'utf8',
+    )
+      .then((text) => JSON.parse(text.replace(/^\uFEFF/, '')))
       .catch(() => undefined);
-    const below = relative(directory, folder).replaceAll(sep, '/').slice(-FOLDER_LENGTH_MAX);
-    if (typeof name === 'string') return { name: usable(name), folder: below || '.' };
+    if (typeof fields?.name === 'string')
+      return { name: usable(fields.name), folder: placeIn(directory, folder) };
+    if (fields) unnamed = directory;
   }
-  return { name: usable(basename(folder)), folder: '.' };
+  return { name: usable(basename(folder)), folder: placeIn(unnamed ?? folder, folder) };
+}
+
+/** Services often differ only at the start of their paths, so a hash stands for what is cut off. */
+function placeIn(project: string, folder: string): string {
+  const path = relative(project, folder).replaceAll(sep, '/') || '.';
+  if (path.length <= FOLDER_LENGTH_MAX) return path;
+  const prefix = `${hash('sha256', path).slice(0, 6)}...`;
+  return prefix + path.slice(prefix.length - FOLDER_LENGTH_MAX);
 }
