@@ -128,6 +128,7 @@ const configOf = (
     noEmit: true,
     skipLibCheck: true,
     allowJs: true,
+    jsx: 'preserve',
     allowImportingTsExtensions: true,
     resolveJsonModule: true,
     ...own,
