@@ -22,7 +22,7 @@ const DIRECT_IMPORTS = new Set([
   'skills/bundler/code-hash-thread.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/scopes.ts > contracts/text/syntax-tree.ts',
   'skills/deployments/source-definitions.ts > contracts/text/syntax-tree.ts',
-  'skills/deployments/source-imports.ts > contracts/text/syntax-tree.ts',
+  'skills/deployments/references.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/rewrite-thread.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/prune.ts > contracts/text/syntax-tree.ts',
   'skills/bundler/pure-statements.ts > contracts/text/syntax-tree.ts',
