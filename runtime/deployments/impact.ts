@@ -1,6 +1,7 @@
 /** Compares two versions, and says what a change from one to the other means for the work that exists. These are pure functions. */
 import type { Census } from '../../cluster/index.ts';
 import { counted, type DeploymentImpact, type SkillManifest } from '../../contracts/index.ts';
+import type { DeployedCode } from '../../skills/index.ts';
 import { subscribersOf } from './deployed-lookup.ts';
 import { type ActorVersion, handles, routeTurn, type TurnNeeds, wayBack } from './routing.ts';
 
@@ -30,6 +31,13 @@ const impactOf =
     severity,
     count,
     message,
+  });
+
+/** Warns of the definitions in new code that are not deployed under their names. */
+export const impactOfLeftOut = (code: DeployedCode | undefined): readonly DeploymentImpact[] =>
+  (code?.leftOut ?? []).map(({ kind, name }) => {
+    const message = `The ${kind} ${name} cannot be reached by its name, because no file exports it directly. Export it by itself, as in \`export const NAME = …\`.`;
+    return impactOf(kind, name)('warning', 0, message);
   });
 
 export function impactOnWorkflows(

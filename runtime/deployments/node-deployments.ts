@@ -39,6 +39,7 @@ import {
   wantedVersion,
 } from './catalog.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
+import { impactOfLeftOut } from './impact.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
 import { type OutcomeSources, outcomesOf } from './outcomes.ts';
 import {
@@ -145,7 +146,12 @@ export class NodeDeployments {
       const { current } = existingDeployment(after, id.name);
       const impact = await this.#impactOf(tenant, before, after, id.name, request.dryRun);
       const overruled = request.keepsCurrent === false ? whyOverruled(after, id) : [];
-      return { ...id, ...defines, current, impact: [...overruled, ...impact] };
+      return {
+        ...id,
+        ...defines,
+        current,
+        impact: [...overruled, ...impactOfLeftOut(requested.code), ...impact],
+      };
     });
   }
 
@@ -330,14 +336,19 @@ export class NodeDeployments {
     refuse(refuseUpload(catalog, { ...id, access }, code));
     const replaced = deploymentIn(catalog, name)?.current;
     const summary = { ...id, ...namesIn(code) };
-    if (replaced === undefined) return { ...summary, current: version, impact: [] };
+    const leftOut = impactOfLeftOut(code);
+    if (replaced === undefined) return { ...summary, current: version, impact: leftOut };
     const impact = await this.work.impactOf(tenant as TenantId, {
       catalog,
       from: { name, version: replaced },
       to: id,
       packages: packagesOf({ ...id, access }, code),
     });
-    return { ...summary, current: share === undefined ? version : replaced, impact };
+    return {
+      ...summary,
+      current: share === undefined ? version : replaced,
+      impact: [...leftOut, ...impact],
+    };
   }
 
   /** Only a dry run fails if the report does, because any other change has been made. */

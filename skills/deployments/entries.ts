@@ -28,11 +28,20 @@ export { createInstance } from 'skein/workflow';
 export const release = ${JSON.stringify(VERSION)};
 const files = [${files.map((file, at) => `[${JSON.stringify(file)}, file${at}]`).join(', ')}];
 const exporting = (isMatch) => files.filter(([, all]) => Object.values(all).some(isMatch)).map(([file]) => file);
+const isCollection = (value) => Array.isArray(value) || (Boolean(value) && Object.getPrototypeOf(value) === Object.prototype);
+const fieldOf = (value, key) => isCollection(value) ? Object.getOwnPropertyDescriptor(value, key)?.value : undefined;
+const collectedNames = () => new Set(files
+  .flatMap(([, all]) => Object.values(all).filter(isCollection))
+  .flatMap((collection) => Object.keys(collection).map((key) => fieldOf(collection, key)))
+  .filter((member) => typeof fieldOf(member, 'run') === 'function')
+  .map((member) => fieldOf(member, 'name')));
 export default () => {
   const { all, options } = describeWorkflow({});
+  const collected = collectedNames();
   const workflows = all.map((data, at) => ({
     data,
     options: options[at][1],
+    isCollected: collected.has(data.name),
     files: exporting((each) => typeof each?.run === 'function' && each.name === data.name),
   }));
   const actors = [...definedActors.values()].map((actor) => ({

@@ -39,6 +39,8 @@ export interface DeployedCode {
   /** What was uploaded, if a node has built the version. */
   readonly files?: SourceFiles | undefined;
   readonly origin?: DeploymentOrigin | undefined;
+  /** The definitions that nothing can reach by name, although their author probably expects that. */
+  readonly leftOut?: readonly Pick<DefinitionName, 'kind' | 'name'>[] | undefined;
 }
 
 const source = Type.String({ minLength: 1, maxLength: LIMITS.skillSourceBytes });
@@ -59,6 +61,8 @@ const ReportSchema = Type.Object({
     Type.Object({
       data: Type.Object({ name: Type.String() }),
       options: Type.Array(Type.Tuple([Type.String(), Type.Array(Type.String())])),
+      /** An exported array or object has the workflow. */
+      isCollected: Type.Optional(Type.Boolean()),
       files,
     }),
     { maxItems: LIMITS.deploymentWorkflows },
@@ -139,6 +143,7 @@ function codeOf(reported: Report, bundles: Bundles, deployment: string): Result<
     definitions: all.map(({ manifest, bundle }) => ({ manifest, source: used.indexOf(bundle) })),
     sources: used.map((bundle) => bundle.source),
     origin: bundles.origin,
+    leftOut: leftOutOf(reported),
   });
 }
 
@@ -148,6 +153,13 @@ const nameOf = (reported: ReportedWorkflow | Report['actors'][number]): Definiti
   'options' in reported
     ? { kind: 'workflow', name: reported.data.name, files: reported.files }
     : { kind: 'actor', name: reported.data.kind, files: reported.files };
+
+/** Any other workflow that is not exported is meant to be a child. */
+const leftOutOf = ({ workflows, actors }: Report): DeployedCode['leftOut'] =>
+  [...workflows.filter(({ isCollected }) => isCollected), ...actors]
+    .filter(({ files }) => files.length === 0)
+    .map(nameOf)
+    .map(({ kind, name }) => ({ kind, name: name.slice(0, 64) }));
 
 /** Yields each manifest with its bundle, and with the definition that an error in it belongs to. */
 function* manifestsOf(

@@ -131,6 +131,26 @@ describe('a deploy', () => {
     expect(await app.actor('box', 'a').call.read()).toBe('box');
   });
 
+  it('warns of an actor that is not exported, and of workflows that are exported in a collection', async () => {
+    const code = await built(
+      folderWith({
+        'package.json': '{ "name": "hidden" }',
+        'a.ts': `${ORDER}${ACTOR}const child = ${made('child')};
+          defineDurableActor({ kind: 'lost', methods: { read: () => 1 } });
+          export const list = [order, ${made('listed')}];
+          export default { keyed: ${made('keyed')}, get broken() { throw new Error('not read'); } };`,
+      }),
+    );
+    for (const dryRun of [true, false]) {
+      const { impact } = await app.deploy(code, { dryRun });
+      expect(impact.map(({ severity, kind, name }) => `${severity} ${kind} ${name}`)).toEqual([
+        'warning workflow listed',
+        'warning workflow keyed',
+        'warning actor lost',
+      ]);
+    }
+  });
+
   it('refuses two workflows of one name', async () => {
     const folder = folderWith({ 'a.ts': ORDER, 'b.tsx': ORDER });
     await expect(app.deploy(await built(folder))).rejects.toThrow(/order.*b\.tsx/);
