@@ -38,7 +38,7 @@ export interface ExecutionOptions extends Bug {
 
 const SCENARIO_MS_MAX = 12 * 3_600_000;
 /** This exceeds the longest delay between two attempts of work that waits. */
-const RETRIED_MS = 400_000;
+const RETRIED_MS = 660_000;
 const POLL_MS = 10_000;
 const DELETED_MS = 80 * 60_000;
 const ACTORS = KINDS.flatMap((kind) => KEYS.map((key) => ({ kind, key })));
