@@ -117,7 +117,7 @@ export function refuseSharedNames(
 
 /**
  * Two services below one package.json get the same default name. Code from another folder is a new version only if it
- * shares a workflow or an actor with the current one, as it does when a folder has been moved.
+ * keeps most workflows and actors of the current one, as a moved folder does. Two services may share a few.
  */
 export function refuseOtherService(
   catalog: Catalog,
@@ -130,9 +130,10 @@ export function refuseOtherService(
   const { folder = origin.folder } =
     versionIn(catalog, { ...id, version: deployment.current }) ?? {};
   const names = allNames(deployment.defines);
-  if (folder === origin.folder || allNames(namesIn(code)).some((name) => names.includes(name)))
-    return undefined;
-  const reason = `it would replace the code of the folder ${folder} with that of ${origin.folder}, and the two have no workflow or actor in common. Give each service its own \`name\` in connect(), or remove the deployment if it is obsolete`;
+  const offered = allNames(namesIn(code));
+  const dropped = names.filter((name) => !offered.includes(name));
+  if (folder === origin.folder || dropped.length < names.length / 2) return undefined;
+  const reason = `it would replace the code of the folder ${folder} with that of ${origin.folder}, which lacks ${dropped.length} of its ${names.length} workflows and actors, such as ${dropped[0]}. Give each service its own \`name\` in connect(). If the folder has only moved, keep those definitions for one deploy`;
   return refused(id, reason);
 }
 

@@ -67,6 +67,19 @@ it.each([
   expect((await started()).sort()).toEqual(['bill', 'thank']);
 });
 
+it('refuses a second service that shares a workflow with the first', async () => {
+  const root = folderWith({
+    'billing/a.ts': subscriber('bill'),
+    'billing/b.ts': subscriber('audit'),
+    'mail/a.ts': subscriber('thank'),
+    'mail/b.ts': subscriber('audit'),
+  });
+  const { deploy, started } = await tenant('sharing');
+  await deploy(await built(join(root, 'billing')));
+  await expect(deploy(await built(join(root, 'mail')))).rejects.toThrow(/lacks 1 of its 2 .* bill/);
+  expect((await started()).sort()).toEqual(['audit', 'bill']);
+});
+
 it('accepts new code from a folder that has moved, and from one whose only workflow is renamed', async () => {
   const root = folderWith({ 'old/a.ts': subscriber('bill') });
   const { deploy, started } = await tenant('moved');
