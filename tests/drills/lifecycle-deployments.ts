@@ -9,6 +9,7 @@ import { generateScenario } from './lifecycle/deployments/generate.ts';
 import type { History } from './lifecycle/deployments/history.ts';
 import { PLANTED_BUGS } from './lifecycle/deployments/planted-bugs.ts';
 import * as RULES from './lifecycle/deployments/rules.ts';
+import { isValid } from './lifecycle/deployments/scenario.ts';
 import { sweep } from './lifecycle/sweep.ts';
 
 await sweep({
@@ -17,6 +18,7 @@ await sweep({
   rules: Object.keys(RULES),
   bugs: PLANTED_BUGS,
   generate: generateScenario,
+  isValid,
   prepare: async () => execute.bind(undefined, await buildWorkflows()),
   countsOf: ({ versions, listings, calls, work, events, downtimes }: History) => ({
     versions: versions.size,

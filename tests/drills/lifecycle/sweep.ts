@@ -12,6 +12,8 @@ export interface Family<S, H> {
   /** The options of an execution that plant each bug. */
   readonly bugs: Readonly<Record<string, object>>;
   readonly generate: (seed: number) => S;
+  /** Returns whether a scenario that shrinking has produced may be executed. Default: all may. */
+  readonly isValid?: (scenario: S) => boolean;
   /** Builds the code of the model, and returns the function that executes a scenario. */
   readonly prepare: () => Promise<
     (scenario: S, options?: object) => Promise<{ history: H; violations: Violation[] }>
@@ -56,6 +58,8 @@ export async function sweep<S extends AnyScenario, H>(family: Family<S, H>): Pro
 
   const execute = await family.prepare();
   const bug = bugs[values.bug];
+  const executeIfValid = async (scenario: S) =>
+    family.isValid?.(scenario) === false ? { violations: [] } : execute(scenario, bug);
   const replay = values.bug ? `${drill} --bug ${values.bug}` : drill;
   const startCpu = process.cpuUsage();
   const total = new Map<string, number>();
@@ -71,7 +75,7 @@ export async function sweep<S extends AnyScenario, H>(family: Family<S, H>): Pro
     for (const violation of reported) {
       print(`FAILED seed ${seed}, ${violation.rule}: ${violation.message}`);
       if (values.shrink && !given && !explained.has(violation.rule))
-        print(await explainIn(replay, (each: S) => execute(each, bug), scenario, violation));
+        print(await explainIn(replay, executeIfValid, scenario, violation));
       explained.add(violation.rule);
     }
     if (reported.length > 0) failed++;

@@ -61,3 +61,10 @@ export function finalVersion(versions: readonly Version[]): Version {
     workflows: all(workflowsOf),
   };
 }
+
+/** Without a cart, a method or a reminder, a version's own code is wrong, and would violate the rules by itself. */
+export const isValid = ({ first, operations }: Scenario): boolean =>
+  [first, ...operations.flatMap(({ version }) => (version as Version | undefined) ?? [])].every(
+    ({ kinds, methods, reminders }) =>
+      kinds.includes('cart') && methods.length > 0 && reminders.length > 0,
+  );
