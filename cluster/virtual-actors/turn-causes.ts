@@ -1,5 +1,11 @@
 /** What a turn must record about the reminder or the durable message that it handles. */
-import { type Json, type Log, type SkeinError, valueIn } from '../../contracts/index.ts';
+import {
+  awaitsCode,
+  type Json,
+  type Log,
+  type SkeinError,
+  valueIn,
+} from '../../contracts/index.ts';
 import type { Ticket } from './backlog.ts';
 import { addReceipt, type KeyedMessage, keyedMessage, replyToRepeat } from './message-receipts.ts';
 import type { MessageNumber } from './outbox.ts';
@@ -166,10 +172,9 @@ function postponeMessage(
   { address: actor, nowMs, log }: CauseParts,
 ): void {
   const [failures, why] = [before + 1, error.message];
-  const delayMs = retryDelayMs(
-    failures,
-    isSuspension(error) ? REMINDER_RETRY_MS_MAX : MESSAGE_RETRY_MS_MAX,
-  );
+  // A message that only waits for an operator should follow soon after the resumption or the deploy.
+  const isWaiting = isSuspension(error) || awaitsCode(error);
+  const delayMs = retryDelayMs(failures, isWaiting ? REMINDER_RETRY_MS_MAX : MESSAGE_RETRY_MS_MAX);
   const retryAtMs = nowMs() + delayMs;
   const failed = { type, payload, failures, retryAtMs, reason: why.slice(0, REASON_LENGTH) };
   data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);

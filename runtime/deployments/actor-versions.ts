@@ -40,12 +40,14 @@ type Ended = Awaited<ReturnType<TurnRunner>>;
 type Execution = Extract<TurnRoute<DescribedVersion>, { readonly kind: 'execute' }>;
 
 const SHAPES_MAX = 10_000;
+const WARNED_MAX = 10_000;
 
 export class ActorVersions {
   readonly turns: TurnCounts;
   readonly #deps: KindDependencies;
   readonly #runTurn: TurnRunner;
   readonly #shapes = new Map<string, ActorShape>();
+  readonly #warned = new Map<string, true>();
 
   constructor(deps: KindDependencies) {
     this.#deps = deps;
@@ -155,16 +157,28 @@ export class ActorVersions {
       if (prepared.ok && hasRun) return undefined;
       if (prepared.ok)
         return this.#execute({ ...turn, deployed: await version.load() }, prepared.value, ctx);
-      if (!awaitsCode(prepared.error))
-        ctx.log.warn('a migration has failed, so the actor stays on code that can read its state', {
-          actor: turn.address,
-          version: version.id,
-          error: prepared.error,
-        });
+      if (!awaitsCode(prepared.error)) this.#warnOfMigration(turn, version, prepared.error, ctx);
       // A state that cannot be migrated is no fault of the work, which waits for a deploy that can.
       if (route.downMigrations.length === 0) failed = awaitingCode(prepared.error);
       unreachable.push(version.shape.stateVersion);
     }
+  }
+
+  /** The migration is tried again at each turn, so its failure is logged once for an actor and a version. */
+  #warnOfMigration(
+    { address: actor }: DurableActorTurn,
+    { id: version }: ActorVersion,
+    error: SkeinError,
+    { log }: VirtualContext,
+  ): void {
+    const key = `${version} ${actor}`;
+    if (this.#warned.has(key)) return;
+    keepNewest(this.#warned, key, true, WARNED_MAX);
+    log.warn('a migration has failed, so the actor stays on code that can read its state', {
+      actor,
+      version,
+      error,
+    });
   }
 
   /** Returns the state for a route. It fails if a migration does, which must not be taken for a failure of the handler. */

@@ -9,7 +9,7 @@ import {
   moveActors,
   parseVirtualAddress,
 } from '../../../cluster/index.ts';
-import { failure, SkeinException, sleep, success } from '../../../contracts/index.ts';
+import { awaitingCode, failure, SkeinException, sleep, success } from '../../../contracts/index.ts';
 import { memoryState } from '../../../store/index.ts';
 import { codeIn, valueIn } from '../../conformance/journal-suite.ts';
 import { account, answer, errorOf, PATIENT, times, world } from '../../support/virtual-world.ts';
@@ -376,34 +376,48 @@ describe('a reminder', () => {
     expect(retries.map(({ fields }) => fields.delayMs)).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
-  it('waits out a suspension without a warning, like a durable message, and continues soon after it', async () => {
-    const { actors, ask, time, lines, run } = await world();
-    let refusal = failure('TENANT_SUSPENDED', { tenant: 'acme', isDeleting: false });
-    const handled = [];
-    const handle = (what) => {
-      if (refusal) throw new SkeinException(refusal.error);
-      handled.push(what);
-    };
-    const held = defineVirtualActor({
-      kind: 'held',
-      initial: () => ({}),
-      receive: {
-        start: (_, __, ctx) => {
-          ctx.remind('later', { afterMs: 10 });
-          ctx.send({ kind: 'held', key: 'other' }, 'message');
+  it.each([
+    [
+      'a suspension without a warning',
+      failure('TENANT_SUSPENDED', { tenant: 'acme', isDeleting: false }),
+      false,
+    ],
+    [
+      'missing code with a warning',
+      awaitingCode(failure('VIRTUAL_STATE_INVALID', { actor: 'held', reason: '' }).error),
+      true,
+    ],
+  ])(
+    'waits out %s, like a durable message, and continues soon after it',
+    async (_, cause, warns) => {
+      const { actors, ask, time, lines, run } = await world();
+      let refusal = cause;
+      const handled = [];
+      const handle = (what) => {
+        if (refusal) throw new SkeinException(refusal.error);
+        handled.push(what);
+      };
+      const held = defineVirtualActor({
+        kind: 'held',
+        initial: () => ({}),
+        receive: {
+          start: (_, __, ctx) => {
+            ctx.remind('later', { afterMs: 10 });
+            ctx.send({ kind: 'held', key: 'other' }, 'message');
+          },
+          message: () => handle('message'),
         },
-        message: () => handle('message'),
-      },
-      reminders: { later: () => handle('reminder') },
-    });
-    valueIn(await run(actors.register(held)));
-    answer(await ask(actors.get(held, 'k').ask('start')));
-    await time.advance(530_000);
-    refusal = undefined;
-    await time.advance(65_000);
-    expect(handled.sort()).toEqual(['message', 'reminder']);
-    expect(lines.filter(({ level }) => level === 'warn')).toEqual([]);
-  });
+        reminders: { later: () => handle('reminder') },
+      });
+      valueIn(await run(actors.register(held)));
+      answer(await ask(actors.get(held, 'k').ask('start')));
+      await time.advance(530_000);
+      refusal = undefined;
+      await time.advance(65_000);
+      expect(handled.sort()).toEqual(['message', 'reminder']);
+      expect(lines.some(({ level }) => level === 'warn')).toBe(warns);
+    },
+  );
 
   it('is rejected for an invalid name or time', async () => {
     const { actors, ask } = await world();
