@@ -48,7 +48,7 @@ export {
   type TurnRunner,
 } from './durable/durable-actor-type.ts';
 export type { TurnDependencies } from './durable/execute-turn.ts';
-export { type ActorCode, convertState, describeActor } from './durable/inspect-code.ts';
+export { type ActorCode, convertState, describeActor, isTooLarge } from './durable/inspect-code.ts';
 export { inspectionOfDurableActor } from './durable/inspection.ts';
 export { turnMsOf } from './durable/pool-call.ts';
 export { checkReadOnly, isReadOnly, markedCause } from './durable/read-only-turn.ts';
@@ -64,6 +64,7 @@ export {
 } from './durable/stored-address.ts';
 export { trustedTurns } from './durable/trusted-turn.ts';
 export type { KindDependencies, TurnServices } from './durable/turn-calls.ts';
+export { codeIdOf } from './durable/turn-input.ts';
 export {
   checkMessages,
   checkMethod,

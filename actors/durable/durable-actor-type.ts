@@ -17,6 +17,7 @@ import {
 } from '../../cluster/index.ts';
 import {
   type Failure,
+  formatDeployment,
   type Json,
   type Result,
   SkeinException,
@@ -24,7 +25,6 @@ import {
   type TenantId,
   type TraceHeaders,
   type TurnCause,
-  type TurnOutput,
 } from '../../contracts/index.ts';
 import { isReadOnly } from './read-only-turn.ts';
 import { runRequestsIn, sendRunRequests } from './run-messages.ts';
@@ -126,6 +126,7 @@ export function durableActorType(
         message,
         queued,
         caller,
+        senderVersion: message?.caller?.kind === 'code' ? message.caller.version : undefined,
         startByMs: caller && ctx.deadlineMs,
       },
       state,
@@ -210,13 +211,15 @@ export function durableActorType(
  * @throws A `SkeinException` with ARGUMENT_INVALID or ACTOR_STORAGE_FULL, which rolls back the turn.
  */
 function apply(
-  output: TurnOutput,
+  output: EndedTurn,
   tenant: TenantId,
   ctx: VirtualContext,
   isPlainKind: IsPlainKind,
   isSharedKind?: IsSharedKind,
 ): void {
   const { reminders, writes = [], events = [], messages = [], passivate } = output;
+  const { deployment } = output.code;
+  const sender = deployment && { caller: { kind: 'code', version: formatDeployment(deployment) } };
   // Deletions come first, so that a turn can replace entries in a storage that is full.
   for (const { key, value } of writes) if (value === undefined) ctx.storage?.delete(key);
   for (const { key, value } of writes) if (value !== undefined) ctx.storage?.put(key, value);
@@ -224,7 +227,7 @@ function apply(
   for (const { type, payload, ...receiver } of messages) {
     const { kind, key } = storedName({ ...receiver, tenant }, isSharedKind);
     if (isPlainKind(kind)) ctx.send?.({ kind, key }, type, payload ?? null);
-    else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload });
+    else ctx.send?.({ kind, key: moduleKey(tenant, key) }, 'message', { type, payload, ...sender });
   }
   for (const wanted of reminders) {
     if ('cancel' in wanted) ctx.cancelReminder(wanted.name);

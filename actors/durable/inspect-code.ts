@@ -5,6 +5,7 @@ import {
   failure,
   type InspectionCause,
   type Json,
+  LIMITS,
   type Result,
   type SkillPackage,
   success,
@@ -14,6 +15,7 @@ import {
 import { ReportedShapeSchema } from '../../contracts/schemas.ts';
 import { contractOf } from '../resource-contract.ts';
 import { askMsOf, callPool, type TurnDependencies } from './pool-call.ts';
+import { codeIdOf } from './turn-input.ts';
 import { readTurnOutput } from './turn-output.ts';
 import type { StoredActorState } from './turn-request.ts';
 
@@ -25,6 +27,8 @@ export interface ActorCode {
 
 const checkShape = checker(ReportedShapeSchema);
 const NO_STATE: StoredActorState = { data: null, version: null };
+/** The record has the data and its versions. */
+const ENVELOPE_BYTES = '{"data":,"version":"1.0.0","stateVersion":1}'.length;
 /** The key for which a description creates an initial state. */
 export const SAMPLE_KEY = 'key';
 
@@ -38,7 +42,8 @@ export async function describeActor(
   if (!output.ok) return output;
   const shape = checkShape(output.value.reply);
   if (!shape.ok) return failure('SKILL_OUTPUT_INVALID', { skill, ...shape.mismatch });
-  return success({ ...shape.value, packageVersion, methods: Object.keys(actor?.messages ?? {}) });
+  const methods = Object.keys(actor?.messages ?? {});
+  return success({ ...shape.value, packageVersion, methods, writerId: codeIdOf(code.skill) });
 }
 
 /**
@@ -57,9 +62,20 @@ export async function convertState(
   const output = await inspect(code, { kind: 'convert', to }, key, state, deps);
   if (!output.ok) return output;
   const { state: data, fields } = output.value;
+  if (isTooLarge(data)) {
+    const reason = `its migration to state version ${to} exceeds the limit of ${LIMITS.actorStateBytes} bytes`;
+    return failure('VIRTUAL_STATE_INVALID', {
+      actor: `${code.skill.manifest.name}/${key}`,
+      reason,
+    });
+  }
   const known = fields && { $fields: { code: '', known: fields } };
   return success({ ...state, data, stateVersion: to, ...known });
 }
+
+/** Whether the record of an actor could not hold this data. */
+export const isTooLarge = (data: unknown): boolean =>
+  Buffer.byteLength(JSON.stringify(data ?? null)) + ENVELOPE_BYTES > LIMITS.actorStateBytes;
 
 /** The code gets no capability, because a dry run must have no effects. */
 async function inspect(

@@ -62,6 +62,8 @@ export interface DurableActorTurn {
   readonly callerTrace?: TraceHeaders | undefined;
   /** Resolves when the state that the turn starts from is durable. */
   readonly committed?: (() => Promise<void>) | undefined;
+  /** The `NAME@VERSION` of the deployed code that has made the call or sent the durable message. */
+  readonly senderVersion?: string | undefined;
   /** Identifies the message among those that `queued` has returned. */
   readonly message?: object | undefined;
   /** Returns the first messages that wait for the actor. */

@@ -9,6 +9,8 @@ export interface CensusGroup {
   readonly actors: number;
   /** The keys of a few of them. */
   readonly sample: readonly string[];
+  /** The number of actors that each code has written last. */
+  readonly writers: Counts;
   /** The number of pending reminders and of failed durable messages for each handler. */
   readonly reminders: Counts;
   readonly messages: Counts;
@@ -33,7 +35,9 @@ export interface CensusPage {
 type Counts = readonly (readonly [name: string, count: number])[];
 
 /** The record and the envelope of a durable actor, as far as they are read here. */
-type StoredRecord = { readonly state?: { readonly stateVersion?: number } };
+type StoredRecord = {
+  readonly state?: { readonly stateVersion?: number; readonly $fields?: { readonly code: string } };
+};
 type StoredMessage = { readonly payload?: { readonly type?: string } };
 
 /** A page ends at this much work, because the partition's other requests wait for it. */
@@ -61,8 +65,11 @@ export function countPage(
       Array.from(view.range(withPrefix(prefix)), ([, text]) => nameOf(parse(text)))
         .filter((name) => name !== undefined)
         .map((name) => [name, 1]);
+    const { stateVersion = 1, $fields } =
+      parse<StoredRecord>(view.get(FIELD.state) ?? '{}').state ?? {};
     each.push({
-      stateVersion: parse<StoredRecord>(view.get(FIELD.state) ?? '{}').state?.stateVersion ?? 1,
+      stateVersion,
+      writers: $fields ? [[$fields.code, 1]] : [],
       actors: 1,
       sample: [key],
       reminders: countsOf<Reminder>(FIELD.reminder, ({ name }) => handlerOf(name)),
@@ -81,6 +88,7 @@ export const mergeCensus = (groups: Census): Census =>
       stateVersion,
       actors: alike.reduce((sum, { actors }) => sum + actors, 0),
       sample: spreadOver(alike.flatMap(({ sample }) => sample).sort()),
+      writers: summed(alike.flatMap(({ writers }) => writers)),
       reminders: summed(alike.flatMap(({ reminders }) => reminders)),
       messages: summed(alike.flatMap(({ messages }) => messages)),
     }),

@@ -107,6 +107,8 @@ export const ReportedShapeSchema = Type.Object(
 
 /** What one version of an actor can handle and read. */
 export type ActorShape = Static<typeof ReportedShapeSchema> & {
+  /** Identifies the code in the records that it has written. */
+  readonly writerId: string;
   readonly packageVersion: string;
   readonly methods: readonly string[];
 };

@@ -37,10 +37,15 @@ export const registeredSource = (
       .filter((skill) => skill.manifest.name === kind && skill.manifest.actor && isHeldHere(skill))
       .reverse()
       .map((skill) => ({
+        skill,
+        published: registry.publishedVersion(kind, skill.manifest.version),
+      }))
+      .map(({ skill, published }) => ({
         id: `${kind}@${skill.manifest.version}`,
         codeId: skill.contentHash,
-        isWithdrawn: registry.publishedVersion(kind, skill.manifest.version)?.yanked !== undefined,
-        hasReplicas: false,
+        isWithdrawn: published?.yanked !== undefined,
+        isAbandoned: published?.yanked !== undefined,
+        hasClients: false,
         load: async () => packagesOf(skill),
       })),
 });

@@ -1,11 +1,10 @@
 /** Executes each turn of a sandboxed actor on the version that `routeTurn` chooses, of a deployment or of a registered package. */
-import { isDeepStrictEqual } from 'node:util';
 import { gt } from 'semver';
 import {
-  type ActorCode,
-  convertState,
+  codeIdOf,
   type DurableActorTurn,
   describeActor,
+  isTooLarge,
   type KindDependencies,
   type StoredActorState,
   sandboxedTurns,
@@ -24,17 +23,29 @@ import {
   type Result,
   resultOf,
   type SkeinError,
-  type SkillPackage,
   success,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
 import type { ActorSource, StoredActorCode } from './actor-source.ts';
 import type { DeployedLookup } from './deployed-lookup.ts';
-import { type ActorVersion, routeTurn, type TurnNeeds, type TurnRoute } from './routing.ts';
+import {
+  type ActorVersion,
+  abandonedMigration,
+  routeTurn,
+  type StateOrigin,
+  type TurnNeeds,
+  type TurnRoute,
+} from './routing.ts';
+import {
+  codeOf,
+  type DescribedVersion,
+  isRestored,
+  mayPass,
+  StateConversions,
+  upTo,
+} from './state-conversions.ts';
 import { TurnCounts } from './turn-counts.ts';
-
-export type DescribedVersion = StoredActorCode & ActorVersion;
 
 type Ended = Awaited<ReturnType<TurnRunner>>;
 type Execution = Extract<TurnRoute<DescribedVersion>, { readonly kind: 'execute' }>;
@@ -44,6 +55,7 @@ const WARNED_MAX = 10_000;
 
 export class ActorVersions {
   readonly turns: TurnCounts;
+  readonly conversions: StateConversions;
   readonly #deps: KindDependencies;
   readonly #runTurn: TurnRunner;
   readonly #shapes = new Map<string, ActorShape>();
@@ -52,11 +64,23 @@ export class ActorVersions {
   constructor(deps: KindDependencies) {
     this.#deps = deps;
     this.#runTurn = sandboxedTurns(deps);
+    this.conversions = new StateConversions(deps);
     this.turns = new TurnCounts(deps.system.clock);
   }
 
+  run(source: ActorSource, ...[turn, state, ctx]: Parameters<TurnRunner>): Promise<Ended> {
+    const { preferred } = source;
+    const skill = preferred.ok ? preferred.value.packages.get(turn.skill) : undefined;
+    const isOfOtherCode =
+      skill && (state.stateVersion ?? 1) > 1 && state.$fields?.code !== codeIdOf(skill);
+    if (!preferred.ok || !isOfOtherCode) return this.#route(source, turn, state, ctx);
+    return resultOf(() =>
+      this.#withoutAbandonedMigration(source, preferred.value.codeId, turn, state),
+    ).then((start) => (start.ok ? this.#route(source, turn, start.value, ctx) : start));
+  }
+
   /** Nearly every turn suits the preferred version, so the others are looked at only once it has been found unfit. */
-  async run(
+  async #route(
     { preferred, stored }: ActorSource,
     turn: DurableActorTurn,
     state: Readonly<StoredActorState>,
@@ -116,16 +140,37 @@ export class ActorVersions {
     return described;
   }
 
-  /** Returns a state as `by` converts it to a state version, without storing it. Rejects if a failure may pass. */
-  async convert(
-    { tenant, skill, key }: Pick<DurableActorTurn, 'tenant' | 'skill' | 'key'>,
+  /**
+   * Undoes the migration of a version that was rolled back, if the preferred one would migrate the state otherwise.
+   * The actor then gets what it would have got with a turn between the rollback and the corrected version.
+   */
+  async #withoutAbandonedMigration(
+    { stored }: ActorSource,
+    codeId: string,
+    turn: DurableActorTurn,
     state: StoredActorState,
-    { by, to }: { readonly by: StoredActorCode; readonly to: number },
-  ): Promise<Result<StoredActorState>> {
-    const code = await codeOf(tenant, skill, by);
-    const converted = await convertState(code, { key, state, to }, this.#deps);
-    if (!converted.ok && mayPass(converted.error)) valueIn(converted);
-    return converted;
+  ): Promise<StoredActorState> {
+    const all = await stored();
+    if (!all.some(({ isAbandoned }) => isAbandoned)) return state;
+    const versions = await this.describe(turn.tenant, turn.skill, all);
+    const preferred = versions.find((each) => each.codeId === codeId);
+    const abandoned = preferred && abandonedMigration(preferred, versions, originOf(state));
+    if (!preferred || !abandoned?.downMigrations) return state;
+    const { conversions } = this;
+    const undone = await conversions.through(turn, state, abandoned.downMigrations);
+    if (!undone.ok) return state;
+    const corrected = await conversions.through(turn, undone.value, [upTo(preferred)]);
+    const repeated = await conversions.through(turn, undone.value, [
+      upTo(abandoned.writer),
+      upTo(preferred),
+    ]);
+    const defaults = new Set(abandoned.writer.shape.fields);
+    // A down migration may drop data, so a state stays as it is if both versions migrate alike.
+    const differs =
+      corrected.ok &&
+      repeated.ok &&
+      !isRestored(corrected.value.data, repeated.value.data, defaults);
+    return differs ? undone.value : state;
   }
 
   async #execute(...[turn, state, ctx]: Parameters<TurnRunner>): Promise<Ended> {
@@ -151,9 +196,9 @@ export class ActorVersions {
       const route = routeTurn(preferred, versions, needs);
       if (route.kind === 'refuse') return undefined;
       if (route.kind === 'wait') return failed ?? noVersionFor(turn, state);
-      const prepared = await this.#prepare(route, turn, state);
+      const prepared = await this.#prepare(route, preferred, turn, state);
       const { version } = route;
-      const hasRun = version === preferred && first?.ok === false;
+      const hasRun = version === preferred && first && !(first.ok && first.value.stopped);
       if (prepared.ok && hasRun) return undefined;
       if (prepared.ok)
         return this.#execute({ ...turn, deployed: await version.load() }, prepared.value, ctx);
@@ -183,36 +228,40 @@ export class ActorVersions {
 
   /** Returns the state for a route. It fails if a migration does, which must not be taken for a failure of the handler. */
   async #prepare(
-    { version, downMigrations, restoredBy }: Execution,
+    { version, downMigrations, restoredBy, undoneBy }: Execution,
+    preferred: DescribedVersion | undefined,
     turn: DurableActorTurn,
     state: Readonly<StoredActorState>,
   ): Promise<Result<StoredActorState>> {
     if (state.data === null) return success(state);
     const { stateVersion: to, packageVersion, isOneFile } = version.shape;
+    const { conversions } = this;
     if (to > (state.stateVersion ?? 1)) {
-      const tried = await this.convert(turn, state, { by: version, to });
-      return tried.ok ? success(state) : tried;
+      const tried = await conversions.through(turn, state, [upTo(version)]);
+      if (!tried.ok) return tried;
+      if (!undoneBy) return success(state);
+      const isBehind = preferred && preferred.shape.stateVersion > (state.stateVersion ?? 1);
+      const start = await conversions.through(turn, state, isBehind ? [upTo(preferred)] : []);
+      const isLossless = start.ok
+        ? await conversions.isLossless(turn, start.value, [upTo(version), ...undoneBy])
+        : start;
+      return isLossless.ok && isLossless.value ? success(state) : noVersionFor(turn, state);
     }
-    let converted: StoredActorState = state;
-    for (const step of downMigrations) {
-      const next = await this.convert(turn, converted, step);
-      if (!next.ok) return next;
-      converted = next.value;
-    }
+    const down = await conversions.through(turn, state, downMigrations);
+    if (!down.ok) return down;
     if (restoredBy) {
-      const step = { by: restoredBy, to: restoredBy.shape.stateVersion };
-      const restored = await this.convert(turn, converted, step);
-      if (!restored.ok || !isDeepStrictEqual(restored.value.data, state.data))
-        return noVersionFor(turn, state);
+      const isLossless = await conversions.isLossless(turn, state, [
+        ...downMigrations,
+        upTo(restoredBy),
+      ]);
+      if (!isLossless.ok || !isLossless.value) return noVersionFor(turn, state);
     }
+    const converted = down.value;
     // The route says that this package can read what a later one has written, so its own check must pass.
     const isOfLater = !isOneFile && gt(state.version ?? packageVersion, packageVersion);
     return success(isOfLater ? { ...converted, version: packageVersion } : converted);
   }
 }
-
-const mayPass = (error: SkeinError): boolean =>
-  error.retryable || isOutage(error) || error.code === 'HALTED';
 
 /** An outage, a refused input and a turn that is meant for other code say nothing about a version. */
 function outcomeOf(ended: Ended): keyof Outcomes | undefined {
@@ -225,39 +274,44 @@ function outcomeOf(ended: Ended): keyof Outcomes | undefined {
     : 'failed';
 }
 
-async function codeOf(tenant: TenantId, kind: string, code: StoredActorCode): Promise<ActorCode> {
-  return { tenant, skill: (await code.load()).get(kind) as SkillPackage };
-}
-
-/** Whether another version may do better. An error that the code has thrown may come from a migration. */
+/** Whether another version may do better. Any failure of a turn that has migrated the state may come from the migration. */
 function mayBeUnfit(
   ended: Ended,
-  { skill, caller }: DurableActorTurn,
-  { data, version }: Readonly<StoredActorState>,
+  { skill, senderVersion }: DurableActorTurn,
+  { data, version, stateVersion = 1 }: Readonly<StoredActorState>,
   preferred: ActorSource['preferred'],
 ): boolean {
   if (ended.ok) {
-    const { hasNoHandler, isStateTooNew, input } = ended.value.stopped ?? {};
-    const isFromRun = caller?.kind === 'code' && caller.version !== undefined;
-    return Boolean(hasNoHandler ?? isStateTooNew ?? (isFromRun && input));
+    const { stopped, state, stateVersion: written = 1 } = ended.value;
+    if (!stopped) return written > stateVersion && data !== null && isTooLarge(state);
+    return Boolean(
+      stopped.hasNoHandler ?? stopped.isStateTooNew ?? (senderVersion && stopped.input),
+    );
   }
   const { code } = ended.error;
   if (!preferred.ok) return code === 'SKILL_NOT_FOUND';
   if (code === 'MESSAGE_UNHANDLED') return true;
   const isOtherVersion = version !== preferred.value.packages.get(skill)?.manifest.version;
-  return code === 'SKILL_THREW' && data !== null && isOtherVersion;
+  return data !== null && isOtherVersion && !mayPass(ended.error);
 }
 
+const originOf = ({ stateVersion, version, $fields }: Readonly<StoredActorState>): StateOrigin => ({
+  stateVersion,
+  writtenBy: version,
+  writerId: $fields?.code,
+});
+
 const needsOf = (
-  { cause, caller }: DurableActorTurn,
-  { data, stateVersion, version }: Readonly<StoredActorState>,
+  { cause, caller, senderVersion }: DurableActorTurn,
+  state: Readonly<StoredActorState>,
 ): TurnNeeds => ({
   handler:
     cause.kind === 'message'
       ? { kind: 'method', name: cause.type }
       : { kind: 'reminder', name: cause.name },
   caller,
-  state: data === null ? undefined : { stateVersion, writtenBy: version },
+  sender: senderVersion,
+  state: state.data === null ? undefined : originOf(state),
 });
 
 function noVersionFor(turn: DurableActorTurn, state: Readonly<StoredActorState>): Failure {

@@ -24,6 +24,8 @@ export interface VersionRecord extends Upload {
   retiredAtMs?: number;
   /** The version only finishes the work that it has. */
   isWithdrawn?: true;
+  /** An earlier version has replaced it as the current one. */
+  isRolledBack?: true;
   /** The folder that it was built from, if the deployment is named after a package.json above that. */
   readonly folder?: string;
 }
@@ -62,6 +64,10 @@ export const existingDeployment = (catalog: Catalog, name: string): DeploymentRe
 /** Throws DEPLOYMENT_NOT_FOUND. */
 export const storedVersion = (catalog: Catalog, id: DeploymentVersion): VersionRecord =>
   versionIn(catalog, id) ?? valueIn<never>(notDeployed(id));
+
+/** Whether a version was given up, rather than followed by a later one. */
+export const isAbandoned = ({ isWithdrawn, isRolledBack }: VersionRecord): boolean =>
+  Boolean(isWithdrawn ?? isRolledBack);
 
 export const allNames = ({ workflows, actors }: DefinedNames): string[] => [
   ...workflows,

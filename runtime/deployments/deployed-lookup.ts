@@ -29,6 +29,7 @@ import {
   type Catalog,
   type DeploymentRecord,
   deploymentIn,
+  isAbandoned,
   notDeployed,
   ownerOf,
   refused,
@@ -131,7 +132,7 @@ export class DeployedLookup implements DeploymentLookup {
   async actorCode(tenant: string, catalog: Catalog, kind: string): Promise<StoredActorCode[]> {
     const running = this.#parts.running(tenant);
     const found: StoredActorCode[] = [];
-    for (const { name, versions } of catalog.deployments)
+    for (const { name, current, ramp, versions } of catalog.deployments)
       for (const record of versions) {
         if (!(await this.namesOf(tenant, record)).actors.includes(kind)) continue;
         const id = { name, version: record.version };
@@ -139,7 +140,9 @@ export class DeployedLookup implements DeploymentLookup {
           id: formatDeployment(id),
           codeId: record.id,
           isWithdrawn: record.isWithdrawn === true,
-          hasReplicas: running.includes(formatDeployment(id)),
+          isAbandoned: isAbandoned(record),
+          hasClients:
+            [current, ramp?.version].includes(id.version) || running.includes(formatDeployment(id)),
           load: () => this.load(tenant, catalog, id),
         });
       }

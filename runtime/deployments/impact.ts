@@ -3,7 +3,15 @@ import type { Census } from '../../cluster/index.ts';
 import { counted, type DeploymentImpact, type SkillManifest } from '../../contracts/index.ts';
 import type { DeployedCode } from '../../skills/index.ts';
 import { subscribersOf } from './deployed-lookup.ts';
-import { type ActorVersion, handles, routeTurn, type TurnNeeds, wayBack } from './routing.ts';
+import {
+  type AbandonedMigration,
+  type ActorVersion,
+  abandonedMigration,
+  handles,
+  routeTurn,
+  type TurnNeeds,
+  wayBack,
+} from './routing.ts';
 
 /** The work of a tenant that names a workflow, by that name. */
 export interface WorkflowUses {
@@ -110,7 +118,7 @@ function leftoversOf<Version extends ActorVersion>({
         const route = routeTurn(target, stored, { handler, state: { stateVersion } });
         if (route.kind !== 'execute') return { handler, count, version: undefined, converters: [] };
         const converters = [
-          ...route.downMigrations.map(({ by }) => by),
+          ...[...route.downMigrations, ...(route.undoneBy ?? [])].map(({ by }) => by),
           ...(route.restoredBy ? [route.restoredBy] : []),
         ];
         return { handler, count, version: route.version, converters };
@@ -118,17 +126,45 @@ function leftoversOf<Version extends ActorVersion>({
   );
 }
 
-/** Returns the IDs of the versions that stored actors, their reminders or their messages still need. */
-export function versionsNeededBy(facts: KindFacts): readonly string[] {
+/** Returns the migrations that a rollback has left in idle actors, with the number of those. */
+const abandonedMigrationsOf = ({
+  target,
+  stored,
+  census,
+}: KindFacts): readonly (AbandonedMigration<ActorVersion> & { readonly count: number })[] =>
+  census.flatMap(({ stateVersion, writers }) =>
+    writers.flatMap(([writerId, count]) => {
+      const abandoned = target && abandonedMigration(target, stored, { stateVersion, writerId });
+      return abandoned ? { ...abandoned, count } : [];
+    }),
+  );
+
+/**
+ * Returns the IDs of the versions that stored actors, their reminders or their messages still need. `callers` are the
+ * versions whose unfinished runs may call a removed method.
+ */
+export function versionsNeededBy(
+  facts: KindFacts,
+  callers: readonly string[] = [],
+): readonly string[] {
   const { target, stored, census } = facts;
   const needed = leftoversOf(facts).flatMap(({ version, converters }) => [version, ...converters]);
   const wanted = target?.shape.stateVersion;
-  for (const { stateVersion } of census) {
+  for (const { base, writer, downMigrations = [] } of abandonedMigrationsOf(facts))
+    needed.push(base, writer, ...downMigrations.map(({ by }) => by));
+  for (const { shape } of stored.filter(({ id }) => callers.includes(id))) {
+    const both = [shape.stateVersion, wanted ?? shape.stateVersion];
+    needed.push(
+      ...(wayBack(stored, Math.max(...both), Math.min(...both)) ?? []).map(({ by }) => by),
+    );
+  }
+  for (const { stateVersion, writers } of census) {
     if (wanted === undefined || stateVersion === wanted) continue;
     // An actor stays on such a version if its migration fails, or if it has no way back.
     const readers = stored.filter(({ shape }) => shape.stateVersion === stateVersion);
     needed.push(readers.find(({ isWithdrawn }) => !isWithdrawn) ?? readers[0]);
-    needed.push(...(wayBack(stored, stateVersion, wanted) ?? []).map(({ by }) => by));
+    for (const writerId of [undefined, ...writers.map(([id]) => id)])
+      needed.push(...(wayBack(stored, stateVersion, wanted, writerId) ?? []).map(({ by }) => by));
   }
   return needed.flatMap((version) => version?.id ?? []);
 }
@@ -141,6 +177,7 @@ export function impactOnActors(
 ): readonly DeploymentImpact[] {
   return [
     ...impactOnStates(facts, replaced),
+    ...impactOfAbandoned(facts),
     ...impactOnPendingWork(facts),
     ...impactOnCalls(facts, openRuns),
   ];
@@ -185,12 +222,42 @@ function impactOnStates(
   return found;
 }
 
-const SEVERITIES = { served: 'warning', reversible: 'warning', waits: 'error' } as const;
+function impactOfAbandoned(facts: KindFacts): readonly DeploymentImpact[] {
+  const { kind } = facts;
+  return abandonedMigrationsOf(facts).flatMap(({ writer, downMigrations, count }) => {
+    const message = `${writer.id} was rolled back, but its migration of ${counted(count, `${kind} actor`)} has no way back, so the new code reads that result. If it is wrong, raise the state version and correct it in a further migration.`;
+    return downMigrations ? [] : impactOf('state', kind)('warning', count, message);
+  });
+}
+
+/** In a ramp, the runs of both versions call the actors of both. */
+export function impactOfRamp(
+  { kind, target, stored }: KindFacts,
+  other: ActorVersion,
+): readonly DeploymentImpact[] {
+  if (!target) return [];
+  const states = [target.shape.stateVersion, other.shape.stateVersion];
+  if (wayBack(stored, Math.max(...states), Math.min(...states))) return [];
+  const unshared = [
+    ...new Set(target.shape.methods).symmetricDifference(new Set(other.shape.methods)),
+  ];
+  const message = `Only one of the two versions has ${unshared.join(', ')} of ${kind}, and its migration has no way back. During the ramp, such calls wait or fail if their actor is on the other version. Add downMigrations, or deploy without a ramp.`;
+  return unshared.length > 0 ? [impactOf('method', kind)('error', 0, message)] : [];
+}
+
+const SEVERITIES = {
+  served: 'warning',
+  reversible: 'warning',
+  waits: 'error',
+  waitsForVersion: 'error',
+} as const;
 const FATES = {
   served: 'A stored version serves that work.',
   reversible:
     'A stored version serves that work, which waits only if the down migration would lose data.',
   waits: 'That work waits once its actor has migrated. Keep the handler until it has finished.',
+  waitsForVersion:
+    'Unless its actor has migrated already, that work waits until a version with the method is current, because the migration has no way back.',
 } as const;
 
 /** Says what becomes of work that needs these versions, once the target has migrated its actors. */
@@ -242,10 +309,14 @@ function impactOnCalls(
     Map.groupBy(removed, ({ method }) => method),
     ([method, callers]) => {
       const count = callers.reduce((sum, { version }) => sum + (openRuns.get(version.id) ?? 0), 0);
-      const fate = fateOf(
-        callers.map(({ version }) => version),
-        facts,
-      );
+      const newest = Math.max(...callers.map(({ version }) => version.shape.stateVersion));
+      const isAhead = target && !wayBack(stored, newest, target.shape.stateVersion);
+      const fate = isAhead
+        ? 'waitsForVersion'
+        : fateOf(
+            callers.map(({ version }) => version),
+            facts,
+          );
       const name = `${kind}.${method}`;
       const message = `The method ${name} is removed, and ${counted(count, 'unfinished run')} may call it. ${FATES[fate]}`;
       return impactOf('method', name)(SEVERITIES[fate], count, message);

@@ -1,7 +1,5 @@
 /** Gathers the facts about a tenant's existing work for `impact.ts`. Its methods reject if a part of the cluster does not answer. */
-import type { StoredActorState } from '../../actors/index.ts';
 import {
-  counted,
   type DeploymentImpact,
   type DeploymentVersion,
   formatDeployment,
@@ -12,11 +10,11 @@ import {
 import type { RunFilter } from '../../runs/index.ts';
 import type { DeployedPackages } from '../../skills/index.ts';
 import type { StoredActorCode } from './actor-source.ts';
-import type { DescribedVersion } from './actor-versions.ts';
 import { type Catalog, type DeploymentRecord, ownerOf } from './catalog.ts';
 import { type DeployedLookup, workflowsIn } from './deployed-lookup.ts';
 import type { DeploymentStore } from './deployment-store.ts';
 import {
+  impactOfRamp,
   impactOnActors,
   impactOnWorkflows,
   type KindFacts,
@@ -24,7 +22,8 @@ import {
   versionsNeededBy,
   type WorkflowUses,
 } from './impact.ts';
-import { wayBack } from './routing.ts';
+import { tryMigrations } from './sampled-migrations.ts';
+import type { DescribedVersion } from './state-conversions.ts';
 import type { StoredActors } from './stored-actors.ts';
 
 export interface LiveWorkParts {
@@ -43,7 +42,10 @@ export interface LiveWorkParts {
 /** A version that is to serve in the place of another. Its code need not be stored. */
 export interface Change {
   readonly catalog: Catalog;
-  readonly from: DeploymentVersion;
+  /** Undefined for the first version of a deployment. */
+  readonly from: DeploymentVersion | undefined;
+  /** Both versions are to serve. */
+  readonly isRamp: boolean;
   readonly to: DeploymentVersion;
   readonly packages: DeployedPackages;
 }
@@ -64,7 +66,7 @@ export class LiveWork {
   async impactOf(tenant: TenantId, change: Change): Promise<readonly DeploymentImpact[]> {
     const { lookup, usesOf } = this.#parts;
     const { catalog, from, packages } = change;
-    const replaced = await lookup.load(tenant, catalog, from);
+    const replaced: DeployedPackages = from ? await lookup.load(tenant, catalog, from) : new Map();
     const [before, after] = [workflowsIn(replaced), workflowsIn(packages)];
     const removesWorkflow = before.some(({ name }) => !packages.has(name));
     const uses = removesWorkflow
@@ -72,7 +74,7 @@ export class LiveWork {
       : { waitingEvents: new Map(), schedules: new Map() };
     const found = [...impactOnWorkflows(before, after, uses)];
     for (const kind of new Set([...kindsIn(replaced), ...kindsIn(packages)]))
-      found.push(...(await this.#impactOnKind(tenant, kind, change)));
+      found.push(...(await this.#impactOnKind(tenant, kind, change, !replaced.has(kind))));
     return found;
   }
 
@@ -106,7 +108,8 @@ export class LiveWork {
         await lookup.actorCode(tenant, catalog, kind),
         target,
       );
-      for (const id of facts ? versionsNeededBy(facts) : []) needed.add(id);
+      const callers = facts ? [...(await this.#openRuns(tenant, facts)).keys()] : [];
+      for (const id of facts ? versionsNeededBy(facts, callers) : []) needed.add(id);
     }
     return needed;
   }
@@ -135,7 +138,8 @@ export class LiveWork {
   async #impactOnKind(
     tenant: TenantId,
     kind: string,
-    { catalog, from, to, packages }: Change,
+    { catalog, from, to, packages, isRamp }: Change,
+    isNewKind: boolean,
   ): Promise<readonly DeploymentImpact[]> {
     const id = formatDeployment(to);
     const stored = await this.#parts.lookup.actorCode(tenant, catalog, kind);
@@ -146,31 +150,34 @@ export class LiveWork {
         id,
         codeId: skill.contentHash,
         isWithdrawn: false,
-        hasReplicas: false,
+        isAbandoned: false,
+        hasClients: false,
         load,
       });
     }
-    const facts = await this.#factsOf(tenant, kind, stored, id);
+    const facts = await this.#factsOf(tenant, kind, stored, id, isNewKind);
     if (!facts) return [];
-    const replaced = facts.stored.find((each) => each.id === formatDeployment(from));
+    const replaced = facts.stored.find((each) => from && each.id === formatDeployment(from));
     return [
       ...impactOnActors(facts, replaced, await this.#openRuns(tenant, facts)),
-      ...(await this.#failedMigrations(tenant, facts)),
+      ...(isRamp && replaced ? impactOfRamp(facts, replaced) : []),
+      ...(await tryMigrations(this.#parts.actors(), tenant, facts)),
     ];
   }
 
-  /** Returns undefined if all versions of the kind are alike. */
+  /** Returns undefined if all versions of the kind are alike. A new kind may have actors from code that has been removed. */
   async #factsOf(
     tenant: TenantId,
     kind: string,
     code: readonly StoredActorCode[],
     targetId: string | undefined,
+    isNewKind = false,
   ): Promise<KindFacts<DescribedVersion> | undefined> {
-    if (code.every(({ id }) => id === targetId)) return undefined;
+    if (!isNewKind && code.every(({ id }) => id === targetId)) return undefined;
     const actors = this.#parts.actors();
     const stored = await actors.versions.describe(tenant, kind, code);
     const facts = { kind, stored, target: stored.find(({ id }) => id === targetId) };
-    if (!needsCensus(facts)) return undefined;
+    if (!isNewKind && !needsCensus(facts)) return undefined;
     const handlers = [...new Set(stored.flatMap(({ shape }) => shape.reminders))];
     return { ...facts, census: await actors.census(tenant, kind, handlers) };
   }
@@ -193,45 +200,5 @@ export class LiveWork {
       if (runs.length > 0 && (await mayCall())) counts.set(id, runs.length);
     }
     return counts;
-  }
-
-  /** Tries the migrations that the target needs, in either direction, on a sample of the stored states. */
-  async #failedMigrations(
-    tenant: TenantId,
-    { kind, target, stored, census }: KindFacts<DescribedVersion>,
-  ): Promise<readonly DeploymentImpact[]> {
-    if (!target) return [];
-    const actors = this.#parts.actors();
-    const to = target.shape.stateVersion;
-    const found: DeploymentImpact[] = [];
-    for (const { stateVersion: from, sample } of census) {
-      const steps = from < to ? [{ by: target, to }] : (wayBack(stored, from, to) ?? []);
-      const failures: string[] = [];
-      for (const key of steps.length > 0 ? sample : []) {
-        let state = await actors.record(tenant, kind, key);
-        // The actor may have migrated since the census.
-        if (!state?.data || (state.stateVersion ?? 1) !== from) continue;
-        for (const step of steps) {
-          const next: Result<StoredActorState> = await actors.versions.convert(
-            { tenant, skill: kind, key },
-            state,
-            step,
-          );
-          if (!next.ok) failures.push(`the key ${key}: ${next.error.message}`);
-          if (!next.ok) break;
-          state = next.value;
-        }
-      }
-      if (failures.length === 0) continue;
-      const message = `The migration of ${kind} from state version ${from} to ${to} fails for ${failures.length} of ${counted(sample.length, 'sampled state')}, such as that of ${failures[0]}`;
-      found.push({
-        kind: 'migration',
-        name: kind,
-        severity: 'error',
-        count: failures.length,
-        message,
-      });
-    }
-    return found;
   }
 }

@@ -18,13 +18,7 @@ import {
   valueIn,
   within,
 } from '../../contracts/index.ts';
-import {
-  type DefinedNames,
-  type DeployedCode,
-  decompress,
-  namesIn,
-  packagesOf,
-} from '../../skills/index.ts';
+import { type DefinedNames, type DeployedCode, decompress } from '../../skills/index.ts';
 import type { AuditEvent } from '../policy/audit-operator.ts';
 import {
   type Catalog,
@@ -38,26 +32,23 @@ import {
   storedVersion,
   wantedVersion,
 } from './catalog.ts';
+import { ChangeReports, REPORT_MS } from './change-reports.ts';
 import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
 import { impactOfLeftOut } from './impact.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
 import { type OutcomeSources, outcomesOf } from './outcomes.ts';
 import {
   makeCurrent,
+  mayStartRamp,
   type NamedVersion,
   promote,
   ramp,
+  refuseWithdrawn,
   successorOf,
   whyOverruled,
   withdraw,
 } from './rollout.ts';
-import {
-  type DeployRequest,
-  type RequestedVersion,
-  refuseUpload,
-  type UploadParts,
-  Uploads,
-} from './uploads.ts';
+import { type DeployRequest, type UploadParts, Uploads } from './uploads.ts';
 
 /** A connected replica, with the `NAME@VERSION` that it runs. */
 export interface RunningVersion {
@@ -93,8 +84,6 @@ export interface NodeDeploymentsParts extends UploadParts, Omit<LiveWorkParts, '
 
 /** Nodes of an earlier data format ignore ramps and withdrawals. */
 const ROLLOUT_FORMAT = 6;
-/** A change has taken effect before its report, which must not hold up the answer for long. */
-const REPORT_MS = 10_000;
 
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
@@ -103,6 +92,7 @@ export class NodeDeployments {
   readonly changedTenants = new Set<string>();
   readonly #parts: NodeDeploymentsParts;
   readonly #uploads: Uploads;
+  readonly #reports: ChangeReports;
   /** Of the replicas that upload one version to this node at once, only the first has it evaluated. */
   readonly #oneAtATime = new KeyedMutex();
 
@@ -111,6 +101,7 @@ export class NodeDeployments {
     this.#parts = parts;
     this.lookup = new DeployedLookup({ store, ports, running: (tenant) => this.#running(tenant) });
     this.work = new LiveWork({ ...parts, lookup: this.lookup });
+    this.#reports = new ChangeReports(this.work, this.lookup, ports.timers);
     this.#uploads = new Uploads(parts, (tenant, change) => this.#change(tenant, change));
   }
 
@@ -136,7 +127,7 @@ export class NodeDeployments {
         ? this.#oneAtATime.take(tenant, receive)
         : receive());
       if (request.dryRun && requested.code)
-        return this.#dryRun(tenant, before, request, requested, requested.code);
+        return this.#reports.ofNewCode(tenant, before, request, requested, requested.code);
       const apply = (catalog: Catalog) => this.#apply(tenant, catalog, request, requested);
       const draft = request.dryRun ? structuredClone(before) : undefined;
       if (draft) await apply(draft);
@@ -144,7 +135,7 @@ export class NodeDeployments {
       const { defines, ...id } = await this.#named(tenant, after, requested);
       if (!draft) await this.#auditRollout(tenant, id, request);
       const { current } = existingDeployment(after, id.name);
-      const impact = await this.#impactOf(tenant, before, after, id.name, request.dryRun);
+      const impact = await this.#reports.ofChange(tenant, before, after, id.name, request.dryRun);
       const overruled = request.keepsCurrent === false ? whyOverruled(after, id) : [];
       return {
         ...id,
@@ -220,7 +211,7 @@ export class NodeDeployments {
         else makeCurrent(catalog, await this.#named(tenant, catalog, { name, version }));
       });
       await this.#parts.audit({ type: 'deployment.pinned', body: { tenant, name, version, by } });
-      return { name, impact: await this.#impactOf(tenant, before, after, name) };
+      return { name, impact: await this.#reports.ofChange(tenant, before, after, name) };
     });
   }
 
@@ -295,8 +286,11 @@ export class NodeDeployments {
     if (keepsCurrent !== undefined) {
       if (!isStoredFor(catalog, id, access)) refuse(notDeployed(id));
       delete storedVersion(catalog, id).retiredAtMs;
-      if (keepsCurrent || share !== undefined || refuseWeakerKey(catalog, id, access)) return;
-      return this.#follow(tenant, catalog, name, [formatDeployment(id), ...running]);
+      if (keepsCurrent || refuseWeakerKey(catalog, id, access)) return;
+      if (share === undefined)
+        return this.#follow(tenant, catalog, name, [formatDeployment(id), ...running]);
+      if (mayStartRamp(catalog, id)) ramp(catalog, await this.#named(tenant, catalog, id), share);
+      return;
     }
     const named = await this.#named(tenant, catalog, id);
     const deployment = existingDeployment(catalog, name);
@@ -308,6 +302,9 @@ export class NodeDeployments {
       const successor = { name, version: successorOf(deployment, version) };
       return withdraw(catalog, id, await this.#named(tenant, catalog, successor), running);
     }
+    if (hasContent(request)) refuseWithdrawn(catalog, id);
+    // A repeated deploy of the current code is no decision about another version's ramp.
+    if (isCurrent && hasContent(request) && deployment.ramp) return;
     if (share === undefined) return promote(catalog, named, running);
     // The first version of a deployment has no other to share the work with.
     if (!(isCurrent && hasContent(request))) ramp(catalog, named, share);
@@ -322,63 +319,6 @@ export class NodeDeployments {
     const change = withdraws ? 'withdrawn' : share === undefined ? 'promoted' : 'ramped';
     const body = { tenant, name, version, ...(share !== undefined && { share }), by };
     await this.#parts.audit({ type: `deployment.${change}`, body });
-  }
-
-  /** Reports on code that is not stored. */
-  async #dryRun(
-    tenant: string,
-    catalog: Catalog,
-    { access, share }: DeployRequest,
-    { name, version }: RequestedVersion,
-    code: DeployedCode,
-  ): Promise<DeploymentResult> {
-    const id = { name, version };
-    refuse(refuseUpload(catalog, { ...id, access }, code));
-    const replaced = deploymentIn(catalog, name)?.current;
-    const summary = { ...id, ...namesIn(code) };
-    const leftOut = impactOfLeftOut(code);
-    if (replaced === undefined) return { ...summary, current: version, impact: leftOut };
-    const impact = await this.work.impactOf(tenant as TenantId, {
-      catalog,
-      from: { name, version: replaced },
-      to: id,
-      packages: packagesOf({ ...id, access }, code),
-    });
-    return {
-      ...summary,
-      current: share === undefined ? version : replaced,
-      impact: [...leftOut, ...impact],
-    };
-  }
-
-  /** Only a dry run fails if the report does, because any other change has been made. */
-  async #impactOf(
-    tenant: string,
-    before: Catalog,
-    catalog: Catalog,
-    name: string,
-    isDryRun = false,
-  ): Promise<readonly DeploymentImpact[]> {
-    const [old, { current, ramp }] = [
-      deploymentIn(before, name),
-      existingDeployment(catalog, name),
-    ];
-    if (!old) return [];
-    const [was, is] = [old.ramp?.version ?? old.current, ramp?.version ?? current];
-    // A promotion gives the ramped version the work that the old current one still had.
-    const from = { name, version: was === is || ramp ? old.current : was };
-    if (from.version === is || (ramp && was === is)) return [];
-    const to = { name, version: is };
-    const reported = resultOf(async () => {
-      const packages = await this.lookup.load(tenant, catalog, to);
-      return this.work.impactOf(tenant as TenantId, { catalog, from, to, packages });
-    });
-    if (isDryRun) return valueIn(await reported);
-    const ended = await within(this.#parts.ports.timers, REPORT_MS, reported);
-    if (ended !== 'late' && ended.ok) return ended.value;
-    const reason = ended === 'late' ? `it took over ${REPORT_MS} ms` : ended.error.message;
-    const message = `The change has been made, but the check of its impact has not finished: ${reason}`;
-    return [{ kind: 'unchecked', name, severity: 'warning', count: 0, message }];
   }
 
   async #keepEarlierFields(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<void> {

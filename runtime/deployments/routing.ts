@@ -48,7 +48,10 @@ export interface ActorVersion {
   readonly shape: ActorShape;
   /** It has been withdrawn or yanked. */
   readonly isWithdrawn: boolean;
-  readonly hasReplicas: boolean;
+  /** It has been withdrawn, yanked or rolled back. */
+  readonly isAbandoned: boolean;
+  /** It is current or ramped, or a replica runs it. */
+  readonly hasClients: boolean;
 }
 
 /** What a turn needs from its code. */
@@ -58,7 +61,9 @@ export interface TurnNeeds {
   readonly caller?: ActorCaller | undefined;
   /** Undefined if the actor has stored no state. */
   readonly state?: StateOrigin | undefined;
-  /** The preferred version's schema has refused the input, which the caller's own version may accept. */
+  /** The `NAME@VERSION` that has sent a durable message. */
+  readonly sender?: string | undefined;
+  /** The preferred version's schema has refused the input, which the version that has sent it may accept. */
   readonly isInputRefused?: boolean;
   /** The state versions to which this state has failed to migrate, or to migrate back. */
   readonly unreachable?: readonly number[];
@@ -68,6 +73,8 @@ export interface TurnNeeds {
 export interface StateOrigin {
   readonly stateVersion: number | undefined;
   readonly writtenBy?: string | null;
+  /** The `writerId` of the code that has written it. */
+  readonly writerId?: string | undefined;
 }
 
 /** One conversion of a state to an earlier state version. */
@@ -86,6 +93,11 @@ export type TurnRoute<Version> =
        * version's migration brings the state back as it was.
        */
       readonly restoredBy?: Version;
+      /**
+       * Set if the state goes up only for this turn, beyond what the preferred version reads. That is allowed if these
+       * down migrations bring the state back as it was.
+       */
+      readonly undoneBy?: readonly DownMigration<Version>[];
     }
   /** A version has the handler, but none of those can read the state. */
   | { readonly kind: 'wait' }
@@ -125,9 +137,15 @@ export function routeTurn<Version extends ActorVersion>(
   for (const version of candidates) {
     const to = version.shape.stateVersion;
     if (unreachable.includes(to)) continue;
-    if (!state || canRead(version.shape, state, stored))
-      return { kind: 'execute', version, downMigrations: [] };
-    const downMigrations = to < from ? wayBack(stored, from, to) : undefined;
+    if (!state || canRead(version.shape, state, stored)) {
+      const readable = Math.max(from, preferred?.shape.stateVersion ?? to);
+      if (!state || to <= readable) return { kind: 'execute', version, downMigrations: [] };
+      // A ramped or withdrawn version must not take an actor away from the version that serves it.
+      const undoneBy = wayBack(stored, to, readable, version.shape.writerId);
+      if (undoneBy) return { kind: 'execute', version, downMigrations: [], undoneBy };
+      continue;
+    }
+    const downMigrations = to < from ? wayBack(stored, from, to, state.writerId) : undefined;
     if (!downMigrations) continue;
     // A down migration may drop data, which only a rollback accepts.
     if (preferred && to >= preferred.shape.stateVersion)
@@ -140,8 +158,9 @@ export function routeTurn<Version extends ActorVersion>(
 
 const versionOfCaller = <Version extends ActorVersion>(
   stored: readonly Version[],
-  { caller }: TurnNeeds,
-): Version | undefined => stored.find(({ id }) => caller?.kind === 'code' && id === caller.version);
+  { caller, sender }: TurnNeeds,
+): Version | undefined =>
+  stored.find(({ id }) => id === (caller?.kind === 'code' ? caller.version : sender));
 
 /** A method may have been removed so that it cannot be called. It stays available only to what was written for it. */
 function mayServeRemovedMethod(
@@ -149,8 +168,8 @@ function mayServeRemovedMethod(
   own: ActorVersion | undefined,
   { caller, handler, isInputRefused }: TurnNeeds,
 ): boolean {
-  if (caller === undefined) return true;
-  if (caller.kind === 'client') return version.hasReplicas && !version.isWithdrawn;
+  if (caller === undefined) return !isInputRefused || version === own;
+  if (caller.kind === 'client') return version.hasClients && !version.isWithdrawn;
   if (version === own) return true;
   return !version.isWithdrawn && !isInputRefused && (!own || handles(own.shape, handler));
 }
@@ -169,18 +188,54 @@ function canRead(shape: ActorShape, state: StateOrigin, stored: readonly ActorVe
   );
 }
 
-/** Returns the conversions from one state version down to another, or undefined if one is missing. */
+/**
+ * Returns the conversions from one state version down to another, or undefined if one is missing. The code that has
+ * written a state knows best how to undo its own migration.
+ */
 export function wayBack<Version extends ActorVersion>(
   stored: readonly Version[],
   from: number,
   to: number,
+  writerId?: string,
 ): readonly DownMigration<Version>[] | undefined {
   const steps: DownMigration<Version>[] = [];
   for (let at = from; at > to; at--) {
     const able = stored.filter(({ shape }) => shape.downMigrations.includes(at));
-    const by = able.find(({ isWithdrawn }) => !isWithdrawn) ?? able[0];
+    const by =
+      able.find(({ shape }) => writerId && shape.writerId === writerId) ??
+      able.find(({ isWithdrawn }) => !isWithdrawn) ??
+      able[0];
     if (!by) return undefined;
     steps.push({ by, to: at - 1 });
   }
   return steps;
+}
+
+/** A migration that a rollback has not undone, because its actor has had no turn since. */
+export interface AbandonedMigration<Version> {
+  readonly writer: Version;
+  /** The version that the writer had replaced. */
+  readonly base: Version;
+  /** Undefined if the writer has no way back. */
+  readonly downMigrations: readonly DownMigration<Version>[] | undefined;
+}
+
+/**
+ * A corrected version usually declares the same state version as the one that was rolled back, so the number does not
+ * show that a state still has the wrong migration's result.
+ */
+export function abandonedMigration<Version extends ActorVersion>(
+  preferred: Version,
+  stored: readonly Version[],
+  { stateVersion = 1, writerId }: StateOrigin,
+): AbandonedMigration<Version> | undefined {
+  const writers = stored.filter(({ shape }) => writerId && shape.writerId === writerId);
+  const writer = writers.at(-1);
+  if (!writer || !writers.every(({ isAbandoned }) => isAbandoned)) return undefined;
+  const base = stored.slice(stored.indexOf(writer)).find(({ isAbandoned }) => !isAbandoned);
+  if (!base || base.shape.stateVersion >= stateVersion) return undefined;
+  if (preferred.shape.stateVersion < stateVersion) return undefined;
+  const abandoned = stored.filter(({ isAbandoned }) => isAbandoned);
+  const downMigrations = wayBack(abandoned, stateVersion, base.shape.stateVersion, writerId);
+  return { writer, base, downMigrations };
 }

@@ -11,7 +11,7 @@ import type { ActorVersions } from './actor-versions.ts';
 
 /** Its methods reject if a partition does not answer. */
 export interface StoredActors {
-  readonly versions: Pick<ActorVersions, 'describe' | 'convert' | 'turns'>;
+  readonly versions: Pick<ActorVersions, 'describe' | 'conversions' | 'turns'>;
   readonly census: (tenant: TenantId, kind: string, handlers: readonly string[]) => Promise<Census>;
   readonly record: (
     tenant: TenantId,

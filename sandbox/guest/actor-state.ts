@@ -99,7 +99,10 @@ const inspect = async (actor, isOneFile, input) => {
   if (cause.kind === 'describe') return { ...nothing, reply: await shapeOf(actor, isOneFile, key) };
   let state = input.state;
   const before = fieldsIn(state);
-  if (cause.to > (stateVersion ?? 1)) state = await stateOf(actor, input, stateVersionOf(actor));
+  if (cause.to > (stateVersion ?? 1)) {
+    state = await stateOf(actor, input, stateVersionOf(actor));
+    return { ...nothing, state, fields: isOneFile && input.knownFields ? await addNewFields(actor, state, input) : undefined };
+  }
   for (let from = stateVersion ?? 1; from > cause.to; from--) state = await migrated(state, own(actor.downMigrations, from), 'down migration', from - 1);
   /* A field that the conversion has dropped gets its default again when a version that has it returns. */
   const after = fieldsIn(state);

@@ -68,7 +68,7 @@ test('a rollback migrates actors back, and an old call waits for it only if that
   expect(JSON.stringify(await run.status())).toContain('no stored version has the method add');
   expect(await ada.read()).toEqual(['v2', { items: ['TEA', 'Milk'] }]);
   const back = await acme.deployments.rollBack('main', first.version);
-  expect([back.current, back.impact]).toEqual([first.version, []]);
+  expect([back.current, summaryOf(back)]).toEqual([first.version, ['warning migration cart 1']]);
   expect(await run.result()).toBe(3);
   expect(await ada.read()).toEqual(['v1', { names: ['tea', 'milk', 'paid'] }]);
 });

@@ -254,3 +254,45 @@ test('a ramp or a withdrawal waits for the end of an upgrade, and a rollback doe
     expect((await operate('v1', request)).error.message).toContain('skein upgrade finalize');
   expect(valueIn(await operate('v1')).current).toBe('v1');
 });
+
+test('a withdrawal does not bring back a version that was rolled back', async () => {
+  const { deploy, operate, current } = cluster();
+  await deploy('good', 'broken');
+  valueIn(await operate('good'));
+  await deploy('third', 'fourth');
+  for (const version of ['fourth', 'third']) valueIn(await operate(version, { withdraws: true }));
+  expect(await current()).toBe('good');
+});
+
+test('a canary that another one replaces is withdrawn, and a repeated deploy does not revive it', async () => {
+  const { facts, deploy, operate, current, after } = cluster();
+  await deploy('v1');
+  facts.replicas = ['v1', 'v2', 'v3'];
+  for (const code of ['v2', 'v3'])
+    valueIn(await operate(code, { code, share: 0.1, keepsCurrent: false }));
+  valueIn(await operate('v3', { withdraws: true }));
+  await after(ABSENCE_MS);
+  expect((await operate('v2', { code: 'v2' })).error.message).toContain('it has been withdrawn');
+  expect(await current()).toBe('v1');
+});
+
+test('a ramp outlasts a repeated deploy and a withdrawal of the current version', async () => {
+  const { node, deploy, operate } = cluster();
+  await deploy('v1', 'v2');
+  valueIn(await operate('v3', { code: 'v3', share: 0.1 }));
+  valueIn(await operate('v2', { code: 'v2' }));
+  valueIn(await operate('v2', { withdraws: true }));
+  expect(valueIn(await node.list(tenant))).toMatchObject([
+    { current: 'v1', ramp: { version: 'v3', share: 0.1 } },
+  ]);
+});
+
+test('a replica that asks for a share of a stored version gets it, unless that is older', async () => {
+  const { node, deploy, operate } = cluster();
+  await deploy('v1', 'v2', 'v3', 'v2');
+  const rampAfter = async (version: string) => {
+    valueIn(await operate(version, { share: 0.1, keepsCurrent: false, access: 'connected' }));
+    return valueIn(await node.list(tenant))[0].ramp?.version;
+  };
+  expect([await rampAfter('v1'), await rampAfter('v3')]).toEqual([undefined, 'v3']);
+});

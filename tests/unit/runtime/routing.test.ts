@@ -1,15 +1,16 @@
 /** Which version serves a turn, and which versions must therefore be kept. */
 import { expect, test } from 'vitest';
 import { versionsNeededBy } from '../../../runtime/deployments/impact.ts';
-import { routeTurn } from '../../../runtime/deployments/routing.ts';
+import { abandonedMigration, routeTurn } from '../../../runtime/deployments/routing.ts';
 
 const version = (id: string, shape = {}, facts = {}) => ({
   id,
   isWithdrawn: false,
-  hasReplicas: false,
+  hasClients: false,
   ...facts,
   shape: {
     isOneFile: true,
+    writerId: id,
     stateVersion: 1,
     packageVersion: '1.0.0',
     migrations: [2, 3],
@@ -43,8 +44,8 @@ test('a removed method is served only to what was written for it', () => {
   ];
   const all = (stored) => callers.map((caller) => served(stored, { caller }, 'reset'));
   expect(all(versions())).toEqual(['b', 'refuse', 'a', 'refuse', 'b']);
-  expect(all(versions({ hasReplicas: true }))).toEqual(['b', 'b', 'a', 'refuse', 'b']);
-  expect(all(versions({ hasReplicas: true, isWithdrawn: true }))).toEqual([
+  expect(all(versions({ hasClients: true }))).toEqual(['b', 'b', 'a', 'refuse', 'b']);
+  expect(all(versions({ hasClients: true, isWithdrawn: true }))).toEqual([
     'a',
     'refuse',
     'a',
@@ -110,7 +111,15 @@ test('a version is needed for its reminders, its messages and its states, and ot
   ];
   const needed = (group) => {
     const census = [
-      { stateVersion: 1, actors: 1, sample: [], reminders: [], messages: [], ...group },
+      {
+        stateVersion: 1,
+        actors: 1,
+        sample: [],
+        writers: [],
+        reminders: [],
+        messages: [],
+        ...group,
+      },
     ];
     return versionsNeededBy({ kind: 'cart', target: stored[0], stored, census });
   };
@@ -125,4 +134,43 @@ test('a version is needed for its reminders, its messages and its states, and ot
       ],
     }),
   ).toEqual(['ringing', 'messaged']);
+});
+
+test('a version that is not preferred migrates an actor only if there is a way back', () => {
+  const ahead = { stateVersion: 2, methods: ['put'] };
+  const needs = { state: { stateVersion: 1 }, caller: { kind: 'code', version: 'b' } };
+  expect(served([version('a'), version('b', ahead)], needs, 'put')).toBe('wait');
+  const reversible = version('b', { ...ahead, downMigrations: [2] });
+  expect(
+    routeTurn(version('a'), [reversible], { handler: { kind: 'method', name: 'put' }, ...needs }),
+  ).toMatchObject({ version: reversible, undoneBy: [{ by: reversible, to: 1 }] });
+});
+
+test('the migration of an abandoned version is undone by its own code, and both are kept for that', () => {
+  const second = { stateVersion: 2, downMigrations: [2] };
+  const [fixed, wrong, base] = [
+    version('fixed', second),
+    version('wrong', second, { isAbandoned: true }),
+    version('base'),
+  ];
+  const state = { stateVersion: 2, writerId: 'wrong' };
+  expect(abandonedMigration(fixed, [fixed, wrong, base], state).downMigrations).toEqual([
+    { by: wrong, to: 1 },
+  ]);
+  expect(abandonedMigration(fixed, [fixed, wrong, version('good', second)], state)).toBeUndefined();
+  expect(abandonedMigration(fixed, [fixed, version('wrong', second), base], state)).toBeUndefined();
+  const census = [{ stateVersion: 2, writers: [['wrong', 1]], reminders: [], messages: [] }];
+  expect(
+    new Set(versionsNeededBy({ target: fixed, stored: [fixed, wrong, base], census })),
+  ).toEqual(new Set(['wrong', 'base']));
+});
+
+test('the down migration that an unfinished run needs is kept', () => {
+  const stored = [
+    version('current', { stateVersion: 2 }),
+    version('between', { stateVersion: 2, downMigrations: [2] }),
+    version('caller', { methods: ['add'] }),
+  ];
+  const facts = { target: stored[0], stored, census: [] };
+  expect([versionsNeededBy(facts), versionsNeededBy(facts, ['caller'])]).toEqual([[], ['between']]);
 });

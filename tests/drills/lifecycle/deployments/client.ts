@@ -124,7 +124,10 @@ export class Client {
     const upload = await this.#parts.code.uploadOf(version);
     this.#hashes.set(version.number, upload.version);
     if (!change.dryRun) this.#parts.history.versions.set(version.number, version);
-    valueIn(await this.#change(version.number, { ...upload, ...change }));
+    const wasWithdrawn = this.#parts.history.routing?.withdrawn.includes(version.number);
+    const result = await this.#change(version.number, { ...upload, ...change });
+    if (!result.ok && wasWithdrawn && result.error.code === 'DEPLOYMENT_REFUSED') return;
+    valueIn(result);
     if (hasReplicas) this.replicas = `${DEPLOYMENT}@${upload.version}`;
   }
 
@@ -191,19 +194,21 @@ export class Client {
 function routingAfter(
   before: Routing | undefined,
   number: number,
-  { share, withdraws }: Change,
+  { share, withdraws, code }: Change & Partial<DeployRequest>,
   answered: number,
 ): Routing {
-  const withdrawn = before?.withdrawn.filter((each) => each !== number) ?? [];
-  if (!withdraws)
-    return share === undefined
-      ? { current: number, withdrawn }
-      : { current: before.current, ramped: number, withdrawn };
-  withdrawn.push(number);
-  if (before.current === number) return { current: answered, withdrawn };
-  return {
-    current: before.current,
-    ramped: before.ramped === number ? undefined : before.ramped,
-    withdrawn,
-  };
+  if (!before) return { current: number, withdrawn: [] };
+  const { current, ramped } = before;
+  const others = before.withdrawn.filter((each) => each !== number);
+  if (withdraws)
+    return {
+      current: current === number ? answered : current,
+      ramped: ramped === number ? undefined : ramped,
+      withdrawn: [...others, number],
+    };
+  if (code && current === number) return before;
+  const withdrawn = ramped && ramped !== number ? [...others, ramped] : others;
+  return share === undefined
+    ? { current: number, withdrawn }
+    : { current, ramped: number, withdrawn };
 }

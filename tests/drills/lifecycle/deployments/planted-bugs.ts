@@ -70,7 +70,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
   },
   rollbacksFollowTheReplicas: {
     rule: 'operationsTakeEffect',
-    seed: 1,
+    seed: 3,
     inNode: changingRequests(
       ({ code, share, withdraws }) => !code && !share && !withdraws && { keepsCurrent: false },
     ),

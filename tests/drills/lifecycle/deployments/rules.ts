@@ -34,6 +34,13 @@ function ableVersions(history: History, work: Work, stored: readonly number[]): 
   );
 }
 
+/** Whether an actor that has migrated from one version to another cannot return. */
+function isOneWay({ versions }: History, from: number, to: number): boolean {
+  const { stateVersion, waysBack } = versions.get(to);
+  const steps = Array.from({ length: stateVersion }, (_, at) => at + 1);
+  return steps.slice(versions.get(from).stateVersion).some((each) => !waysBack.includes(each));
+}
+
 export function* acceptedWorkFinishesOnce(history: History): Generator<string> {
   for (const work of history.work) {
     const { length } = history.entriesOf(work).filter(({ id }) => id === work.id);
@@ -53,16 +60,20 @@ export function* workWaitsOnlyForMissingCode(history: History): Generator<string
   // Any version that has the handler may execute it, and then calls a method of its own.
   const mayWaitForNote = ({ asks: key }: Work): boolean =>
     key !== undefined &&
-    versions.keys().some((each) => history.mayBeUnreadable({ kind: 'note', key }, each));
-  const { current, withdrawn, stored } = history.listings.findLast(
+    versions
+      .keys()
+      .some((each) => history.mayBeUnreadable({ kind: 'note', key }, each) || wouldStrand(each));
+  const { current, ramped, withdrawn, stored } = history.listings.findLast(
     ({ atMs }) => atMs <= finalDeployAtMs,
   );
+  const wouldStrand = (number: number): boolean =>
+    servingIn({ current, ramped, withdrawn }).some((each) => isOneWay(history, each, number));
   for (const work of history.work) {
     if (finishOf(history, work) < finalDeployAtMs || mayWaitForNote(work)) continue;
     const able = ableVersions(history, work, [
       work.by,
       ...stored.filter((each) => !withdrawn.includes(each)),
-    ]);
+    ]).filter((each) => !wouldStrand(each));
     if (able.length > 0)
       yield `${describe(work)} did not finish, although version ${able[0]} can handle it`;
   }
