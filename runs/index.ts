@@ -154,15 +154,27 @@ export { ambiguityOf, timesWarning } from './triggers/cron.ts';
 export type { Schedule, Schedules, ScheduleView } from './triggers/cron-schedules.ts';
 export { checkSchedule, readSchedules, ScheduledRuns } from './triggers/cron-schedules.ts';
 export type { RepeatRule } from './triggers/delivery-log.ts';
-export { EVENTS_KIND, eventsActor, startSubscribers } from './triggers/events-actor.ts';
+export {
+  type AcceptedEvent,
+  EVENTS_KIND,
+  eventsActor,
+  startSubscribers,
+} from './triggers/events-actor.ts';
 export { lastRunView } from './triggers/occurrences.ts';
 export { packPayload } from './triggers/packed-payload.ts';
 export { schedulesActor } from './triggers/schedules-actor.ts';
 export { type LoadedSchedule, refuseSchedule } from './triggers/tenant-schedule.ts';
-export { refuseLabels, START_MS, type TriggerParts } from './triggers/triggered-start.ts';
+export {
+  type EventDelivery,
+  refuseLabels,
+  START_MS,
+  type Subscriber,
+  type TriggerParts,
+} from './triggers/triggered-start.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
 export { FIRST_LABEL } from './workflow/definition.ts';
 export { DeployedTools } from './workflow/deployed-tools.ts';
 export { finalOutcome } from './workflow/follow-continuations.ts';
+export { type IntendedRun, refusesInput } from './workflow/input-check.ts';
 export { isUnanswered, UPDATE_TIMEOUT_MS_MAX } from './workflow/updates.ts';

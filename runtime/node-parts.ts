@@ -238,7 +238,9 @@ export class NodeParts {
       stopping: this.stopping.signal,
       tenants: this.tenants,
       replicas: () => this.connected.versions(),
-      usesOf: (tenant) => this.triggers.usesOf(tenant),
+      deliveriesOf: (tenant) => this.triggers.events.waitingDeliveries(tenant),
+      schedulesOf: (tenant) => this.triggers.schedules.starts(tenant),
+      sandbox: () => this.workflows.sandbox,
       searchRuns: (filter) => node.query({ kind: 'runs', ...filter }),
       outcomes: {
         runTotals: (query) => node.query({ kind: 'run-statistics', ...query }),

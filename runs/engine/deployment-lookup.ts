@@ -21,6 +21,8 @@ export interface StartRouting {
   readonly key?: string | undefined;
   /** An event or an actor has been promised the run, so an earlier version may start it. */
   readonly isAccepted?: boolean;
+  /** A named version has been chosen for an event, so no other may start the run. */
+  readonly isRouted?: boolean;
 }
 
 /** Its methods fail with SKILL_NOT_FOUND, with DEPLOYMENT_NOT_FOUND, or as the store does. */

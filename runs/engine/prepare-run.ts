@@ -175,7 +175,8 @@ export async function prepare(
   const deployment = named === undefined ? undefined : parseDeployment(named);
   // All subscribers of an event, and all runs with one business key, get the same version of a ramp.
   const eventId = request.labels?.[EVENT_ID_LABEL];
-  const routing = { key: eventId ?? request.key ?? runId, isAccepted: eventId !== undefined };
+  const isEvent = eventId !== undefined;
+  const routing = { key: eventId ?? request.key ?? runId, isAccepted: isEvent, isRouted: isEvent };
   const isBareName = target.kind === 'skill' && grants === undefined;
   const skills = await findSkills(plan, folder, {
     ...parts,

@@ -36,7 +36,12 @@ type EventId = Pick<NewEvent, 'name' | 'id'>;
 /** How the start of one subscriber has ended. */
 type Attempt = { readonly workflow: string; readonly error: StartError | null };
 
-interface WaitingEvent extends Omit<NewEvent, 'payload'> {
+export interface AcceptedEvent extends NewEvent {
+  /** The `NAME@VERSION` that had each subscriber when the event was accepted. Release 454d930a does not set it. */
+  readonly acceptedBy?: readonly (readonly [workflow: string, deployment: string])[];
+}
+
+interface WaitingEvent extends Omit<AcceptedEvent, 'payload'> {
   readonly acceptedAtMs: number;
   readonly dueAtMs: number;
   readonly bytes: number;
@@ -51,7 +56,7 @@ interface WaitingEvent extends Omit<NewEvent, 'payload'> {
 export interface Delivery {
   readonly webhook: string;
   /** It has no payload if that is `packed`. */
-  readonly event: NewEvent;
+  readonly event: AcceptedEvent;
   readonly packed?: PackedPayload | undefined;
   readonly repeat?: RepeatRule | undefined;
   readonly workflows: readonly string[];
@@ -95,6 +100,9 @@ function labelsOf({ name, id, labels = {} }: NewEvent): Readonly<Record<string, 
   return { ...own, [EVENT_LABEL]: name, [EVENT_ID_LABEL]: id };
 }
 
+const versionOf = ({ acceptedBy }: AcceptedEvent, workflow: string): string | undefined =>
+  acceptedBy?.find(([name]) => name === workflow)?.[1];
+
 const partKeys = (key: string, count = 0): readonly string[] =>
   Array.from({ length: count }, (_, at) => `${key}/${at}`);
 
@@ -104,7 +112,7 @@ const isRefused = (attempts: readonly Attempt[]): boolean =>
 /** Tries once to start the runs of an event. */
 export function startSubscribers(
   tenant: TenantId,
-  event: NewEvent & Partial<Pick<WaitingEvent, 'acceptedAtMs'>>,
+  event: AcceptedEvent & Partial<Pick<WaitingEvent, 'acceptedAtMs'>>,
   workflows: readonly string[],
   parts: TriggerParts,
   waitMs?: number,
@@ -114,10 +122,14 @@ export function startSubscribers(
   return Promise.all(
     workflows.map(async (workflow) => {
       const runId = runIdOf(tenant, event, workflow);
+      const deployment = versionOf(event, workflow);
+      const delivery = { workflow, deployment, event: event.name, key: event.id, input, labels };
+      // A successor of the subscriber gets the same run ID, which the publisher has received.
+      const route = () => parts.routeEvent?.(tenant, delivery);
       return {
         workflow,
         error: await startOnce(
-          { runId, tenant, workflow, input, labels, causedAtMs: event.acceptedAtMs },
+          { runId, tenant, workflow, input, labels, causedAtMs: event.acceptedAtMs, route },
           parts,
           waitMs,
         ),
@@ -145,7 +157,7 @@ class Events {
    * event is doing that.
    */
   accept(
-    event: NewEvent,
+    event: AcceptedEvent,
     workflows: readonly string[],
     { admitBytes }: TriggerParts,
     packed?: PackedPayload,
@@ -231,7 +243,8 @@ class Events {
 
   waiting(page: PageRequest) {
     const { entries, next } = this.#table.page(page);
-    return { events: entries.map(([, event]) => this.#viewOf(event, event)), next };
+    const events = entries.map(([, event]) => this.#viewOf(event, event));
+    return { events, acceptedBy: entries.map(([, event]) => event.acceptedBy ?? []), next };
   }
 
   /** Withdraws the waiting runs of one page that an erasure selects. Their events still count as published. */
@@ -259,34 +272,13 @@ class Events {
       const event = { ...stored, payload: this.#payloadOf(key, stored) };
       const workflows = stored.waiting.map(({ workflow }) => workflow);
       const ended = await startSubscribers(this.#tenant, event, workflows, parts, RETRY_WAIT_MS);
-      this.#record(...(await this.#withSuccessors(stored, ended, parts)));
+      this.#record(stored, ended);
       return ended;
     });
     const wasRefused = isRefused((await Promise.all(attempts)).flat());
     this.#table.pace(wasRefused);
     this.#state.isBehind = wasRefused || (this.#state.isBehind === true && this.#table.hasDue);
     this.#table.remind();
-  }
-
-  /** Hands the event from each subscriber that has been withdrawn to those that have taken its place. */
-  async #withSuccessors(
-    event: WaitingEvent,
-    attempts: readonly Attempt[],
-    { successorsOf }: TriggerParts,
-  ): Promise<readonly [WaitingEvent, readonly Attempt[]]> {
-    let [workflows, open] = [event.workflows, attempts];
-    for (const { workflow, error } of attempts) {
-      if (error?.code !== 'SKILL_NOT_FOUND') continue;
-      const successors = await successorsOf?.(this.#tenant, workflow, event.name);
-      if (!successors?.ok || successors.value.length === 0) continue;
-      const added = successors.value.filter((each) => !workflows.includes(each));
-      workflows = [...workflows.filter((each) => each !== workflow), ...added];
-      open = [
-        ...open.filter((each) => each.workflow !== workflow),
-        ...added.map((each) => ({ workflow: each, error })),
-      ];
-    }
-    return [{ ...event, workflows, waiting: open }, open];
   }
 
   #isKnown(event: EventId): boolean {
@@ -369,7 +361,7 @@ export const eventsActor = (parts: TriggerParts) =>
     pipelined: true,
     initial: (): EventsState => emptyTable(),
     receive: {
-      accept: (state, sent: { event: NewEvent; workflows: readonly string[] }, ctx) =>
+      accept: (state, sent: { event: AcceptedEvent; workflows: readonly string[] }, ctx) =>
         new Events(state, ctx).accept(sent.event, sent.workflows, parts),
       deliver: (state, delivery: Delivery, ctx) => new Events(state, ctx).deliver(delivery, parts),
       logDelivery: (_, sent: { webhook: string; delivery: Omit<WebhookDelivery, 'at'> }, ctx) =>

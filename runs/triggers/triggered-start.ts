@@ -9,6 +9,7 @@ import {
   type RunId,
   type SkeinError,
   skeinError,
+  success,
   type TenantId,
   type Timers,
   within,
@@ -17,6 +18,22 @@ import { refuseReservedLabels } from '../../contracts/schemas.ts';
 import { runIdForKey } from '../engine/idempotent-start.ts';
 import { beginRun, type RunStarter } from './occurrences.ts';
 
+/** A workflow that an event starts. */
+export interface Subscriber {
+  readonly workflow: string;
+  /** The `NAME@VERSION` of its code. */
+  readonly deployment?: string | undefined;
+}
+
+/** An event, with a subscriber for which it has been accepted. */
+export interface EventDelivery extends Subscriber {
+  readonly event: string;
+  /** The ID of the event. */
+  readonly key: string | undefined;
+  readonly input: Json | undefined;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
 /** What the triggers of tenants need from their node. */
 export interface TriggerParts {
   readonly node: RunStarter;
@@ -24,12 +41,8 @@ export interface TriggerParts {
   readonly limitsOf: (tenant: TenantId) => ResourceLimits;
   /** Fails while a tenant is suspended or being deleted. */
   readonly refusal: (tenant: TenantId) => Failure | undefined;
-  /** Returns the subscribers of an event that take the place of a workflow which only withdrawn versions have. */
-  readonly successorsOf?: (
-    tenant: TenantId,
-    workflow: string,
-    event: string,
-  ) => Promise<Result<readonly string[]>>;
+  /** Chooses the code for one run of an accepted event. */
+  readonly routeEvent?: (tenant: TenantId, delivery: EventDelivery) => Promise<Result<Subscriber>>;
   /** Counts new data against the tenant's storage quota. Fails with QUOTA_EXCEEDED. */
   readonly admitBytes: (tenant: TenantId, bytes: number) => Result<void>;
 }
@@ -42,6 +55,8 @@ interface TriggeredRun {
   readonly labels: Readonly<Record<string, string>>;
   /** Set if the caller retries. It tells this cause from an equal one of a deleted tenant with the same name. */
   readonly causedAtMs: number | undefined;
+  /** Chooses the code at each attempt. By default, it is the serving version of `workflow`. */
+  readonly route?: () => Promise<Result<Subscriber>> | undefined;
 }
 
 /** The stored form of a failed start. */
@@ -81,16 +96,21 @@ const LATE_ATTEMPTS_MAX = 100_000;
 
 /** Returns null once the run exists, or why it may not. */
 export async function startOnce(
-  { runId, tenant, workflow, input, labels, causedAtMs }: TriggeredRun,
+  { runId, tenant, workflow, input, labels, causedAtMs, route }: TriggeredRun,
   { node, timers, limitsOf, refusal }: TriggerParts,
   waitMs: number = START_MS,
 ): Promise<StartError | null> {
   const exists = async (): Promise<boolean> => (await node.query({ kind: 'run', run: runId })).ok;
+  const begin = async (): Attempt => {
+    const routing = route?.();
+    const routed = routing ? await routing : success<Subscriber>({ workflow });
+    if (!routed.ok) return routed.error;
+    const { workflow: skill, deployment } = routed.value;
+    const target = { kind: 'skill', skill, ...(deployment && { deployment }) } as const;
+    return beginRun({ target, runId, tenant, input, labels, profile: limitsOf(tenant) }, node);
+  };
   const attempt = async (): Attempt => {
-    const target = { kind: 'skill', skill: workflow } as const;
-    const error =
-      refusal(tenant)?.error ??
-      (await beginRun({ target, runId, tenant, input, labels, profile: limitsOf(tenant) }, node));
+    const error = refusal(tenant)?.error ?? (await begin());
     if (!error) return undefined;
     // A repeat can be refused for any reason before its ID is found to be in use.
     if (await exists()) return undefined;

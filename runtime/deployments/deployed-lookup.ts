@@ -15,7 +15,7 @@ import {
   success,
   valueIn,
 } from '../../contracts/index.ts';
-import type { DeploymentLookup } from '../../runs/index.ts';
+import type { DeploymentLookup, IntendedRun } from '../../runs/index.ts';
 import {
   type DefinedNames,
   type DeployedCode,
@@ -27,7 +27,6 @@ import type { ActorSource, StoredActorCode } from './actor-source.ts';
 import {
   allNames,
   type Catalog,
-  type DeploymentRecord,
   deploymentIn,
   isAbandoned,
   notDeployed,
@@ -37,7 +36,7 @@ import {
   versionIn,
 } from './catalog.ts';
 import type { DeployedKinds, DeploymentStore } from './deployment-store.ts';
-import { versionForKey, versionsForStart } from './routing.ts';
+import { versionsForStart } from './start-routing.ts';
 
 /** A node relies on its copy of a catalog for this long, unless the copy lacks what it looks for. */
 export const CATALOG_VALID_MS = 500;
@@ -56,6 +55,8 @@ export interface LookupParts {
   readonly ports: Pick<Ports, 'clock' | 'timers'>;
   /** Returns the `NAME@VERSION` that each of a tenant's replicas runs. */
   readonly running: (tenant: string) => readonly string[];
+  /** Asks a workflow's schema. Without it, every input counts as accepted. */
+  readonly refusesInput?: ((run: IntendedRun) => Promise<Result<boolean>>) | undefined;
 }
 
 export class DeployedLookup implements DeploymentLookup {
@@ -164,38 +165,25 @@ export class DeployedLookup implements DeploymentLookup {
     });
   }
 
-  /** Returns the manifests of a tenant's current workflows, or of those that serve the event with the ID `key`. */
-  workflows(tenant: string, key?: string): Promise<Result<readonly SkillManifest[]>> {
+  /** Returns the manifests of a tenant's current workflows. */
+  workflows(tenant: string): Promise<Result<readonly SkillManifest[]>> {
     return resultOf(async () => {
       const catalog = await this.refresh(tenant);
       const all: SkillManifest[] = [];
-      for (const each of catalog.deployments)
-        all.push(...(await this.#workflowsIn(tenant, catalog, each, versionForKey(each, key))));
+      for (const { name, current: version } of catalog.deployments)
+        all.push(...workflowsIn(await this.load(tenant, catalog, { name, version })));
       return all;
     });
   }
 
-  /** Returns the subscribers of an event that take the place of one which only withdrawn versions have. */
-  successorsOf(
-    tenant: string,
-    workflow: string,
-    event: string,
-  ): Promise<Result<readonly string[]>> {
-    return resultOf(async () => {
-      const catalog = await this.#catalogWith(tenant, () => true);
-      for (const deployment of catalog.deployments) {
-        const subscribersIn = async (version: string): Promise<readonly string[]> =>
-          subscribersOf(await this.#workflowsIn(tenant, catalog, deployment, version), event);
-        for (const { version, isWithdrawn } of deployment.versions) {
-          const replaced = isWithdrawn ? await subscribersIn(version) : [];
-          if (!replaced.includes(workflow)) continue;
-          return (await subscribersIn(deployment.current)).filter(
-            (each) => !replaced.includes(each),
-          );
-        }
-      }
-      return [];
-    });
+  /** Returns whether a workflow's schema refuses an input. Fails if the sandbox is unavailable. */
+  async refusesInput(run: IntendedRun): Promise<Result<boolean>> {
+    return this.#parts.refusesInput?.(run) ?? success(false);
+  }
+
+  /** Returns a tenant's catalog, which may be `CATALOG_VALID_MS` old. Rejects as the store does. */
+  known(tenant: string): Promise<Catalog> {
+    return this.#catalogWith(tenant, () => true);
   }
 
   /** Returns the actor kinds that only other tenants have deployed. */
@@ -258,15 +246,6 @@ export class DeployedLookup implements DeploymentLookup {
     const [deployment, upload] = [deploymentIn(catalog, id.name), versionIn(catalog, id)];
     if (deployment?.current === id.version) return allNames(deployment.defines).includes(name);
     return upload !== undefined && allNames(await this.namesOf(tenant, upload)).includes(name);
-  }
-
-  async #workflowsIn(
-    tenant: string,
-    catalog: Catalog,
-    { name }: DeploymentRecord,
-    version: string,
-  ): Promise<readonly SkillManifest[]> {
-    return workflowsIn(await this.load(tenant, catalog, { name, version }));
   }
 
   async #catalogWith(tenant: string, has: (catalog: Catalog) => unknown): Promise<Catalog> {

@@ -12,11 +12,26 @@ import {
   type TurnNeeds,
   wayBack,
 } from './routing.ts';
+import type { EventRoute, EventVersion } from './start-routing.ts';
 
-/** The work of a tenant that names a workflow, by that name. */
+/** The runs that events of one name wait to start for one subscriber. */
+export interface WaitingDelivery {
+  readonly workflow: string;
+  readonly event: string;
+  /** The `NAME@VERSION` that has accepted the events, if they record it. */
+  readonly deployment: string | undefined;
+  readonly count: number;
+}
+
+export interface RoutedDelivery extends WaitingDelivery {
+  readonly route: EventRoute<EventVersion> | undefined;
+}
+
+/** The work of a tenant that names workflows. */
 export interface WorkflowUses {
-  readonly waitingEvents: ReadonlyMap<string, number>;
-  readonly schedules: ReadonlyMap<string, number>;
+  readonly deliveries: readonly RoutedDelivery[];
+  /** The schedules of each workflow. */
+  readonly schedules: ReadonlyMap<string, readonly unknown[]>;
 }
 
 /** What is known about one actor kind. */
@@ -48,6 +63,14 @@ export const impactOfLeftOut = (code: DeployedCode | undefined): readonly Deploy
     return impactOf(kind, name)('warning', 0, message);
   });
 
+function fateOfEvents({ workflow, route }: RoutedDelivery): string {
+  if (!route) return 'wait for a version that has it';
+  const { version, fallback } = route;
+  const own = `run on ${version.isWithdrawn ? 'the withdrawn version ' : ''}${version.id}`;
+  const first = route.workflow === workflow ? own : `start its replacement ${route.workflow}`;
+  return fallback ? `${first}, or run on ${fallback.id} if the schema refuses the payload` : first;
+}
+
 export function impactOnWorkflows(
   before: readonly SkillManifest[],
   after: readonly SkillManifest[],
@@ -56,16 +79,14 @@ export function impactOnWorkflows(
   const found: DeploymentImpact[] = [];
   for (const { name } of before.filter((each) => !after.some(({ name }) => name === each.name))) {
     const impact = impactOf('workflow', name);
-    const [events = 0, schedules = 0] = [uses.waitingEvents.get(name), uses.schedules.get(name)];
+    const schedules = uses.schedules.get(name)?.length ?? 0;
     const removed = `The workflow ${name} is removed.`;
-    if (events > 0)
-      found.push(
-        impact(
-          'warning',
-          events,
-          `${removed} Another version takes its ${counted(events, 'waiting event')}.`,
-        ),
-      );
+    const waiting = uses.deliveries.filter(({ workflow }) => workflow === name);
+    for (const [fate, all] of Map.groupBy(waiting, fateOfEvents)) {
+      const count = all.reduce((sum, each) => sum + each.count, 0);
+      const message = `${removed} Its ${counted(count, 'waiting event')} will ${fate}.`;
+      found.push(impact(all[0]?.route ? 'warning' : 'error', count, message));
+    }
     if (schedules > 0)
       found.push(
         impact(

@@ -11,26 +11,25 @@ import type { RunFilter } from '../../runs/index.ts';
 import type { DeployedPackages } from '../../skills/index.ts';
 import type { StoredActorCode } from './actor-source.ts';
 import { type Catalog, type DeploymentRecord, ownerOf } from './catalog.ts';
-import { type DeployedLookup, workflowsIn } from './deployed-lookup.ts';
+import { workflowsIn } from './deployed-lookup.ts';
 import type { DeploymentStore } from './deployment-store.ts';
+import { EventRoutes } from './event-routes.ts';
 import {
   impactOfRamp,
   impactOnActors,
-  impactOnWorkflows,
   type KindFacts,
   needsCensus,
   versionsNeededBy,
-  type WorkflowUses,
 } from './impact.ts';
 import { tryMigrations } from './sampled-migrations.ts';
+import { routeEvent } from './start-routing.ts';
 import type { DescribedVersion } from './state-conversions.ts';
 import type { StoredActors } from './stored-actors.ts';
+import { impactOnTriggers, type WorkflowWorkParts } from './workflow-work.ts';
 
-export interface LiveWorkParts {
+export interface LiveWorkParts extends WorkflowWorkParts {
   readonly store: DeploymentStore;
-  readonly lookup: DeployedLookup;
   readonly actors: () => StoredActors;
-  readonly usesOf: (tenant: TenantId) => Promise<WorkflowUses>;
   /** Finds up to `limit` runs of a `NAME@VERSION`, by default one. It fails unless all nodes answer. */
   readonly search: (
     tenant: string,
@@ -64,15 +63,10 @@ export class LiveWork {
   }
 
   async impactOf(tenant: TenantId, change: Change): Promise<readonly DeploymentImpact[]> {
-    const { lookup, usesOf } = this.#parts;
+    const { lookup } = this.#parts;
     const { catalog, from, packages } = change;
     const replaced: DeployedPackages = from ? await lookup.load(tenant, catalog, from) : new Map();
-    const [before, after] = [workflowsIn(replaced), workflowsIn(packages)];
-    const removesWorkflow = before.some(({ name }) => !packages.has(name));
-    const uses = removesWorkflow
-      ? await usesOf(tenant)
-      : { waitingEvents: new Map(), schedules: new Map() };
-    const found = [...impactOnWorkflows(before, after, uses)];
+    const found = [...(await impactOnTriggers(tenant, change, replaced, this.#parts))];
     for (const kind of new Set([...kindsIn(replaced), ...kindsIn(packages)]))
       found.push(...(await this.#impactOnKind(tenant, kind, change, !replaced.has(kind))));
     return found;
@@ -82,22 +76,20 @@ export class LiveWork {
   async neededVersions(
     tenant: TenantId,
     catalog: Catalog,
-    { name, versions }: DeploymentRecord,
+    { versions }: DeploymentRecord,
   ): Promise<ReadonlySet<string>> {
-    const { lookup, usesOf } = this.#parts;
+    const { lookup, deliveriesOf } = this.#parts;
     const needed = new Set<string>();
-    const [kinds, workflows] = [new Set<string>(), new Set<string>()];
-    let uses: WorkflowUses | undefined;
-    for (const record of versions) {
-      const names = await lookup.namesOf(tenant, record);
-      for (const kind of names.actors) kinds.add(kind);
-      for (const workflow of record.isWithdrawn ? [] : names.workflows) {
-        if (workflows.has(workflow) || ownerOf(catalog, workflow)) continue;
-        workflows.add(workflow);
-        uses ??= await usesOf(tenant);
-        if (uses.waitingEvents.has(workflow))
-          needed.add(formatDeployment({ name, version: record.version }));
-      }
+    const kinds = new Set<string>();
+    for (const record of versions)
+      for (const kind of (await lookup.namesOf(tenant, record)).actors) kinds.add(kind);
+    for (const each of await deliveriesOf(tenant)) {
+      const able = await new EventRoutes(lookup).versionsFor(tenant, catalog, {
+        ...each,
+        key: undefined,
+      });
+      const { version, fallback } = routeEvent(each.workflow, each.deployment, able) ?? {};
+      for (const { id } of [version ?? [], fallback ?? []].flat()) needed.add(id);
     }
     for (const kind of kinds) {
       const owner = ownerOf(catalog, kind);

@@ -33,7 +33,8 @@ import {
   wantedVersion,
 } from './catalog.ts';
 import { ChangeReports, REPORT_MS } from './change-reports.ts';
-import { CATALOG_VALID_MS, DeployedLookup } from './deployed-lookup.ts';
+import { CATALOG_VALID_MS, DeployedLookup, type LookupParts } from './deployed-lookup.ts';
+import { EventRoutes } from './event-routes.ts';
 import { impactOfLeftOut } from './impact.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
 import { type OutcomeSources, outcomesOf } from './outcomes.ts';
@@ -71,7 +72,10 @@ export interface DeploymentReport {
   })[];
 }
 
-export interface NodeDeploymentsParts extends UploadParts, Omit<LiveWorkParts, 'lookup'> {
+export interface NodeDeploymentsParts
+  extends UploadParts,
+    Omit<LiveWorkParts, 'lookup'>,
+    Pick<LookupParts, 'refusesInput'> {
   readonly log: Pick<Log, 'info' | 'warn'>;
   readonly isInCluster: boolean;
   /** Returns the data format that the node writes. */
@@ -87,6 +91,7 @@ const ROLLOUT_FORMAT = 6;
 
 export class NodeDeployments {
   readonly lookup: DeployedLookup;
+  readonly events: EventRoutes;
   readonly work: LiveWork;
   /** The tenants whose catalogs this node has changed, until they have nothing left to delete. */
   readonly changedTenants = new Set<string>();
@@ -97,9 +102,15 @@ export class NodeDeployments {
   readonly #oneAtATime = new KeyedMutex();
 
   constructor(parts: NodeDeploymentsParts) {
-    const { store, ports } = parts;
+    const { store, ports, refusesInput } = parts;
     this.#parts = parts;
-    this.lookup = new DeployedLookup({ store, ports, running: (tenant) => this.#running(tenant) });
+    this.lookup = new DeployedLookup({
+      store,
+      ports,
+      refusesInput,
+      running: (tenant) => this.#running(tenant),
+    });
+    this.events = new EventRoutes(this.lookup);
     this.work = new LiveWork({ ...parts, lookup: this.lookup });
     this.#reports = new ChangeReports(this.work, this.lookup, ports.timers);
     this.#uploads = new Uploads(parts, (tenant, change) => this.#change(tenant, change));

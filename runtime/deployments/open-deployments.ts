@@ -1,4 +1,5 @@
 /** Connects deployments to the other parts of a node. */
+import type { WorkflowSandbox } from '../../actors/index.ts';
 import {
   DATA_FORMAT,
   DEPLOYMENT_LABEL,
@@ -7,7 +8,7 @@ import {
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
-import type { RunFilter } from '../../runs/index.ts';
+import { type RunFilter, refusesInput } from '../../runs/index.ts';
 import { SourceBuilder } from '../../skills/index.ts';
 import { auditTo } from '../policy/audit-operator.ts';
 import type { NodeActors } from '../services/durable-actors.ts';
@@ -19,8 +20,12 @@ import { DeploymentUpkeep } from './upkeep.ts';
 
 /** The parts of the node that do not exist yet when deployments are opened. */
 interface LaterParts
-  extends Pick<NodeDeploymentsParts, 'replicas' | 'tenants' | 'usesOf' | 'outcomes'> {
+  extends Pick<
+    NodeDeploymentsParts,
+    'replicas' | 'tenants' | 'deliveriesOf' | 'schedulesOf' | 'outcomes'
+  > {
   readonly stopping: AbortSignal;
+  readonly sandbox: () => WorkflowSandbox;
   readonly actors: () => NodeActors | undefined;
   readonly searchRuns: (filter: RunFilter) => ReturnType<NodeDeploymentsParts['search']>;
 }
@@ -28,7 +33,17 @@ interface LaterParts
 export function openDeployments(
   { options, ports, opened, main }: NodeBase,
   { halts, effects }: NodeServices,
-  { actors, outcomes, replicas, searchRuns, stopping, tenants, usesOf }: LaterParts,
+  {
+    actors,
+    outcomes,
+    replicas,
+    sandbox,
+    schedulesOf,
+    searchRuns,
+    stopping,
+    tenants,
+    deliveriesOf,
+  }: LaterParts,
 ): { readonly deployments: NodeDeployments; readonly upkeep: DeploymentUpkeep } {
   const { registry, definitions } = opened.skills;
   const builder = new SourceBuilder();
@@ -41,7 +56,9 @@ export function openDeployments(
     format: () => opened.stores.activeFormat?.() ?? DATA_FORMAT,
     actors: () =>
       actors()?.stored ?? valueIn<never>(failure('OVERLOADED', { reason: 'the node is starting' })),
-    usesOf,
+    deliveriesOf,
+    schedulesOf,
+    refusesInput: (run) => refusesInput(run, sandbox(), effects.tenants.ceilingOf(run.tenant)),
     outcomes,
     replicas,
     tenants,

@@ -3,7 +3,6 @@ import { hash } from 'node:crypto';
 import { gt, satisfies } from 'semver';
 import type { ActorCaller } from '../../actors/index.ts';
 import type { ActorShape } from '../../contracts/index.ts';
-import type { StartRouting } from '../../runs/index.ts';
 import type { DeploymentRecord } from './catalog.ts';
 
 const HASH_RANGE = 2 ** 32;
@@ -19,26 +18,6 @@ export function versionForKey(
   if (!ramp || key === undefined) return current;
   const position = hash('sha256', `${ramp.version} ${key}`, 'buffer').readUInt32BE() / HASH_RANGE;
   return position < ramp.share ? ramp.version : current;
-}
-
-/** Returns the versions that may start a run, in order. The first that defines the workflow does. */
-export function versionsForStart(
-  deployment: DeploymentRecord,
-  named: string | undefined,
-  { key, isAccepted }: StartRouting,
-): readonly string[] {
-  const { current, ramp, versions } = deployment;
-  const serving = [versionForKey(deployment, key), current, ...(ramp ? [ramp.version] : [])];
-  if (named === undefined) {
-    const stored = versions.filter((each) => !each.isWithdrawn && each.retiredAtMs === undefined);
-    return isAccepted ? [...serving, ...stored.map(({ version }) => version)] : serving;
-  }
-  if (versions.some(({ version, isWithdrawn }) => version === named && isWithdrawn))
-    return isAccepted ? [...serving, named] : serving;
-  // Replicas name their own version, so the ramp would otherwise follow their number and not its share.
-  return ramp && key !== undefined && serving.includes(named)
-    ? [...serving.slice(0, 1), named]
-    : [named];
 }
 
 /** A stored version of an actor. */

@@ -12,14 +12,12 @@ import {
   TRIGGER_ID_RULE,
   valueIn,
 } from '../../contracts/index.ts';
-import type { PageRequest } from '../../contracts/schemas.ts';
 import {
   EventSchema,
   PageSchema,
   ScheduleDefinitionSchema,
   WebhookDefinitionSchema,
 } from '../../contracts/schemas.ts';
-import type { WorkflowUses } from '../deployments/impact.ts';
 import { TenantEvents, type TenantEventsParts } from './tenant-events.ts';
 import { TenantSchedules, type TenantSchedulesParts } from './tenant-schedules.ts';
 import { TenantWebhooks, type TenantWebhooksParts } from './tenant-webhooks.ts';
@@ -66,8 +64,6 @@ export interface NodeTriggersParts
     TenantSchedulesParts,
     TenantWebhooksParts {}
 
-const COUNTED_AT_ONCE = 500;
-
 export class NodeTriggers {
   readonly events: TenantEvents;
   readonly schedules: TenantSchedules;
@@ -100,22 +96,6 @@ export class NodeTriggers {
   /** Returns the size of a tenant's schedules and waiting events. Rejects if they are unavailable. */
   async bytesOf(tenant: string): Promise<number> {
     return (await this.events.actor.bytesOf(tenant)) + (await this.schedules.actor.bytesOf(tenant));
-  }
-
-  /** Counts the waiting events and the schedules of each workflow. Rejects if they are unavailable. */
-  async usesOf(tenant: TenantId): Promise<WorkflowUses> {
-    const uses = { waitingEvents: new Map<string, number>(), schedules: new Map<string, number>() };
-    const add = (counts: Map<string, number>, workflow: string): unknown =>
-      counts.set(workflow, (counts.get(workflow) ?? 0) + 1);
-    for (let after: string | null = ''; after !== null; ) {
-      const page: PageRequest = { after, limit: COUNTED_AT_ONCE };
-      const { events, next } = await this.events.waiting(tenant, page);
-      for (const { workflow, state } of events.flatMap(({ runs }) => runs))
-        if (state === 'waiting') add(uses.waitingEvents, workflow);
-      after = next;
-    }
-    for (const workflow of await this.schedules.workflows(tenant)) add(uses.schedules, workflow);
-    return uses;
   }
 
   answer(request: TriggerRequest): Promise<Result<unknown>> {

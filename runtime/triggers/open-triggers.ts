@@ -21,7 +21,7 @@ interface OtherParts extends Pick<NodeTriggersParts, 'cipher'> {
 export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node']): NodeTriggers {
   const { ports, opened } = parts.base;
   const { tenants } = parts.services.effects;
-  const { lookup } = parts.deployments;
+  const { lookup, events } = parts.deployments;
   return new NodeTriggers({
     node,
     ports,
@@ -34,8 +34,8 @@ export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node'])
     admitBytes: (tenant, bytes) => parts.storage.admitNow(tenant, 'actors', bytes),
     limitsOf: (tenant) => tenants.ceilingOf(tenant),
     schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
-    workflowsOf: (tenant, id) => lookup.workflows(tenant, id),
-    successorsOf: (tenant, workflow, event) => lookup.successorsOf(tenant, workflow, event),
+    subscribersOf: (tenant, name, id) => events.subscribers(tenant, name, id),
+    routeEvent: (tenant, delivery) => events.route(tenant, delivery),
     find: (tenant, name) =>
       findByName(name, {
         registry: opened.skills.registry,

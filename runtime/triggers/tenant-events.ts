@@ -6,23 +6,24 @@ import {
   LIMITS,
   type PublishedEvent,
   type Result,
-  type SkillManifest,
   sleep,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
 import {
+  type AcceptedEvent,
   eventsActor,
   packPayload,
   type RepeatRule,
   type RunTarget,
   refuseLabels,
   START_MS,
+  type Subscriber,
   startSubscribers,
   type TriggerParts,
 } from '../../runs/index.ts';
-import { subscribersOf } from '../deployments/deployed-lookup.ts';
+import type { WaitingDelivery } from '../deployments/impact.ts';
 import {
   TenantActor,
   type TenantActorOf,
@@ -30,11 +31,16 @@ import {
 } from '../services/tenant-actor.ts';
 
 export interface TenantEventsParts extends TriggerParts, TenantActorParts {
-  /** Returns the workflows of a tenant that serve the event with an ID. */
-  readonly workflowsOf: (tenant: string, id: string) => Promise<Result<readonly SkillManifest[]>>;
+  /** Returns the workflows of a tenant that a new event starts. */
+  readonly subscribersOf: (
+    tenant: string,
+    name: string,
+    id: string,
+  ) => Promise<Result<readonly Subscriber[]>>;
 }
 
 const ERASED_AT_ONCE = 500;
+const LISTED_AT_ONCE = 500;
 const POLL_MS = 25;
 const NOT_UPGRADED = `a body of more than ${LIMITS.eventPayloadBytes} bytes needs every node to be upgraded`;
 
@@ -47,16 +53,16 @@ export class TenantEvents {
     this.actor = new TenantActor(eventsActor(parts), parts);
   }
 
-  async publish(tenant: TenantId, event: NewEvent): Promise<PublishedEvent> {
-    valueIn(refuseLabels(event.labels) ?? checkedJson(event, 'event'));
-    const bytes = Buffer.byteLength(JSON.stringify(event.payload ?? null));
+  async publish(tenant: TenantId, given: NewEvent): Promise<PublishedEvent> {
+    valueIn(refuseLabels(given.labels) ?? checkedJson(given, 'event'));
+    const bytes = Buffer.byteLength(JSON.stringify(given.payload ?? null));
     if (bytes > LIMITS.eventPayloadBytes) {
       const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;
       valueIn(
         failure('ARGUMENT_INVALID', { argument: 'payload', found: `${bytes} bytes`, expected }),
       );
     }
-    const workflows = await this.#subscribersOf(tenant, event);
+    const { event, workflows } = await this.#withSubscribers(tenant, given);
     const accept = () => this.actor.ask(tenant, 'accept', { event, workflows });
     let accepted = await accept();
     // The caller of a repeat expects the runs to exist, as the first caller does.
@@ -73,10 +79,10 @@ export class TenantEvents {
   async deliver(
     tenant: TenantId,
     webhook: string,
-    event: NewEvent,
+    given: NewEvent,
     repeat: RepeatRule | undefined,
   ): Promise<string> {
-    const workflows = await this.#subscribersOf(tenant, event);
+    const { event, workflows } = await this.#withSubscribers(tenant, given);
     valueIn(checkedJson(event, 'event'));
     const { payload, ...head } = event;
     const json = JSON.stringify(payload ?? null);
@@ -110,13 +116,23 @@ export class TenantEvents {
     return id;
   }
 
-  async #subscribersOf(tenant: TenantId, { name, id }: NewEvent): Promise<readonly string[]> {
-    return subscribersOf(valueIn(await this.#parts.workflowsOf(tenant, id)), name);
+  async #withSubscribers(
+    tenant: TenantId,
+    event: NewEvent,
+  ): Promise<{ readonly event: AcceptedEvent; readonly workflows: readonly string[] }> {
+    const subscribers = valueIn(await this.#parts.subscribersOf(tenant, event.name, event.id));
+    const acceptedBy = subscribers.flatMap(({ workflow, deployment }) =>
+      deployment === undefined ? [] : [[workflow, deployment] as const],
+    );
+    return {
+      event: acceptedBy.length > 0 ? { ...event, acceptedBy } : event,
+      workflows: subscribers.map(({ workflow }) => workflow),
+    };
   }
 
   async #start(
     tenant: TenantId,
-    event: NewEvent,
+    event: AcceptedEvent,
     workflows: readonly string[],
   ): Promise<PublishedEvent> {
     const attempts = await startSubscribers(tenant, event, workflows, this.#parts);
@@ -140,7 +156,26 @@ export class TenantEvents {
   }
 
   async waiting(tenant: TenantId, page: PageRequest) {
-    const isUsed = await this.actor.hostIfUsed();
-    return isUsed ? this.actor.ask(tenant, 'waiting', page) : { events: [], next: null };
+    if (!(await this.actor.hostIfUsed())) return { events: [], next: null };
+    const { events, next } = await this.actor.ask(tenant, 'waiting', page);
+    return { events, next };
+  }
+
+  /** Counts the runs that wait, by subscriber, event name and accepting version. */
+  async waitingDeliveries(tenant: TenantId): Promise<readonly WaitingDelivery[]> {
+    const found = new Map<string, WaitingDelivery>();
+    for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null; ) {
+      const page: PageRequest = { after, limit: LISTED_AT_ONCE };
+      // The actor can be on a node of release 454d930a, which does not list the versions.
+      const { events, acceptedBy = [], next } = await this.actor.ask(tenant, 'waiting', page);
+      for (const [at, { name: event, runs }] of events.entries())
+        for (const { workflow } of runs.filter(({ state }) => state === 'waiting')) {
+          const deployment = new Map(acceptedBy[at]).get(workflow);
+          const key = `${workflow} ${event} ${deployment}`;
+          found.set(key, { workflow, event, deployment, count: (found.get(key)?.count ?? 0) + 1 });
+        }
+      after = next;
+    }
+    return [...found.values()];
   }
 }

@@ -18,6 +18,7 @@ import {
   type TriggerParts,
   timesWarning,
 } from '../../runs/index.ts';
+import type { ScheduledStart } from '../deployments/workflow-work.ts';
 import {
   TenantActor,
   type TenantActorOf,
@@ -87,16 +88,19 @@ export class TenantSchedules {
     return { schedules: await Promise.all(views), next };
   }
 
-  /** Returns the workflow of each schedule. */
-  async workflows(tenant: TenantId): Promise<readonly string[]> {
-    const workflows: string[] = [];
+  /** Returns what each schedule starts. */
+  async starts(tenant: TenantId): Promise<readonly ScheduledStart[]> {
+    const starts: ScheduledStart[] = [];
     for (let after = (await this.actor.hostIfUsed()) ? '' : null; after !== null; ) {
       const page: PageRequest = { after, limit: LISTED_AT_ONCE };
       const { entries, next } = await this.actor.ask(tenant, 'list', page);
-      workflows.push(...entries.map(([, { definition }]) => definition.workflow));
+      for (const [id, { definition }] of entries) {
+        const input = async () => (await this.actor.ask(tenant, 'get', id)).input;
+        starts.push({ id, workflow: definition.workflow, input });
+      }
       after = next;
     }
-    return workflows;
+    return starts;
   }
 
   /** An application sets its schedules at each start, so one that is stored can be set again with the same times. */

@@ -74,8 +74,10 @@ export class SimulatedTriggers {
       schedulesMax: () => this.schedulesMax,
       isConfigured: (_, id) => id === 'configured',
       find: async () => success(undefined),
-      workflowsOf: async () =>
-        success(this.subscribers.map((name) => ({ name, workflow: { on: ['paid'] } }) as never)),
+      subscribersOf: async (_, name) =>
+        success(
+          name === 'paid' ? this.subscribers.toSorted().map((workflow) => ({ workflow })) : [],
+        ),
       node: {
         execute: (request, onEvent) =>
           this.#execute(request, () => onEvent({ type: 'run.started' } as never)),

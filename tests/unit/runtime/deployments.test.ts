@@ -33,6 +33,8 @@ function cluster() {
     log: { info: ignore, warn: ignore },
     format: () => facts.format,
     actors: () => ({ versions: { describe: async () => [] }, census: async () => [] }),
+    deliveriesOf: async () => [],
+    schedulesOf: async () => [],
     isInCluster: false,
     audit: async () => undefined,
     replicas: () => facts.replicas.map((version) => ({ tenant, deployment: `shop@${version}` })),

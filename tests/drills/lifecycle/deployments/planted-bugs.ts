@@ -65,7 +65,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
         deployments.lookup,
         'toStart',
         (real) => (tenant, name, id, routing) =>
-          real(tenant, name, id, { ...routing, isAccepted: false }),
+          real(tenant, name, routing?.isRouted ? undefined : id, { ...routing, isAccepted: false }),
       ),
   },
   rollbacksFollowTheReplicas: {

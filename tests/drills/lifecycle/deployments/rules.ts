@@ -54,7 +54,7 @@ export function* acceptedWorkFinishesOnce(history: History): Generator<string> {
   yield* history.unfinished;
 }
 
-/** Work may wait for a deploy only if no version has its handler and can read its actor, or if a withdrawn subscriber has no successor. */
+/** Work may wait for a deploy only if no version has its handler and can read its actor. An event never does. */
 export function* workWaitsOnlyForMissingCode(history: History): Generator<string> {
   const { finalDeployAtMs, versions } = history;
   // Any version that has the handler may execute it, and then calls a method of its own.
@@ -79,9 +79,7 @@ export function* workWaitsOnlyForMissingCode(history: History): Generator<string
   }
   for (const { id, subscribers } of history.events) {
     const hasStarted = history.starts.some((each) => each.id === id && each.atMs < finalDeployAtMs);
-    if (hasStarted || subscribers.length === 0) continue;
-    const isWithdrawn = withdrawn.some((each) => versions.get(each).subscriber === subscribers[0]);
-    if (!isWithdrawn || versions.get(current).subscriber)
+    if (!hasStarted && subscribers.length > 0)
       yield `${id} for ${subscribers} waited, although a version can handle it`;
   }
 }
@@ -129,9 +127,15 @@ export function* fieldsHaveDefaultsUntilDeleted({ calls, versions }: History): G
 
 /** An actor stays on a withdrawn version only if the serving one cannot read its state. */
 export function* withdrawnVersionsGetNoNewWork(history: History): Generator<string> {
-  for (const { id, by, atMs } of history.starts)
-    if (routingAt(history, atMs)?.withdrawn.includes(by))
+  for (const { id, by, atMs } of history.starts) {
+    const routing = routingAt(history, atMs);
+    if (!routing?.withdrawn.includes(by)) continue;
+    // A version finishes an event that it has accepted, unless a subscriber has replaced its own.
+    const event = history.events.find((each) => each.id === id);
+    const hasAccepted = event !== undefined && servingIn(event.routing).includes(by);
+    if (!hasAccepted || history.versions.get(routing.current).subscriber)
       yield `${id} started on the withdrawn version ${by}`;
+  }
   for (const call of history.calls) {
     const mayStay = servingIn(call.routing).some((each) => history.mayBeUnreadable(call, each));
     if (call.routing.withdrawn.includes(versionOf(call)) && !mayStay)
@@ -159,13 +163,11 @@ export function* operationsTakeEffect(history: History): Generator<string> {
     if (routing && !servingIn(routing).includes(by))
       yield `${id} started on version ${by} while ${servingIn(routing)} served`;
   }
-  for (const { id, routing, subscribers } of events)
-    if (
-      !servingIn(routing).some(
-        (each) => `${versions.get(each).subscriber ?? ''}` === `${subscribers}`,
-      )
-    )
+  for (const { id, routing, subscribers } of events) {
+    const offered = servingIn(routing).flatMap((each) => versions.get(each).subscriber ?? []);
+    if (offered.length > 0 ? !offered.includes(`${subscribers}`) : subscribers.length > 0)
       yield `${id} was accepted for [${subscribers}] while ${servingIn(routing)} served`;
+  }
 }
 
 /** Upkeep may delete a version during a dry run. */

@@ -1,0 +1,92 @@
+/** Finds what a change of version means for a tenant's waiting events and schedules. Its functions reject if those are unavailable. */
+import {
+  counted,
+  type DeploymentImpact,
+  formatDeployment,
+  type Json,
+  type SkillPackage,
+  type TenantId,
+  valueIn,
+} from '../../contracts/index.ts';
+import type { DeployedPackages } from '../../skills/index.ts';
+import { type DeployedLookup, subscribersOf, workflowsIn } from './deployed-lookup.ts';
+import { EventRoutes } from './event-routes.ts';
+import { impactOnWorkflows, type RoutedDelivery, type WaitingDelivery } from './impact.ts';
+import type { Change } from './live-work.ts';
+import { type EventVersion, routeEvent } from './start-routing.ts';
+
+/** What a schedule starts. */
+export interface ScheduledStart {
+  readonly id: string;
+  readonly workflow: string;
+  readonly input: () => Promise<Json | undefined>;
+}
+
+export interface WorkflowWorkParts {
+  readonly lookup: DeployedLookup;
+  readonly deliveriesOf: (tenant: TenantId) => Promise<readonly WaitingDelivery[]>;
+  readonly schedulesOf: (tenant: TenantId) => Promise<readonly ScheduledStart[]>;
+}
+
+/** A report tries the inputs of this many schedules of a workflow. */
+const SCHEDULES_SAMPLED = 20;
+
+export async function impactOnTriggers(
+  tenant: TenantId,
+  change: Change,
+  replaced: DeployedPackages,
+  { lookup, deliveriesOf, schedulesOf }: WorkflowWorkParts,
+): Promise<readonly DeploymentImpact[]> {
+  const { packages } = change;
+  const [before, after] = [workflowsIn(replaced), workflowsIn(packages)];
+  const removed = before.flatMap(({ name }) => (packages.get(name)?.manifest.workflow ? [] : name));
+  const schedules = before.length > 0 ? await schedulesOf(tenant) : [];
+  const deliveries: RoutedDelivery[] = [];
+  for (const each of removed.length > 0 ? await deliveriesOf(tenant) : [])
+    if (removed.includes(each.workflow))
+      deliveries.push(await routed(tenant, each, change, new EventRoutes(lookup)));
+  const scheduled = Map.groupBy(schedules, ({ workflow }) => workflow);
+  const found = [...impactOnWorkflows(before, after, { deliveries, schedules: scheduled })];
+  for (const [name, own] of scheduled) {
+    const code = packages.get(name);
+    if (code?.manifest.workflow && code.contentHash !== replaced.get(name)?.contentHash)
+      found.push(...(await refusedSchedules(tenant, code, own, lookup)));
+  }
+  return found;
+}
+
+/** Routes a delivery as if the change had been made, because the catalog of a dry run may lack it. */
+async function routed(
+  tenant: TenantId,
+  delivery: WaitingDelivery,
+  { catalog, to, packages }: Change,
+  routes: EventRoutes,
+): Promise<RoutedDelivery> {
+  const target: EventVersion = {
+    id: formatDeployment(to),
+    deployment: to.name,
+    isCurrent: true,
+    isWithdrawn: false,
+    subscribers: subscribersOf(workflowsIn(packages), delivery.event),
+  };
+  const stored = await routes.versionsFor(tenant, catalog, { ...delivery, key: undefined });
+  const route = routeEvent(delivery.workflow, delivery.deployment, [target, ...stored]);
+  return { ...delivery, route };
+}
+
+async function refusedSchedules(
+  tenant: TenantId,
+  code: SkillPackage,
+  schedules: readonly ScheduledStart[],
+  lookup: DeployedLookup,
+): Promise<readonly DeploymentImpact[]> {
+  const sample = schedules.slice(0, SCHEDULES_SAMPLED);
+  const refused: string[] = [];
+  for (const { id, input } of sample)
+    if (valueIn(await lookup.refusesInput({ tenant, code, input: await input() })))
+      refused.push(id);
+  if (refused.length === 0) return [];
+  const { name } = code.manifest;
+  const message = `The schema of the workflow ${name} refuses the input of ${refused.length} of ${counted(sample.length, 'sampled schedule')}, such as ${refused[0]}. Their runs will fail.`;
+  return [{ kind: 'workflow', name, severity: 'error', count: refused.length, message }];
+}

@@ -1,0 +1,110 @@
+/** Which code starts the runs of events and of other runs after a deploy, a ramp or a withdrawal. Each test has a tenant of its own. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type App, connect } from '../../../entry/app.ts';
+import { until } from '../../support/until.ts';
+import { ACTOR, folderWith, removeFolders, WORKFLOW } from './shop.ts';
+
+let app: App;
+
+beforeAll(async () => {
+  const node = { threads: 1, log: { level: 'error' }, http: { port: 0 } } as const;
+  app = await connect({ dataDir: folderWith(), node });
+});
+afterAll(async () => {
+  await app.close();
+  removeFolders();
+});
+
+async function tenant(name: string, quotas = {}) {
+  const own = app.tenant(name);
+  await own.configure(quotas);
+  return own;
+}
+
+const SCHEMA = `const only = (type) => ({ '~standard': { version: 1, vendor: 'test',
+  validate: (value) => typeof value === type ? { value } : { issues: [{ message: 'not a ' + type }] } } });`;
+const flow = (name: string, run: string, options = ''): string =>
+  `export const ${name} = workflow('${name}', ${run}, { ${options} });`;
+const code = (...definitions: string[]) => ({
+  files: {
+    'code.ts': [
+      ACTOR,
+      WORKFLOW,
+      SCHEMA,
+      flow('hold', "(ctx) => ctx.signal('go')"),
+      ...definitions,
+    ].join('\n'),
+  },
+});
+const subscriber = (name: string, version: string, options = "on: ['paid']"): string =>
+  flow(name, `async () => '${name} ${version}'`, options);
+const messagesOf = ({ impact }): string[] => impact.map(({ message }) => message);
+
+/** Publishes an event that waits for the tenant's quota. The returned function resolves to the results of its runs. */
+async function waitingEvent(acme, payload: unknown = 'text'): Promise<() => Promise<unknown[]>> {
+  const held = await acme.start('hold');
+  const { runs } = await acme.publish('paid', payload);
+  expect(runs.map(({ state }) => state)).not.toContain('started');
+  return async () => {
+    await held.signal('go');
+    await until('no event waits', async () => (await acme.waitingEvents()).events.length === 0);
+    return Promise.all(runs.map(({ id }) => acme.run(id).result()));
+  };
+}
+
+test('during a ramp, an event starts a run if either version subscribes to it', async () => {
+  const acme = await tenant('ramped');
+  await acme.deploy(code(subscriber('thank', 'v1')));
+  await acme.deploy(code(subscriber('thank', 'v2', "on: ['order.paid']")), { share: 0.5 });
+  for (const [name, version] of [
+    ['paid', 'v1'],
+    ['order.paid', 'v2'],
+  ])
+    for (let at = 0; at < 8; at++) {
+      const { runs } = await acme.publish(name, at, { id: `event${at}` });
+      expect(await Promise.all(runs.map(({ id }) => acme.run(id).result()))).toEqual([
+        `thank ${version}`,
+      ]);
+    }
+});
+
+test.each([
+  ['added', ['card'], ['audit', 'card'], ['audit v2', 'card v1'], /run on the withdrawn version/],
+  ['split', ['mail'], ['audit', 'post'], ['audit v2', 'post v2'], /run on the withdrawn version/],
+  ['renamed', ['mail'], ['post'], ['mail v1'], /start its replacement mail/],
+])(
+  'an event finishes after the withdrawal of a version that has %s a subscriber',
+  async (name, before, after, results, fate) => {
+    const acme = await tenant(name, { runsAtOnce: 1 });
+    await acme.deploy(code(...before.map((each) => subscriber(each, 'v1'))));
+    const bad = await acme.deploy(code(...after.map((each) => subscriber(each, 'v2'))));
+    const finish = await waitingEvent(acme);
+    const messages = messagesOf(await acme.deployments.withdraw('main', bad.version));
+    expect(messages).toEqual(
+      after.filter((each) => !before.includes(each)).map(() => expect.stringMatching(fate)),
+    );
+    expect(await finish()).toEqual(results);
+  },
+);
+
+test('a waiting event that a new schema refuses runs on the version that accepted it, and a new event does not', async () => {
+  const acme = await tenant('schema', { runsAtOnce: 1 });
+  const version = (type: string) =>
+    code(subscriber('thank', type, `on: ['paid'], input: only('${type}')`));
+  await acme.deploy(version('string'));
+  await acme.schedules.set('text', { workflow: 'thank', every: '1h', input: 'text' });
+  await acme.schedules.set('number', { workflow: 'thank', every: '1h', input: 1 });
+  const finish = await waitingEvent(acme);
+  expect((await acme.deploy(version('number'))).impact).toMatchObject([
+    {
+      severity: 'error',
+      name: 'thank',
+      count: 1,
+      message: expect.stringContaining('such as text'),
+    },
+  ]);
+  expect(await finish()).toEqual(['thank string']);
+  const { runs } = await acme.publish('paid', 'text');
+  await until('no event waits', async () => (await acme.waitingEvents()).events.length === 0);
+  await expect(acme.run(runs[0].id).result()).rejects.toMatchObject({ code: 'INPUT_INVALID' });
+});
