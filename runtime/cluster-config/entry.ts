@@ -1,7 +1,8 @@
 /**
  * The cluster's configuration is a set of named items: `policy`, `tenants`, `approvers`, `signers`,
- * `schedules/NAME`, `keys/ID`, `secrets/NAME`, `skills/NAME@VERSION` and `promotions/NAME`. An
- * item's content is text, and an entry describes its latest version.
+ * `schedules/NAME`, `keys/ID`, `secrets/NAME`, `skills/NAME@VERSION`,
+ * `removed-skills/NAME@VERSION` and `promotions/NAME`. An item's content is text, and an entry
+ * describes its latest version.
  */
 import { hash } from 'node:crypto';
 import Type, { type Static } from 'typebox';
@@ -10,7 +11,14 @@ import { canonicalJson } from '../../contracts/index.ts';
 /** The sections that consist of one file. */
 export const DOCUMENTS = ['policy', 'tenants', 'approvers', 'signers'] as const;
 export type DocumentName = (typeof DOCUMENTS)[number];
-export type Section = DocumentName | 'schedules' | 'keys' | 'secrets' | 'skills' | 'promotions';
+/** Nodes of earlier releases ignore `removed-skills`, as they do any unknown section. */
+export const REGISTRY_SECTIONS = ['skills', 'removed-skills', 'promotions'] as const;
+export type Section =
+  | DocumentName
+  | 'schedules'
+  | 'keys'
+  | 'secrets'
+  | (typeof REGISTRY_SECTIONS)[number];
 
 export const NAME_MAX = 300;
 const PREVIOUS_MAX = 50;
@@ -51,7 +59,7 @@ export const isDocument = (name: string): name is DocumentName =>
 export const isSecret = (name: string): boolean => sectionOf(name) === 'secrets';
 /** These items are installed in the node's registry, which also stores their content. */
 export const isInRegistry = (name: string): boolean =>
-  ['skills', 'promotions'].includes(sectionOf(name));
+  REGISTRY_SECTIONS.some((section) => section === sectionOf(name));
 
 /** The first half of a secret's hash identifies its value, and the second its restrictions. */
 const HALF = 32;

@@ -17,7 +17,7 @@ import {
   itemsOfSchedules,
   readConfigFile,
 } from './config-files.ts';
-import { DOCUMENTS, type Item, type Section, sectionOf } from './entry.ts';
+import { DOCUMENTS, type Item, REGISTRY_SECTIONS, type Section, sectionOf } from './entry.ts';
 import { type MisnamedFile, misnamedFilesIn } from './misnamed-files.ts';
 
 type InputOptions = Pick<
@@ -67,7 +67,7 @@ export class LocalInputs {
     );
     this.ownSections = new Set(
       options.ownConfig
-        ? ([...DOCUMENTS, 'keys', 'secrets', 'skills', 'promotions'] as const)
+        ? ([...DOCUMENTS, 'keys', 'secrets', ...REGISTRY_SECTIONS] as const)
         : differentFromGroup(this.files, group),
     );
     this.#givenSchedules = schedules && itemsOfSchedules(schedules);

@@ -222,12 +222,13 @@ export class NodeConfig implements ConfigControl {
     name: string,
     by: string | undefined,
     change: () => Promise<Result<T>>,
+    alsoChanged: () => readonly string[] = () => [],
   ): Promise<Result<T>> {
     if (!this.sharesRegistry()) return change();
     return this.#serially(async () => {
       const changed = await change();
       if (!changed.ok) return changed;
-      this.#reconciler.requested.set(name, by);
+      for (const each of [name, ...alsoChanged()]) this.#reconciler.requested.set(each, by);
       await this.#reconcile();
       return changed;
     });

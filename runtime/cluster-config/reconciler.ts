@@ -239,6 +239,7 @@ export class Reconciler {
     if (role === 'guest' || local === undefined || local === (entry?.hash ?? null)) return false;
     // Without a command, the change may be one that a group's shared folder has brought here.
     if (!this.#pending.has(name)) return (!entry || this.#isStarting) && isLocalEdit(facts);
+    if (sectionOf(name) === 'removed-skills') return true;
     const isFree = local === null ? sectionOf(name) === 'skills' : !entry?.hash;
     return isFree || isLocalEdit(facts);
   }
@@ -264,7 +265,7 @@ export class Reconciler {
     return success(undefined);
   }
 
-  /** Skills come first, because a promotion refers to one. */
+  /** Skills come first, because a promotion refers to one, and a removal changes the removed versions. */
   async #installInRegistry(): Promise<void> {
     const { registry } = this.#parts;
     const shared = this.#parts.shared();

@@ -1,4 +1,4 @@
-/** Presents a registry's added skills and promotions as items, and installs those of the cluster. */
+/** Presents a registry's added skills, removed versions and promotions as items, and installs those of the cluster. */
 import {
   failure,
   type Result,
@@ -12,6 +12,8 @@ import { type Entry, type Item, idOf, itemOf, sectionOf } from './entry.ts';
 
 export const skillItemName = ({ manifest }: SkillPackage): string =>
   `skills/${manifest.name}@${manifest.version}`;
+
+export const removedItemName = (skill: SkillPackage): string => `removed-${skillItemName(skill)}`;
 
 export class RegistryItems {
   readonly #registry: SkillRegistry;
@@ -34,6 +36,9 @@ export class RegistryItems {
     const promoted = (this.#registry.lineages?.names() ?? []).map((name) => `promotions/${name}`);
     return new Map<string, string | undefined>([
       ...skills.map((skill) => [skillItemName(skill), skill.contentHash] as const),
+      ...this.#registry
+        .removedVersions()
+        .map((skill) => [removedItemName(skill), skill.contentHash] as const),
       ...promoted.map((name) => [name, this.item(name)?.hash] as const),
     ]);
   }
@@ -44,7 +49,7 @@ export class RegistryItems {
       if (!lineage?.ok || lineage.value.length === 0) return undefined;
       return itemOf(name, JSON.stringify(lineage.value));
     }
-    const skill = this.#added(name);
+    const skill = this.#packageOf(name);
     if (!skill) return undefined;
     const { manifest, source, contentHash } = skill;
     return { hash: contentHash, text: JSON.stringify({ manifest, source }) };
@@ -57,13 +62,19 @@ export class RegistryItems {
   async install(entry: Entry, text: string | null): Promise<Result<void>> {
     const [skill = '', version = '*'] = idOf(entry.name).split('@');
     const own = this.item(entry.name);
-    if (own && !entry.previous.includes(own.hash)) {
+    // An operator cannot delete a removed version, so the cluster's always replaces the node's.
+    const isRemovedVersion = sectionOf(entry.name) === 'removed-skills';
+    if (own && !isRemovedVersion && !entry.previous.includes(own.hash)) {
       const reason = "this node has a different one than the cluster; remove the node's own";
       return failure('VERSION_REFUSED', { skill, version, reason });
     }
     try {
       const value = text === null ? null : JSON.parse(text);
       if (sectionOf(entry.name) === 'promotions') return this.#installLineage(skill, value ?? []);
+      if (isRemovedVersion) {
+        const kept = value === null ? success(null) : verified(entry, value);
+        return kept.ok ? await this.#registry.setRemovedVersion(skill, version, kept.value) : kept;
+      }
       const removed = own ? await this.#registry.remove(skill, version) : success(undefined);
       return removed.ok && value !== null ? await this.#add(entry, value) : removed;
     } catch (thrown) {
@@ -81,18 +92,26 @@ export class RegistryItems {
     return failure('VERSION_REFUSED', { skill, version: current?.version ?? '*', reason });
   }
 
-  async #add(entry: Entry, { manifest, source }: SkillPackage): Promise<Result<void>> {
-    const checked = checkManifest(manifest);
-    const skill = packageOf(manifest, source);
-    if (!checked.ok || skill.contentHash !== entry.hash || skillItemName(skill) !== entry.name) {
-      const reason = "the cluster's copy is invalid or does not match its hash";
-      return failure('PACKAGE_TAMPERED', { package: idOf(entry.name), reason });
-    }
-    const added = await this.#registry.register(skill);
-    return added.ok ? ((await this.#onAdded(manifest.name)) ?? success(undefined)) : added;
+  async #add(entry: Entry, value: SkillPackage): Promise<Result<void>> {
+    const skill = verified(entry, value);
+    const added = skill.ok ? await this.#registry.register(skill.value) : skill;
+    return added.ok ? ((await this.#onAdded(value.manifest.name)) ?? success(undefined)) : added;
   }
 
-  #added(name: string): SkillPackage | undefined {
-    return this.#registry.added().find((skill) => skillItemName(skill) === name);
+  #packageOf(name: string): SkillPackage | undefined {
+    return (
+      this.#registry.added().find((skill) => skillItemName(skill) === name) ??
+      this.#registry.removedVersions().find((skill) => removedItemName(skill) === name)
+    );
   }
+}
+
+function verified(entry: Entry, { manifest, source }: SkillPackage): Result<SkillPackage> {
+  const checked = checkManifest(manifest);
+  const skill = packageOf(manifest, source);
+  const id = idOf(entry.name);
+  if (checked.ok && skill.contentHash === entry.hash && idOf(skillItemName(skill)) === id)
+    return success(skill);
+  const reason = "the cluster's copy is invalid or does not match its hash";
+  return failure('PACKAGE_TAMPERED', { package: id, reason });
 }

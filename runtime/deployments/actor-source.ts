@@ -1,4 +1,5 @@
 /** The versions of an actor's code, whether a tenant has deployed them or the operator has registered them. */
+import { rcompare } from 'semver';
 import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { DeployedPackages, SkillRegistry } from '../../skills/index.ts';
@@ -31,21 +32,33 @@ export const registeredSource = (
   preferred: found.ok
     ? success({ codeId: found.value.contentHash, packages: packagesOf(found.value) })
     : found,
-  stored: async () =>
-    registry
-      .list()
-      .filter((skill) => skill.manifest.name === kind && skill.manifest.actor && isHeldHere(skill))
-      .reverse()
-      .map((skill) => ({
-        skill,
-        published: registry.publishedVersion(kind, skill.manifest.version),
-      }))
-      .map(({ skill, published }) => ({
-        id: `${kind}@${skill.manifest.version}`,
+  stored: async () => registeredCode(registry, kind),
+});
+
+/** A removed version serves existing actors as a yanked one does. Its number may have been used again since. */
+function registeredCode(registry: SkillRegistry, kind: string): readonly StoredActorCode[] {
+  const hasActor = (skill: SkillPackage): boolean =>
+    skill.manifest.name === kind && skill.manifest.actor !== undefined && isHeldHere(skill);
+  const listed = registry.list().filter(hasActor);
+  const removed = registry
+    .removedVersions()
+    .filter(
+      (skill) => hasActor(skill) && !listed.some((each) => each.contentHash === skill.contentHash),
+    );
+  return [...listed, ...removed]
+    .sort((a, b) => rcompare(a.manifest.version, b.manifest.version))
+    .map((skill): StoredActorCode => {
+      const { version } = skill.manifest;
+      const isRemoved = removed.includes(skill);
+      const isWithdrawn =
+        isRemoved || registry.publishedVersion(kind, version)?.yanked !== undefined;
+      return {
+        id: `${kind}@${version}${isRemoved ? ' (removed)' : ''}`,
         codeId: skill.contentHash,
-        isWithdrawn: published?.yanked !== undefined,
-        isAbandoned: published?.yanked !== undefined,
+        isWithdrawn,
+        isAbandoned: isWithdrawn,
         hasClients: false,
         load: async () => packagesOf(skill),
-      })),
-});
+      };
+    });
+}

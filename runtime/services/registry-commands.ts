@@ -6,7 +6,7 @@ import {
   type Promotion,
   type PublishOptions,
 } from '../../skills/index.ts';
-import { skillItemName } from '../cluster-config/registry-items.ts';
+import { removedItemName, skillItemName } from '../cluster-config/registry-items.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { countPromotions, type PromotionCounter } from '../observability/run-metrics.ts';
 import { type AuditEvent, auditTo } from '../policy/audit-operator.ts';
@@ -49,21 +49,26 @@ export class RegistryCommands {
 
   async remove(skill: string, version: string, by?: string): Promise<Result<void>> {
     const name = `skills/${skill}@${version}`;
-    const own = this.#skills.registry.added().find((each) => skillItemName(each) === name);
+    const { registry } = this.#skills;
+    const own = registry.added().find((each) => skillItemName(each) === name);
     const { config } = this.#parts;
     if (own && !config.sharesRegistry() && config.sharedHash(name) === own.contentHash) {
       const reason = "the skill is the cluster's, and this node is a guest; remove it on a member";
       return failure('VERSION_REFUSED', { skill, version, reason });
     }
+    let alsoChanged: readonly string[] = [];
     const remove = async (): Promise<Result<void>> => {
-      const removed = await this.#skills.registry.remove(skill, version);
+      const before = new Set(registry.removedVersions());
+      const removed = await registry.remove(skill, version);
+      const changed = before.symmetricDifference(new Set(registry.removedVersions()));
+      alsoChanged = Array.from(changed, removedItemName);
       if (removed.ok)
         await this.#audit({ type: 'skill.removed', body: { skill, version, by: by ?? null } });
       return removed;
     };
     // Removing a copy that differs from the cluster's makes way for the cluster's.
     const isDifferent = ![undefined, own?.contentHash].includes(config.sharedHash(name));
-    return isDifferent ? remove() : config.changeRegistry(name, by, remove);
+    return isDifferent ? remove() : config.changeRegistry(name, by, remove, () => alsoChanged);
   }
 
   async publish(text: string, options: PublishOptions | undefined): Promise<Result<SkillPackage>> {

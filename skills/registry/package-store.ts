@@ -26,6 +26,8 @@ import type { StoredSkill } from './stored-skill.ts';
 export interface PackageStore {
   /** Only a persistent store has lineages. */
   readonly lineages?: Lineages;
+  /** Stores the removed versions that actors may still need. */
+  readonly removed?: PackageFiles;
   /** Fails with FILE_UNREADABLE or REGISTRY_DAMAGED. */
   readonly load: () => Promise<Result<readonly StoredSkill[]>>;
   /**
@@ -40,6 +42,8 @@ export interface PackageStore {
   readonly changes: () => Promise<Result<StoreChanges>>;
 }
 
+export type PackageFiles = Omit<PackageStore, 'lineages' | 'removed'>;
+
 export interface StoreChanges {
   readonly added: readonly StoredSkill[];
   /** Each is a `name@version`. */
@@ -48,23 +52,27 @@ export interface StoreChanges {
 
 /** Creates a package store that is lost when the process exits. */
 export function memoryPackageStore(): PackageStore {
+  return { ...memoryFiles(), removed: memoryFiles() };
+}
+
+function memoryFiles(): PackageFiles {
   const packages = new Map<string, StoredSkill>();
   return {
     load: async () => success([...packages.values()]),
     save: async (entry) => {
-      packages.set(fileName(entry), structuredClone(entry));
+      packages.set(idOf(entry), structuredClone(entry));
       return success(undefined);
     },
     remove: async (entry) => {
-      packages.delete(fileName(entry));
+      packages.delete(idOf(entry));
       return success(undefined);
     },
     changes: async () => success({ added: [], removed: [] }),
   };
 }
 
-const fileName = ({ skill: { manifest } }: StoredSkill): string =>
-  `${manifest.name}@${manifest.version}.json`;
+const idOf = ({ skill: { manifest } }: StoredSkill): string =>
+  `${manifest.name}@${manifest.version}`;
 
 const checkPublication = checker(PublicationSchema);
 /**
@@ -75,6 +83,13 @@ const checkStoredManifest = checker(Type.Object({ name: Type.String(), version: 
 
 /** Creates a package store over a directory that the nodes of a group share. */
 export function folderPackageStore(folder: string): PackageStore {
+  // Earlier releases would register any file that ends in `.json`.
+  const removed = folderFiles(folder, '.removed');
+  return { ...folderFiles(folder, '.json'), lineages: new Lineages(folder), removed };
+}
+
+function folderFiles(folder: string, extension: string): PackageFiles {
+  const fileName = (entry: StoredSkill): string => `${idOf(entry)}${extension}`;
   /** The stamp of each file when this node last read or wrote it, by file name. */
   const known = new Map<string, string>();
   const changes = async (): Promise<Result<StoreChanges>> => {
@@ -85,7 +100,7 @@ export function folderPackageStore(folder: string): PackageStore {
       // Files count as known only once all have loaded, so a failure does not hide them from the
       // next call.
       const seen = new Map<string, string>();
-      for (const name of names.filter((each) => each.endsWith('.json')).sort()) {
+      for (const name of names.filter((each) => each.endsWith(extension)).sort()) {
         const stamp = await stampOf(join(folder, name));
         if (known.get(name) === stamp) continue;
         const entry = await loadFile(join(folder, name));
@@ -96,13 +111,12 @@ export function folderPackageStore(folder: string): PackageStore {
       for (const [name, stamp] of seen) known.set(name, stamp);
       const gone = [...known.keys()].filter((name) => !names.includes(name));
       for (const name of gone) known.delete(name);
-      return success({ added, removed: gone.map((name) => name.replace(/\.json$/, '')) });
+      return success({ added, removed: gone.map((name) => name.slice(0, -extension.length)) });
     } catch (thrown) {
       return failure('FILE_UNREADABLE', { file: folder, reason: reasonOf(thrown) });
     }
   };
   return {
-    lineages: new Lineages(folder),
     changes,
     load: async () => {
       known.clear();

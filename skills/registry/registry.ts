@@ -27,6 +27,7 @@ import { SkillCatalog } from './catalog.ts';
 import type { Promotion } from './lineage.ts';
 import type { PackageStore } from './package-store.ts';
 import { checkPublishable, type PublishOptions } from './publication.ts';
+import { RemovedVersions } from './removed-versions.ts';
 import { mergeStoredSkills, type StoredSkill, signedOf } from './stored-skill.ts';
 
 /** The trust configuration of a registry. */
@@ -80,6 +81,7 @@ export class SkillRegistry {
   readonly #stored = new Map<string, StoredSkill>();
   readonly #catalog = new SkillCatalog((skill) => this.#yanked(skill) !== undefined);
   readonly #store: PackageStore;
+  readonly #removed: RemovedVersions;
   readonly #trust: RegistryTrust;
   readonly #onTaken = new Set<() => void>();
   #onChange: (change: 'added' | 'removed', skill: string) => void = () => undefined;
@@ -95,6 +97,7 @@ export class SkillRegistry {
 
   private constructor(store: PackageStore, trust: RegistryTrust) {
     this.#store = store;
+    this.#removed = new RemovedVersions(store.removed);
     this.#trust = trust;
   }
 
@@ -113,7 +116,8 @@ export class SkillRegistry {
       const added = registry.#add(entry);
       if (!added.ok) return added;
     }
-    return success(registry);
+    const removed = await registry.#removed.load();
+    return removed.ok ? success(registry) : removed;
   }
 
   /**
@@ -233,7 +237,8 @@ export class SkillRegistry {
 
   /**
    * Removes a version that was added from a folder, so that it can be added again. Published
-   * versions cannot be removed, because others depend on them. Fails with SKILL_NOT_FOUND,
+   * versions cannot be removed, because others depend on them. A version that has an actor stays among
+   * `removedVersions` until the last version of its package is removed. Fails with SKILL_NOT_FOUND,
    * VERSION_REFUSED or FILE_UNWRITABLE.
    */
   remove(name: string, version: string): Promise<Result<void>> {
@@ -248,11 +253,38 @@ export class SkillRegistry {
           : 'a built-in skill cannot be removed';
         return failure('VERSION_REFUSED', { skill: name, version, reason });
       }
+      const isLast = this.list().filter(({ manifest }) => manifest.name === name).length === 1;
+      // The copy is written first, so that a crash cannot lose the code.
+      const kept =
+        !isLast && entry.skill.manifest.actor ? await this.#removed.keep(entry.skill) : undefined;
+      if (kept?.ok === false) return kept;
       const removed = await this.#store.remove(entry);
       if (!removed.ok) return removed;
       this.#evict(entry.skill);
-      return success(undefined);
+      return isLast ? this.#removed.delete(name) : success(undefined);
     });
+  }
+
+  /**
+   * Returns the removed versions that are kept for existing actors.
+   * @internal
+   */
+  removedVersions(): readonly SkillPackage[] {
+    return this.#removed.list();
+  }
+
+  /**
+   * Stores the cluster's copy of a removed version, or deletes this node's. Fails with FILE_UNWRITABLE.
+   * @internal
+   */
+  setRemovedVersion(
+    name: string,
+    version: string,
+    skill: SkillPackage | null,
+  ): Promise<Result<void>> {
+    return this.#serially(() =>
+      skill ? this.#removed.keep(skill) : this.#removed.delete(name, version),
+    );
   }
 
   /**
@@ -262,6 +294,8 @@ export class SkillRegistry {
     return this.#serially(async () => {
       const changes = await this.#store.changes();
       if (!changes.ok) return changes;
+      // A version that has just been removed must not be missing from both lists.
+      const refreshed = await this.#removed.refresh();
       const { added, removed } = changes.value;
       const outdated = new Set([...removed, ...added.map(({ skill }) => idOf(skill))]);
       const hashes = new Set(added.map(({ skill }) => skill.contentHash));
@@ -271,7 +305,7 @@ export class SkillRegistry {
       }
       for (const entry of added) this.#addAndNotify(entry);
       if (added.length > 0) for (const listener of this.#onTaken) listener();
-      return success(undefined);
+      return refreshed;
     });
   }
 
