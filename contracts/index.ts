@@ -342,6 +342,7 @@ export {
   type Outcomes,
   type PackageDeployment,
   parseDeployment,
+  type RemovalResult,
   type SourceFiles,
   TOOL_ACCESS,
   type ToolAccess,

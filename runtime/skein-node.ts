@@ -11,6 +11,7 @@ import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
   NodeId,
+  RemovalResult,
   ResourceLimits,
   Result,
   SkillPackage,
@@ -232,14 +233,15 @@ export interface SkeinNode {
    */
   readonly publish: (text: string, options?: PublishOptions) => Promise<Result<SkillPackage>>;
   /**
-   * Deletes a registered version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or VERSION_REFUSED
-   * if it is published.
+   * Removes a registered version, and reports the impact on its actors. Those that need its code keep
+   * it while the package has another version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or
+   * VERSION_REFUSED if it is published.
    */
   readonly remove: (
     name: string,
     version: string,
     options?: { readonly by?: string },
-  ) => Promise<Result<void>>;
+  ) => Promise<Result<RemovalResult>>;
   /**
    * Excludes a published version from range resolution; an exact version still finds it. An
    * undefined reason restores it. Fails with SKILL_NOT_FOUND, STATE_UNAVAILABLE or FILE_UNWRITABLE.
@@ -248,7 +250,7 @@ export interface SkeinNode {
     name: string,
     version: string,
     reason: string | undefined,
-  ) => Promise<Result<void>>;
+  ) => Promise<Result<RemovalResult>>;
   /**
    * Makes a version the default for its skill's name. Fails with VERSION_REFUSED, LINEAGE_BROKEN or
    * FILE_UNWRITABLE.

@@ -1,7 +1,13 @@
 /** `skein skills publish`, `ls`, `remove` and `yank`: read and change the skill registry. */
 
 import { resolve } from 'node:path';
-import { failure, printable, type Result, success } from '../../contracts/index.ts';
+import {
+  failure,
+  printable,
+  type RemovalResult,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { RegistryReport } from '../../runtime/index.ts';
 import type { RegistryEntry } from '../../skills/index.ts';
@@ -16,6 +22,7 @@ import {
   red,
   reportError,
 } from '../shared/output.ts';
+import { printImpact } from '../shared/print-impact.ts';
 import { clientOf } from '../shared/running.ts';
 import { printTable } from '../shared/table.ts';
 import { userName } from '../shared/user-name.ts';
@@ -25,6 +32,9 @@ interface Published {
   readonly version: string;
   readonly contentHash: string;
 }
+
+/** A node of an earlier release reports no impact. */
+type Changed = Partial<RemovalResult> | null;
 
 export interface PublishOptions extends GlobalOptions {
   readonly allowOlder?: boolean;
@@ -50,10 +60,12 @@ export async function removeCommand(named: string, options: GlobalOptions): Prom
   if (!wanted.ok) return reportError(wanted.error, options.json);
   const { name, version } = wanted.value;
   const request = { path: '/v1/removals', body: { name, version, by: userName() } };
-  const removed = await askNode(options.data, request);
+  const removed = await askNode<Changed>(options.data, request);
   if (!removed.ok) return reportError(removed.error, options.json);
-  if (options.json) printJson({ name, version });
+  const { impact = [] } = removed.value ?? {};
+  if (options.json) printJson({ name, version, ...(impact.length > 0 && { impact }) });
   else printLine(`${green('removed')} ${named}; this version can be added again`);
+  if (!options.json) printImpact(impact);
   const { shareChange } = await import('../shared/reach.ts');
   await shareChange(options.data, `skills/${name}@${version}`);
   return 0;
@@ -81,11 +93,14 @@ export async function yankCommand(named: string, options: YankOptions): Promise<
   const { name, version } = wanted.value;
   const reason = options.undo ? null : (options.reason ?? 'no reason was given');
   const request = { path: '/v1/yanks', body: { name, version, reason } };
-  const answer = await askNode<unknown>(options.data, request);
+  const answer = await askNode<Changed>(options.data, request);
   if (!answer.ok) return reportError(answer.error, options.json);
-  if (options.json) printJson({ name, version, yanked: reason });
+  const { impact = [] } = answer.value ?? {};
+  if (options.json)
+    printJson({ name, version, yanked: reason, ...(impact.length > 0 && { impact }) });
   else if (reason === null) printLine(`${green('restored')} ${named}`);
   else printLine(`${green('yanked')} ${named}; ranges skip it, but the exact version still runs`);
+  if (!options.json) printImpact(impact);
   return 0;
 }
 

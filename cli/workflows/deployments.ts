@@ -24,6 +24,7 @@ import {
   reportError,
   wrap,
 } from '../shared/output.ts';
+import { printImpact } from '../shared/print-impact.ts';
 import { printTable } from '../shared/table.ts';
 import { type Change, type ChangeFlags, changeDeployment } from './deployment-changes.ts';
 
@@ -58,7 +59,7 @@ export async function deploymentsCommand(
   if (json) printJson(shown.map((each) => ({ ...each, impact: change?.answer.impact })));
   else if (shown.length > 0) printDeployments(shown);
   else printLine(`The tenant ${tenant} has no deployments. connect({ workflows }) creates one.`);
-  if (change && !json) printImpact(change);
+  if (change && !json) printImpact(change.answer.impact);
   return 0;
 }
 
@@ -85,15 +86,10 @@ function reportChange(change: Change, json: boolean): number {
   if (json) printJson(answer);
   else {
     printLine(summary);
-    printImpact(change);
+    printImpact(answer.impact);
     if (answer.impact.length === 0) printLine('No existing work is affected.');
   }
   return isDryRun && answer.impact.some(({ severity }) => severity === 'error') ? 1 : 0;
-}
-
-function printImpact({ answer }: Change): void {
-  for (const { severity, message } of answer.impact)
-    printLine(wrap(`${severity}: ${message}`, 2).replace(/^error/, red));
 }
 
 function printDeployments(deployments: readonly DeploymentReport[]): void {

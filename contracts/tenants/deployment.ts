@@ -60,6 +60,12 @@ export interface DeploymentResult extends DeploymentSummary {
   readonly impact: readonly DeploymentImpact[];
 }
 
+/** The outcome of a removal or a yank. */
+export interface RemovalResult {
+  /** What it means for existing work. */
+  readonly impact: readonly DeploymentImpact[];
+}
+
 /** How many runs or actor turns have succeeded, and how many have failed. */
 export interface Outcomes {
   readonly succeeded: number;

@@ -4,6 +4,7 @@ import {
   type DeploymentResult,
   type DeploymentVersion,
   type Ports,
+  type Result,
   resultOf,
   type TenantId,
   valueIn,
@@ -24,6 +25,19 @@ import { type DeployRequest, refuseUpload } from './uploads.ts';
 
 /** A change has taken effect before its report, which must not hold up the answer for long. */
 export const REPORT_MS = 10_000;
+
+/** Returns the findings about a change that takes effect in any case, or a warning that they are missing. */
+export async function reportInTime(
+  timers: Ports['timers'],
+  name: string,
+  reported: Promise<Result<readonly DeploymentImpact[]>>,
+): Promise<readonly DeploymentImpact[]> {
+  const ended = await within(timers, REPORT_MS, reported);
+  if (ended !== 'late' && ended.ok) return ended.value;
+  const reason = ended === 'late' ? `it took over ${REPORT_MS} ms` : ended.error.message;
+  const message = `The change has been made, but the check of its impact has not finished: ${reason}`;
+  return [{ kind: 'unchecked', name, severity: 'warning', count: 0, message }];
+}
 
 /** Returns the version that loses work and the one that gains it, or undefined if no work moves. */
 function movementOf(
@@ -99,10 +113,6 @@ export class ChangeReports {
       return this.#work.impactOf(tenant as TenantId, { catalog, from, to, isRamp, packages });
     });
     if (isDryRun) return valueIn(await reported);
-    const ended = await within(this.#timers, REPORT_MS, reported);
-    if (ended !== 'late' && ended.ok) return ended.value;
-    const reason = ended === 'late' ? `it took over ${REPORT_MS} ms` : ended.error.message;
-    const message = `The change has been made, but the check of its impact has not finished: ${reason}`;
-    return [{ kind: 'unchecked', name, severity: 'warning', count: 0, message }];
+    return reportInTime(this.#timers, name, reported);
   }
 }

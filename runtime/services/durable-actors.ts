@@ -55,6 +55,7 @@ import type { TenantLimits } from '../config-files/tenants-file.ts';
 import { registeredSource } from '../deployments/actor-source.ts';
 import { ActorVersions } from '../deployments/actor-versions.ts';
 import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
+import { type RegisteredCode, registeredCodeOf } from '../deployments/registered-reports.ts';
 import { type StoredActors, storedActors } from '../deployments/stored-actors.ts';
 import type { NodeOptions } from '../node-options.ts';
 import { actorClient } from './actor-client.ts';
@@ -248,6 +249,17 @@ export class NodeActors {
   async hiddenKinds(tenant: string): Promise<Result<readonly string[]>> {
     const foreign = (await this.#parts.deployments?.foreignKinds(tenant)) ?? success([]);
     return foreign.ok ? success(foreign.value.filter((kind) => !this.#isOperators(kind))) : foreign;
+  }
+
+  /**
+   * Returns the registered versions of a kind, of which a trusted actor uses none.
+   * @internal
+   */
+  async registeredCode(kind: string): Promise<RegisteredCode> {
+    const { registry } = this.#parts;
+    return this.#trusted.has(kind)
+      ? { servingId: undefined, stored: [] }
+      : registeredCodeOf(registeredSource(registry, kind, findLocal(registry, kind)));
   }
 
   #isOperators(kind: string): boolean {

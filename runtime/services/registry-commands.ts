@@ -1,5 +1,12 @@
 /** The commands that change a node's registry. Each is audited and shared with the cluster. */
-import { failure, type Result, type SkillPackage } from '../../contracts/index.ts';
+import {
+  failure,
+  type RemovalResult,
+  type Result,
+  resultOf,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
 import {
   earlierBuildOf,
   type Generation,
@@ -7,6 +14,8 @@ import {
   type PublishOptions,
 } from '../../skills/index.ts';
 import { removedItemName, skillItemName } from '../cluster-config/registry-items.ts';
+import { reportInTime } from '../deployments/change-reports.ts';
+import { impactOnRegistered } from '../deployments/registered-reports.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { countPromotions, type PromotionCounter } from '../observability/run-metrics.ts';
 import { type AuditEvent, auditTo } from '../policy/audit-operator.ts';
@@ -47,7 +56,11 @@ export class RegistryCommands {
     return hosted?.ok === false ? hosted : registered;
   }
 
-  async remove(skill: string, version: string, by?: string): Promise<Result<void>> {
+  remove(skill: string, version: string, by?: string): Promise<Result<RemovalResult>> {
+    return this.#withImpact(skill, () => this.#remove(skill, version, by));
+  }
+
+  async #remove(skill: string, version: string, by?: string): Promise<Result<void>> {
     const name = `skills/${skill}@${version}`;
     const { registry } = this.#skills;
     const own = registry.added().find((each) => skillItemName(each) === name);
@@ -80,7 +93,26 @@ export class RegistryCommands {
     return published;
   }
 
-  async yank(skill: string, version: string, reason: string | undefined): Promise<Result<void>> {
+  yank(skill: string, version: string, reason: string | undefined): Promise<Result<RemovalResult>> {
+    return this.#withImpact(skill, () => this.#yank(skill, version, reason));
+  }
+
+  async #withImpact(
+    skill: string,
+    change: () => Promise<Result<void>>,
+  ): Promise<Result<RemovalResult>> {
+    const { actors, base } = this.#parts;
+    const before = await actors?.registeredCode(skill);
+    const changed = await change();
+    if (!changed.ok) return changed;
+    if (!actors || !before) return success({ impact: [] });
+    const reported = resultOf(async () =>
+      impactOnRegistered(actors, skill, before, await actors.registeredCode(skill)),
+    );
+    return success({ impact: await reportInTime(base.ports.timers, skill, reported) });
+  }
+
+  async #yank(skill: string, version: string, reason: string | undefined): Promise<Result<void>> {
     const yanked = await this.#skills.yank(skill, version, reason);
     const type = reason === undefined ? 'skill.restored' : 'skill.yanked';
     if (yanked.ok) await this.#audit({ type, body: { skill, version, reason: reason ?? null } });
