@@ -4,6 +4,7 @@ import {
   type DeploymentVersion,
   formatDeployment,
   isBuiltInHash,
+  type Json,
   type Result,
   resultOf,
   type SkeinError,
@@ -23,6 +24,8 @@ export interface StartRouting {
   readonly isAccepted?: boolean;
   /** A named version has been chosen for an event, so no other may start the run. */
   readonly isRouted?: boolean;
+  /** An accepted run stays on the named version if the schema of the version that replaces it refuses this input. */
+  readonly input?: Json | undefined;
 }
 
 /** Its methods fail with SKILL_NOT_FOUND, with DEPLOYMENT_NOT_FOUND, or as the store does. */

@@ -177,6 +177,7 @@ export class NodeRuns {
       resume: (runId, isReleased) => this.resume([runId], isReleased),
     });
     this.keys = new BusinessKeys({
+      deployments: parts.deployments,
       journal: parts.journal,
       index: parts.index,
       related: this.related,

@@ -63,7 +63,9 @@ async function send(
       stopping.aborted ? STOPPING : workflows.deliveries().deliver(delivery),
   };
   if (request.action !== 'start') return sendToRun(request, sending);
-  const scope = { registry, deployments, tenant: sender.tenant, routing: { isAccepted: true } };
+  const { input = {} } = request;
+  const routing = { isAccepted: true, input };
+  const scope = { registry, deployments, tenant: sender.tenant, routing };
   const own = await findByName(request.workflow, { ...scope, deployment });
   // The actor's version may have been deleted while the request waited.
   const isDeleted = !own.ok && own.error.code === 'DEPLOYMENT_NOT_FOUND';

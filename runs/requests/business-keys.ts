@@ -16,6 +16,7 @@ import {
 import { loadValue } from '../../store/index.ts';
 import { withNonce } from '../engine/call-identity.ts';
 import { runIdBeside } from '../engine/colocated-run-id.ts';
+import type { DeploymentLookup } from '../engine/deployment-lookup.ts';
 import type { RelatedRuns } from '../engine/related-runs.ts';
 import type {
   KeyHandover,
@@ -23,6 +24,7 @@ import type {
   RunDefinition,
   Signalled,
 } from '../engine/run-args.ts';
+import { onServingCode } from '../engine/serving-code.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import type { RunTable } from '../history/run-table.ts';
 import {
@@ -42,6 +44,7 @@ export interface BusinessKeysParts {
   readonly journal: Journal;
   readonly index: Pick<RunTable, 'generations'>;
   readonly related: Pick<RelatedRuns, 'createAfter'>;
+  readonly deployments?: DeploymentLookup | undefined;
 }
 
 const keyIdIn = (generation: string): RunId => generation.split('.')[0] as RunId;
@@ -115,7 +118,7 @@ export class BusinessKeys implements KeyHandover {
     record: RunRecord,
     unread: () => readonly Signalled[],
   ): Promise<Result<RunId>> {
-    const { journal, related } = this.#parts;
+    const { journal, related, deployments } = this.#parts;
     const { [GENERATION_LABEL]: own = '', [BUSINESS_KEY_LABEL]: key = '' } = record.labels;
     const runId = runIdBeside(ending.runId, withNonce(`after ${ending.runId}`, record.started));
     return this.#mutex.take(keyIdIn(own), async () => {
@@ -133,7 +136,8 @@ export class BusinessKeys implements KeyHandover {
         labels,
         ...(budget && { budget }),
       };
-      const next = withCode({ ...same, terms, callerTrace, plan }, same.skills);
+      const asBefore = withCode({ ...same, terms, callerTrace, plan }, same.skills);
+      const next = await onServingCode(asBefore, deployments);
       const created = await related.createAfter(asNextOfKey(next, key, own), record, [
         signal,
         ...others,

@@ -11,6 +11,7 @@ import {
 import { readRunsRequest } from '../../contracts/schemas.ts';
 import { principalOf } from '../../sandbox/index.ts';
 import type { RunContext } from '../engine/run-context.ts';
+import { servingCode } from '../engine/serving-code.ts';
 import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from '../workflow/definition.ts';
 import type { Command } from '../workflow/guest-output.ts';
 import { childStepOf, fieldOf } from '../workflow/request-order.ts';
@@ -57,7 +58,13 @@ export function requestOfWorkflow(
     callerTrace: args.callerTrace,
   };
   return success(async (call) => {
-    const sent = await sendStart(request, basis, sendingOf(call, run));
+    const start = {
+      tenant: args.tenant,
+      workflow: basis.name,
+      input: request.input === undefined ? {} : request.input,
+    };
+    const serving = await servingCode(basis, start, args.lookup.deployments);
+    const sent = await sendStart(request, { ...basis, ...serving }, sendingOf(call, run));
     return sent.ok ? success({ runId: sent.value.runId, isNew: sent.value.isNew === true }) : sent;
   });
 }

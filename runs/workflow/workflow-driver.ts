@@ -26,6 +26,7 @@ import { CLOCK_CHECK_MS, SUSPEND_MIN_MS } from '../engine/plan-waits.ts';
 import { type Signalled, termsNow } from '../engine/run-args.ts';
 import type { RunContext, RunDriver } from '../engine/run-context.ts';
 import { heapBytesOf } from '../engine/run-memory.ts';
+import { onServingCode } from '../engine/serving-code.ts';
 import { RunAdmission } from '../flow/pass-gates.ts';
 import { readGates } from '../flow/read-gates.ts';
 import { FLOW_SENDER, isGateSignal } from '../history/admission-record.ts';
@@ -482,7 +483,9 @@ export class WorkflowDriver implements RunDriver {
     });
     const same = continuationOf(args, as, input.value);
     const created = await args.related.create(
-      upgrade ? await upgraded(same, this.#run) : same,
+      upgrade
+        ? await upgraded(same, this.#run)
+        : await onServingCode(same, args.lookup.deployments),
       this.#run.record,
       passedOn,
     );

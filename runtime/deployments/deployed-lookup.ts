@@ -87,7 +87,15 @@ export class DeployedLookup implements DeploymentLookup {
         for (const version of versionsForStart(deployment, id?.version, routing)) {
           const each = { name: deployment.name, version };
           if (!(await this.#defines(tenant, catalog, each, name))) continue;
-          return packageIn(await this.load(tenant, catalog, each), name);
+          const code = packageIn(await this.load(tenant, catalog, each), name);
+          const { input } = routing;
+          const mayStay =
+            id &&
+            input !== undefined &&
+            version !== id.version &&
+            (await this.#defines(tenant, catalog, id, name));
+          if (!mayStay || !valueIn(await this.refusesInput({ tenant, code, input }))) return code;
+          return packageIn(await this.load(tenant, catalog, id), name);
         }
       if (!id) return missing(name, currentNamesIn(catalog));
       packageIn(await this.load(tenant, catalog, id), name);

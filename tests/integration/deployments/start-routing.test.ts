@@ -108,3 +108,50 @@ test('a waiting event that a new schema refuses runs on the version that accepte
   await until('no event waits', async () => (await acme.waitingEvents()).events.length === 0);
   await expect(acme.run(runs[0].id).result()).rejects.toMatchObject({ code: 'INPUT_INVALID' });
 });
+
+test('the runs of a withdrawn version start further runs on the serving version, if that can take them', async () => {
+  const acme = await tenant('withdrawn');
+  const version = (name: string, type: string, ...more: string[]) =>
+    code(
+      flow(
+        'cart',
+        `async (ctx) => { const item = await ctx.signal('add'); await ctx.signal('end'); return '${name} ' + item; }`,
+      ),
+      flow(
+        'loop',
+        `async (ctx, { isLast }) => { if (isLast) return '${name}'; await ctx.signal('go'); return ctx.continueAsNew({ isLast: true }); }`,
+      ),
+      flow(
+        'send',
+        "async (ctx, names) => { await ctx.signal('go'); return Promise.all(names.map((name) => ctx.runs.start(name, 'text'))); }",
+      ),
+      subscriber('job', name, ''),
+      subscriber('typed', name, `input: only('${type}')`),
+      ...more,
+    );
+  await acme.deploy(version('v1', 'number'));
+  const bad = await acme.deploy(version('v2', 'string', subscriber('added', 'v2', '')));
+  const add = (value: string) =>
+    acme.start('cart', {}, { key: 'ada', signal: { name: 'add', value } });
+  const [cart, loop, send] = [
+    await add('pen'),
+    await acme.start('loop', {}),
+    await acme.start('send', ['job', 'typed', 'added']),
+  ];
+  await acme.deployments.withdraw('main', bad.version);
+
+  await Promise.all([loop.signal('go'), send.signal('go')]);
+  expect(await loop.result()).toBe('v1');
+  const started = (await send.result()) as { runId: string }[];
+  expect(await Promise.all(started.map(({ runId }) => acme.run(runId).result()))).toEqual([
+    'job v1',
+    'typed v2',
+    'added v2',
+  ]);
+
+  await add('ink');
+  await cart.signal('end');
+  expect(await cart.result()).toBe('v2 pen');
+  const next = await acme.start('cart', {}, { key: 'ada', signal: { name: 'end' } });
+  expect(await next.result()).toBe('v1 ink');
+});
