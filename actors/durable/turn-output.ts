@@ -81,7 +81,7 @@ export function checkMessages(
   { messages = [] }: TurnOutput,
 ): Failure | undefined {
   const internal = messages.find(({ kind }) => INTERNAL_KINDS.has(kind));
-  if (internal) return failure('SKILL_NOT_FOUND', { skill: internal.kind });
+  if (internal) return failure('SKILL_NOT_FOUND', { skill: internal.kind, isActor: true });
   return messages
     .filter(({ kind }) => kind === manifest.name)
     .map(({ kind, key, type }) => checkMethod(manifest, `${kind} ${printable(key, 200)}`, type))

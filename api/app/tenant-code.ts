@@ -3,6 +3,7 @@ import type {
   BuiltDeployment,
   DeploymentResult,
   DeploymentVersion,
+  RemovalResult,
   SourceFiles,
 } from '../../contracts/index.ts';
 import { queryOf } from '../client/request-parts.ts';
@@ -58,8 +59,8 @@ export interface TenantCode {
     promote: Change;
     /** Takes all new work from a version, also that of its own replicas. If it is current, the previous one returns. */
     withdraw: Change;
-    /** Deletes a deployment that has no unfinished runs, and keeps its data. */
-    delete(name: string): Promise<void>;
+    /** Deletes a deployment that has no unfinished runs, and keeps its data. `impact` lists the work that is left without code. */
+    delete(name: string): Promise<RemovalResult>;
   };
   /** Returns the TypeScript declaration of `tools`, which describes what the tenant's code may call. */
   declarations(): Promise<string>;
@@ -109,9 +110,13 @@ export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
     withdraw: (name, version, options) =>
       change(requests, { name, version, withdraws: true }, options),
     delete: async (name) => {
-      await requests.send({ path: `${pathOf(name)}/delete`, body: {} }).catch((thrown: unknown) => {
-        if (!isNotDeployed(thrown)) throw thrown;
-      });
+      const request = { path: `${pathOf(name)}/delete`, body: {} };
+      const removed = await requests
+        .send<Partial<RemovalResult>>(request)
+        .catch((thrown: unknown) => {
+          if (!isNotDeployed(thrown)) throw thrown;
+        });
+      return { impact: removed?.impact ?? [] };
     },
   },
   declarations: async () =>

@@ -143,8 +143,9 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     path: '/v1/deployments/{id}/delete',
     role: 'runner',
     status: 200,
-    summary: 'Deletes a deployment that has no unfinished runs, and keeps its data.',
-    answer: Type.Object({ name: text }, closed),
+    summary:
+      'Deletes a deployment that has no unfinished runs, keeps its data, and reports the work that is left without code.',
+    answer: Type.Object({ name: text, impact: Type.Optional(Type.Array(ImpactSchema)) }, closed),
     handle: async ({ node, caller, name, permit }) => {
       const permitted = await permit(name);
       const removal = { name, by: nameOf(caller), access: accessOf(caller) };

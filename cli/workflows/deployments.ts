@@ -46,8 +46,10 @@ export async function deploymentsCommand(
   if (!changed.ok) return reportError(changed.error, json);
   const change = changed.value;
   if (remove) {
-    if (json) printJson({ name });
+    const impact = change?.answer.impact ?? [];
+    if (json) printJson({ name, ...(impact.length > 0 && { impact }) });
     else printLine(`${green('removed')} the deployment ${name}`);
+    if (!json) printImpact(impact);
     return 0;
   }
   if (change?.summary) return reportChange(change, json);

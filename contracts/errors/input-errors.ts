@@ -69,10 +69,10 @@ export const INPUT_ERRORS = {
     (d) => `cannot read ${d.file}: ${d.reason}`,
     'Unless the message names another cause, check the path and its permissions.',
   ),
-  SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string }>(
+  SKILL_NOT_FOUND: missing<{ skill: string; nearest?: string; step?: string; isActor?: true }>(
     (d) =>
-      `${d.step ? `step ${d.step}: ` : ''}no workflow or skill matches ${d.skill}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
-    'List them with `skein workflows ls` and `skein skills ls`, or give the path of a workflow file or of a folder that contains skill.json. If a workflow means a tool, first start the program that passes it to `connect({ tools })`, on the same data directory.',
+      `${d.step ? `step ${d.step}: ` : ''}${d.isActor ? 'no deployment or package currently defines the actor kind' : 'no workflow or skill matches'} ${d.skill}${d.nearest ? `; did you mean ${d.nearest}?` : ''}`,
+    'List them with `skein workflows ls` and `skein skills ls`, or give the path of a workflow file or of a folder that contains skill.json. An actor whose code was removed keeps its state, and answers again once that code is deployed or added. If a workflow means a tool, first start the program that passes it to `connect({ tools })`, on the same data directory.',
   ),
   REGISTRY_DAMAGED: row(
     'input',

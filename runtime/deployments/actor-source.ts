@@ -1,6 +1,12 @@
 /** The versions of an actor's code, whether a tenant has deployed them or the operator has registered them. */
 import { rcompare } from 'semver';
-import { type Result, type SkillPackage, success } from '../../contracts/index.ts';
+import {
+  type Failure,
+  failure,
+  type Result,
+  type SkillPackage,
+  success,
+} from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
 import type { DeployedPackages, SkillRegistry } from '../../skills/index.ts';
 import type { ActorVersion } from './routing.ts';
@@ -18,6 +24,14 @@ export interface ActorSource {
   readonly preferred: Result<{ readonly codeId: string; readonly packages: DeployedPackages }>;
   /** Lists all versions that have the actor, newest first. Rejects as the store does. */
   readonly stored: () => Promise<readonly StoredActorCode[]>;
+}
+
+/** Rewords the failed lookup of a kind, whose caller has asked for neither a workflow nor a skill. */
+export function asMissingActor(failed: Failure): Failure {
+  const { code, details } = failed.error;
+  return code === 'SKILL_NOT_FOUND'
+    ? failure(code, { ...(details as { readonly skill: string }), isActor: true })
+    : failed;
 }
 
 const packagesOf = (skill: SkillPackage): DeployedPackages =>

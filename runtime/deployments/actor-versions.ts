@@ -27,7 +27,7 @@ import {
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
-import type { ActorSource, StoredActorCode } from './actor-source.ts';
+import { type ActorSource, asMissingActor, type StoredActorCode } from './actor-source.ts';
 import type { DeployedLookup } from './deployed-lookup.ts';
 import {
   type ActorVersion,
@@ -89,7 +89,7 @@ export class ActorVersions {
     const attempt = (): Promise<Ended> | Ended =>
       preferred.ok
         ? this.#execute({ ...turn, deployed: preferred.value.packages }, state, ctx)
-        : preferred;
+        : asMissingActor(preferred);
     const codeId = preferred.ok ? preferred.value.codeId : undefined;
     const known = state.stateVersion && this.#shapes.get(`${codeId} ${turn.skill}`);
     const first =

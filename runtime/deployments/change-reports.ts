@@ -94,6 +94,15 @@ export class ChangeReports {
     };
   }
 
+  /** Call it before the removal, because it reads the deployment's code. */
+  ofRemoval(tenant: string, catalog: Catalog, name: string): Promise<readonly DeploymentImpact[]> {
+    const removed = existingDeployment(catalog, name);
+    const reported = resultOf(() =>
+      this.#work.impactOfRemoval(tenant as TenantId, catalog, removed),
+    );
+    return reportInTime(this.#timers, name, reported);
+  }
+
   /** Only a dry run fails if the report does, because any other change has been made. */
   async ofChange(
     tenant: string,

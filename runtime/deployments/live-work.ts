@@ -21,6 +21,7 @@ import {
   needsCensus,
   versionsNeededBy,
 } from './impact.ts';
+import { impactOfRemovedKind, impactOfRemovedWorkflow } from './removal-impact.ts';
 import { tryMigrations } from './sampled-migrations.ts';
 import { routeEvent } from './start-routing.ts';
 import type { DescribedVersion } from './state-conversions.ts';
@@ -70,6 +71,34 @@ export class LiveWork {
     for (const kind of new Set([...kindsIn(replaced), ...kindsIn(packages)]))
       found.push(...(await this.#impactOnKind(tenant, kind, change, !replaced.has(kind))));
     return found;
+  }
+
+  /** Reports the work that has no code once a deployment is deleted. */
+  async impactOfRemoval(
+    tenant: TenantId,
+    catalog: Catalog,
+    removed: DeploymentRecord,
+  ): Promise<readonly DeploymentImpact[]> {
+    const { lookup, actors, deliveriesOf, schedulesOf } = this.#parts;
+    const names = await Promise.all(removed.versions.map((each) => lookup.namesOf(tenant, each)));
+    const leftOf = (sort: 'actors' | 'workflows'): readonly string[] =>
+      [...new Set(names.flatMap((each) => each[sort]))].filter(
+        (name) => (ownerOf(catalog, name) ?? removed).name === removed.name,
+      );
+    const found: DeploymentImpact[] = [];
+    for (const kind of leftOf('actors')) {
+      const code = await lookup.actorCode(tenant, catalog, kind);
+      const stored = await actors().versions.describe(tenant, kind, code);
+      const handlers = [...new Set(stored.flatMap(({ shape }) => shape.reminders))];
+      found.push(...impactOfRemovedKind(kind, await actors().census(tenant, kind, handlers)));
+    }
+    const [deliveries, schedules] = [await deliveriesOf(tenant), await schedulesOf(tenant)];
+    return [
+      ...found,
+      ...leftOf('workflows').flatMap((name) =>
+        impactOfRemovedWorkflow(name, deliveries, schedules),
+      ),
+    ];
   }
 
   /** Returns the `NAME@VERSION` of each version of a deployment that actors, reminders, messages or events need. */

@@ -8,6 +8,7 @@ import {
   formatDeployment,
   KeyedMutex,
   type Log,
+  type RemovalResult,
   type Result,
   resultOf,
   type SourceFiles,
@@ -226,14 +227,19 @@ export class NodeDeployments {
     });
   }
 
-  /** Deletes a deployment and frees its names. The state of its actors stays. */
+  /** Deletes a deployment and frees its names. The state of its actors stays, and the result says what is left without code. */
   remove(
     tenant: string,
     name: string,
     by: string,
     access: ToolAccess = 'all',
-  ): Promise<Result<unknown>> {
+  ): Promise<Result<RemovalResult & { readonly name: string }>> {
     return resultOf(async () => {
+      const impact = await this.#reports.ofRemoval(
+        tenant,
+        await this.#parts.store.catalog(tenant),
+        name,
+      );
       const inUse = await this.#openRunOf(tenant, name);
       await this.#change(tenant, (catalog) => {
         const removed = existingDeployment(catalog, name);
@@ -251,7 +257,7 @@ export class NodeDeployments {
         );
       });
       await this.#parts.audit({ type: 'deployment.removed', body: { tenant, name, by } });
-      return { name };
+      return { name, impact };
     });
   }
 

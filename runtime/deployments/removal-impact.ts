@@ -1,6 +1,8 @@
 /** Says what work is left without code when an actor kind or a workflow is removed altogether. These are pure functions. */
 import type { Census } from '../../cluster/index.ts';
 import { counted, type DeploymentImpact } from '../../contracts/index.ts';
+import type { WaitingDelivery } from './impact.ts';
+import type { ScheduledStart } from './workflow-work.ts';
 
 export function impactOfRemovedKind(kind: string, census: Census): readonly DeploymentImpact[] {
   const count = census.reduce((sum, { actors }) => sum + actors, 0);
@@ -38,4 +40,21 @@ function pendingWork(
       return { kind, name, severity: 'error', count, message };
     },
   );
+}
+
+export function impactOfRemovedWorkflow(
+  name: string,
+  deliveries: readonly WaitingDelivery[],
+  schedules: readonly ScheduledStart[],
+): readonly DeploymentImpact[] {
+  const isOwn = ({ workflow }: { readonly workflow: string }): boolean => workflow === name;
+  const findingOf = (count: number, noun: string, fate: string): readonly DeploymentImpact[] => {
+    const message = `No code is left for ${counted(count, noun)} of the workflow ${name}. ${fate} until new code has the workflow.`;
+    return count > 0 ? [{ kind: 'workflow', name, severity: 'error', count, message }] : [];
+  };
+  const events = deliveries.filter(isOwn).reduce((sum, { count }) => sum + count, 0);
+  return [
+    ...findingOf(events, 'waiting event', 'That work waits'),
+    ...findingOf(schedules.filter(isOwn).length, 'schedule', 'Each start fails'),
+  ];
 }

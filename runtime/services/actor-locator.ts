@@ -50,7 +50,7 @@ export function locateActor(
   api: LocateOptions['api'],
 ): Result<LocatedActor> {
   const form = formOf(hosts);
-  if (form === 'internal') return failure('SKILL_NOT_FOUND', { skill: kind });
+  if (form === 'internal') return failure('SKILL_NOT_FOUND', { skill: kind, isActor: true });
   const refuse: LocatedActor['refuse'] = (current) =>
     // A message in one form must not reach a host that expects another.
     current.some((host) => host.form !== form)

@@ -52,7 +52,7 @@ import { type ActorClient, type AnyDurableActor, defineDurableActor } from '../.
 import type { ActorRef, ActorSystem } from '../../kernel/index.ts';
 import { manifestOfActor, packageOf, type SkillRegistry } from '../../skills/index.ts';
 import type { TenantLimits } from '../config-files/tenants-file.ts';
-import { registeredSource } from '../deployments/actor-source.ts';
+import { asMissingActor, registeredSource } from '../deployments/actor-source.ts';
 import { ActorVersions } from '../deployments/actor-versions.ts';
 import type { DeployedLookup } from '../deployments/deployed-lookup.ts';
 import { type RegisteredCode, registeredCodeOf } from '../deployments/registered-reports.ts';
@@ -450,7 +450,7 @@ export class NodeActors {
   /** Reports a type that no node hosts as a missing package, with the nearest name. */
   #explain(kind: string, error: SkeinError): Result<never> {
     const held = hasNoHost(error) && this.#parts.registry.find(kind);
-    return held && !held.ok ? held : { ok: false, error };
+    return held && !held.ok ? asMissingActor(held) : { ok: false, error };
   }
 
   /** Turns that start in one iteration of the event loop share a lookup, which reads the disk. */

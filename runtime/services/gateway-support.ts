@@ -111,7 +111,9 @@ export class GatewaySupport {
     if (after === undefined || waitMs === 0) {
       const page = await queries.events(kind, key, after);
       if (page.ok) return success({ ...page.value, events: bounded(page.value.events) });
-      return hasNoHost(page.error) ? failure('SKILL_NOT_FOUND', { skill: kind }) : page;
+      return hasNoHost(page.error)
+        ? failure('SKILL_NOT_FOUND', { skill: kind, isActor: true })
+        : page;
     }
     const waiting = new AbortController();
     const timer = this.#ports.timers.after(waitMs, () => waiting.abort(POLL_ENDED));
