@@ -76,6 +76,9 @@ const ActorDetailSchema = Type.Object(
           everyMs: orNull(Type.Number(), 'Null for a reminder that fires once.'),
           payload: Type.Unknown(),
           failures: count,
+          reason: Type.Optional(
+            Type.String({ description: 'Why its current firing has last failed.' }),
+          ),
         },
         closed,
       ),
@@ -111,12 +114,13 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
   isActive: actor.isActive,
   state: actor.state ?? null,
   stateVersion: actor.stateVersion ?? null,
-  reminders: actor.reminders.map(({ name, dueAtMs, everyMs, payload, failures }) => ({
+  reminders: actor.reminders.map(({ name, dueAtMs, everyMs, payload, failures, reason }) => ({
     name,
     dueAt: new Date(dueAtMs).toISOString(),
     everyMs: everyMs ?? null,
     payload: payload ?? null,
     failures: failures ?? 0,
+    ...(reason !== undefined && { reason }),
   })),
   failedMessages: actor.failedMessages.map(({ type, payload, failures, retryAtMs, reason }) => ({
     type,

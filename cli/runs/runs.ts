@@ -318,6 +318,8 @@ export function waitText(
   if (wait.kind === 'tool' && wait.untilMs === null)
     return `for a replica that serves ${wait.name}`;
   if (wait.kind === 'tool') return `for the unknown tool ${wait.name}${until}`;
+  if (wait.kind === 'time' && wait.outage === 'TOOL_MISSING')
+    return `for a version of the actor that can serve its call (TOOL_MISSING); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time' && wait.outage)
     return `for an outage to end (${wait.outage}); it retries at ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'time') return until.trim();

@@ -93,10 +93,11 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
     ),
     ...section(
       'Reminders',
-      reminders.map(({ name, dueAtMs, everyMs, failures, payload }) => {
+      reminders.flatMap(({ name, dueAtMs, everyMs, failures, payload, reason }) => {
         const period = everyMs === undefined ? '' : `, every ${everyMs / 1_000} s`;
         const failed = failures ? `, failures: ${failures}` : '';
-        return `${name}  due ${timeOf(dueAtMs)}${period}${failed}${payloadOf(payload)}`;
+        const line = `${name}  due ${timeOf(dueAtMs)}${period}${failed}${payloadOf(payload)}`;
+        return reason === undefined ? line : [line, `  ${reason}`];
       }),
     ),
     ...section(

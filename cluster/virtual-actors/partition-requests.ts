@@ -156,6 +156,7 @@ export class PartitionRequests {
         everyMs,
         payload,
         failures: retry?.failures,
+        reason: retry?.reason,
       }),
     );
     const inspection = {

@@ -19,7 +19,9 @@ export interface Reminder {
   /** The code that has set it had no handler for it, so it is dropped unless a later one has. Any other waits for its handler. */
   readonly isOptional?: true;
   /** Set while a firing that has failed waits for its retry. */
-  readonly retry?: { readonly failures: number; readonly atMs: number } | undefined;
+  readonly retry?:
+    | { readonly failures: number; readonly atMs: number; readonly reason?: string }
+    | undefined;
 }
 
 export const REMINDER_MS_MIN = 100;

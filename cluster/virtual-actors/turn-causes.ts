@@ -131,7 +131,8 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
     postpone: (data, error) => {
       const failures = (fired.retry?.failures ?? 0) + 1;
       const delayMs = retryDelayMs(failures, REMINDER_RETRY_MS_MAX);
-      data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs } }, true);
+      const reason = error.message.slice(0, REASON_LENGTH);
+      data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs, reason } }, true);
       const level = isSuspension(error) ? 'debug' : 'warn';
       log[level]('reminder failed; will retry', { actor, name, delayMs, why: error.message });
     },

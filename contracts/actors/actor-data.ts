@@ -66,6 +66,8 @@ export interface ActorInspection extends ActorListing {
     readonly payload?: Json;
     /** How often its current firing has failed. */
     readonly failures?: number;
+    /** Why it has last failed. */
+    readonly reason?: string;
   }[];
   /** The first 1,000 durable messages whose turn failed, and which are being retried. */
   readonly failedMessages: readonly {

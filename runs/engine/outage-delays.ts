@@ -15,6 +15,7 @@ import { type CallRecord, isLost } from '../history/run-record.ts';
 import { isInterruption, placeOf } from './attempt.ts';
 import { mayWait, storeHeld } from './held-calls.ts';
 import type { LiveCall } from './live-step.ts';
+import { SUSPEND_MIN_MS } from './plan-waits.ts';
 import { FREE_RETRIES } from './retry-policy.ts';
 import type { RunContext } from './run-context.ts';
 
@@ -22,6 +23,8 @@ import type { RunContext } from './run-context.ts';
 const FIRST_DELAY_MS = 500;
 const GROWTH = 1.25;
 const DELAY_MS_MAX = 300_000;
+/** A call that waits for a deploy suspends its run at once, so that lists show the run as waiting. */
+const AWAITING_CODE_MS_MIN = 2 * SUSPEND_MIN_MS;
 const JITTER_RATIO = 0.2;
 
 /** An actor's node refuses a message with these while it is starting or has a backlog. */
@@ -45,7 +48,8 @@ export function delayOf(
   const record: Partial<CallRecord> = run.recordOf(call.step.id, call.call) ?? {};
   const from = isFaultOfNode(error, call, record) && resumePoint(run, call, execution, record);
   if (!from) return undefined;
-  const delayMs = Math.min(DELAY_MS_MAX, FIRST_DELAY_MS * GROWTH ** (record.delays ?? 0));
+  const grownMs = Math.min(DELAY_MS_MAX, FIRST_DELAY_MS * GROWTH ** (record.delays ?? 0));
+  const delayMs = awaitsCode(error) ? Math.max(grownMs, AWAITING_CODE_MS_MIN) : grownMs;
   const retryInMs = Math.round(delayMs * (1 - JITTER_RATIO * run.system.random.next()));
   return { type: 'attempt.delayed', ...placeOf(call), error, retryInMs, usage, ...from };
 }

@@ -26,7 +26,7 @@ export const SUSPEND_MIN_MS = 2_000;
 /** What a call waits for. `untilMs` is a wall-clock time, or null for no deadline. */
 export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
-  /** `outage` is the error code of the infrastructure fault that has delayed the call. */
+  /** `outage` is the error code of the infrastructure fault that has delayed the call, or TOOL_MISSING if it needs a deploy. */
   | { readonly kind: 'time'; readonly untilMs: number; readonly outage?: string }
   /** The call waits for a free replica with this tool. Only a tool that none has ever served has a deadline. */
   | { readonly kind: 'tool'; readonly name: string; readonly untilMs: number | null }

@@ -641,8 +641,10 @@ function waitsOfCall({
   isDelayed,
   error,
 }: CallRecord): readonly Wait[] {
-  if (state === 'retrying' && retryAtMs !== undefined)
-    return [{ kind: 'time', untilMs: retryAtMs, ...(isDelayed && { outage: error?.code }) }];
+  if (state === 'retrying' && retryAtMs !== undefined) {
+    const outage = error && awaitsCode(error) ? 'TOOL_MISSING' : error?.code;
+    return [{ kind: 'time', untilMs: retryAtMs, ...(isDelayed && { outage }) }];
+  }
   return state === 'waiting' && waitsFor ? [waitsFor] : [];
 }
 

@@ -153,8 +153,10 @@ async function reportOf(
     : await reportPlan(loaded.value);
   const { budget = record.started.budget } = record;
   const thrown = outcome?.ok === false ? thrownValueOf(outcome.error) : undefined;
+  const missingCode = outcome ? undefined : missingActorCodeIn(record);
   const report: CachedReport = {
-    run,
+    // The index has this code only while the run is suspended.
+    run: missingCode ? { ...run, code: run.code ?? 'TOOL_MISSING' } : run,
     budget,
     used,
     attempts,
@@ -163,7 +165,7 @@ async function reportOf(
     error:
       outcome?.ok === false
         ? whyFailed(outcome)
-        : ((record.paused?.spent ?? missingActorCodeIn(record))?.message ?? null),
+        : ((record.paused?.spent ?? missingCode)?.message ?? null),
     ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
     ...(thrown !== undefined && { thrown }),

@@ -1,14 +1,17 @@
 /** Which code starts the runs of events and of other runs after a deploy, a ramp or a withdrawal. Each test has a tenant of its own. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type App, connect } from '../../../entry/app.ts';
+import { skeinInProcess } from '../../support/in-process-command.ts';
 import { until } from '../../support/until.ts';
 import { ACTOR, folderWith, removeFolders, WORKFLOW } from './shop.ts';
 
 let app: App;
+let dataDir: string;
 
 beforeAll(async () => {
   const node = { threads: 1, log: { level: 'error' }, http: { port: 0 } } as const;
-  app = await connect({ dataDir: folderWith(), node });
+  dataDir = folderWith();
+  app = await connect({ dataDir, node });
 });
 afterAll(async () => {
   await app.close();
@@ -154,4 +157,44 @@ test('the runs of a withdrawn version start further runs on the serving version,
   expect(await cart.result()).toBe('v2 pen');
   const next = await acme.start('cart', {}, { key: 'ada', signal: { name: 'end' } });
   expect(await next.result()).toBe('v1 ink');
+});
+
+const cart = (options: string): string =>
+  `export const cartActor = defineDurableActor({ kind: 'cart', ${options} });`;
+const ORDER = flow(
+  'order',
+  "async (ctx) => { await ctx.signal('go'); return ctx.actor('cart', 'ada').add(); }",
+  "capabilities: { actor: { kinds: ['cart'] } }",
+);
+
+test('a run that waits for a version of an actor says so, and a failing reminder shows its reason', async () => {
+  const acme = await tenant('waiting');
+  const skein = async (...args: string[]): Promise<string> =>
+    (await skeinInProcess([...args, '--tenant', 'waiting'], dataDir)).stdout;
+  await acme.deploy(code(cart('methods: { add: () => 1 }'), ORDER));
+  const run = await acme.start('order');
+  await acme.deploy(
+    code(
+      cart(`version: 2, migrations: { 2: (state) => state },
+    methods: { put: (state, _, ctx) => void ctx.remind('bill', { afterMs: 100 }) },
+    reminders: { bill() { throw new Error('no card'); } }`),
+    ),
+  );
+  await acme.actor('cart', 'ada').call.put();
+  await run.signal('go');
+  let status = await run.status();
+  await until('the call is refused', async () => {
+    status = await run.status();
+    return status.error !== null;
+  });
+  expect(status).toMatchObject({
+    code: 'TOOL_MISSING',
+    error: { code: 'TOOL_MISSING' },
+    waitsFor: [{ name: 'TOOL_MISSING' }],
+  });
+  await until('the list shows it', async () => /waiting.*TOOL_MISSING/s.test(await skein('runs')));
+  expect(await skein('runs')).not.toContain('outage');
+  await until('the reason is shown', async () =>
+    /bill .*\n.*no card/.test(await skein('actors', 'show', 'cart', 'ada')),
+  );
 });
