@@ -83,17 +83,23 @@ export class DeployedLookup implements DeploymentLookup {
       const catalog = await this.#catalogWith(tenant, isOffered);
       if (id && !isOffered(catalog)) valueIn(notDeployed(id));
       const owner = id ? deploymentIn(catalog, id.name) : ownerOf(catalog, name);
-      for (const deployment of owner ? [owner] : catalog.deployments)
-        for (const version of versionsForStart(deployment, id?.version, routing)) {
-          const each = { name: deployment.name, version };
-          if (!(await this.#defines(tenant, catalog, each, name))) continue;
+      const candidates = (owner ? [owner] : catalog.deployments).flatMap((deployment) =>
+        versionsForStart(deployment, id?.version, routing).map((version) => ({
+          name: deployment.name,
+          version,
+        })),
+      );
+      // An actor is found only if no version has such a workflow, so that the caller can say what the name is.
+      for (const sort of ['workflows', 'actors'] as const)
+        for (const each of candidates) {
+          if (!(await this.#namesIn(tenant, catalog, each))[sort].includes(name)) continue;
           const code = packageIn(await this.load(tenant, catalog, each), name);
           const { input } = routing;
           const mayStay =
             id &&
             input !== undefined &&
-            version !== id.version &&
-            (await this.#defines(tenant, catalog, id, name));
+            each.version !== id.version &&
+            (await this.#namesIn(tenant, catalog, id)).workflows.includes(name);
           if (!mayStay || !valueIn(await this.refusesInput({ tenant, code, input }))) return code;
           return packageIn(await this.load(tenant, catalog, id), name);
         }
@@ -127,7 +133,13 @@ export class DeployedLookup implements DeploymentLookup {
       for (const version of versionsForStart(owner, undefined, { key })) {
         const id = { name: owner.name, version };
         const packages = await this.load(tenant, catalog, id);
-        if (packages.has(kind)) return { codeId: versionIn(catalog, id)?.id ?? '', packages };
+        if (!packages.has(kind)) continue;
+        // A workflow of this name must not hide a stored actor. Without one, the turn says that it is no actor.
+        if (
+          packages.get(kind)?.manifest.actor ||
+          (await this.actorCode(tenant, catalog, kind)).length === 0
+        )
+          return { codeId: versionIn(catalog, id)?.id ?? '', packages };
       }
       return missing(kind, []);
     });
@@ -245,15 +257,10 @@ export class DeployedLookup implements DeploymentLookup {
     return cached.packages;
   }
 
-  async #defines(
-    tenant: string,
-    catalog: Catalog,
-    id: DeploymentVersion,
-    name: string,
-  ): Promise<boolean> {
+  async #namesIn(tenant: string, catalog: Catalog, id: DeploymentVersion): Promise<DefinedNames> {
     const [deployment, upload] = [deploymentIn(catalog, id.name), versionIn(catalog, id)];
-    if (deployment?.current === id.version) return allNames(deployment.defines).includes(name);
-    return upload !== undefined && allNames(await this.namesOf(tenant, upload)).includes(name);
+    if (deployment?.current === id.version) return deployment.defines;
+    return upload ? this.namesOf(tenant, upload) : NO_NAMES;
   }
 
   async #catalogWith(tenant: string, has: (catalog: Catalog) => unknown): Promise<Catalog> {

@@ -69,7 +69,9 @@ export class LiveWork {
     const replaced: DeployedPackages = from ? await lookup.load(tenant, catalog, from) : new Map();
     const found = [...(await impactOnTriggers(tenant, change, replaced, this.#parts))];
     for (const kind of new Set([...kindsIn(replaced), ...kindsIn(packages)]))
-      found.push(...(await this.#impactOnKind(tenant, kind, change, !replaced.has(kind))));
+      found.push(
+        ...(await this.#impactOnKind(tenant, kind, change, !kindsIn(replaced).includes(kind))),
+      );
     return found;
   }
 

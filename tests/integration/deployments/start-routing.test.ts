@@ -198,3 +198,36 @@ test('a run that waits for a version of an actor says so, and a failing reminder
     /bill .*\n.*no card/.test(await skein('actors', 'show', 'cart', 'ada')),
   );
 });
+
+test('the calls and reminders of an actor finish after a workflow has taken its name', async () => {
+  const acme = await tenant('was-actor');
+  await acme.deploy(
+    code(
+      ORDER,
+      cart(`methods: { add(state, _, ctx) { ctx.remind('bill', { afterMs: 100 }); return 'v1'; } },
+    reminders: { bill: (state, _, ctx) => void ctx.runs.signal({ workflow: 'hold', key: 'billed' }, 'go', 'billed') }`),
+    ),
+  );
+  const [run, billed] = [
+    await acme.start('order'),
+    await acme.start('hold', {}, { key: 'billed' }),
+  ];
+  await acme.deploy(code(subscriber('cart', 'v2', '')));
+  await run.signal('go');
+  expect([await run.result(), await billed.result()]).toEqual(['v1', 'billed']);
+  expect(await (await acme.start('cart')).result()).toBe('cart v2');
+});
+
+test('the events and starts of a workflow finish after an actor has taken its name', async () => {
+  const acme = await tenant('was-workflow', { runsAtOnce: 1 });
+  await acme.deploy(code(subscriber('cart', 'v1')));
+  await acme.schedules.set('hourly', { workflow: 'cart', every: '1h' });
+  const finish = await waitingEvent(acme);
+  expect(messagesOf(await acme.deploy(code(cart('methods: { add: () => 1 }'))))).toEqual([
+    expect.stringContaining('Its 1 waiting event will run on main@'),
+    expect.stringContaining('1 schedule can no longer start it'),
+    expect.stringContaining('subscribes to paid'),
+  ]);
+  expect(await finish()).toEqual(['cart v1']);
+  await expect(acme.start('cart')).rejects.toMatchObject({ code: 'SKILL_REFUSED' });
+});
