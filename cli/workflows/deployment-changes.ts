@@ -8,9 +8,11 @@ import {
   failure,
   formatDeployment,
   formatShare,
+  isInDoubt,
   type Result,
   reasonOf,
   resultOf,
+  type SkeinError,
   success,
   valueIn,
 } from '../../contracts/index.ts';
@@ -77,6 +79,15 @@ export async function changeDeployment(
   });
   return changed.ok ? success({ answer: { impact: changed.value.impact ?? [] } }) : changed;
 }
+
+/** The usual advice for a lost request is about a change that may have been made. Returns undefined where it applies. */
+export const adviceForDryRun = (
+  error: SkeinError,
+  { check, dryRun }: ChangeFlags,
+): string | undefined =>
+  (check !== undefined || dryRun) && isInDoubt(error)
+    ? 'The check has not finished, and it changes nothing. Run it again once `skein status` shows a healthy cluster.'
+    : undefined;
 
 const deploy = ({ data, path }: Target, request: object): Promise<Result<DeploymentResult>> =>
   askNode(data, { path, body: { ...request, access: 'all' }, isClusterWide: true });

@@ -26,7 +26,12 @@ import {
 } from '../shared/output.ts';
 import { printImpact } from '../shared/print-impact.ts';
 import { printTable } from '../shared/table.ts';
-import { type Change, type ChangeFlags, changeDeployment } from './deployment-changes.ts';
+import {
+  adviceForDryRun,
+  type Change,
+  type ChangeFlags,
+  changeDeployment,
+} from './deployment-changes.ts';
 
 export interface DeploymentsOptions extends GlobalOptions, ChangeFlags {
   readonly tenant?: string;
@@ -43,7 +48,7 @@ export async function deploymentsCommand(
   const { data, json, remove, tenant = DEFAULT_TENANT } = options;
   const path = `/v1/tenants/${encodeURIComponent(tenant)}/deployments`;
   const changed = await changeDeployment({ data, path, name }, options);
-  if (!changed.ok) return reportError(changed.error, json);
+  if (!changed.ok) return reportError(changed.error, json, adviceForDryRun(changed.error, options));
   const change = changed.value;
   if (remove) {
     const impact = change?.answer.impact ?? [];

@@ -99,8 +99,12 @@ export function wantedVersion(
 export const notDeployed = (id: DeploymentVersion): Failure =>
   failure('DEPLOYMENT_NOT_FOUND', { deployment: id.version ? formatDeployment(id) : id.name });
 
+/** A request with source files has no version until they have been built. */
 export const refused = (id: DeploymentVersion, reason: string): Failure =>
-  failure('DEPLOYMENT_REFUSED', { deployment: formatDeployment(id), reason });
+  failure('DEPLOYMENT_REFUSED', {
+    deployment: id.version ? formatDeployment(id) : id.name,
+    reason,
+  });
 
 export function refuse(refusal: Failure | undefined): void {
   if (refusal) valueIn(refusal);
