@@ -49,6 +49,21 @@ it('finds the actor that this withdrawal strands if turns use only the current v
   expect(violations.find(({ rule }) => rule === 'actorsAnswer').message).toContain('cart/a');
 });
 
+it('finds a withdrawn version whose run migrates an actor for good', async () => {
+  const scenario: Scenario = {
+    ...BAD_RELEASE,
+    operations: [
+      { kind: 'add', actor },
+      { kind: 'deploy', version: { ...FIRST, ...renamed, number: 2, stateVersion: 2 } },
+      { kind: 'order', key: 'a', ms: 5_000 },
+      { kind: 'withdraw', number: 2 },
+    ],
+  };
+  expect(await violationsIn(scenario)).toEqual([]);
+  const violations = await violationsIn(scenario, PLANTED_BUGS.anyVersionMigrates);
+  expect(violations.map(({ rule }) => rule)).toContain('onlyServingVersionsMigrateForGood');
+});
+
 it.for([1, 2, 3, 4])('seed %i violates no rule', FULL, async (seed) => {
   expect(await violationsIn(generateScenario(seed))).toEqual([]);
 });
@@ -65,7 +80,7 @@ it('has a planted bug for each rule', () => {
   expect([...planted].sort()).toEqual(Object.keys(RULES).sort());
 });
 
-it.for(Object.keys(PLANTED_BUGS))(
+it.for(Object.keys(PLANTED_BUGS).filter((name) => PLANTED_BUGS[name].seed))(
   'finds the planted bug %s in a generated scenario',
   FULL,
   async (name) => {

@@ -1,4 +1,4 @@
-/** Bugs that the rules must find in generated scenarios. The first eight restore faults that Skein has had. */
+/** Bugs that the rules must find in generated scenarios. The first nine restore faults that Skein has had. */
 import { success } from '../../../../contracts/index.ts';
 import type { DeployRequest } from '../../../../runtime/deployments/uploads.ts';
 import type { SkeinNode } from '../../../../runtime/index.ts';
@@ -7,8 +7,8 @@ import type * as rules from './rules.ts';
 
 export interface PlantedBug extends Bug {
   readonly rule: keyof typeof rules;
-  /** A seed in which the rule finds the bug. */
-  readonly seed: number;
+  /** A seed in which the rule finds the bug. One that few seeds reach has a scenario of its own in the tests. */
+  readonly seed?: number;
 }
 
 /** Replaces a method of a part of the node. `change` receives the real one. */
@@ -98,6 +98,23 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     rule: 'fieldsHaveDefaultsUntilDeleted',
     seed: 1,
     inTurn: ({ knownFields: _, ...input }) => input,
+  },
+  anyVersionMigrates: {
+    rule: 'onlyServingVersionsMigrateForGood',
+    inNode: ({ actors }) => {
+      const { versions } = actors.stored;
+      wrap(versions.conversions, 'isLossless', () => async () => success(true));
+      wrap(
+        versions,
+        'describe',
+        (real) =>
+          async (...args) =>
+            (await real(...args)).map((each) => ({
+              ...each,
+              shape: { ...each.shape, downMigrations: each.shape.migrations },
+            })),
+      );
+    },
   },
   upkeepIgnoresActors: {
     rule: 'neededVersionsAreKept',

@@ -143,6 +143,23 @@ export function* withdrawnVersionsGetNoNewWork(history: History): Generator<stri
   }
 }
 
+/** A version that does not serve may finish its work, but must not take an actor away from those that do. */
+export function* onlyServingVersionsMigrateForGood(history: History): Generator<string> {
+  const stateVersionOf = (number: number): number => history.versions.get(number).stateVersion;
+  const waysBack = [...history.versions.values()].flatMap((version) => version.waysBack);
+  for (const [actor, entries] of history.entries)
+    for (const [at, { id, by, atMs }] of entries.entries()) {
+      const routing = routingAt(history, atMs);
+      if (!routing || at === 0 || waysBack.includes(stateVersionOf(by))) continue;
+      const readable = [entries[at - 1].by, ...servingIn(routing)].map(stateVersionOf);
+      const isServed = servingIn(routing).every((each) =>
+        history.versions.get(each).kinds.includes(actor.split('/')[0]),
+      );
+      if (isServed && stateVersionOf(by) > Math.max(...readable))
+        yield `version ${by} migrated ${actor} for ${id} while ${servingIn(routing)} served`;
+    }
+}
+
 export function* operationsTakeEffect(history: History): Generator<string> {
   const { listings, calls, events, starts, versions } = history;
   for (const { expected, ...listed } of listings)
