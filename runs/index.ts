@@ -173,7 +173,7 @@ export {
 } from './triggers/triggered-start.ts';
 export { CALLBACK_PATH } from './workflow/callbacks.ts';
 export { answerCallback, callbackAt } from './workflow/complete-callback.ts';
-export { FIRST_LABEL } from './workflow/definition.ts';
+export { BUSINESS_KEY_LABEL, FIRST_LABEL } from './workflow/definition.ts';
 export { DeployedTools } from './workflow/deployed-tools.ts';
 export { finalOutcome } from './workflow/follow-continuations.ts';
 export { type IntendedRun, refusesInput } from './workflow/input-check.ts';

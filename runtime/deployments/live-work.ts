@@ -3,11 +3,9 @@ import {
   type DeploymentImpact,
   type DeploymentVersion,
   formatDeployment,
-  type Result,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
-import type { RunFilter } from '../../runs/index.ts';
 import type { DeployedPackages } from '../../skills/index.ts';
 import type { StoredActorCode } from './actor-source.ts';
 import { type Catalog, type DeploymentRecord, ownerOf } from './catalog.ts';
@@ -31,12 +29,6 @@ import { impactOnTriggers, type WorkflowWorkParts } from './workflow-work.ts';
 export interface LiveWorkParts extends WorkflowWorkParts {
   readonly store: DeploymentStore;
   readonly actors: () => StoredActors;
-  /** Finds up to `limit` runs of a `NAME@VERSION`, by default one. It fails unless all nodes answer. */
-  readonly search: (
-    tenant: string,
-    id: string,
-    which: Pick<RunFilter, 'isOpen' | 'state'> & { readonly limit?: number },
-  ) => Promise<Result<readonly { readonly runId: string }[]>>;
 }
 
 /** A version that is to serve in the place of another. Its code need not be stored. */

@@ -1,13 +1,15 @@
-/** Finds what a change of version means for a tenant's waiting events and schedules. Its functions reject if those are unavailable. */
+/** Finds what a change of version means for a tenant's waiting events, schedules and business keys. Its functions reject if those are unavailable. */
 import {
   counted,
   type DeploymentImpact,
   formatDeployment,
   type Json,
+  type Result,
   type SkillPackage,
   type TenantId,
   valueIn,
 } from '../../contracts/index.ts';
+import { BUSINESS_KEY_LABEL, type RunFilter, type RunSummary } from '../../runs/index.ts';
 import type { DeployedPackages } from '../../skills/index.ts';
 import { type DeployedLookup, subscribersOf, workflowsIn } from './deployed-lookup.ts';
 import { EventRoutes } from './event-routes.ts';
@@ -26,16 +28,26 @@ export interface WorkflowWorkParts {
   readonly lookup: DeployedLookup;
   readonly deliveriesOf: (tenant: TenantId) => Promise<readonly WaitingDelivery[]>;
   readonly schedulesOf: (tenant: TenantId) => Promise<readonly ScheduledStart[]>;
+  /** Finds up to `limit` runs of a `NAME@VERSION`, by default one. It fails unless all nodes answer. */
+  readonly search: (
+    tenant: string,
+    id: string,
+    which: Pick<RunFilter, 'isOpen' | 'state' | 'plan' | 'withLabels'> & {
+      readonly limit?: number;
+    },
+  ) => Promise<Result<readonly Pick<RunSummary, 'runId' | 'labels'>[]>>;
 }
 
 /** A report tries the inputs of this many schedules of a workflow. */
 const SCHEDULES_SAMPLED = 20;
+/** A report looks for business keys in this many unfinished runs of a workflow. */
+const RUNS_SAMPLED = 1_000;
 
 export async function impactOnTriggers(
   tenant: TenantId,
   change: Change,
   replaced: DeployedPackages,
-  { lookup, deliveriesOf, schedulesOf }: WorkflowWorkParts,
+  { lookup, deliveriesOf, schedulesOf, search }: WorkflowWorkParts,
 ): Promise<readonly DeploymentImpact[]> {
   const { packages } = change;
   const [before, after] = [workflowsIn(replaced), workflowsIn(packages)];
@@ -52,7 +64,24 @@ export async function impactOnTriggers(
     if (code?.manifest.workflow && code.contentHash !== replaced.get(name)?.contentHash)
       found.push(...(await refusedSchedules(tenant, code, own, lookup)));
   }
+  for (const name of removed) found.push(...(await keyedRuns(tenant, name, change, search)));
   return found;
+}
+
+/** A business key belongs to the name of its workflow, so a renamed workflow does not find the runs of the old name. */
+async function keyedRuns(
+  tenant: TenantId,
+  name: string,
+  { from }: Change,
+  search: WorkflowWorkParts['search'],
+): Promise<readonly DeploymentImpact[]> {
+  const which = { isOpen: true, plan: name, withLabels: true, limit: RUNS_SAMPLED };
+  const runs = from ? valueIn(await search(tenant, formatDeployment(from), which)) : [];
+  const { length: count } = runs.filter(({ labels }) =>
+    labels?.some((label) => label.startsWith(`${BUSINESS_KEY_LABEL}=`)),
+  );
+  const message = `The workflow ${name} is removed, and has ${counted(count, 'unfinished run')} with a business key. A start with that key no longer reaches such a run. Signals by run ID and ctx.runs.signal do.`;
+  return count > 0 ? [{ kind: 'workflow', name, severity: 'warning', count, message }] : [];
 }
 
 /** Routes a delivery as if the change had been made, because the catalog of a dry run may lack it. */

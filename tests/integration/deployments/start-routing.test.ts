@@ -231,3 +231,18 @@ test('the events and starts of a workflow finish after an actor has taken its na
   expect(await finish()).toEqual(['cart v1']);
   await expect(acme.start('cart')).rejects.toMatchObject({ code: 'SKILL_REFUSED' });
 });
+
+test('a deploy warns of the business keys of a renamed workflow', async () => {
+  const acme = await tenant('keyed');
+  await acme.deploy(code(flow('order', "(ctx) => ctx.signal('paid')")));
+  await Promise.all([
+    acme.start('order', {}, { key: 'ada' }),
+    acme.start('order'),
+    acme.start('hold', {}, { key: 'bob' }),
+  ]);
+  expect(
+    messagesOf(await acme.deploy(code(flow('purchase', "(ctx) => ctx.signal('paid')")))),
+  ).toEqual([
+    expect.stringContaining('order is removed, and has 1 unfinished run with a business key'),
+  ]);
+});

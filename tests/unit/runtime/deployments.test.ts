@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { failure, success, type ToolAccess, valueIn } from '../../../contracts/index.ts';
 import { realPorts } from '../../../host/index.ts';
 import { DeploymentStore } from '../../../runtime/deployments/deployment-store.ts';
+import type { WaitingDelivery } from '../../../runtime/deployments/impact.ts';
 import {
   NodeDeployments,
   type NodeDeploymentsParts,
@@ -22,6 +23,7 @@ function cluster() {
     open: [] as string[],
     failed: [] as string[],
     isWhole: true,
+    deliveries: [] as WaitingDelivery[],
     format: 6,
   };
   const clock = { ...realPorts.clock, wallMs: () => facts.nowMs, monotonicMs: () => facts.nowMs };
@@ -33,7 +35,7 @@ function cluster() {
     log: { info: ignore, warn: ignore },
     format: () => facts.format,
     actors: () => ({ versions: { describe: async () => [] }, census: async () => [] }),
-    deliveriesOf: async () => [],
+    deliveriesOf: async () => facts.deliveries,
     schedulesOf: async () => [],
     isInCluster: false,
     audit: async () => undefined,
@@ -48,6 +50,7 @@ function cluster() {
       success({
         definitions: [
           { manifest: { ...manifestOf('cart', '1.0.0'), actor: { messages: {} } }, source: 0 },
+          { manifest: { ...manifestOf('thank', '1.0.0'), workflow: { on: ['paid'] } }, source: 0 },
         ],
         sources: [code],
       }),
@@ -132,6 +135,15 @@ test('only versions without replicas, unfinished runs and failed runs are delete
   await after(0);
   expect(await versions()).toEqual(['c', 'b', 'a', 'served', 'failed', 'open', 'late']);
   expect(await storedKeys()).toBe(before - 2);
+});
+
+test('the version that has accepted a waiting event is kept, although the current one has its subscriber', async () => {
+  const { facts, deploy, versions, after } = cluster();
+  await deploy('accepting', 'unused', 'a', 'b', 'c');
+  facts.deliveries = [{ workflow: 'thank', event: 'paid', deployment: 'shop@accepting', count: 1 }];
+  await after(1_000);
+  await after(RETIRED_MS);
+  expect(await versions()).toEqual(['c', 'b', 'a', 'accepting']);
 });
 
 test('nodes that store one version at once keep one copy', async () => {
