@@ -36,6 +36,7 @@ type EventId = Pick<NewEvent, 'name' | 'id'>;
 /** How the start of one subscriber has ended. */
 type Attempt = { readonly workflow: string; readonly error: StartError | null };
 
+/** An event with the versions for which it was accepted. */
 export interface AcceptedEvent extends NewEvent {
   /** The `NAME@VERSION` that had each subscriber when the event was accepted. Release 454d930a does not set it. */
   readonly acceptedBy?: readonly (readonly [workflow: string, deployment: string])[];

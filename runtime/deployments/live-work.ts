@@ -1,7 +1,6 @@
 /** Gathers the facts about a tenant's existing work for `impact.ts`. Its methods reject if a part of the cluster does not answer. */
 import {
   type DeploymentImpact,
-  type DeploymentVersion,
   formatDeployment,
   type TenantId,
   valueIn,
@@ -24,22 +23,11 @@ import { tryMigrations } from './sampled-migrations.ts';
 import { routeEvent } from './start-routing.ts';
 import type { DescribedVersion } from './state-conversions.ts';
 import type { StoredActors } from './stored-actors.ts';
-import { impactOnTriggers, type WorkflowWorkParts } from './workflow-work.ts';
+import { type Change, impactOnTriggers, type WorkflowWorkParts } from './workflow-work.ts';
 
 export interface LiveWorkParts extends WorkflowWorkParts {
   readonly store: DeploymentStore;
   readonly actors: () => StoredActors;
-}
-
-/** A version that is to serve in the place of another. Its code need not be stored. */
-export interface Change {
-  readonly catalog: Catalog;
-  /** Undefined for the first version of a deployment. */
-  readonly from: DeploymentVersion | undefined;
-  /** Both versions are to serve. */
-  readonly isRamp: boolean;
-  readonly to: DeploymentVersion;
-  readonly packages: DeployedPackages;
 }
 
 /** A report counts the unfinished runs of a version up to this number. */

@@ -2,6 +2,7 @@
 import {
   counted,
   type DeploymentImpact,
+  type DeploymentVersion,
   formatDeployment,
   type Json,
   type Result,
@@ -11,11 +12,22 @@ import {
 } from '../../contracts/index.ts';
 import { BUSINESS_KEY_LABEL, type RunFilter, type RunSummary } from '../../runs/index.ts';
 import type { DeployedPackages } from '../../skills/index.ts';
+import type { Catalog } from './catalog.ts';
 import { type DeployedLookup, subscribersOf, workflowsIn } from './deployed-lookup.ts';
 import { EventRoutes } from './event-routes.ts';
 import { impactOnWorkflows, type RoutedDelivery, type WaitingDelivery } from './impact.ts';
-import type { Change } from './live-work.ts';
 import { type EventVersion, routeEvent } from './start-routing.ts';
+
+/** A version that is to serve in the place of another. Its code need not be stored. */
+export interface Change {
+  readonly catalog: Catalog;
+  /** Undefined for the first version of a deployment. */
+  readonly from: DeploymentVersion | undefined;
+  /** Both versions are to serve. */
+  readonly isRamp: boolean;
+  readonly to: DeploymentVersion;
+  readonly packages: DeployedPackages;
+}
 
 /** What a schedule starts. */
 export interface ScheduledStart {

@@ -121,6 +121,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
       'entry/test-kit/load-handler.ts':
         'an author’s own skill in the author’s own test; no node loads it',
       'cli/runs/debug-call.ts': 'an author’s own folder, loaded for their debugger',
+      'cli/skills/dev-tools.ts':
+        'the application’s own tools, which its author names to `skein dev`',
       'cli/authoring/plan-module.ts':
         'an author’s own plan, in a separate process that the command starts',
     },
@@ -239,6 +241,7 @@ const STAGES: readonly Rule[] = [
     allowed: {
       'runs/tools/replica-messages.ts': 'reads the text of a pattern, not a skill',
       'skills/deployments/build.ts': 'compresses the bundles of a folder, and executes nothing',
+      'skills/deployments/module-outline.ts': 'reads the paths of imports from a syntax tree',
       'skills/deployments/source-imports.ts': 'reads the paths of imports from a syntax tree',
       'skills/deployments/source-definitions.ts': 'reads the paths of imports from a syntax tree',
       'runtime/usage/usage-ledger.ts': 'reads the name of a meter, not a skill',
