@@ -342,6 +342,7 @@ export {
   type Outcomes,
   type PackageDeployment,
   parseDeployment,
+  type RemovalOptions,
   type RemovalResult,
   type SourceFiles,
   TOOL_ACCESS,

@@ -116,7 +116,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
 });
 
 type OptionsOf<
-  Method extends 'close' | 'drain' | 'publish' | 'resourceContract',
+  Method extends 'close' | 'drain' | 'publish' | 'resourceContract' | 'yank',
   At extends number,
 > = NonNullable<Parameters<SkeinNode[Method]>[At]>;
 type FieldOf<Union> = Union extends unknown ? keyof Union : never;
@@ -124,6 +124,7 @@ type FieldOf<Union> = Union extends unknown ? keyof Union : never;
 export const CLOSE_OPTIONS = knownOptions<OptionsOf<'close', 0>>({ graceMs: true });
 export const DRAIN_OPTIONS = knownOptions<OptionsOf<'drain', 0>>({ timeoutMs: true });
 export const PUBLISH_OPTIONS = knownOptions<OptionsOf<'publish', 1>>({ allowOlder: true });
+export const YANK_OPTIONS = knownOptions<OptionsOf<'yank', 3>>({ onImpact: true });
 export const CONTRACT_OPTIONS = knownOptions<OptionsOf<'resourceContract', 1>>({
   grants: optionsOfSchema(GrantSchema),
   profile: optionsOfSchema(CeilingSchema),

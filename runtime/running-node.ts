@@ -36,6 +36,7 @@ import {
   DRAIN_OPTIONS,
   PUBLISH_OPTIONS,
   QUERY_OPTIONS,
+  YANK_OPTIONS,
 } from './node-option-names.ts';
 import type { NodeOptions } from './node-options.ts';
 import { NodeParts } from './node-parts.ts';
@@ -278,9 +279,10 @@ export class RunningNode implements SkeinNode {
   readonly publish: SkeinNode['publish'] = async (text, options) =>
     unknownOption('publish', PUBLISH_OPTIONS, options) ?? this.#registry.publish(text, options);
   readonly remove: SkeinNode['remove'] = (name, version, options) =>
-    this.#registry.remove(name, version, options?.by);
-  readonly yank: SkeinNode['yank'] = (name, version, reason) =>
-    this.#registry.yank(name, version, reason);
+    this.#registry.remove(name, version, options);
+  readonly yank: SkeinNode['yank'] = async (name, version, reason, options) =>
+    unknownOption('yank', YANK_OPTIONS, options) ??
+    this.#registry.yank(name, version, reason, options);
   readonly promote: SkeinNode['promote'] = (promotion) => this.#registry.promote(promotion);
   readonly countRefusedPromotion: SkeinNode['countRefusedPromotion'] = () =>
     this.#registry.countPromotion('refused');

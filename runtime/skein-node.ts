@@ -11,7 +11,7 @@ import type { ActorNames, VirtualActors } from '../cluster/index.ts';
 import type {
   CapabilityGrants,
   NodeId,
-  RemovalResult,
+  RemovalOptions,
   ResourceLimits,
   Result,
   SkillPackage,
@@ -233,15 +233,15 @@ export interface SkeinNode {
    */
   readonly publish: (text: string, options?: PublishOptions) => Promise<Result<SkillPackage>>;
   /**
-   * Removes a registered version, and reports the impact on its actors. Those that need its code keep
-   * it while the package has another version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or
-   * VERSION_REFUSED if it is published.
+   * Removes a registered version. Actors that need its code keep it while the package has another
+   * version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or VERSION_REFUSED if it is published.
+   * `onImpact` receives what the removal means for stored actors, as it does for `yank`.
    */
   readonly remove: (
     name: string,
     version: string,
-    options?: { readonly by?: string },
-  ) => Promise<Result<RemovalResult>>;
+    options?: RemovalOptions & { readonly by?: string },
+  ) => Promise<Result<void>>;
   /**
    * Excludes a published version from range resolution; an exact version still finds it. An
    * undefined reason restores it. Fails with SKILL_NOT_FOUND, STATE_UNAVAILABLE or FILE_UNWRITABLE.
@@ -250,7 +250,8 @@ export interface SkeinNode {
     name: string,
     version: string,
     reason: string | undefined,
-  ) => Promise<Result<RemovalResult>>;
+    options?: RemovalOptions,
+  ) => Promise<Result<void>>;
   /**
    * Makes a version the default for its skill's name. Fails with VERSION_REFUSED, LINEAGE_BROKEN or
    * FILE_UNWRITABLE.

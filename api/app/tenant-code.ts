@@ -24,12 +24,6 @@ export interface DeployOptions extends RolloutOptions {
   readonly share?: number;
 }
 
-type Change = (
-  name: string,
-  version: string,
-  options?: RolloutOptions,
-) => Promise<DeploymentResult>;
-
 /** The deployed workflows and actors of a tenant. */
 export interface TenantCode {
   /**
@@ -47,7 +41,11 @@ export interface TenantCode {
     /** Returns the files of a version, by default the current one, or null if it was uploaded as a bundle. */
     files(name: string, version?: string): Promise<SourceFiles | null>;
     /** Makes an earlier version the current one, whichever replicas are connected. Open runs keep their own. */
-    rollBack: Change;
+    rollBack(
+      name: string,
+      version: string,
+      options?: RolloutOptions,
+    ): Promise<DeploymentResult & void>;
     /** Gives a stored version a share of new runs, events and actor keys, from 0 to 1. */
     ramp(
       name: string,
@@ -56,11 +54,11 @@ export interface TenantCode {
       options?: RolloutOptions,
     ): Promise<DeploymentResult>;
     /** Makes a ramped, withdrawn or other stored version the current one. */
-    promote: Change;
+    promote(name: string, version: string, options?: RolloutOptions): Promise<DeploymentResult>;
     /** Takes all new work from a version, also that of its own replicas. If it is current, the previous one returns. */
-    withdraw: Change;
+    withdraw(name: string, version: string, options?: RolloutOptions): Promise<DeploymentResult>;
     /** Deletes a deployment that has no unfinished runs, and keeps its data. `impact` lists the work that is left without code. */
-    delete(name: string): Promise<RemovalResult>;
+    delete(name: string): Promise<RemovalResult & void>;
   };
   /** Returns the TypeScript declaration of `tools`, which describes what the tenant's code may call. */
   declarations(): Promise<string>;
@@ -69,6 +67,9 @@ export interface TenantCode {
 const path = '/v1/deployments';
 /** The builds of other tenants may come first. */
 const BUILD_MS = 300_000;
+
+/** Makes a result assignable to `void` too, because released programs declare some calls as `Promise<void>`. */
+const ignorable = <Value>(value: Value): Value & void => value as Value & void;
 
 function pathOf(name: string): string {
   checkText('name', name);
@@ -100,7 +101,8 @@ export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
       const request = { path: `${pathOf(name)}/files?${queryOf({ version })}` };
       return (await requests.send<{ files: SourceFiles | null }>(request)).files;
     },
-    rollBack: (name, version, options) => change(requests, { name, version }, options),
+    rollBack: async (name, version, options) =>
+      ignorable(await change(requests, { name, version }, options)),
     promote: (name, version, options) => change(requests, { name, version }, options),
     ramp: async (name, version, share, options) => {
       // Without a share, the request would promote the version.
@@ -116,7 +118,7 @@ export const tenantCode = (requests: Pick<Requests, 'send'>): TenantCode => ({
         .catch((thrown: unknown) => {
           if (!isNotDeployed(thrown)) throw thrown;
         });
-      return { impact: removed?.impact ?? [] };
+      return ignorable({ impact: removed?.impact ?? [] });
     },
   },
   declarations: async () =>

@@ -60,6 +60,12 @@ export interface DeploymentResult extends DeploymentSummary {
   readonly impact: readonly DeploymentImpact[];
 }
 
+/** The options of the removal or the yank of a package's version. */
+export interface RemovalOptions {
+  /** Is called once the change is made, with what it means for existing work. */
+  readonly onImpact?: (impact: readonly DeploymentImpact[]) => void;
+}
+
 /** The outcome of a removal or a yank. */
 export interface RemovalResult {
   /** What it means for existing work. */

@@ -156,7 +156,7 @@ class GraphReader {
     if (type.isIntersectionType()) {
       // A branded ID is its primitive, and an intersection with a type parameter is generic.
       const leaves = type.getTypes().map((part) => this.#leafOf(part));
-      return leaves.find((leaf) => leaf !== undefined && leaf !== 'object');
+      return leaves.find((leaf) => leaf !== undefined && leaf !== 'object' && leaf !== 'void');
     }
     return type.isUnionType() || type.isObjectType() ? undefined : 'generic';
   }

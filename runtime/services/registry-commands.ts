@@ -1,11 +1,10 @@
 /** The commands that change a node's registry. Each is audited and shared with the cluster. */
 import {
   failure,
-  type RemovalResult,
+  type RemovalOptions,
   type Result,
   resultOf,
   type SkillPackage,
-  success,
 } from '../../contracts/index.ts';
 import {
   earlierBuildOf,
@@ -56,8 +55,12 @@ export class RegistryCommands {
     return hosted?.ok === false ? hosted : registered;
   }
 
-  remove(skill: string, version: string, by?: string): Promise<Result<RemovalResult>> {
-    return this.#withImpact(skill, () => this.#remove(skill, version, by));
+  remove(
+    skill: string,
+    version: string,
+    options: RemovalOptions & { readonly by?: string } = {},
+  ): Promise<Result<void>> {
+    return this.#withImpact(skill, options, () => this.#remove(skill, version, options.by));
   }
 
   async #remove(skill: string, version: string, by?: string): Promise<Result<void>> {
@@ -93,23 +96,32 @@ export class RegistryCommands {
     return published;
   }
 
-  yank(skill: string, version: string, reason: string | undefined): Promise<Result<RemovalResult>> {
-    return this.#withImpact(skill, () => this.#yank(skill, version, reason));
+  yank(
+    skill: string,
+    version: string,
+    reason: string | undefined,
+    options: RemovalOptions = {},
+  ): Promise<Result<void>> {
+    return this.#withImpact(skill, options, () => this.#yank(skill, version, reason));
   }
 
   async #withImpact(
     skill: string,
+    { onImpact }: RemovalOptions,
     change: () => Promise<Result<void>>,
-  ): Promise<Result<RemovalResult>> {
+  ): Promise<Result<void>> {
+    if (!onImpact) return change();
     const { actors, base } = this.#parts;
     const before = await actors?.registeredCode(skill);
     const changed = await change();
     if (!changed.ok) return changed;
-    if (!actors || !before) return success({ impact: [] });
     const reported = resultOf(async () =>
-      impactOnRegistered(actors, skill, before, await actors.registeredCode(skill)),
+      actors && before
+        ? impactOnRegistered(actors, skill, before, await actors.registeredCode(skill))
+        : [],
     );
-    return success({ impact: await reportInTime(base.ports.timers, skill, reported) });
+    onImpact(await reportInTime(base.ports.timers, skill, reported));
+    return changed;
   }
 
   async #yank(skill: string, version: string, reason: string | undefined): Promise<Result<void>> {

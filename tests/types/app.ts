@@ -22,3 +22,9 @@ await app.start('order', 'id');
 
 const untyped = await connect({ url: process.env.URL ?? '', key: process.env.KEY });
 (await (await untyped.start('anything', 1)).result()).field;
+
+// A program may declare these calls as it did when they returned nothing, or read their reports.
+app.deployments.rollBack('shop', 'version') satisfies Promise<void>;
+app.deployments.delete('shop') satisfies Promise<void>;
+(await app.deployments.rollBack('shop', 'version')).impact.length satisfies number;
+(await app.deployments.delete('shop')).impact.length satisfies number;

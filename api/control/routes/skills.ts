@@ -1,7 +1,13 @@
 /** Control routes for skills, tools and the registry. */
 import { resolve } from 'node:path';
 import Type from 'typebox';
-import { LIMITS, success } from '../../../contracts/index.ts';
+import {
+  LIMITS,
+  type RemovalOptions,
+  type RemovalResult,
+  type Result,
+  success,
+} from '../../../contracts/index.ts';
 import { CeilingSchema } from '../../../contracts/schemas.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
 import { isActorFile, loadSkillPackage, PromotionSchema } from '../../../skills/index.ts';
@@ -17,6 +23,18 @@ const Package = closed({
 const Version = { name: text(64), version: text(200) };
 /** A null reason restores the version. */
 const Yank = closed({ ...Version, reason: Type.Union([text(200), Type.Null()]) });
+
+async function withImpact(
+  change: (options: RemovalOptions) => Promise<Result<void>>,
+): Promise<Result<RemovalResult>> {
+  let impact: RemovalResult['impact'] = [];
+  const changed = await change({
+    onImpact: (found) => {
+      impact = found;
+    },
+  });
+  return changed.ok ? success({ impact }) : changed;
+}
 
 export const SKILL_ROUTES: readonly Route[] = [
   get('/v1/skills', {
@@ -64,11 +82,15 @@ export const SKILL_ROUTES: readonly Route[] = [
     group: anyNode,
   }),
   post('/v1/removals', closed({ ...Version, ...OptionalBy }), {
-    node: (node, { body }) => node.remove(body.name, body.version, body),
+    node: (node, { body }) =>
+      withImpact((options) => node.remove(body.name, body.version, { ...body, ...options })),
     group: everyNode,
   }),
   post('/v1/yanks', Yank, {
-    node: (node, { body }) => node.yank(body.name, body.version, body.reason ?? undefined),
+    node: (node, { body }) =>
+      withImpact((options) =>
+        node.yank(body.name, body.version, body.reason ?? undefined, options),
+      ),
     group: anyNode,
   }),
 

@@ -57,10 +57,12 @@ test('a removal counts the actors of all tenants that stay on the removed code, 
 
 test('a removal reports nothing if the actors can migrate back, and a down migration that fails', async () => {
   await migrate('returns', 'reversible');
-  expect(valueIn(await node.remove('returns', '0.2.0'))).toEqual({ impact: [] });
+  const onImpact = vi.fn();
+  expect(valueIn(await node.remove('returns', '0.2.0', { onImpact }))).toBeUndefined();
   await migrate('fails', 'brokenWayBack');
   const finding = { kind: 'migration', count: 1, message: expect.stringContaining('a bug') };
-  expect(valueIn(await node.remove('fails', '0.2.0')).impact).toMatchObject([finding, finding]);
+  valueIn(await node.remove('fails', '0.2.0', { onImpact }));
+  expect(onImpact.mock.calls).toMatchObject([[[]], [[finding, finding]]]);
 });
 
 test('a yank reports the calls that no version can serve', async () => {
