@@ -188,7 +188,8 @@ export async function readManifest(folder: string): Promise<Result<SkillManifest
   }
   const found = await stat(folder).catch(() => undefined);
   if (found?.isFile()) {
-    const reason = 'the path is neither a skill folder nor a .ts, .mts, .js or .mjs file';
+    const reason =
+      'the path is neither a skill folder nor a .ts, .mts, .cts, .tsx, .js, .mjs, .cjs or .jsx file';
     return failure('FILE_UNREADABLE', { file: folder, reason });
   }
   const file = join(folder, 'skill.json');

@@ -3,8 +3,10 @@
  * anything but a plain computation leaves the batch without an effect.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { runTurn, type StoredActorState } from '../../actors/durable/execute-turn.ts';
+import { runTurn } from '../../actors/durable/execute-turn.ts';
 import { laneOf } from '../../actors/durable/resident-turns.ts';
+import { codeIdOf } from '../../actors/durable/turn-input.ts';
+import type { StoredActorState } from '../../actors/durable/turn-request.ts';
 import type { Invocation } from '../../actors/index.ts';
 import {
   type Json,
@@ -77,7 +79,9 @@ async function warmed(cpuMs = 10_000) {
       deps,
     );
     if (!ended.ok) return ended.error.code;
-    const { state: data, version, erase, reply } = ended.value;
+    const { state: data, version, fields, code, erase, reply } = ended.value;
+    if (fields) state.$fields = { code: codeIdOf(code), known: fields };
+    if (erase) delete state.$fields;
     Object.assign(state, erase ? freshState() : { data, version });
     return reply;
   };

@@ -59,9 +59,9 @@ it.each([
 );
 
 it('names the file types that it accepts', async () => {
-  const file = join(folder, 'room.tsx');
+  const file = join(folder, 'room.py');
   writeFileSync(file, '');
-  const message = expect.stringContaining('neither a skill folder nor a .ts');
+  const message = expect.stringContaining('neither a skill folder nor a .ts, .mts, .cts, .tsx');
   expect(await loadSkillPackage(file)).toMatchObject({
     error: { code: 'FILE_UNREADABLE', message },
   });
