@@ -189,7 +189,7 @@ export type EventOf<Actor> = {
 export interface ActorCallOptions {
   /** Makes the call safe to retry: it is processed once, and a repeat gets the first reply. */
   readonly idempotencyKey?: string;
-  /** Default 10,000. */
+  /** Runs from the call. The default of 10,000 does not count the time for which the call waits in a client. */
   readonly timeoutMs?: number;
 }
 

@@ -233,7 +233,8 @@ const FINISHED: ReadonlySet<string> = new Set(['succeeded', 'failed']);
  *
  * Methods reject with a {@link SkeinHttpError} if the server returns an error, and with the error
  * from `fetch` if it is unreachable. Only `events`, `stream` and the clients from `actor` keep retrying.
- * Given several URLs, a read or a request with an idempotency key tries each node once.
+ * Given several URLs, a read or a request with an idempotency key tries each node once. The calls of a burst
+ * wait in the client, which rejects with OVERLOADED once 500,000 are waiting.
  *
  * @example
  * const skein = new SkeinClient({ url: 'http://127.0.0.1:7420', key });

@@ -5,10 +5,10 @@
 
 import { resolve } from 'node:path';
 import type { Result } from '../../contracts/index.ts';
+import { limitConcurrency } from '../../contracts/scheduling/concurrency.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { pause } from '../client/waiting.ts';
-import { Slots } from './concurrency-limit.ts';
 import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
@@ -47,7 +47,7 @@ export async function embedNode(options: EmbeddedOptions): Promise<NodeLease> {
 }
 
 class SharedNode {
-  readonly #turns = new Slots(1);
+  readonly #inTurn = limitConcurrency(1);
   readonly #key = `${crypto.randomUUID()}${crypto.randomUUID()}`;
   readonly #calls = new Set<unknown>();
   #node: SkeinNode | undefined;
@@ -56,7 +56,7 @@ class SharedNode {
   #leases = 0;
 
   acquire(options: EmbeddedOptions): Promise<NodeLease> {
-    return this.#turns.use(async () => {
+    return this.#inTurn(async () => {
       const tools = options.tools ? toolSetOf(options.tools) : this.#tools;
       if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
       this.#tools = tools;
@@ -79,7 +79,7 @@ class SharedNode {
   }
 
   #release(): Promise<void> {
-    return this.#turns.use(async () => {
+    return this.#inTurn(async () => {
       if (--this.#leases > 0) return;
       await this.#stop();
       this.#tools = toolSetOf({});

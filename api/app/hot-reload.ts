@@ -4,7 +4,7 @@
  */
 import { readdir, stat } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
-import { Slots } from './concurrency-limit.ts';
+import { limitConcurrency } from '../../contracts/scheduling/concurrency.ts';
 import type { ConnectOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import type { Publication } from './publication.ts';
@@ -39,7 +39,7 @@ export async function publishWithReload(
 
 class ReloadedPublication implements Publication {
   readonly #folder: string | undefined;
-  readonly #turns = new Slots(1);
+  readonly #inTurn = limitConcurrency(1);
   #publish: Publish;
   #current: Publication | undefined;
   /** Settles when the replaced publications have finished their calls. */
@@ -55,7 +55,7 @@ class ReloadedPublication implements Publication {
   }
 
   join(publish: Publish): Promise<void> {
-    return this.#turns.use(async () => {
+    return this.#inTurn(async () => {
       await this.#replace(publish, await stateOfFiles(this.#folder));
       if (this.#connections++ > 0) return;
       // Actors get their new code without a start. The next start reports a build that fails.
@@ -74,7 +74,7 @@ class ReloadedPublication implements Publication {
   }
 
   async close(): Promise<void> {
-    await this.#turns.use(async () => {
+    await this.#inTurn(async () => {
       if (--this.#connections > 0) return;
       clearInterval(this.#timer);
       this.#retire();
@@ -83,7 +83,7 @@ class ReloadedPublication implements Publication {
   }
 
   #refresh(since: 'published' | 'attempted'): Promise<void> {
-    return this.#turns.use(async () => {
+    return this.#inTurn(async () => {
       const files = await stateOfFiles(this.#folder);
       if (this.#connections > 0 && files !== this.#files[since])
         await this.#replace(this.#publish, files);

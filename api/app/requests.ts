@@ -1,18 +1,18 @@
 /** Sends the requests of an application, and repeats them while nodes are unavailable or busy. */
 import { inEmptyContext } from '../../host/async-context.ts';
-import { type Connection, connectionError, isNodeFailure } from '../client/connection.ts';
-import { requestBody, SkeinHttpError } from '../client/http-error.ts';
+import { type Connection, requestError } from '../client/connection.ts';
+import { isNodeFailure, requestBody, SkeinHttpError } from '../client/http-error.ts';
 import { keyHeader } from '../client/request-parts.ts';
-import { abortAfter, backoffMs, pause } from '../client/waiting.ts';
-import { Slots } from './concurrency-limit.ts';
+import type { Permit } from '../client/request-queue.ts';
+import { abortAfter, backoffMs } from '../client/waiting.ts';
 
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** A node that is silent for this long is left for the next. The limit doubles for a slow request. */
 const FIRST_ATTEMPT_MS = 5_000;
 const ATTEMPT_MAX_MS = 60_000;
-/** A burst waits in the application, because a gateway takes 1,000 open requests of a tenant. */
-const REQUESTS_MAX = 64;
-const HELD_REQUESTS_MAX = 256;
+const LANE = { name: 'requests', limit: 64 };
+/** Held requests have a lane of their own, because they may wait for a request that comes later. */
+const HELD_LANE = { name: 'held requests', limit: 256 };
 
 /** A request that is safe to repeat: it only reads, or it has an idempotency key or a caller's ID. */
 export interface AppRequest {
@@ -43,12 +43,7 @@ export class Requests {
   readonly timeoutMs: number;
   readonly #connection: Connection;
   readonly #key: string;
-  readonly #slots = new Slots(REQUESTS_MAX);
-  /** Held requests have slots of their own, because they may wait for a request that comes later. */
-  readonly #heldSlots = new Slots(HELD_REQUESTS_MAX);
   readonly #open = new Set<Promise<unknown>>();
-  /** Set while every attempt fails with an error that is worth a retry. */
-  #outage: { readonly error: SkeinHttpError; readonly sinceMs: number } | undefined;
   #isClosed = false;
 
   constructor(connection: Connection, key: string, timeoutMs = DEFAULT_TIMEOUT_MS) {
@@ -81,15 +76,14 @@ export class Requests {
     const leftMs = (): number => deadlineMs - performance.now();
     let attemptMs = Math.min(FIRST_ATTEMPT_MS, this.timeoutMs);
 
-    const attempt = async (queuedMs: number): Promise<unknown> => {
+    const attempt = async (permit: Permit): Promise<unknown> => {
       until?.throwIfAborted();
       // The time in the queue counts only if an outage has lasted throughout, so that a large burst succeeds.
-      const outage = this.#outage;
-      if (outage && performance.now() - Math.max(calledMs, outage.sinceMs) >= this.timeoutMs) {
+      const outage = permit.outageSince(calledMs, this.timeoutMs);
+      if (outage) {
         deadlineMs = 0;
-        throw outage.error;
+        throw outage;
       }
-      deadlineMs += performance.now() - queuedMs;
       const { url } = this.#connection;
       const controller = new AbortController();
       const { signal } = controller;
@@ -99,45 +93,47 @@ export class Requests {
         const sent = this.#connection.sendTo(url, this.#key, { path, body, headers, signal });
         const limitMs = holdMs + Math.min(attemptMs, Math.max(FIRST_ATTEMPT_MS, leftMs()));
         const answer = await abortAfter(limitMs, controller, sent.then(jsonOf));
-        this.#outage = undefined;
+        permit.answered();
         return answer;
       } catch (thrown) {
         until?.throwIfAborted();
         if (signal.aborted) attemptMs = Math.min(ATTEMPT_MAX_MS, attemptMs * 2);
-        throw this.#failed(url, thrown, signal);
+        throw this.#failed(permit, url, requestError(url, thrown, signal));
       } finally {
         until?.removeEventListener('abort', abort);
       }
     };
 
-    for (let failures = 0; ; failures++)
+    const { queue } = this.#connection;
+    const isHeld = holdMs > 0;
+    const lane = isHeld ? HELD_LANE : LANE;
+    for (let failures = 0; ; failures++) {
+      const queuedMs = performance.now();
+      const isAccepted = failures > 0 || until !== undefined;
+      const permit = await queue.enter({ lane, isHeld, isAccepted, signal: until });
+      deadlineMs += performance.now() - queuedMs;
       try {
-        const queuedMs = performance.now();
-        return await (holdMs > 0 ? this.#heldSlots : this.#slots).use(() => attempt(queuedMs));
+        // The permit is released before a retry, because a request that is behind may lift the refusal.
+        return await attempt(permit).finally(permit.release);
       } catch (thrown) {
         if (until?.aborted || !(thrown instanceof SkeinHttpError) || !thrown.retryable)
           throw thrown;
         const delayMs = backoffMs(failures) + (thrown.retryAfterMs ?? 0);
         if (delayMs >= leftMs()) throw thrown;
         request.onRetry?.(thrown);
-        await pause(delayMs, until);
+        if (!(await queue.retries.wait(delayMs, deadlineMs, until))) throw thrown;
       }
+    }
   }
 
-  #failed(url: string, thrown: unknown, signal: AbortSignal): SkeinHttpError {
-    const error = thrown instanceof SkeinHttpError ? thrown : unreachable(url, thrown, signal);
+  #failed(permit: Permit, url: string, error: SkeinHttpError): SkeinHttpError {
     // An update that is still being handled says nothing about the node.
-    if (isNodeFailure(error) && error.code !== 'ASK_TIMEOUT') this.#connection.failOver(url);
-    const sinceMs = this.#outage?.sinceMs ?? performance.now();
-    this.#outage = error.retryable && error.code !== 'ASK_TIMEOUT' ? { error, sinceMs } : undefined;
+    const isAnswer = !error.retryable || error.code === 'ASK_TIMEOUT';
+    if (isAnswer) permit.answered();
+    else permit.failed(error);
+    if (!isAnswer && isNodeFailure(error)) this.#connection.failOver(url);
     return error;
   }
 }
 
 const jsonOf = (response: Response): Promise<unknown> => response.json();
-
-function unreachable(url: string, cause: unknown, signal: AbortSignal): SkeinHttpError {
-  const { message: detail } = connectionError(url, cause, signal);
-  const problem = { code: 'API_UNREACHABLE', status: 503, detail, retryable: true };
-  return Object.assign(new SkeinHttpError(problem), { cause });
-}

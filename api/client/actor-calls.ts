@@ -4,12 +4,19 @@ import {
   type ActorAddress,
   type Connection,
   connectionError,
-  isNodeFailure,
+  requestError,
   wasNotSent,
 } from './connection.ts';
-import { invalidArgument, refuseUnknown, requestBody, SkeinHttpError } from './http-error.ts';
+import {
+  invalidArgument,
+  isNodeFailure,
+  refuseUnknown,
+  requestBody,
+  SkeinHttpError,
+} from './http-error.ts';
 import { keyHeader } from './request-parts.ts';
-import { abortAfter, awaitCredential, backoffMs, pause } from './waiting.ts';
+import type { Permit } from './request-queue.ts';
+import { abortAfter, awaitCredential, backoffMs } from './waiting.ts';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const TIMEOUT_MAX_MS = 600_000;
@@ -17,6 +24,14 @@ const TIMEOUT_MAX_MS = 600_000;
 const FIRST_ATTEMPT_MS = 4_000;
 /** A healthy node reports the timeout of an attempt within this time. */
 const REPORT_MS = 500;
+/** A call that is sent just before its deadline would only end in doubt, so it stops waiting up to this much earlier. */
+const REPLY_MS = 1_000;
+/**
+ * An actor handles one call at a time, so the deadlines of the others run in its mailbox. The number
+ * of open calls to it therefore grows while replies are quick, and shrinks when they are not.
+ */
+const OPEN_CALLS = { first: 8, least: 2, most: 64, quickMs: 1_000 };
+const TOO_MANY_REQUESTS = 429;
 const UNAVAILABLE = 503;
 const GATEWAY_TIMEOUT = 504;
 
@@ -30,6 +45,18 @@ const randomKey = (): string =>
     byte.toString(16).padStart(2, '0'),
   ).join('');
 
+interface ActorCall {
+  readonly actor: ActorAddress;
+  readonly type: string;
+  /** The JSON of the message. It keeps retries identical if the caller changes its input meanwhile. */
+  readonly json: string;
+  readonly idempotencyKey: string | undefined;
+  readonly timeoutMs: number;
+  readonly calledMs: number;
+  /** A timeout that the caller gives runs from the call, and the default one from its first request. */
+  readonly hasOwnTimeout: boolean;
+}
+
 export async function callActor(
   connection: Connection,
   actor: ActorAddress,
@@ -37,17 +64,43 @@ export async function callActor(
   options: ActorCallOptions = {},
 ): Promise<unknown> {
   refuseUnknown('a call', options, ['idempotencyKey', 'timeoutMs']);
-  const { idempotencyKey = randomKey(), timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { idempotencyKey, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > TIMEOUT_MAX_MS)
     throw invalidArgument('timeoutMs', `${timeoutMs}`, `an integer from 1 to ${TIMEOUT_MAX_MS}`);
-  // The copy keeps retries identical if the caller changes its input meanwhile.
-  const fields = copyOf({ key: actor.key, ...message });
+  const call: ActorCall = {
+    actor,
+    type: message.type,
+    // A Date would arrive as a string, although the method's parameter has the type Date.
+    json: requestBody({ key: actor.key, ...message }, { isExact: true }),
+    idempotencyKey,
+    timeoutMs,
+    calledMs: performance.now(),
+    hasOwnTimeout: options.timeoutMs !== undefined,
+  };
+  const permit = await connection.queue.enter({
+    lane: { name: `${actor.kind}/${actor.key}`, limit: OPEN_CALLS.first },
+    waitMs: call.hasOwnTimeout
+      ? timeoutMs - Math.min(REPLY_MS, Math.floor(timeoutMs / 10))
+      : undefined,
+  });
+  try {
+    const outage = permit.outageSince(call.calledMs, timeoutMs);
+    if (outage) throw noReply(call, outage);
+    return await sendCall(connection, call, permit);
+  } finally {
+    permit.release();
+  }
+}
+
+/** The call keeps its permit between attempts, so that an outage does not start the deadlines of a whole burst. */
+async function sendCall(connection: Connection, call: ActorCall, permit: Permit): Promise<unknown> {
+  const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = randomKey() } = call;
   const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
   const headers = keyHeader(idempotencyKey);
-  const deadlineMs = performance.now() + timeoutMs;
+  let deadlineMs = (hasOwnTimeout ? call.calledMs : performance.now()) + timeoutMs;
   const leftMs = (): number => Math.ceil(deadlineMs - performance.now());
   let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;
-  let lastError = new Error('no time was left for a request');
+  let lastError: Error | undefined;
   let mayBeProcessed = false;
 
   for (let failures = 0, refusals = 0; leftMs() > 0; failures++) {
@@ -63,16 +116,26 @@ export async function callActor(
       lastError = credential;
     } else
       try {
-        const body = JSON.stringify({ ...fields, timeoutMs: limitMs });
+        const body = `${call.json.slice(0, -1)},"timeoutMs":${limitMs}}`;
         const request = { path, body, headers, signal: attempt.signal };
         const answer = connection.sendTo(url, credential, request).then((sent) => sent.json());
         const waitMs = mayReport ? limitMs + REPORT_MS : limitMs;
-        return ((await abortAfter(waitMs, attempt, answer)) as { reply: unknown }).reply;
+        const { reply } = (await abortAfter(waitMs, attempt, answer)) as { reply: unknown };
+        answered(permit, sentMs);
+        return reply;
       } catch (thrown) {
         const error = thrown instanceof SkeinHttpError ? thrown : undefined;
         if (error && connection.mayRenew(error, ++refusals)) connection.discard(actor, pending);
-        else if (error && !error.retryable) throw error;
-        else refusals = 0;
+        else if (error && !error.retryable) {
+          answered(permit, sentMs);
+          throw error;
+        } else {
+          refusals = 0;
+          permit.failed(requestError(url, thrown, attempt.signal));
+        }
+        // While the actor answers other calls, one that is refused for overload is only waiting for its turn.
+        if (error?.status === TOO_MANY_REQUESTS && !hasOwnTimeout && !mayBeProcessed)
+          deadlineMs = Math.max(deadlineMs, permit.lane.outage.answeredMs + timeoutMs);
         if (isNodeFailure(thrown)) connection.failOver(url);
         if (attempt.signal.aborted && mayReport) connection.leaveIfSilent(url, sentMs);
         if (attempt.signal.aborted || error?.code === 'ASK_TIMEOUT') attemptMs *= 2;
@@ -84,30 +147,43 @@ export async function callActor(
         if (isCutOff && lastError instanceof SkeinHttpError && lastError.retryable) break;
         lastError = error ?? connectionError(url, thrown, attempt.signal);
       }
-    const delayMs = backoffMs(failures);
-    if (delayMs >= leftMs()) break;
-    await pause(delayMs);
+    const askedMs = lastError instanceof SkeinHttpError ? (lastError.retryAfterMs ?? 0) : 0;
+    const delayMs = backoffMs(failures) + Math.min(askedMs, leftMs() / 2);
+    if (!(await connection.queue.retries.wait(delayMs, deadlineMs))) break;
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;
-  const failed = `${actor.kind}/${actor.key} did not reply to ${message.type} within ${timeoutMs} ms (${lastError.message})`;
-  const problem = mayBeProcessed
-    ? {
-        code: 'ASK_TIMEOUT',
-        status: GATEWAY_TIMEOUT,
-        detail: `${failed}; ${retryAdvice(idempotencyKey)}`,
-      }
-    : {
-        code: 'VIRTUAL_UNREACHABLE',
-        status: UNAVAILABLE,
-        detail: `${failed}; the call was not processed`,
-      };
-  throw Object.assign(new SkeinHttpError({ ...problem, retryable: true }), { cause: lastError });
+  const cause = lastError ?? new Error('no time was left for a request');
+  throw noReply(call, cause, mayBeProcessed ? idempotencyKey : undefined);
+}
+
+function answered(permit: Permit, sentMs: number): void {
+  const { lane } = permit;
+  const { least, most, quickMs } = OPEN_CALLS;
+  const isQuick = performance.now() - sentMs < quickMs;
+  lane.limit = isQuick ? Math.min(most, lane.limit + 1) : Math.max(least, lane.limit - 1);
+  permit.answered();
+}
+
+/** `keyInDoubt` is the idempotency key of a call that may have been processed. */
+function noReply(call: ActorCall, cause: Error, keyInDoubt?: string): SkeinHttpError {
+  const { actor, type, timeoutMs } = call;
+  const failed = `${actor.kind}/${actor.key} did not reply to ${type} within ${timeoutMs} ms (${cause.message})`;
+  const problem =
+    keyInDoubt !== undefined
+      ? {
+          code: 'ASK_TIMEOUT',
+          status: GATEWAY_TIMEOUT,
+          detail: `${failed}; ${retryAdvice(keyInDoubt)}`,
+        }
+      : {
+          code: 'VIRTUAL_UNREACHABLE',
+          status: UNAVAILABLE,
+          detail: `${failed}; the call was not processed`,
+        };
+  return Object.assign(new SkeinHttpError({ ...problem, retryable: true }), { cause });
 }
 
 const retryAdvice = (idempotencyKey: string): string =>
   `it may have processed the call, so retry only with the idempotency key ${idempotencyKey}` +
   (idempotencyKey.startsWith(GENERATED) ? ', within 15 minutes of the call' : '');
-
-/** A Date would arrive as a string, although the method's parameter has the type Date. */
-const copyOf = (fields: object): object => JSON.parse(requestBody(fields, { isExact: true }));

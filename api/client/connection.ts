@@ -4,10 +4,12 @@ import {
   errorIn,
   invalidArgument,
   isForeign,
+  isNodeFailure,
   refuseUnknown,
   SkeinHttpError,
 } from './http-error.ts';
 import { TENANT_HEADER } from './protocol.ts';
+import { RequestQueue } from './request-queue.ts';
 import {
   REDIRECTS_MAX,
   redirectedBase,
@@ -63,6 +65,8 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | null;
 }
 
+type SingleRequest = HttpRequest & { readonly isRepeatable: boolean };
+
 export interface OpenStream {
   readonly url: string;
   heardMs: number;
@@ -77,6 +81,7 @@ const TOKEN_ATTEMPTS = 3;
 export class Connection {
   readonly urls: readonly string[];
   readonly transport: ConnectionOptions['transport'];
+  readonly queue: RequestQueue;
   readonly #options: ConnectionOptions;
   readonly #tokens = new Map<string, Promise<string>>();
   /** The open subscriptions, each with its node and the time of its last message. */
@@ -90,7 +95,8 @@ export class Connection {
     marked: new Set<string>(),
   };
 
-  constructor(options: ConnectionOptions) {
+  /** `sibling` is the connection of another tenant of the same application. */
+  constructor(options: ConnectionOptions, sibling?: Connection) {
     refuseUnknown('SkeinClient', options, ['url', 'key', 'tenant', 'token', 'transport', 'fetch']);
     const { url, key, token, transport } = options;
     const urls = [url].flat();
@@ -106,14 +112,15 @@ export class Connection {
     // A WebSocket cannot send the header that names the tenant.
     this.transport = options.tenant === undefined ? transport : 'sse';
     this.#options = options;
+    this.queue = new RequestQueue(sibling?.queue);
+    if (!sibling) return;
+    this.#current = sibling.#current;
+    this.#learned = sibling.#learned;
   }
 
   /** Returns a connection whose requests act for a tenant. Both fail over together. */
   forTenant(tenant: string): Connection {
-    const connection = new Connection({ ...this.#options, tenant });
-    connection.#current = this.#current;
-    connection.#learned = this.#learned;
-    return connection;
+    return new Connection({ ...this.#options, tenant }, this);
   }
 
   /** The node to use next. */
@@ -241,8 +248,8 @@ export class Connection {
     return /^\s*(?:\{|(?:id|event|data):)/.test(text) ? new Response(text, response) : undefined;
   }
 
-  /** Sends a request to the current node. If it is safe to repeat, each other node is tried once. */
-  async send(request: HttpRequest & { readonly isRepeatable: boolean }): Promise<Response> {
+  /** Sends a request to the current node in its turn. If it is safe to repeat, each other node is tried once. */
+  async send(request: SingleRequest): Promise<Response> {
     const { key, token } = this.#options;
     if (typeof token === 'function')
       throw invalidArgument(
@@ -250,10 +257,21 @@ export class Connection {
         'a request that is not made through `actor` or `stream`',
         'an API key',
       );
+    const permit = await this.queue.enter({ signal: request.signal });
+    try {
+      const response = await this.#sendToAny(token ?? key ?? '', request);
+      permit.answered();
+      return response;
+    } finally {
+      permit.release();
+    }
+  }
+
+  async #sendToAny(credential: string, request: SingleRequest): Promise<Response> {
     for (let left = request.isRepeatable ? this.urls.length : 1; ; left--) {
       const { url } = this;
       try {
-        return await this.sendTo(url, token ?? key ?? '', request);
+        return await this.sendTo(url, credential, request);
       } catch (thrown) {
         if (request.signal?.aborted || !isNodeFailure(thrown)) throw thrown;
         this.failOver(url);
@@ -281,11 +299,6 @@ function checkedToken(token: unknown): string {
   );
 }
 
-/** Returns whether another node may succeed where this error occurred. */
-export const isNodeFailure = (thrown: unknown): boolean =>
-  !(thrown instanceof SkeinHttpError) ||
-  (thrown.retryable && (thrown.status >= 500 || (isForeign(thrown) && thrown.status !== 429)));
-
 /** Node.js gives these causes for a request that has not left the client. A browser gives none. */
 const NOT_CONNECTED: ReadonlySet<unknown> = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN']);
 const codeIn = (thrown: unknown): unknown => Object(Object(thrown).cause).code;
@@ -296,4 +309,12 @@ export function connectionError(url: string, thrown: unknown, { aborted }: Abort
   if (aborted) return new Error(`${url} did not answer`);
   const reason = codeIn(thrown) ?? Object(thrown).message;
   return new Error(`the connection to ${url} failed: ${reason}`, { cause: thrown });
+}
+
+/** Returns the error of a failed request, which is API_UNREACHABLE if no response has arrived. */
+export function requestError(url: string, cause: unknown, signal: AbortSignal): SkeinHttpError {
+  if (cause instanceof SkeinHttpError) return cause;
+  const { message: detail } = connectionError(url, cause, signal);
+  const problem = { code: 'API_UNREACHABLE', status: 503, detail, retryable: true };
+  return Object.assign(new SkeinHttpError(problem), { cause });
 }

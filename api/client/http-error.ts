@@ -66,6 +66,11 @@ export class SkeinHttpError extends Error {
 export const isForeign = (thrown: unknown): thrown is SkeinHttpError =>
   thrown instanceof SkeinHttpError && foreignErrors.has(thrown);
 
+/** Returns whether another node may succeed where this error occurred. */
+export const isNodeFailure = (thrown: unknown): boolean =>
+  !(thrown instanceof SkeinHttpError) ||
+  (thrown.retryable && (thrown.status >= 500 || (isForeign(thrown) && thrown.status !== 429)));
+
 /** A run can fail with the code HTTP_STATUS too, so the code does not identify these errors. */
 const foreignErrors = new WeakSet<SkeinHttpError>();
 

@@ -41,6 +41,8 @@ const DIRECT_IMPORTS = new Set([
   // The client runs in browsers, and the whole of contracts/ needs Node.
   'api/app/publication.ts > contracts/tenants/deployment.ts',
   'api/app/upload.ts > contracts/tenants/deployment.ts',
+  'api/app/embedded-node.ts > contracts/scheduling/concurrency.ts',
+  'api/app/hot-reload.ts > contracts/scheduling/concurrency.ts',
   'api/app/requests.ts > host/async-context.ts',
   'api/app/tools/serve-tools.ts > host/proxy-route.ts',
   'api/app/tools/serve-tools.ts > host/proxy-settings.ts',

@@ -1,0 +1,218 @@
+/** How the clients treat more calls than a node can take, on virtual time. */
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { CLIENT_LIMITS, RequestQueue } from '../../../api/client/request-queue.ts';
+import { connect } from '../../../entry/app.ts';
+import { SkeinClient } from '../../../entry/client.ts';
+
+const url = 'http://127.0.0.1:1';
+const NEVER = new Promise<never>(() => undefined);
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllGlobals();
+});
+
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const times = <T>(length: number, each: (index: number) => T): T[] =>
+  Array.from({ length }, (_, index) => each(index));
+const problem = (code: string, status: number): Response =>
+  Response.json({ code, detail: code, retryable: true }, { status });
+
+/** Returns a function that waits until a server that takes `turnMs` for each request has handled one more. */
+function serial(turnMs: number): () => Promise<unknown> {
+  let freeAtMs = 0;
+  return () => {
+    freeAtMs = Math.max(freeAtMs, Date.now()) + turnMs;
+    return sleep(freeAtMs - Date.now());
+  };
+}
+
+/** Stands for a node. `handle` gets the body and the headers of a request, and may return a response. */
+function nodeWith(handle: (body, headers) => unknown) {
+  const node = { requests: 0, open: 0, mostOpen: 0 };
+  vi.stubGlobal('fetch', async (target: string, { body = '{}', headers }) => {
+    if (target.endsWith('/caller')) return Response.json({});
+    node.requests++;
+    node.mostOpen = Math.max(node.mostOpen, ++node.open);
+    try {
+      const answer = await handle(JSON.parse(body), headers);
+      return answer instanceof Response ? answer : Response.json({ reply: 1, id: 'id' });
+    } finally {
+      node.open--;
+    }
+  });
+  const skein = new SkeinClient({ url, key: 'key' });
+  const call = (key: unknown, options?: object) =>
+    skein.actor('tally', `${key}`).call.add(null, options);
+  return { node, skein, call };
+}
+
+/** Runs the clock until all calls have settled, and counts them by their error codes. */
+async function outcomes(calls: readonly Promise<unknown>[]) {
+  const startMs = Date.now();
+  const counts: Record<string, number> = {};
+  let lastMs = startMs;
+  const count = (name: string): void => {
+    counts[name] = (counts[name] ?? 0) + 1;
+    lastMs = Date.now();
+  };
+  let isSettled = false;
+  void Promise.all(
+    calls.map((each) =>
+      each.then(
+        () => count('ok'),
+        ({ code }) => count(code),
+      ),
+    ),
+  ).then(() => {
+    isSettled = true;
+  });
+  while (!isSettled) await vi.advanceTimersByTimeAsync(100);
+  return { counts, tookMs: lastMs - startMs };
+}
+
+it('a burst of actor calls outlasts the default timeout, in the time that the calls take in turn', async () => {
+  const { node, call } = nodeWith(serial(10));
+  const { counts, tookMs } = await outcomes(times(1_500, call));
+  expect(counts).toEqual({ ok: 1_500 });
+  expect(tookMs).toBe(15_000);
+  expect(node.requests).toBe(1_500);
+  expect(node.mostOpen).toBeLessThanOrEqual(CLIENT_LIMITS.openInBurst);
+  expect(vi.getTimerCount()).toBe(0);
+});
+
+it('a node that answers quickly gets one window of requests, whatever their kind', async () => {
+  const { node, skein, call } = nodeWith(() => sleep(50));
+  const calls = [...times(300, call), ...times(300, () => skein.run({ skill: 'hello' }))];
+  expect((await outcomes(calls)).counts).toEqual({ ok: 600 });
+  expect(node.mostOpen).toBe(CLIENT_LIMITS.window);
+});
+
+it('the calls to a slow actor are sent in order, all succeed, and delay no other actor', async () => {
+  const turn = serial(1_000);
+  const order: number[] = [];
+  const { skein, call } = nodeWith(({ key, payload }) => {
+    if (key !== 'slow') return undefined;
+    order.push(payload);
+    return turn();
+  });
+  const slow = times(200, (index) => skein.actor('tally', 'slow').call.add(index));
+  expect(await outcomes([call('other')])).toEqual({ counts: { ok: 1 }, tookMs: 0 });
+  expect((await outcomes(slow)).counts).toEqual({ ok: 200 });
+  expect(order).toEqual(times(200, (index) => index));
+});
+
+it('a call that an overloaded actor refuses waits for as long as the actor answers others', async () => {
+  const turn = serial(1_000);
+  const untilMs = Date.now() + 20_000;
+  const { skein } = nodeWith(({ payload }) =>
+    payload === 0 && Date.now() < untilMs ? problem('ACTOR_OVERLOADED', 429) : turn(),
+  );
+  const calls = times(30, (index) => skein.actor('tally', 'slow').call.add(index));
+  expect((await outcomes(calls)).counts).toEqual({ ok: 30 });
+});
+
+it('a burst whose calls each wait for two further calls of the same client does not deadlock', async () => {
+  const { call } = nodeWith(async ({ key }) => {
+    await sleep(5);
+    if (key.startsWith('inner')) return;
+    await call(`inner-1-${key}`);
+    await call(`inner-2-${key}`);
+  });
+  expect((await outcomes(times(1_000, call))).counts).toEqual({ ok: 1_000 });
+});
+
+it('a burst that is blocked leaves capacity for the call that releases it', async () => {
+  const gate = Promise.withResolvers();
+  const { node, call } = nodeWith(({ key }) => (key === 'open' ? gate.resolve(0) : gate.promise));
+  const blocked = times(1_000, call);
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(node.open).toBe(CLIENT_LIMITS.openInBurst);
+  expect(await outcomes([call('open'), ...blocked])).toEqual({ counts: { ok: 1_001 }, tookMs: 0 });
+});
+
+it("a caller's own timeout includes the wait in the client, and an unsent call fails as not delivered", async () => {
+  const turn = serial(100);
+  const { node, call } = nodeWith(turn);
+  const calls = times(500, () => call('hot', { timeoutMs: 4_000 }));
+  const last = calls.at(-1).catch((thrown) => thrown);
+  const { counts, tookMs } = await outcomes(calls);
+  expect(tookMs).toBeLessThanOrEqual(4_000);
+  expect(counts.ok).toBeGreaterThanOrEqual(36);
+  expect(counts.OVERLOADED).toBe(500 - node.requests);
+  expect(await last).toMatchObject({
+    status: 429,
+    retryable: true,
+    message: expect.stringContaining('it was not delivered'),
+  });
+});
+
+it('the calls behind an actor that never answers fail together, as not processed', async () => {
+  const { node, call } = nodeWith(() => NEVER);
+  expect(await outcomes(times(100, () => call('stuck')))).toEqual({
+    counts: { ASK_TIMEOUT: node.requests, VIRTUAL_UNREACHABLE: 100 - node.requests },
+    tookMs: 10_000,
+  });
+});
+
+it('a burst rides out a failover, and fails soon in a lasting outage', async () => {
+  let upAtMs = Date.now() + 6_000;
+  const { call } = nodeWith(() => (Date.now() < upAtMs ? problem('NODE_AWAY', 503) : sleep(5)));
+  expect((await outcomes(times(900, call))).counts).toEqual({ ok: 900 });
+  upAtMs = Infinity;
+  const { counts, tookMs } = await outcomes(times(2_000, call));
+  expect(counts.ok).toBeUndefined();
+  expect(tookMs).toBeLessThanOrEqual(20_000);
+});
+
+it('retries add little to an overload, for actor calls and starts together', async () => {
+  const { node } = nodeWith(() => problem('OVERLOADED', 429));
+  const app = await connect({ url, key: 'key', timeoutMs: 10_000 });
+  const calls = [
+    ...times(250, (index) => app.actor('tally', `${index}`).call.add()),
+    ...times(250, (index) => app.start('order', null, { id: `order-${index}` })),
+  ];
+  expect((await outcomes(calls)).counts).toEqual({ OVERLOADED: 500 });
+  expect(node.requests - 500).toBeLessThanOrEqual(100 + 20 * 11);
+});
+
+it('the tenants of an application share a limit, and blocked ones leave capacity to another', async () => {
+  const gate = Promise.withResolvers();
+  const { node } = nodeWith(({ key }) => key === 'quiet' || gate.promise);
+  const app = await connect({ url, key: 'key' });
+  const call = (tenant: string, key: unknown) =>
+    app.tenant(tenant).actor('tally', `${key}`).call.add();
+  const blocked = ['a', 'b', 'c'].flatMap((name) => times(700, (index) => call(name, index)));
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(await outcomes([call('d', 'quiet')])).toEqual({ counts: { ok: 1 }, tookMs: 0 });
+  expect(node.mostOpen).toBeLessThan(CLIENT_LIMITS.openInAll);
+  gate.resolve(0);
+  expect((await outcomes(blocked)).counts).toEqual({ ok: 2_100 });
+});
+
+it('a full queue refuses a new call at once, but not a retry', async () => {
+  const queue = new RequestQueue();
+  const lane = { name: 'hot', limit: 1 };
+  for (let count = 0; count < CLIENT_LIMITS.waiting; count++) void queue.enter({ lane });
+  const [refused, retry] = [queue.enter({}), queue.enter({ isAccepted: true })];
+  await expect(refused).rejects.toMatchObject({
+    code: 'OVERLOADED',
+    retryable: true,
+    message: expect.stringMatching(/500000 calls are waiting.*not delivered/),
+  });
+  await retry;
+});
+
+it('an aborted wait leaves the queue', async () => {
+  const queue = new RequestQueue();
+  const lane = { name: 'hot', limit: 1 };
+  const permit = await queue.enter({ lane });
+  const controller = new AbortController();
+  const aborted = queue.enter({ lane, signal: controller.signal });
+  const next = queue.enter({ lane });
+  controller.abort('no longer needed');
+  await expect(aborted).rejects.toBe('no longer needed');
+  permit.release();
+  await next;
+});
