@@ -99,7 +99,7 @@ export {
   skeinError,
   valueIn,
 } from './errors/errors.ts';
-export type { Quota } from './errors/http-errors.ts';
+export type { Quota, TenantCapacity } from './errors/http-errors.ts';
 export { assertNever, invariant } from './errors/invariant.ts';
 export type { LedgerRule } from './errors/ledger-errors.ts';
 export {
@@ -133,6 +133,7 @@ export {
   type Usage,
   whyFailed,
 } from './errors/outcome.ts';
+export { tenantOverload } from './errors/tenant-overload.ts';
 export { thrownText } from './errors/thrown-text.ts';
 export { encodeThrown, THROWN_LENGTH_MAX } from './errors/thrown-values.ts';
 export { thrownValueOf } from './errors/workflow-errors.ts';

@@ -65,7 +65,7 @@ export interface PublicExchange {
   readonly signal: AbortSignal;
   /**
    * Reads the JSON body, and counts the request against the limits of the tenant that the route has
-   * authenticated. Fails with QUOTA_EXCEEDED, OVERLOADED or ARGUMENT_INVALID.
+   * authenticated. Fails with OVERLOADED or ARGUMENT_INVALID.
    */
   readonly readBody: (caller: Pick<Caller, 'tenant'>, maxBytes: number) => Promise<Result<unknown>>;
 }

@@ -1,8 +1,13 @@
 /**
- * Describes an exceeded quota in the header fields of draft-ietf-httpapi-ratelimit-headers, so that a
- * client can handle every quota in the same way.
+ * Describes a limit of a tenant in the header fields of draft-ietf-httpapi-ratelimit-headers, so that a
+ * client can handle every such limit in the same way.
  */
-import { type Quota, rateWindowOf, type SkeinError } from '../../contracts/index.ts';
+import {
+  type Quota,
+  rateWindowOf,
+  type SkeinError,
+  type TenantCapacity,
+} from '../../contracts/index.ts';
 
 const DAY_S = 86_400;
 /** The largest integer of a structured header field (RFC 9651). */
@@ -41,7 +46,7 @@ const stored =
   (name: string): PolicyOf =>
   (limit) => ({ name, limit, unit: 'skein-unit="stored-bytes"', resetS: 60 });
 
-const POLICIES: Readonly<Record<Quota, PolicyOf>> = {
+const POLICIES: Readonly<Record<Quota | TenantCapacity, PolicyOf>> = {
   'concurrent runs': concurrent('runsAtOnce'),
   'concurrent requests': concurrent('requestsAtOnce'),
   'subscriptions on this gateway': concurrent('subscriptionsAtOnce'),
@@ -51,6 +56,11 @@ const POLICIES: Readonly<Record<Quota, PolicyOf>> = {
     return { name: 'runsPerSecond', limit: most, windowS, resetS: windowS };
   },
   'unfinished erasures': concurrent('erasuresAtOnce'),
+  // Waiting events start by themselves, so space may be released at any moment.
+  'bytes of waiting events': (limit, nowMs) => ({
+    ...stored('waitingEventBytes')(limit, nowMs),
+    resetS: 1,
+  }),
   'bytes of storage': stored('storageBytes'),
   'bytes of agent memory': stored('memoryBytes'),
   'tokens per day': daily('tokensPerDay', 'tokens'),
@@ -62,9 +72,15 @@ export function rateLimitHeaders(
   { code, details }: SkeinError,
   nowMs: number,
 ): Readonly<Record<string, string>> | undefined {
-  const exceeded = details as { readonly quota: Quota; readonly limit: number };
-  if (code !== 'QUOTA_EXCEEDED' || !Object.hasOwn(POLICIES, exceeded.quota)) return undefined;
-  const { name, limit, unit, windowS, resetS } = POLICIES[exceeded.quota](exceeded.limit, nowMs);
+  if (code !== 'QUOTA_EXCEEDED' && code !== 'OVERLOADED') return undefined;
+  const exceeded = details as {
+    readonly quota?: Quota;
+    readonly capacity?: TenantCapacity;
+    readonly limit: number;
+  };
+  const subject = exceeded.quota ?? exceeded.capacity;
+  if (subject === undefined || !Object.hasOwn(POLICIES, subject)) return undefined;
+  const { name, limit, unit, windowS, resetS } = POLICIES[subject](exceeded.limit, nowMs);
   const integer = (value: number): number => Math.min(value, INTEGER_MAX);
   const policy = [`"${name}"`, `q=${integer(limit)}`, unit, windowS && `w=${integer(windowS)}`];
   return {

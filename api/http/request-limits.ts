@@ -1,6 +1,6 @@
 /** Limits on concurrent requests and on the size of their bodies. */
 import type { ServerResponse } from 'node:http';
-import { type Failure, failure, type Quota } from '../../contracts/index.ts';
+import { type Failure, failure, tenantOverload } from '../../contracts/index.ts';
 import type { BodyLimit } from '../control/socket.ts';
 import type { Caller } from './api-keys.ts';
 
@@ -15,15 +15,10 @@ export class RequestLimits {
   /** Body bytes of open requests, by tenant. */
   readonly #bytes = new Map<string, number>();
 
-  /** Counts a request until its response closes. Fails with QUOTA_EXCEEDED. */
+  /** Counts a request until its response closes. Fails with OVERLOADED. */
   enter({ tenant }: Pick<Caller, 'tenant'>, response: ServerResponse): Failure | undefined {
     const open = this.#open.get(tenant) ?? 0;
-    if (open >= REQUESTS_MAX)
-      return failure('QUOTA_EXCEEDED', {
-        tenant,
-        quota: 'concurrent requests' satisfies Quota,
-        limit: REQUESTS_MAX,
-      });
+    if (open >= REQUESTS_MAX) return tenantOverload(tenant, REQUESTS_MAX, 'concurrent requests');
     this.#open.set(tenant, open + 1);
     response.once('close', () => {
       const remaining = (this.#open.get(tenant) ?? 1) - 1;

@@ -41,7 +41,10 @@ export interface Problem {
 
 /** A proxy closes a response that is silent for too long, which is 60 s in nginx. */
 const HEARTBEAT_MS = 15_000;
-const DISCARDED_BYTES_MAX = 64 * 1024 * 1024;
+const DISCARDED_BYTES: Partial<Record<SkeinError['code'], number>> = {
+  ARGUMENT_INVALID: 64 * 1024 * 1024,
+  OVERLOADED: 64 * 1024,
+};
 
 const TITLES: Readonly<Record<number, string>> = {
   400: 'Bad request',
@@ -151,11 +154,11 @@ export function sendProblem(
 /**
  * Closing the connection avoids reading the rest of a rejected body, but a client that is still sending
  * may then miss the response. So the body of an invalid request is discarded instead, unless it is huge.
+ * So is a small one under overload, because a new connection for each retry would add to the load.
  */
 function skipBody(response: ServerResponse, { code }: SkeinError): void {
   const { req: request } = response;
-  const isDiscarded =
-    code === 'ARGUMENT_INVALID' && Number(request.headers['content-length']) <= DISCARDED_BYTES_MAX;
+  const isDiscarded = Number(request.headers['content-length']) <= (DISCARDED_BYTES[code] ?? -1);
   if (isDiscarded) request.resume();
   else response.setHeader('connection', 'close');
 }

@@ -1,5 +1,5 @@
 /** Counts and limits the subscriptions of a gateway, and reports them to a node for its metrics. */
-import { type Failure, failure, type Quota, type Timers } from '../../contracts/index.ts';
+import { type Failure, failure, type Timers, tenantOverload } from '../../contracts/index.ts';
 import { realPorts } from '../../host/index.ts';
 import type { SubscriptionReport } from '../../runtime/index.ts';
 import type { ControlClient } from '../control/client.ts';
@@ -32,7 +32,7 @@ export class SubscriptionCounts {
     return this.#open;
   }
 
-  /** Fails with QUOTA_EXCEEDED or OVERLOADED. */
+  /** Fails with OVERLOADED. */
   enter(tenant: string): Failure | undefined {
     this.#reportIn(REPORT_DELAY_MS);
     const full = this.#refusal(tenant);
@@ -55,11 +55,7 @@ export class SubscriptionCounts {
   #refusal(tenant: string): Failure | undefined {
     const limit = Math.ceil(this.#limit / 2);
     if ((this.#byTenant.get(tenant) ?? 0) >= limit)
-      return failure('QUOTA_EXCEEDED', {
-        tenant,
-        quota: 'subscriptions on this gateway' satisfies Quota,
-        limit,
-      });
+      return tenantOverload(tenant, limit, 'subscriptions on this gateway');
     if (this.#open < this.#limit) return undefined;
     return failure('OVERLOADED', { reason: `the gateway has ${this.#limit} open subscriptions` });
   }

@@ -39,5 +39,7 @@ function answerOf(result: AskResult<VirtualAnswer>): VirtualAnswer {
   if (result.kind === 'answered') return result.value;
   if (result.kind === 'unknown') return { kind: 'unknown', error: result.error };
   const { error } = result;
+  if (error.code === 'MAILBOX_FULL')
+    return { kind: 'not-here', reason: error.message, isFull: true };
   return NON_RETRYABLE_CODES.has(error.code) ? { kind: 'refused', error } : notHere(error.message);
 }

@@ -151,6 +151,7 @@ export class Router {
     const startMs = clock.monotonicMs();
     const endMs = startMs + message.timeoutMs;
     let declined: string | undefined;
+    let isFull = false;
     for (let tries = 1; ; tries++) {
       const node = placement.ownerOf(kind, partition);
       const isInTime = tries === 1 || clock.monotonicMs() < endMs;
@@ -163,6 +164,7 @@ export class Router {
         if (answer.kind === 'refused') return notDelivered(answer.error);
         const { reason } = answer;
         declined = `${node}: ${reason}`;
+        isFull = answer.isFull === true;
         const actor = formatVirtualAddress(message);
         log.debug('virtual actor not found on the expected node', { actor, node, reason });
       }
@@ -173,6 +175,7 @@ export class Router {
       const isHopeless = (triedMs >= NO_HOST_MS && hasNoHost) || isClosed();
       if (tries >= TRIES_MAX || triedMs >= message.timeoutMs || isHopeless) {
         const reason = isClosed() ? CLOSED : (declined ?? this.#whyNoOwner(kind));
+        if (isFull && !isClosed()) return notDelivered(skeinError('OVERLOADED', { reason }));
         const facts = { actor: formatVirtualAddress(message), tries, reason };
         return notDelivered(skeinError('VIRTUAL_UNREACHABLE', facts));
       }

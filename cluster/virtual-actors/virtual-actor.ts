@@ -325,11 +325,11 @@ export type HandleOf<D> =
 
 /**
  * A node's reply to a message for a virtual actor. `not-here` means that it did not run and another
- * node may have the actor.
+ * node may have the actor. With `isFull`, this node has the actor, but its mailbox was full.
  */
 export type VirtualAnswer =
   | { readonly kind: 'answered'; readonly value?: unknown }
-  | { readonly kind: 'not-here'; readonly reason: string }
+  | { readonly kind: 'not-here'; readonly reason: string; readonly isFull?: true }
   | { readonly kind: 'refused'; readonly error: SkeinError }
   | { readonly kind: 'unknown'; readonly error: SkeinError };
 

@@ -41,7 +41,7 @@ const RESOURCES: Partial<Record<ErrorCode, ResourceAdvice>> = {
 
 /** Returns what to do about an error. It never suggests raising a limit that cannot be raised. */
 export function adviceFor({ code, message, details }: SkeinError): string {
-  const { limit, unit, budget, quota } = Object(details);
+  const { limit, unit, budget, quota, capacity } = Object(details);
   const resource = RESOURCES[code];
   if (resource && limit >= (resource.maximums[unit] ?? 0))
     return `This limit cannot be raised. ${resource.instead}`;
@@ -49,9 +49,9 @@ export function adviceFor({ code, message, details }: SkeinError): string {
     return 'Return less from the run’s steps, or give the node a larger heap with NODE_OPTIONS=--max-old-space-size.';
   if (code === 'BUDGET_EXCEEDED' && budget === 'of elapsed time' && limit === LIMITS.runWallMs)
     return 'This limit cannot be raised. `skein runs retry ID` resumes the run with a fresh budget. A workflow suits longer work than a plan.';
-  if (code === 'QUOTA_EXCEEDED' && quota === 'concurrent requests')
-    return 'This limit cannot be raised. Close event streams and long polls that are no longer needed.';
-  if (code === 'QUOTA_EXCEEDED' && quota === 'unfinished erasures')
+  if (code === 'OVERLOADED' && capacity === 'concurrent requests')
+    return 'This limit cannot be raised. Send fewer requests at once, and close event streams and long polls that are no longer needed.';
+  if (code === 'OVERLOADED' && capacity === 'unfinished erasures')
     return 'Wait for an erasure to finish. One erasure by label can cover many runs.';
   if (code === 'QUOTA_EXCEEDED' && String(quota).startsWith('bytes of'))
     return 'Erase runs or delete stored data, or ask the operator to raise the quota.';

@@ -7,14 +7,18 @@ import { badInput, denied, missing, row } from './error-row.ts';
  */
 export type Quota =
   | 'concurrent runs'
-  | 'concurrent requests'
-  | 'subscriptions on this gateway'
   | 'runs started per second'
-  | 'unfinished erasures'
   | 'bytes of storage'
   | 'bytes of agent memory'
   | 'tokens per day'
   | 'per day in model cost';
+
+/** The limits of a tenant that protect a node from overload. No operator has set them as quotas. */
+export type TenantCapacity =
+  | 'concurrent requests'
+  | 'subscriptions on this gateway'
+  | 'unfinished erasures'
+  | 'bytes of waiting events';
 
 export const HTTP_ERRORS = {
   API_KEY_REFUSED: row(

@@ -1,4 +1,5 @@
 /** Generates the reference page of limits from their values and descriptions. */
+import { CLIENT_LIMITS } from '../../api/client/request-queue.ts';
 import { ACTOR_CALL_BYTES, INPUT_BYTES } from '../../api/http/operation.ts';
 import { ERROR_TABLE, LIMITS } from '../../contracts/index.ts';
 import { DESCRIBED_LIMITS, type LimitName } from './limit-descriptions.ts';
@@ -48,7 +49,13 @@ const OTHER_LIMITS = [
     '`ARGUMENT_INVALID`',
     'fixed',
   ],
-  ['Open HTTP requests per tenant', '1,000', '`QUOTA_EXCEEDED`', 'fixed'],
+  ['Open HTTP requests per tenant', '1,000', '`OVERLOADED`', 'fixed'],
+  [
+    'Calls of a tenant that wait in `skein/app` or `skein/client`',
+    CLIENT_LIMITS.waiting.toLocaleString('en-US'),
+    '`OVERLOADED`',
+    'fixed',
+  ],
   [
     'Objects and arrays in a request',
     shownValue('skillOutputNodes'),

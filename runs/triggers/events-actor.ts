@@ -9,11 +9,11 @@ import {
   EVENT_ID_LABEL,
   EVENT_LABEL,
   type EventRun,
-  failure,
   type Json,
   LIMITS,
   type PublishedEvent,
   type TenantId,
+  tenantOverload,
   valueIn,
   type WebhookDelivery,
 } from '../../contracts/index.ts';
@@ -182,13 +182,7 @@ class Events {
       workflows.length * SUBSCRIBER_BYTES;
     const limit = LIMITS.tenantTriggerBytes;
     if (this.#state.bytes + bytes > limit)
-      valueIn(
-        failure('QUOTA_EXCEEDED', {
-          tenant: this.#tenant,
-          quota: 'bytes of waiting events',
-          limit,
-        }),
-      );
+      valueIn(tenantOverload(this.#tenant, limit, 'bytes of waiting events'));
     if (workflows.length > 0) valueIn(admitBytes(this.#tenant, bytes));
     const mustStart = workflows.length > 0 && !this.#state.isBehind;
     const dueAtMs = acceptedAtMs + (mustStart ? FIRST_ATTEMPT_MS : 0);

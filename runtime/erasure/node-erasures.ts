@@ -10,6 +10,7 @@ import {
   type Result,
   reasonOf,
   resultOf,
+  tenantOverload,
   valueIn,
 } from '../../contracts/index.ts';
 import { ErasureJob, type ErasureJobParts, type SharedByJobs } from './erasure-job.ts';
@@ -69,7 +70,7 @@ export class NodeErasures {
     stopping.addEventListener('abort', cancel);
   }
 
-  /** Resolves once the erasure is durable. Fails with QUOTA_EXCEEDED, or as the store does. */
+  /** Resolves once the erasure is durable. Fails with OVERLOADED, or as the store does. */
   request(tenant: string, request: ErasureRequest): Promise<Result<ErasureReport>> {
     return this.#requests.take(tenant, () => resultOf(() => this.#accept(tenant, request)));
   }
@@ -97,9 +98,7 @@ export class NodeErasures {
     const deletion = open.find((each) => each.scope === 'tenant');
     if (scope === 'tenant' && deletion && tenants.deleting().includes(tenant)) return deletion;
     if (scope !== 'tenant' && open.length >= UNFINISHED_MAX)
-      valueIn(
-        failure('QUOTA_EXCEEDED', { tenant, quota: 'unfinished erasures', limit: UNFINISHED_MAX }),
-      );
+      valueIn(tenantOverload(tenant, UNFINISHED_MAX, 'unfinished erasures'));
     const written = await resultOf(() => store.write(erasure, 0));
     // Another node has accepted a repeat of the request.
     if (!written.ok && written.error.code === 'JOURNAL_CONFLICT') return erasure.report;

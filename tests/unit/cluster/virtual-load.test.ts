@@ -172,6 +172,23 @@ describe('a hot key', () => {
     return { ...made, handle: made.actors.get(definition, 'a/b') };
   }
 
+  it('reports a mailbox that stays full as an overload, and delays a message that can wait', async () => {
+    const { actors, time, run } = await world();
+    const definition = defineVirtualActor({
+      kind: 'narrow',
+      mailboxCapacity: 1,
+      initial: () => ({}),
+      receive: { work: () => sleep(time.timers, 2_000) },
+    });
+    valueIn(await run(actors.register(definition)));
+    const work = (timeoutMs: number) =>
+      actors.get(definition, 'k').ask('work', undefined, { timeoutMs });
+    const asks = times(3, () => work(20_000));
+    await time.advance(100);
+    expect(errorOf(await run(work(500)))).toBe('not-delivered OVERLOADED');
+    expect((await run(Promise.all(asks))).map(errorOf)).toEqual(times(3, () => 'answered'));
+  });
+
   it('refuses early what it cannot handle in time, and does not process it', async () => {
     const { actors, handle, time, run } = await slow();
     const results: string[] = [];

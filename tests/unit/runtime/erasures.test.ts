@@ -73,7 +73,7 @@ function leaderWith(counts: Record<string, number>) {
 test("a tenant's erasures are bounded, and do not hold up another's", async () => {
   const { pass, erasures, request } = leaderWith({ flood: 1e6, acme: 150 });
   for (let at = 0; at < 20; at++) valueIn(await request('flood'));
-  expect(await request('flood')).toMatchObject({ error: { code: 'QUOTA_EXCEEDED' } });
+  expect(await request('flood')).toMatchObject({ error: { code: 'OVERLOADED' } });
   const { id } = valueIn(await request('acme'));
   await pass(10);
   expect(valueIn(await erasures.report('acme', id))).toMatchObject({
