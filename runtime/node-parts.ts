@@ -550,6 +550,7 @@ export class NodeParts {
       failureRules: failureRules(options.dataDir, () => groupDirOf(options.dataDir), system.log),
       ceilingOf: (tenant) => effects.tenants.ceilingOf(tenant),
       offersOf: (tenant) => effects.tenants.offersOf(tenant),
+      weightOf: (tenant) => effects.tenants.weightOf(tenant, system.clock.monotonicMs()),
       waitingCalls: async () => (await poolCounts(system, this.services.pool))?.waiting ?? 0,
       quotas: {
         of: (tenant) => {

@@ -59,9 +59,11 @@ export class CpuPermits {
     return this.total.long < permits && !(isContended && own.long >= capacity.cores);
   }
 
-  /** Returns the tenant's recent CPU time. The tenant with the least is served first. */
+  /** Returns the tenant's recent CPU time, divided by its weight. The tenant with the least is served first. */
   usageOf(tenant: Tenant): number {
     const { elapsedMs } = this.#tenants.get(tenant) ?? NOTHING;
-    return Math.max(NEGLIGIBLE_MS, tenant.cpuMs.at(this.#situation.nowMs) + elapsedMs);
+    const { nowMs, weightOf } = this.#situation;
+    const weight = weightOf?.(tenant.name) ?? 1;
+    return Math.max(NEGLIGIBLE_MS, (tenant.cpuMs.at(nowMs) + elapsedMs) / weight);
   }
 }

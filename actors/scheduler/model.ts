@@ -105,6 +105,8 @@ export interface Situation {
   readonly queues: ReadonlySet<Queue>;
   /** More than one tenant has made calls recently. */
   readonly isContended: boolean;
+  /** Default: all tenants have the weight 1. */
+  readonly weightOf?: ((tenant: string) => number) | undefined;
 }
 
 export type Decision =

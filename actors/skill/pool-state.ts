@@ -25,6 +25,8 @@ export interface SkillPoolArgs {
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;
   readonly capacity: () => Capacity;
+  /** Returns a tenant's relative share of the CPU time. Default: all tenants have the weight 1. */
+  readonly weightOf?: (tenant: string) => number;
   /** Authorizes every execution and host call. Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
   /** Returns the generation of the current policy. */

@@ -36,7 +36,7 @@ export type SlotReport = { readonly slot: Slot } & (
 
 /** Does everything that the scheduler can decide now. */
 export function schedule(state: PoolState, ctx: ActorContext): void {
-  const { slots, queued, wanted } = state;
+  const { slots, queued, wanted, weightOf } = state;
   const isWaiting = (): boolean => queued.size + wanted.size > 0;
   if (!isWaiting()) return;
   const capacity = state.capacity();
@@ -47,7 +47,7 @@ export function schedule(state: PoolState, ctx: ActorContext): void {
   while (isWaiting()) {
     const isContended = queued.isContended(nowMs);
     const { queues } = queued;
-    const decision = decide({ nowMs, capacity, threads, slots, queues, isContended });
+    const decision = decide({ nowMs, capacity, threads, slots, queues, isContended, weightOf });
     if (!decision) return awaitChange(state, ctx);
     if (decision.kind === 'run') run(state, decision, nowMs);
     else if (decision.kind === 'start') startHost(state, decision, ctx);

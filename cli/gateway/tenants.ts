@@ -130,9 +130,10 @@ function tenantRow({
   spentToday,
   terms,
 }: TenantSummary): Row {
-  const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants } = terms;
+  const { runsAtOnce, runsPerSecond, tokensPerDay, costPerDay, skills, grants, weight } = terms;
   const limits = [
     ...(state === 'active' ? [] : [state]),
+    ...(weight === undefined ? [] : [`weight ${weight}`]),
     ...(runsAtOnce === undefined ? [] : [`${runsAtOnce} concurrent runs`]),
     ...(runsPerSecond === undefined ? [] : [`${runsPerSecond} runs/s`]),
     ...(tokensPerDay === undefined ? [] : [`${tokensPerDay} tokens/day`]),

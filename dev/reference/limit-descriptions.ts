@@ -220,7 +220,7 @@ export const DESCRIBED_LIMITS: Readonly<
   },
   'Nodes and clusters': {
     concurrentRuns: [
-      'Runs that execute code or write events at once, per node',
+      'Runs that execute code or write events at once, per node; fewer while its event loop is delayed',
       'the run is queued',
     ],
     activeRuns: [

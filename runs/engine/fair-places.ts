@@ -1,48 +1,40 @@
 /**
- * Divides a number of places among tenants. All runs share the main thread, so the amount of work that
- * one tenant has in progress decides the latency of the others.
+ * Divides a limited number of places among tenants, in proportion to their weights. Places that one tenant does not
+ * use go to the others. A tenant that wants less than its share does not wait at all, even if the limit is reached.
  */
-import {
-  type Clock,
-  keepNewest,
-  LIMITS,
-  type TenantId,
-  type Timers,
-} from '../../contracts/index.ts';
+import { type Clock, LIMITS, type TenantId, type Timers } from '../../contracts/index.ts';
 import { type Priority, TenantQueue, type Waiter } from './tenant-queue.ts';
 
 export interface FairPlacesParts {
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'immediate'>;
+  /** Returns the number of places. Call `advance` when it grows. */
+  readonly limit: () => number;
+  /** Default: all tenants have the weight 1. */
+  readonly weightOf?: ((tenant: TenantId) => number) | undefined;
   /** Returns false while such work must wait although a place is free. Call `advance` when that changes. */
   readonly isAllowed?: (tenant: TenantId, priority: Priority) => boolean;
+  readonly onTaken?: () => void;
 }
 
+/** A tenant has an account while it holds or wants a place. */
 interface Account {
   readonly tenant: TenantId;
   readonly queue: TenantQueue;
+  weight: number;
   held: number;
+  /** The round in which the tenant is served next. Each place moves it by the inverse of the weight. */
+  round: number;
 }
-
-/** The places that all tenants with a backlog share while another tenant is active. */
-const BACKLOG_PLACES = 4;
-/** A tenant counts as active for this long after it has asked for a place. */
-const ACTIVE_MS = 1_000;
-/** A tenant that has been alone for this long may exceed its share, which saves the cost of queueing. */
-const ALONE_MS = 60_000;
-const ACTIVE_TENANTS_MAX = 8;
 
 export class FairPlaces {
   readonly #parts: FairPlacesParts;
   readonly #accounts = new Map<TenantId, Account>();
-  /** The tenants with waiters, in the order in which they are served. */
+  /** The tenants with waiters. */
   readonly #waiting = new Set<Account>();
-  /** The tenants that want more places than a tenant can have beside others. */
-  readonly #backlogged = new Set<Account>();
-  /** When tenants without a backlog last asked for a place. */
-  readonly #activeAtMs = new Map<TenantId, number>();
+  #totalWeight = 0;
+  #round = 0;
   #held = 0;
-  #heldByBacklogged = 0;
   #queued = 0;
   #isAdvancing = false;
 
@@ -50,9 +42,19 @@ export class FairPlaces {
     this.#parts = parts;
   }
 
+  /** The number of places in use. */
+  get held(): number {
+    return this.#held;
+  }
+
   /** The number of waiters. */
   get queued(): number {
     return this.#queued;
+  }
+
+  /** Whether work waits only because there are not enough places. */
+  get isExhausted(): boolean {
+    return this.#waiting.values().some((account) => this.#canAdvance(account));
   }
 
   /** How long the oldest waiter has waited. */
@@ -67,17 +69,21 @@ export class FairPlaces {
     return this.#accounts.get(tenant)?.queue.size ?? 0;
   }
 
+  isQueued(tenant: TenantId, priority: Priority): boolean {
+    return this.#accounts.get(tenant)?.queue.has((each) => each === priority) ?? false;
+  }
+
   /** Takes a place if the tenant can have one now, without overtaking its own waiters. */
   tryTake(tenant: TenantId, priority: Priority): boolean {
     const account = this.#accountOf(tenant);
-    if (!this.#backlogged.has(account))
-      keepNewest(this.#activeAtMs, tenant, this.#parts.clock.monotonicMs(), ACTIVE_TENANTS_MAX);
-    // The last places go to the tenants that already wait for them.
+    const isSpare = this.#parts.limit() - this.#held > this.#waiting.size;
     const isFree =
+      (isSpare || this.#isBelowShare(account)) &&
+      // The last places go to the tenants that already wait for them.
       LIMITS.concurrentRuns - this.#held > this.#waiting.size &&
-      this.#hasRoom(account) &&
+      this.#leavesRoom(account) &&
       this.#isAllowed(tenant, priority) &&
-      !account.queue.has((each) => this.#isAllowed(tenant, each));
+      !this.#canAdvance(account);
     this.#update(account, isFree ? 1 : 0);
     return isFree;
   }
@@ -117,71 +123,85 @@ export class FairPlaces {
     this.#isAdvancing = true;
     this.#parts.timers.immediate(() => {
       this.#isAdvancing = false;
-      this.#serve();
+      for (let account = this.#next(); account; account = this.#next()) this.#serve(account);
     });
   }
 
-  /** A tenant that is served moves to the end of the set, where this loop meets it again. */
-  #serve(): void {
+  #serve(account: Account): void {
+    const waiter = account.queue.take((each) => this.#isAllowed(account.tenant, each));
+    this.#round = Math.max(this.#round, account.round);
+    // A tenant that was passed over must not make up for more than one round.
+    account.round = Math.max(account.round, this.#round - 1) + 1 / account.weight;
+    this.#queued--;
+    this.#update(account, 1);
+    waiter?.();
+  }
+
+  /**
+   * Chooses the tenant for the next place. Those below their share go first, because a tenant whose code computes
+   * for long would otherwise come to hold every place.
+   */
+  #next(): Account | undefined {
+    const isFull = this.#held >= this.#parts.limit();
+    let best: Account | undefined;
+    let isBestBelow = false;
     for (const account of this.#waiting) {
-      if (this.#held >= LIMITS.concurrentRuns) return;
-      if (!this.#hasRoom(account)) continue;
-      const waiter = account.queue.take((each) => this.#isAllowed(account.tenant, each));
-      if (!waiter) continue;
-      this.#queued--;
-      this.#waiting.delete(account);
-      this.#update(account, 1);
-      waiter();
+      // Others may hold their places for long, so a tenant gets its whole places beyond the limit too.
+      if (isFull && account.held + 1 > this.#shareOf(account)) continue;
+      const isBelow = this.#isBelowShare(account);
+      const isBetter = !best || (isBelow === isBestBelow ? account.round < best.round : isBelow);
+      if (!isBetter || !this.#leavesRoom(account) || !this.#canAdvance(account)) continue;
+      best = account;
+      isBestBelow = isBelow;
     }
+    return best;
   }
 
   #isAllowed(tenant: TenantId, priority: Priority): boolean {
     return this.#parts.isAllowed?.(tenant, priority) ?? true;
   }
 
-  /** A tenant holds no more places than it leaves free. */
-  #hasRoom(account: Account): boolean {
-    if (account.held >= LIMITS.concurrentRuns - this.#held) return false;
-    const share = this.#backlogged.has(account) ? this.#backlogShare(account) : LIMITS.busyRuns;
-    if (account.held < share) return true;
-    // Once work is queued, small portions let backpressure take effect in time.
-    return (
-      this.#queued === 0 && this.#accounts.size === 1 && !this.#wasOtherActive(account, ALONE_MS)
-    );
+  #canAdvance({ tenant, queue }: Account): boolean {
+    return queue.has((priority) => this.#isAllowed(tenant, priority));
   }
 
-  /** A tenant with a backlog gets at least as many places as the others hold on average. */
-  #backlogShare(account: Account): number {
-    const others = Math.max(1, this.#accounts.size - this.#backlogged.size);
-    const average = (this.#held - this.#heldByBacklogged) / others;
-    const shared = this.#wasOtherActive(account, ACTIVE_MS) ? BACKLOG_PLACES : LIMITS.busyRuns;
-    return Math.max(shared / this.#backlogged.size, average);
+  #shareOf({ weight }: Account): number {
+    return (this.#parts.limit() * weight) / this.#totalWeight;
   }
 
-  #wasOtherActive({ tenant }: Account, withinMs: number): boolean {
-    const sinceMs = this.#parts.clock.monotonicMs() - withinMs;
-    return this.#activeAtMs.entries().some(([other, atMs]) => other !== tenant && atMs > sinceMs);
+  #isBelowShare(account: Account): boolean {
+    return account.held < this.#shareOf(account);
+  }
+
+  /** A place cannot be revoked, so a tenant gets at most half of what the others leave of the node's maximum. */
+  #leavesRoom({ held }: Account): boolean {
+    return held < LIMITS.concurrentRuns - this.#held;
   }
 
   #accountOf(tenant: TenantId): Account {
-    const account = this.#accounts.get(tenant) ?? { tenant, queue: new TenantQueue(), held: 0 };
+    const account = this.#accounts.get(tenant) ?? {
+      tenant,
+      queue: new TenantQueue(),
+      weight: 0,
+      held: 0,
+      round: this.#round,
+    };
+    const weight = this.#parts.weightOf?.(tenant) ?? 1;
+    this.#totalWeight += weight - account.weight;
+    account.weight = weight;
     this.#accounts.set(tenant, account);
     return account;
   }
 
   /** Adds to the places that a tenant holds, and brings the totals and sets up to date. */
   #update(account: Account, places: number): void {
-    if (this.#backlogged.delete(account)) this.#heldByBacklogged -= account.held;
     account.held += places;
     this.#held += places;
-    const demand = account.held + account.queue.size;
-    if (demand > LIMITS.busyRuns) {
-      this.#backlogged.add(account);
-      this.#heldByBacklogged += account.held;
-      this.#activeAtMs.delete(account.tenant);
-    }
+    if (places > 0) this.#parts.onTaken?.();
     if (account.queue.size > 0) this.#waiting.add(account);
     else this.#waiting.delete(account);
-    if (demand === 0) this.#accounts.delete(account.tenant);
+    if (account.held + account.queue.size > 0) return;
+    this.#accounts.delete(account.tenant);
+    this.#totalWeight -= account.weight;
   }
 }

@@ -60,7 +60,7 @@ export interface NodeRunsParts
   extends RunParts,
     ResumeParts,
     RunHandlesParts,
-    Pick<RunSchedulerParts, 'waitingCalls' | 'heapBytes'> {
+    Pick<RunSchedulerParts, 'waitingCalls' | 'heapBytes' | 'weightOf'> {
   /** Default: no tenant has quotas. */
   readonly quotas?: QuotaSource | undefined;
   readonly peers?: (() => RemoteSteps | undefined) | undefined;
@@ -115,6 +115,7 @@ export class NodeRuns {
       onQueued: parts.counter?.queued,
       waitingCalls: parts.waitingCalls,
       heapBytes: parts.heapBytes,
+      weightOf: parts.weightOf,
     });
     this.acceptance = acceptance;
     this.handles = handles;

@@ -10,13 +10,16 @@ import {
   type TenantId,
   type Timers,
 } from '../../contracts/index.ts';
-import { FairPlaces } from './fair-places.ts';
+import { DelayLimit } from './delay-limit.ts';
+import { FairPlaces, type FairPlacesParts } from './fair-places.ts';
 import { PoolPressure, type PoolPressureParts } from './pool-pressure.ts';
 import { RunMemory } from './run-memory.ts';
 import { RunLease } from './run-resources.ts';
 import type { Priority } from './tenant-queue.ts';
 
-export interface RunSchedulerParts extends Pick<PoolPressureParts, 'waitingCalls'> {
+export interface RunSchedulerParts
+  extends Pick<PoolPressureParts, 'waitingCalls'>,
+    Pick<FairPlacesParts, 'weightOf'> {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Returns false while queued runs get no actor. Call `places.advance` when that changes. */
@@ -27,22 +30,46 @@ export interface RunSchedulerParts extends Pick<PoolPressureParts, 'waitingCalls
   readonly heapBytes?: number | undefined;
 }
 
+/** While runs wait for a place, this many are accepted at once for each that advances. */
+const INTAKE_RATIO = 1 / 16;
+const INTAKE_RATIO_MAX = 1 / 2;
+/** The ratio grows in proportion once a caller has waited for longer than this. */
+const INTAKE_WAIT_MS = 1_000;
+
 export class RunScheduler {
   readonly #parts: RunSchedulerParts;
   readonly #pool: PoolPressure;
   readonly #memory: RunMemory;
+  readonly #limit: DelayLimit;
   readonly places: FairPlaces;
-  /** Paces the preparation and recording of new runs, which must not wait for runs that execute. */
+  /** Paces the preparation and recording of new runs, which must not wait for runs that compute for long. */
   readonly intake: FairPlaces;
 
   constructor(parts: RunSchedulerParts) {
-    const { clock, timers, waitingCalls, heapBytes } = parts;
+    const { clock, timers, waitingCalls, heapBytes, weightOf } = parts;
     this.#parts = parts;
     this.#memory = new RunMemory(heapBytes);
-    this.intake = new FairPlaces({ clock, timers });
+    this.#limit = new DelayLimit({
+      clock,
+      timers,
+      held: () => this.places.held,
+      onRaised: () => {
+        this.places.advance();
+        this.intake.advance();
+      },
+    });
+    this.intake = new FairPlaces({
+      clock,
+      timers,
+      weightOf,
+      limit: () => this.#intakeLimit,
+    });
     this.places = new FairPlaces({
       clock,
       timers,
+      weightOf,
+      limit: () => this.#limit.value,
+      onTaken: () => this.#limit.onTaken(),
       isAllowed: (tenant, priority) => this.#isAllowed(tenant, priority),
     });
     this.#pool = new PoolPressure({ timers, waitingCalls, onRelief: () => this.places.advance() });
@@ -68,7 +95,7 @@ export class RunScheduler {
   /** Makes a new run active if it need not wait. It has no history to load, so it can pass a closed queue. */
   tryStart(tenant: TenantId): RunLease | undefined {
     // The rest of a large burst is queued at once, where it holds up neither the skill pool nor a drain.
-    if (this.intake.queuedOf(tenant) > 0) return undefined;
+    if (this.intake.queuedOf(tenant) > 0 || this.places.isQueued(tenant, 'start')) return undefined;
     const mayPass = !this.#parts.isOpen() && this.#memory.hasRoom(tenant, 'start');
     return this.places.tryTake(tenant, mayPass ? 'continue' : 'start')
       ? this.activate(tenant)
@@ -85,6 +112,17 @@ export class RunScheduler {
       pool: this.#pool,
       onQueued,
     });
+  }
+
+  /**
+   * Accepting a run takes a quarter of the CPU time of a short run, so unpaced callers would leave none for finishing.
+   * While runs wait for a place, the callers therefore wait too. Their share grows with their wait, so none times out.
+   */
+  get #intakeLimit(): number {
+    const { value } = this.#limit;
+    if (!this.places.isExhausted) return Math.max(LIMITS.busyRuns, value);
+    const urgency = Math.max(1, this.intake.longestWaitMs / INTAKE_WAIT_MS);
+    return Math.ceil(value * Math.min(INTAKE_RATIO_MAX, INTAKE_RATIO * urgency));
   }
 
   #isAllowed(tenant: TenantId, priority: Priority): boolean {

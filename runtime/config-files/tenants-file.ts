@@ -37,6 +37,14 @@ export const TenantSchema = Type.Object(
         description: 'Rate limit for starting runs. It is also the burst size.',
       }),
     ),
+    weight: Type.Optional(
+      Type.Integer({
+        minimum: 1,
+        maximum: 100,
+        description:
+          'The share of a busy node that the tenant gets, relative to other busy tenants. Default 1.',
+      }),
+    ),
     schedules: Type.Optional(
       Type.Integer({
         minimum: 0,
@@ -86,6 +94,7 @@ type Tenants = Readonly<Record<string, Tenant>>;
 
 /** The entry for tenants that have none of their own. */
 const OTHERS = '*';
+const WEIGHTS_MS = 1_000;
 
 /** Finds the record of a tenant that is managed at run time. */
 type RecordOf = (
@@ -97,6 +106,8 @@ export class TenantLimits {
   readonly #file: ConfigReloader<Readonly<Record<string, Tenant>>> | undefined;
   readonly #shared: () => string | null | undefined;
   readonly #recordOf: RecordOf;
+  readonly #weights = new Map<string, number>();
+  #weighedAtMs = 0;
   #justRead: Result<Tenants> | undefined;
   #parsed: { readonly text: string; readonly tenants: Result<Tenants> } | undefined;
 
@@ -162,6 +173,20 @@ export class TenantLimits {
   offersOf(tenant: string): Tenant['offers'] {
     const terms = this.of(tenant);
     return terms.ok ? terms.value.offers : undefined;
+  }
+
+  /** Schedulers ask for each call, and a lookup costs more than a short call, so a change takes effect within a second. */
+  weightOf(tenant: string, nowMs: number): number {
+    if (nowMs - this.#weighedAtMs > WEIGHTS_MS) {
+      this.#weights.clear();
+      this.#weighedAtMs = nowMs;
+    }
+    const known = this.#weights.get(tenant);
+    if (known !== undefined) return known;
+    const terms = this.of(tenant);
+    const weight = (terms.ok ? terms.value.weight : undefined) ?? 1;
+    this.#weights.set(tenant, weight);
+    return weight;
   }
 
   /** Fails with TENANT_SUSPENDED, or with a retryable error while the state of the tenant is unknown. */

@@ -92,6 +92,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     warmHosts,
     sandbox,
     capacity: hostCapacity,
+    weightOf: (tenant) => effects.tenants.weightOf(tenant, system.clock.monotonicMs()),
     refusal: skills.refusal,
     onSandboxUnavailable: later.onSandboxUnavailable,
     halted: halts.judge,

@@ -108,17 +108,16 @@ it('fires the timer of a resumed workflow although signals never stop arriving',
 it('does not count the wait of an active run for a place against its time budget', async () => {
   const { engine, time, start } = setUp({ beforeActivation: () => sleep(time.timers, 20_000) });
   const steps = [
-    { id: 'a', skill: 'sleep', input: { for: '1s' } },
+    { id: 'a', skill: 'sleep', input: { for: '1500ms' } },
     { id: 'b', skill: 'sleep', input: { for: '60s' }, needs: ['a'] },
     { id: 'c', skill: 'sleep', input: { for: '1s' }, needs: ['b'] },
   ];
   const run = engine.start({ plan: 'p', steps, budget: { wallMs: 3_000 } }, { tenant: 'a' });
   await time.advance(100);
-  start('slow', 'b');
-  for (let at = 0; at < LIMITS.busyRuns; at++) start('slow');
+  for (let at = 0; at < LIMITS.concurrentRuns / 2; at++) start('slow', 'a');
   await time.advance(90_000);
   expect(run.events).toContainEqual(
-    expect.objectContaining({ type: 'run.resumed', queuedMs: 19_100 }),
+    expect.objectContaining({ type: 'run.resumed', queuedMs: 18_600 }),
   );
   expect(await engine.outcomeOf(run)).toMatchObject({ ok: true });
 });

@@ -72,6 +72,7 @@ function startPool(
       ...limits,
     }),
     policy: 'grants',
+    weightOf: (tenant) => (tenant === 'gold' ? 3 : 1),
   };
   const pool = system.spawn(skillPoolActor, args);
   const send = (tenant: string, more = {}, timeoutMs = 600_000) => {
@@ -325,6 +326,25 @@ it('tenants get equal CPU time, whatever the length of their calls', async () =>
     }),
   );
   expect(Math.min(...usedMs)).toBeGreaterThan(0.7 * Math.max(...usedMs));
+});
+
+it('tenants get CPU time in proportion to their weights', async () => {
+  const { call, finish, system } = computingPool({ cores: 1 });
+  const tenants = ['gold', ...tenantsOf(15)];
+  await finish(tenants.map((each) => call(each, { lane: 'one' })));
+  const endMs = system.clock.monotonicMs() + 4_000;
+  const [gold, other] = await finish(
+    tenants.map(async (tenant) => {
+      let calls = 0;
+      const caller = async () => {
+        for (; system.clock.monotonicMs() < endMs; calls++)
+          await call(tenant, { input: 10, lane: 'one' });
+      };
+      await Promise.all([caller(), caller()]);
+      return calls;
+    }),
+  );
+  expect(gold / other).toBeCloseTo(3, 0);
 });
 
 it('a new tenant does not wait for the host starts of one with many workloads', async () => {

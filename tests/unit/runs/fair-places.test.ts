@@ -5,9 +5,13 @@ import { FairPlaces } from '../../../runs/engine/fair-places.ts';
 import { PoolPressure } from '../../../runs/engine/pool-pressure.ts';
 import { RunScheduler } from '../../../runs/engine/run-scheduler.ts';
 
-function setUp() {
+function setUp({ limit = 64, weights = {} } = {}) {
   const time = simulatedTime();
-  const places = new FairPlaces(time);
+  const places = new FairPlaces({
+    ...time,
+    limit: () => limit,
+    weightOf: (tenant) => weights[tenant] ?? 1,
+  });
   const holders: string[] = [];
   const served: string[] = [];
   const ask = (tenant: string, count: number, priority = 'start') => {
@@ -17,32 +21,26 @@ function setUp() {
       else places.wait(tenant, priority, hold);
     }
   };
-  const releaseAll = async () => {
-    for (const tenant of holders.splice(0)) places.release(tenant);
+  const releaseAll = async (except?: string) => {
+    for (const tenant of holders.splice(0))
+      if (tenant === except) holders.push(tenant);
+      else places.release(tenant);
     await time.advance(1);
   };
   const heldBy = (tenant: string) => holders.filter((each) => each === tenant).length;
   return { time, places, holders, served, ask, releaseAll, heldBy };
 }
 
-it('feeds a backlog in small portions only while another tenant is active', async () => {
-  const { time, ask, releaseAll, heldBy } = setUp();
+it('serves a quiet tenant at once, and leaves every other place to a backlog', async () => {
+  const { ask, releaseAll, heldBy } = setUp();
   ask('flood', 1_000);
-  expect(heldBy('flood')).toBe(LIMITS.concurrentRuns / 2);
+  expect(heldBy('flood')).toBe(64);
+  ask('quiet', 3);
+  expect(heldBy('quiet')).toBe(3);
+  await releaseAll('quiet');
+  expect(heldBy('flood')).toBe(61);
   await releaseAll();
-  expect(heldBy('flood')).toBe(LIMITS.busyRuns);
-  ask('quiet', 1);
-  expect(heldBy('quiet')).toBe(1);
-  await releaseAll();
-  expect(heldBy('flood')).toBe(4);
-  ask('busy', 30);
-  await time.advance(1);
-  ask('flood', 1);
-  await time.advance(1);
-  expect([heldBy('flood'), heldBy('busy')]).toEqual([30, 30]);
-  await time.advance(2_000);
-  await releaseAll();
-  expect(heldBy('flood')).toBe(LIMITS.busyRuns);
+  expect(heldBy('flood')).toBe(64);
 });
 
 it('gives tenants equal shares, whatever the length of their backlogs', async () => {
@@ -53,8 +51,48 @@ it('gives tenants equal shares, whatever the length of their backlogs', async ()
   expect([heldBy('long'), heldBy('short')]).toEqual([32, 32]);
 });
 
-it('never exceeds the limit of the node, and serves every tenant in turn', async () => {
-  const { time, ask, releaseAll, holders } = setUp();
+it('divides the places by weight, and follows a change of the weights', async () => {
+  const weights = { gold: 3 };
+  const { ask, releaseAll, heldBy } = setUp({ weights });
+  ask('gold', 1_000);
+  ask('free', 1_000);
+  await releaseAll();
+  expect([heldBy('gold'), heldBy('free')]).toEqual([48, 16]);
+  weights.gold = 1;
+  await releaseAll();
+  expect([heldBy('gold'), heldBy('free')]).toEqual([32, 32]);
+});
+
+it('follows the weights when there are more tenants than places', async () => {
+  const { ask, releaseAll, heldBy } = setUp({ limit: 4, weights: { gold: 4 } });
+  for (const tenant of ['gold', ...'abcdefghijklmnopqrst']) ask(tenant, 1_000);
+  const turns = { gold: 0, a: 0 };
+  for (let round = 0; round < 120; round++) {
+    await releaseAll();
+    turns.gold += heldBy('gold');
+    turns.a += heldBy('a');
+  }
+  expect(turns.gold / turns.a).toBeCloseTo(4, 0);
+});
+
+it('does not let a tenant whose places are never released take those of another', async () => {
+  const { ask, releaseAll, heldBy } = setUp();
+  ask('quick', 5_000);
+  ask('stuck', 5_000);
+  for (let round = 0; round < 10; round++) await releaseAll('stuck');
+  expect([heldBy('quick'), heldBy('stuck')]).toEqual([32, 32]);
+});
+
+it('serves a backlog even if another tenant had taken every place for good', async () => {
+  const { ask, releaseAll, heldBy } = setUp();
+  ask('stuck', 5_000);
+  ask('quick', 5_000);
+  await releaseAll('stuck');
+  expect([heldBy('quick'), heldBy('stuck')]).toEqual([32, 64]);
+});
+
+it('never exceeds the maximum of the node, and serves every tenant in turn', async () => {
+  const { time, ask, releaseAll, holders } = setUp({ limit: LIMITS.concurrentRuns });
   for (let tenant = 0; tenant < 700; tenant++) ask(`t${tenant}`, 3);
   await time.advance(1);
   const seen = new Set();
