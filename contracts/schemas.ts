@@ -56,6 +56,7 @@ export {
   PageSchema,
   type ScheduleDefinition,
   ScheduleDefinitionSchema,
+  StartBySchema,
   type WebhookDefinition,
   WebhookDefinitionSchema,
 } from './tenants/trigger-schemas.ts';

@@ -55,6 +55,7 @@ export type { FoundCallback, RetryRun, RunControl, Upgraded } from './engine/run
 export { RunController } from './engine/run-controller.ts';
 export type { RunCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
+export { readStartBy, refuseBeforeUpgrade } from './engine/start-deadline.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';
 export { eraseRuns, type RunTarget } from './erasure/erase-runs.ts';
 export { type ErasedRun, RunEraser } from './erasure/run-eraser.ts';
@@ -163,7 +164,7 @@ export {
 export { lastRunView } from './triggers/occurrences.ts';
 export { packPayload } from './triggers/packed-payload.ts';
 export { schedulesActor } from './triggers/schedules-actor.ts';
-export { type LoadedSchedule, refuseSchedule } from './triggers/tenant-schedule.ts';
+export { type LoadedSchedule, refuseSchedule, startTimeOf } from './triggers/tenant-schedule.ts';
 export {
   type EventDelivery,
   refuseLabels,

@@ -14,7 +14,7 @@ import { Results } from './results.ts';
 import type { Streams } from './streams.ts';
 import type { MessageOptions, RunHandle, StartOptions } from './types.ts';
 import { isNotDeployed } from './upload.ts';
-import { decodeValue, encodeArgument, ownErrorOf } from './values.ts';
+import { decodeValue, encodeArgument, encodeTime, ownErrorOf } from './values.ts';
 
 /** An update that takes longer is sent again under its key, so that a silent node is noticed. */
 const UPDATE_HOLD_MS = 10_000;
@@ -41,7 +41,7 @@ export class AppRuns {
   /** Implements `App.start`. */
   async start(name: string, input: unknown, options: StartOptions = {}): Promise<RunHandle> {
     checkText('name', name);
-    checkFields('start', options, ['id', 'labels', 'key', 'signal']);
+    checkFields('start', options, ['id', 'labels', 'key', 'signal', 'startBy']);
     const { id, labels, key, signal } = options;
     if (id !== undefined && !isCallerId(id)) throw invalidArgument('id', shown(id), CALLER_ID_RULE);
     if (signal instanceof AbortSignal)
@@ -51,6 +51,7 @@ export class AppRuns {
       input: encodeArgument('input', input),
       id,
       labels,
+      startBy: encodeTime('startBy', options.startBy),
       key,
       signal: signal && { ...signal, value: encodeArgument('signal', signal.value) },
       // An instrumented HTTP client adds the header itself, and two of them would be invalid.

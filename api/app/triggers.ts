@@ -10,7 +10,7 @@ import type { ScheduleStatusView } from '../http/schedules.ts';
 import type { WebhookView } from '../http/triggers.ts';
 import { checkFields, shown } from './options.ts';
 import type { Requests } from './requests.ts';
-import { decodeValue, encodeArgument } from './values.ts';
+import { decodeValue, encodeArgument, encodeTime } from './values.ts';
 
 /** Selects one page of a list. */
 export interface PageOptions {
@@ -35,6 +35,8 @@ export interface ScheduleOptions {
   readonly overlap?: 'skip' | 'wait' | 'allow';
   /** After an outage, the latest occurrence still starts if it is at most this late. Default `1m`. */
   readonly catchUp?: string;
+  /** Delays the runs by a fixed part of this time, such as `10m`, so that equal schedules do not start together. */
+  readonly jitter?: string;
 }
 
 /** The schedules of a tenant. `get`, `pause` and `resume` reject with SCHEDULE_NOT_FOUND. */
@@ -97,7 +99,12 @@ export interface TenantTriggers {
   publish(
     name: string,
     payload?: unknown,
-    options?: { readonly id?: string; readonly labels?: Readonly<Record<string, string>> },
+    options?: {
+      readonly id?: string;
+      readonly labels?: Readonly<Record<string, string>>;
+      /** The runs that are still queued at this time fail with RUN_EXPIRED. */
+      readonly startBy?: Date;
+    },
   ): Promise<PublishedEvent>;
   /** Returns one page of the accepted events that still have a run to start. */
   waitingEvents(
@@ -128,11 +135,12 @@ export function triggersApi(requests: Pick<Requests, 'send'>): TenantTriggers {
   };
   return {
     publish: async (name, payload, options = {}) => {
-      checkFields('publish', options, ['id', 'labels']);
+      checkFields('publish', options, ['id', 'labels', 'startBy']);
       const { id = crypto.randomUUID(), labels } = options;
+      const startBy = encodeTime('startBy', options.startBy);
       return requests.send({
         path: '/v1/events',
-        body: { name, id, labels, payload: encodeArgument('payload', payload) },
+        body: { name, id, labels, startBy, payload: encodeArgument('payload', payload) },
       });
     },
     waitingEvents: async (page = {}) =>

@@ -49,6 +49,8 @@ export interface StartOptions {
   readonly key?: string;
   /** A signal for the run that has `key`. A new run is recorded together with it. */
   readonly signal?: { readonly name: string; readonly value?: unknown };
+  /** A run that is still queued at this time fails with RUN_EXPIRED, without having executed anything. */
+  readonly startBy?: Date;
 }
 
 /** The options of a signal or an update. */

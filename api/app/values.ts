@@ -1,7 +1,8 @@
 /** Converts the values and errors that an application exchanges with its workflows. */
 import { encodeLikelyPlain } from '../../contracts/values/encode-plain.ts';
 import { decodeValue, UnsupportedValueError } from '../../contracts/values/rich-values.ts';
-import { SkeinHttpError } from '../client/http-error.ts';
+import { invalidArgument, SkeinHttpError } from '../client/http-error.ts';
+import { shown } from './options.ts';
 
 export { decodeValue };
 
@@ -24,4 +25,11 @@ export function ownErrorOf(failure: unknown): unknown {
   // The failure has the position in the workflow, which says more than the frames of the decoder.
   own.stack = `${own.name}: ${own.message}\n    in ${failure.run ?? 'a run'}, ${failure.message}`;
   return own;
+}
+
+/** Returns the ISO 8601 form of an optional time. Throws ARGUMENT_INVALID. */
+export function encodeTime(name: string, time: Date | undefined): string | undefined {
+  if (time === undefined) return undefined;
+  if (time instanceof Date && !Number.isNaN(time.getTime())) return time.toISOString();
+  throw invalidArgument(name, shown(time), 'a valid Date, such as new Date(Date.now() + 60_000)');
 }

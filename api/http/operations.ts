@@ -20,6 +20,7 @@ import {
   BusinessKeySchema,
   DeploymentIdSchema,
   PlanSchema,
+  StartBySchema,
   StartSignalSchema,
 } from '../../contracts/schemas.ts';
 import { realPorts } from '../../host/index.ts';
@@ -110,6 +111,7 @@ const CreateRun = Type.Object(
     ),
     key: Type.Optional(BusinessKeySchema),
     signal: Type.Optional(StartSignalSchema),
+    startBy: Type.Optional(StartBySchema),
     // The limit leaves room for the labels that the server adds.
     labels: Type.Optional(
       Type.Unsafe<Readonly<Record<string, string>>>({

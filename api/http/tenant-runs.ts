@@ -28,6 +28,7 @@ import {
   type RunEvent,
   type RunReport,
   type RunSummary,
+  readStartBy,
   requestDigest,
   runIdForKey,
 } from '../../runs/index.ts';
@@ -140,6 +141,8 @@ export interface RunRequest {
   /** A signal for the run that has `key`. A new run is recorded together with it. */
   readonly signal?: { readonly name: string; readonly value?: unknown };
   readonly labels?: Readonly<Record<string, string>>;
+  /** An ISO 8601 time. A run that is still queued then fails with RUN_EXPIRED, without having executed anything. */
+  readonly startBy?: string;
 }
 
 interface StartRequest extends TenantAccess {
@@ -207,6 +210,8 @@ function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
   if (!target.ok) return target;
   const once = onceOf(args);
   if (!once.ok) return once;
+  const deadline = readStartBy(body.startBy);
+  if (!deadline.ok) return deadline;
   const named = once.value && body.id !== undefined && { [CALLER_ID_LABEL]: body.id };
   return success({
     start: { calls: callsOf(args), once: once.value, waitMs: args.query.waitMs ?? 0, withReport },
@@ -216,6 +221,7 @@ function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
     labels: { ...body.labels, ...named, [KEY_LABEL]: caller.id },
     ...(body.key !== undefined && { key: body.key, idempotencyKey, by: nameOf(caller) }),
     ...(body.signal && { signal: body.signal as ControlRun['signal'] }),
+    ...deadline.value,
     ...(origin ? { origin } : {}),
     ...(callerTrace ? { callerTrace } : {}),
     ...(body.input === undefined ? {} : { input: body.input as Json }),
@@ -226,9 +232,12 @@ function runStartOf(args: StartRequest, withReport: boolean): Result<RunStart> {
 function onceOf({ body, idempotencyKey: key }: StartRequest): Result<RunStart['start']['once']> {
   if (key === undefined || body.key !== undefined) return success(undefined);
   const { id, plan, skill, input } = body;
-  // Another version of the application may repeat a start with other labels and another deployment.
+  // Another version of the application may repeat a start with other labels and another deployment, and
+  // a repeat usually computes a later deadline.
   const digest = requestDigest(
-    id === undefined ? { ...body, deployment: undefined } : { plan, skill, input },
+    id === undefined
+      ? { ...body, deployment: undefined, startBy: undefined }
+      : { plan, skill, input },
   );
   return digest.ok ? success({ key, digest: digest.value }) : digest;
 }

@@ -62,6 +62,11 @@ function addRun(program: CliCommand): void {
     .option('--signal <name>', 'send this signal to the run of --key, atomically with its start')
     .option('--signal-value <json>', 'the value of --signal')
     .option('--idempotency-key <key>', 'start one run for this key; a repeat attaches to it')
+    .addOption(
+      new Option('--start-within <time>', 'expire the run if it is still queued after this time')
+        .argParser(timeSpan)
+        .conflicts(['key', 'goal']),
+    )
     .option('--detach', 'start the run, print its ID and exit')
     .option('--each <file>', 'start one run per line of JSON, print the IDs and exit')
     .option(

@@ -61,6 +61,8 @@ export interface RunOptions extends GlobalOptions, Settings {
   readonly detach?: boolean;
   readonly tenant?: string;
   readonly idempotencyKey?: string;
+  /** In milliseconds. */
+  readonly startWithin?: number;
   /** A business key, and a signal for the run that has it. */
   readonly key?: string;
   readonly signal?: string;
@@ -116,6 +118,7 @@ export async function runCommand(
     ...keyed.value,
     ...(profile.value ? { profile: profile.value } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
+    ...(options.startWithin && { startByMs: realPorts.clock.wallMs() + options.startWithin }),
     ...(options.label ? { labels: options.label } : {}),
     ...(options.tenant === undefined ? {} : { tenant: options.tenant as TenantId }),
   };

@@ -51,6 +51,13 @@ export const ScheduleSchema = Type.Object(
           'Start a run that was missed while no node was running, if it is at most this late. Default: missed runs are skipped.',
       }),
     ),
+    jitter: Type.Optional(
+      Type.Unsafe<string>({
+        ...timeSpan.schema,
+        description:
+          'Delay the runs by a fixed part of this time, which differs between schedules, so that equal schedules do not start together.',
+      }),
+    ),
   },
   closed,
 );

@@ -105,6 +105,10 @@ export const RUN_ERRORS = {
         : `${of} has exhausted its budget of ${limit} ${unit}${unit === budget ? '' : ` ${budget}`}${used === undefined ? '' : ` (used ${used})`}`,
     'Raise `budget` in the plan or in the workflow’s options, or do less work. `skein runs retry ID` resumes the run with a fresh budget of the same size.',
   ),
+  RUN_EXPIRED: runError<{ startBy: string }>(
+    (d) => `the run did not start by its deadline, ${d.startBy}, so none of it was executed`,
+    'It was queued behind other runs or by flow control. `skein runs retry ID` executes it regardless of the deadline.',
+  ),
   RUN_CANCELLED: runError<{ reason: string }>(
     (d) => `the run was cancelled: ${d.reason}`,
     'Start a new run if the work is still needed.',

@@ -6,7 +6,15 @@ import { CALLER_ID_LENGTH_MAX } from '../runs/caller-id.ts';
 import { closed } from '../validation/check.ts';
 import { EVENT_NAME, EVENT_NAME_CHARACTERS } from './triggers.ts';
 
-const { cron, timeZone, input, labels, overlap, catchUp } = ScheduleSchema.properties;
+const { cron, timeZone, input, labels, overlap, catchUp, jitter } = ScheduleSchema.properties;
+
+/** The schema of the deadline for the start of a run. */
+export const StartBySchema = Type.String({
+  maxLength: 64,
+  examples: ['2027-01-31T12:00:00Z'],
+  description:
+    'A run that is still queued at this time fails with RUN_EXPIRED, without having executed anything.',
+});
 
 /** The schema of a new event. */
 export const EventSchema = Type.Object(
@@ -23,6 +31,7 @@ export const EventSchema = Type.Object(
     }),
     payload: Type.Optional(Type.Unknown({ description: 'The input of the workflows.' })),
     labels,
+    startBy: Type.Optional(StartBySchema),
   },
   closed,
 );
@@ -49,6 +58,7 @@ export const ScheduleDefinitionSchema = Type.Object(
     labels,
     overlap,
     catchUp,
+    jitter,
   },
   closed,
 );

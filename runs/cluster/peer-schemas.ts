@@ -124,6 +124,7 @@ const ForwardedRunSchema = Type.Object({
     workDir: Type.Optional(Type.String()),
     workflow: some,
     acceptedAtMs: Type.Optional(Type.Number({ minimum: 0 })),
+    startByMs: Type.Optional(Type.Number({ minimum: 0 })),
     seed: Type.Optional(run),
     senderNonce: some,
     callerTrace: Type.Optional(TraceHeadersSchema),

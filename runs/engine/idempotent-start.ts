@@ -245,6 +245,7 @@ function bodyOf({
   tenant: _,
   origin: __,
   callerTrace: ___,
+  startByMs: _deadline,
   ...rest
 }: ExecuteRequest): object {
   if (target.kind === 'workflow') return { skill: target.workflow, ...rest };

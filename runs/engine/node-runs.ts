@@ -136,7 +136,7 @@ export class NodeRuns {
           random: parts.system.random,
           adopt: (runId) => parts.resumes === false && this.related.outcomeOf(runId),
         }),
-      enqueue: (handle) => this.#enqueueNew(handle),
+      enqueue: (handle, run) => this.#enqueueNew(handle, run),
     });
     this.streams = new StreamReader({
       clock: parts.system.clock,
@@ -377,8 +377,9 @@ export class NodeRuns {
   }
 
   /** Queues a run whose start has been recorded. Its caller stays attached unless the node has suspended its runs. */
-  #enqueueNew(run: RunHandle): void {
+  #enqueueNew(run: RunHandle, { definition }: NewRun): void {
     this.#queue.enqueue(run, 'start');
+    this.wakeBy(definition.startByMs ?? null);
     if (this.#isResting) this.handles.interrupt(run, 'the node has suspended its runs');
   }
 

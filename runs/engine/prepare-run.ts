@@ -102,6 +102,11 @@ export interface ExecuteRequest {
   readonly signal?: { readonly name: string; readonly value?: Json };
   /** The person or program that sends `signal`, for the run's event history. */
   readonly by?: string;
+  /**
+   * A time in milliseconds since the epoch. A run that is still queued then fails with RUN_EXPIRED, without
+   * having executed anything. It cannot be combined with `key`.
+   */
+  readonly startByMs?: number;
   /** The tenant that owns the run. Default: the default tenant. */
   readonly tenant?: TenantId;
   /** The capabilities granted to a single skill, or to a workflow and its skills. A plan declares its own grants. */

@@ -90,7 +90,10 @@ export class ResumeQueue {
   /** Runs whose tenant is being looked up, each with its latest lookup. */
   readonly #finding = new Map<RunId, Promise<unknown>>();
   /** The runs that wait for a place, each with the function that ends its wait. */
-  readonly #queue = new Map<RunId, () => void>();
+  readonly #queue = new Map<
+    RunId,
+    { readonly priority: Priority; readonly withdraw: () => void }
+  >();
   /** Runs whose event history is being loaded. */
   readonly #loading = new Set<RunId>();
   /** Runs that could continue if their tenant were not suspended. */
@@ -105,7 +108,7 @@ export class ResumeQueue {
       index: parts.index,
       mayResume: () => parts.placement?.mayResume() ?? true,
       hasBacklog: () => this.#queue.size > 0,
-      onDue: (run) => this.enqueue(run, 'wake'),
+      onDue: (run) => this.#onDue(run),
     });
   }
 
@@ -141,7 +144,7 @@ export class ResumeQueue {
       counter?.queued(queuedMs);
       resume(queuedMs);
     });
-    this.#queue.set(runId, withdraw);
+    this.#queue.set(runId, { priority, withdraw });
   }
 
   /** Resumes the runs that a tenant's suspension has held. */
@@ -189,9 +192,15 @@ export class ResumeQueue {
 
   /** Forgets the requests to resume one run. */
   delete(runId: RunId): void {
-    this.#queue.get(runId)?.();
+    this.#queue.get(runId)?.withdraw();
     for (const runs of [this.#finding, this.#queue, this.#nudged, this.#released, this.#held])
       runs.delete(runId);
+  }
+
+  /** A new run is due only at its start deadline. It then overtakes the other new runs, so that it expires on time. */
+  #onDue(run: QueuedRun): void {
+    if (this.#queue.get(run.runId)?.priority === 'start') this.delete(run.runId);
+    this.enqueue(run, 'wake');
   }
 
   #mayExecute(runId: RunId): boolean {

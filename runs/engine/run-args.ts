@@ -252,6 +252,7 @@ export function runStarted(
     ...(seed && { seed }),
     ...(seed && isWorkflow && { inherited: { seed, runId } }),
     ...(args.acceptedAtMs === undefined ? {} : { acceptedAtMs: args.acceptedAtMs }),
+    ...(args.startByMs === undefined ? {} : { startByMs: args.startByMs }),
     ...(isNodeBound ? { isNodeBound } : {}),
     ...(args.terms.origin?.spanId ? { parentSpanId: args.terms.origin.spanId } : {}),
     ...(args.callerTrace ? { traceparent: args.callerTrace.traceparent } : {}),

@@ -32,6 +32,8 @@ export interface RunDefinition {
   /** See `RunStarted`. Only the definition of a new run has it. */
   readonly acceptedAtMs?: number | undefined;
   /** See `RunStarted`. Only the definition of a new run has it. */
+  readonly startByMs?: number | undefined;
+  /** See `RunStarted`. Only the definition of a new run has it. */
   readonly seed?: RunId | undefined;
   /** See `RunStarted`. Only the definition of a new run has it. */
   readonly senderNonce?: string | undefined;

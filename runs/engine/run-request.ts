@@ -42,6 +42,8 @@ import { type ActorSystem, traceOf } from '../../kernel/index.ts';
 import { CODE_TOOLS_MAX } from '../code/code-run.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
 
+/** The latest time that a `Date` can hold. */
+const TIME_MS_MAX = 8.64e15;
 const word = Type.String({ minLength: 1, maxLength: 4_096 });
 const hex = (length: number) => Type.Optional(Type.String({ pattern: `^[0-9a-f]{${length}}$` }));
 const OriginSchema = Type.Object(
@@ -96,6 +98,7 @@ const RequestSchema = Type.Object(
     idempotencyKey: Type.Optional(Type.String()),
     key: Type.Optional(BusinessKeySchema),
     signal: Type.Optional(StartSignalSchema),
+    startByMs: Type.Optional(Type.Number({ minimum: 0, maximum: TIME_MS_MAX })),
     by: Type.Optional(Type.String({ minLength: 1, maxLength: 1_000 })),
     tenant: Type.Optional(Type.String({ pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' })),
     grants: Type.Optional(GrantSchema),
@@ -119,6 +122,10 @@ export function readRequest(given: unknown): Result<ExecuteRequest> {
   const { grants, ...request } = checked.value;
   const invalidKey = checkIdempotencyKey(request.idempotencyKey) ?? refuseStartSignal(request);
   if (invalidKey) return invalidKey;
+  if (request.key !== undefined && request.startByMs !== undefined) {
+    const expected = 'no key, because other callers may join the run of a key';
+    return failure('ARGUMENT_INVALID', { argument: 'startBy', found: 'a key as well', expected });
+  }
   // The journal would refuse a lone surrogate too, but could not name the argument.
   const input = checkedJson(request.input ?? null, 'input');
   if (!input.ok) return input;

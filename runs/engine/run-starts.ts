@@ -27,6 +27,7 @@ import type { NewRun } from './run-placement.ts';
 import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
 import type { RunLease } from './run-resources.ts';
 import type { RunScheduler } from './run-scheduler.ts';
+import { refuseBeforeUpgrade } from './start-deadline.ts';
 import type { TenantQuotas } from './tenant-quotas.ts';
 import { unlistedSkillError } from './unlisted-skills.ts';
 
@@ -47,7 +48,7 @@ export interface StartTarget {
     caller: Caller,
   ) => Promise<{ readonly outcome: Promise<StructuredOutcome> }>;
   /** Queues a run that has been recorded. */
-  readonly enqueue: (handle: RunHandle) => void;
+  readonly enqueue: (handle: RunHandle, run: NewRun) => void;
 }
 
 interface Identity {
@@ -197,10 +198,18 @@ export class RunStarts {
     prepared: Prepared,
     { context, acceptedAtMs, hasChosenId, ...ids }: Identity,
   ): NewRun {
-    const { halted } = this.#parts;
-    const { tenant = DEFAULT_TENANT, callerTrace } = request;
+    const { halted, startRules } = this.#parts;
+    const { tenant = DEFAULT_TENANT, callerTrace, startByMs } = request;
     refuseFor(halted?.({ tenant }) ?? unlistedSkillError(prepared, request.profile));
-    const definition = { ...ids, ...prepared, tenant, ...(callerTrace && { callerTrace }) };
+    if (startByMs !== undefined)
+      refuseFor(refuseBeforeUpgrade('startBy', startRules?.format())?.error);
+    const definition = {
+      ...ids,
+      ...prepared,
+      tenant,
+      ...(callerTrace && { callerTrace }),
+      ...(startByMs !== undefined && { startByMs }),
+    };
     return { definition: acceptedAt(definition, acceptedAtMs), context, hasChosenId };
   }
 
@@ -250,7 +259,7 @@ export class RunStarts {
     const { handles, scheduler, record, enqueue } = this.#target;
     try {
       valueIn(await scheduler.intake.during(handle.tenant, 'continue', () => record(run)));
-      enqueue(handle);
+      enqueue(handle, run);
     } catch (thrown) {
       handles.reject(handle, thrown);
     } finally {

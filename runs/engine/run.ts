@@ -82,6 +82,7 @@ import type { RunContext, RunDriver } from './run-context.ts';
 import { RunPacing } from './run-pacing.ts';
 import { continuingError } from './run-request.ts';
 import { answerToRepeat, refusalOfSignal, type Signal } from './signals.ts';
+import { expiryOf, startDeadlineOf } from './start-deadline.ts';
 import { resumeVerification, verifyCall } from './verify-call.ts';
 import { isLong, refuseLongCall } from './workflow-call-options.ts';
 
@@ -190,6 +191,8 @@ export class Run implements RunContext {
     if (this.isOver) return;
     try {
       decide();
+      const expiry = !this.isResting && expiryOf(this.record, this.nowMs);
+      if (expiry) this.end({ error: expiry });
       // Results are recorded at once. Only what follows from them waits for a place.
       if (this.isResting || this.#driver.isComputing || this.#pacing.takePlace())
         this.#driver.advance();
@@ -715,9 +718,13 @@ export class Run implements RunContext {
     const mayPark = this.isWaiting && (this.isResting || !this.#driver.keepsAwake);
     const nextCheck = { untilMs: this.children.nextCheckMs };
     const nextTimer = { untilMs: this.#driver.nextTimerMs ?? null };
-    const wakeAtMs =
+    const nextWakeMs =
       this.#driver.queuedUntilMs ??
       earliest(mayPark ? [...waitsIn(this.record), nextCheck, nextTimer] : []);
+    const wakeAtMs = earliest([
+      { untilMs: nextWakeMs },
+      { untilMs: startDeadlineOf(this.record) ?? null },
+    ]);
     if (mayPark) this.notes.release();
     if (mayPark && !this.isResting) {
       this.#driver.suspend?.();

@@ -48,6 +48,8 @@ export interface RunStarted {
   readonly seed?: RunId;
   /** Set if the run uses flow control, which follows the order of these times. */
   readonly acceptedAtMs?: number;
+  /** The run expires if it has not begun by this time. */
+  readonly startByMs?: number;
   readonly budget: Budget;
   /** The plan, input, skills and grants, as they were at the start. */
   readonly definition: StoredValue;

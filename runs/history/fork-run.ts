@@ -187,6 +187,7 @@ export async function forkStarted(
     atMs: __,
     traceparent: ___,
     acceptedAtMs: _accepted,
+    startByMs: _deadline,
     seed: _seed,
     ...started
   }: RunStarted & { atMs?: number } = record.started;

@@ -48,7 +48,7 @@ export const firstRow = (event: RunStarted, atMs: number): RunRow => ({
   state: 'running',
   code: null,
   elapsed: null,
-  wake: null,
+  wake: event.startByMs ?? null,
   changed: atMs,
   imported: event.imported?.atMs ?? 0,
   arriving: event.acceptedAtMs ?? null,

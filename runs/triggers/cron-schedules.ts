@@ -43,12 +43,13 @@ import type { ExecuteRequest } from '../engine/prepare-run.ts';
 import { readRequest } from '../engine/run-request.ts';
 import type { RunState } from '../history/run-summary.ts';
 import { checkPlan, isModule, readPlan, rejectPlanModule } from '../plan/plan-file.ts';
-import { lastBefore, nextAfter, type Times, timesProblem, timesWarning } from './cron.ts';
+import { lastBefore, nextAfter, timesProblem, timesWarning } from './cron.ts';
 import {
   beginRun,
   CLOCK_SKEW_MS,
   decide,
   isBusy,
+  jitterOffsetMs,
   type LastRun,
   lastRunView,
   type RunStarter,
@@ -63,6 +64,8 @@ export interface Schedule {
   readonly request: ExecuteRequest;
   readonly overlap: 'skip' | 'wait' | 'allow';
   readonly catchUpMs: number;
+  /** Delays the runs by a fixed part of this time, which differs between schedules. */
+  readonly jitterMs?: number;
 }
 /** Schedules by name. */
 export type Schedules = ReadonlyMap<string, Schedule>;
@@ -155,14 +158,22 @@ export async function readSchedules(file: string): Promise<Result<Schedules>> {
         ? success({ kind: 'skill', skill: workflow ?? skill ?? '' } as const)
         : await planIn(path, file);
     if (!target.ok) return target;
-    const { cron, timeZone = 'UTC', overlap = 'skip', catchUp } = times;
+    const { cron, timeZone = 'UTC', overlap = 'skip', catchUp, jitter } = times;
     const catchUpMs = (catchUp && timeSpan.read(catchUp)) || 0;
     const request = {
       target: target.value,
       ...(input === undefined ? {} : { input: input as Json }),
       labels: { ...labels, schedule: name },
     };
-    schedules.set(name, { cron, timeZone, overlap, catchUpMs, request });
+    const jitterMs = jitter && timeSpan.read(jitter);
+    schedules.set(name, {
+      cron,
+      timeZone,
+      overlap,
+      catchUpMs,
+      ...(jitterMs && { jitterMs }),
+      request,
+    });
   }
   return success(schedules);
 }
@@ -175,6 +186,7 @@ const checkFields = checker(
       request: Type.Unknown(),
       overlap: Type.Enum(['skip', 'wait', 'allow']),
       catchUpMs: Type.Number({ minimum: 0 }),
+      jitterMs: Type.Optional(Type.Number({ minimum: 0 })),
     },
     closed,
   ),
@@ -368,7 +380,8 @@ export class ScheduledRuns {
       skipped,
       error,
       ...timesWarning(schedule),
-      nextAtMs: isPaused || times === '' ? null : nextAtMs,
+      nextAtMs:
+        isPaused || times === '' ? null : nextAtMs + jitterOffsetMs(name, schedule.jitterMs),
       last: await lastRunView(last, this.#parts.node),
     });
   }
@@ -384,17 +397,23 @@ function namesIn(target: ExecuteRequest['target']): Pick<ScheduleView, 'target' 
   return { target: plan, skills: [...new Set(steps.map(({ skill }) => nameOf(skill)))] };
 }
 
-const timesText = ({ cron, timeZone }: Times): string => `${cron} ${timeZone}`;
+const timesText = ({ cron, timeZone, jitterMs }: Schedule): string =>
+  jitterMs ? `${cron} ${timeZone} ${jitterMs}` : `${cron} ${timeZone}`;
 
 function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledParts) {
-  const setNext = (stored: ScheduleState, schedule: Schedule, ctx: VirtualContext): void => {
-    const nowMs = ctx.clock.wallMs();
-    const nextAtMs = nextAfter(schedule, nowMs);
+  const setNext = (
+    stored: ScheduleState,
+    schedule: Schedule,
+    ctx: VirtualContext,
+    afterMs = ctx.clock.wallMs(),
+  ): void => {
+    const nextAtMs = nextAfter(schedule, afterMs);
     stored.isWaiting = false;
     stored.times = nextAtMs === undefined ? '' : timesText(schedule);
     if (nextAtMs === undefined) return void ctx.cancelReminder('due');
     stored.nextAtMs = nextAtMs;
-    ctx.remind('due', { afterMs: nextAtMs - nowMs });
+    const dueAtMs = nextAtMs + jitterOffsetMs(ctx.key, schedule.jitterMs);
+    ctx.remind('due', { afterMs: Math.max(0, dueAtMs - ctx.clock.wallMs()) });
   };
   /**
    * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
@@ -462,8 +481,10 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         if (!schedule && isRemoved(ctx.key)) return ctx.erase();
         // This node has not received the schedule yet.
         if (!schedule) return ctx.remind('due', { afterMs: WAIT_MS });
-        const nowMs = ctx.clock.wallMs();
-        const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs);
+        // A schedule with jitter follows a clock that is behind by its offset.
+        const offsetMs = jitterOffsetMs(ctx.key, schedule.jitterMs);
+        const nowMs = ctx.clock.wallMs() - offsetMs;
+        const atMs = Math.max(stored.nextAtMs, lastBefore(schedule, nowMs) ?? dueAtMs - offsetMs);
         const busy =
           schedule.overlap !== 'allow' && !stored.isPaused && (await isBusy(stored.last, node));
         const decision = decide(schedule, { busy, lateMs: stored.isWaiting ? 0 : nowMs - atMs });
@@ -475,7 +496,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
           const error = await begin(stored, schedule, atMs, ctx.key);
           if (error?.retryable) return ctx.remind('due', { afterMs: WAIT_MS });
         }
-        setNext(stored, schedule, ctx);
+        setNext(stored, schedule, ctx, ctx.clock.wallMs() - offsetMs);
       },
     },
   });

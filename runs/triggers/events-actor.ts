@@ -18,6 +18,7 @@ import {
   type WebhookDelivery,
 } from '../../contracts/index.ts';
 import type { NewEvent, PageRequest } from '../../contracts/schemas.ts';
+import { readStartBy } from '../engine/start-deadline.ts';
 import type { RunTarget } from '../erasure/erase-runs.ts';
 import { PARENT_LABEL } from '../workflow/definition.ts';
 import { DeliveryLog, type RepeatRule } from './delivery-log.ts';
@@ -120,6 +121,7 @@ export function startSubscribers(
 ): Promise<readonly Attempt[]> {
   const labels = labelsOf(event);
   const input = event.payload as Json | undefined;
+  const { startByMs } = valueIn(readStartBy(event.startBy));
   return Promise.all(
     workflows.map(async (workflow) => {
       const runId = runIdOf(tenant, event, workflow);
@@ -130,7 +132,16 @@ export function startSubscribers(
       return {
         workflow,
         error: await startOnce(
-          { runId, tenant, workflow, input, labels, causedAtMs: event.acceptedAtMs, route },
+          {
+            runId,
+            tenant,
+            workflow,
+            input,
+            labels,
+            startByMs,
+            causedAtMs: event.acceptedAtMs,
+            route,
+          },
           parts,
           waitMs,
         ),

@@ -1,4 +1,5 @@
 /** The rules for one occurrence of a schedule, whether the operator or a tenant has defined it. */
+import { hash } from 'node:crypto';
 import {
   type Result,
   type RunId,
@@ -41,6 +42,14 @@ export const LATE_MS = 60_000;
 /** A generous bound on the difference between the clocks of two nodes. */
 export const CLOCK_SKEW_MS = 3_600_000;
 export const WAIT_MS = 2_000;
+
+/**
+ * Returns how long the runs of a schedule are delayed. The delay follows from its name and is the same each time, so its
+ * runs stay evenly spaced, and every node computes the same time.
+ */
+export function jitterOffsetMs(name: string, jitterMs = 0): number {
+  return jitterMs > 0 ? hash('sha256', name, 'buffer').readUIntBE(0, 6) % Math.ceil(jitterMs) : 0;
+}
 
 /** Applies the overlap and catch-up rules. `busy` is about the previous run. */
 export function decide(

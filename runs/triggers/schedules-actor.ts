@@ -6,6 +6,7 @@ import type { PageRequest, ScheduleDefinition } from '../../contracts/schemas.ts
 import { DueTable, emptyTable, type TableState } from './due-table.ts';
 import { LATE_MS } from './occurrences.ts';
 import {
+  applyJitter,
   fire,
   type LoadedSchedule,
   planNext,
@@ -94,8 +95,10 @@ class Schedules {
     // An application that sets its schedules at every start must not postpone them.
     if (!before || timesOf(before.definition) !== timesOf(definition)) {
       schedule.nextAtMs = this.#nowMs;
-      planNext(schedule, this.#nowMs);
-    }
+      planNext({ tenant, id, schedule }, this.#nowMs);
+    } else if (schedule.dueAtMs !== null && schedule.nextAtMs > this.#nowMs)
+      // An occurrence whose time has come keeps its offset, or a shorter jitter would make it a missed one.
+      applyJitter({ tenant, id, schedule });
     this.table.putInput(id, input);
     return this.#save(this.load(id, schedule));
   }
@@ -104,7 +107,7 @@ class Schedules {
     const loaded = this.load(id);
     if (loaded.schedule.isPaused === isPaused) return loaded;
     loaded.schedule.isPaused = isPaused;
-    planNext(loaded.schedule, this.#nowMs);
+    planNext(loaded, this.#nowMs);
     return this.#save(loaded);
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import type { ScheduleDefinition } from '../../contracts/schemas.ts';
 import { lastBefore, nextAfter, timesProblem } from './cron.ts';
-import { decide, isBusy, type LastRun, WAIT_MS } from './occurrences.ts';
+import { decide, isBusy, jitterOffsetMs, type LastRun, WAIT_MS } from './occurrences.ts';
 import {
   refuseLabels,
   START_MS,
@@ -27,6 +27,8 @@ export interface TenantSchedule {
   readonly bytes: number;
   /** The next occurrence. Those of `every` are whole intervals away from it. */
   nextAtMs: number;
+  /** The next occurrence is due this much later, because of the schedule's jitter. Default 0. */
+  offsetMs?: number;
   dueAtMs: number | null;
   isPaused: boolean;
   isWaiting: boolean;
@@ -89,8 +91,19 @@ function latestOf({ definition, nextAtMs }: TenantSchedule, nowMs: number): numb
   return Math.max(nextAtMs, lastBefore({ cron, timeZone }, nextSecondMs) ?? nextAtMs);
 }
 
+/** Returns the time at which the run of the next occurrence starts. */
+export const startTimeOf = ({ nextAtMs, offsetMs = 0 }: TenantSchedule): number =>
+  nextAtMs + offsetMs;
+
+/** Makes the next occurrence due at its time plus the schedule's current offset. */
+export function applyJitter({ tenant, id, schedule }: Omit<LoadedSchedule, 'input'>): void {
+  schedule.offsetMs = jitterOffsetMs(`${tenant} ${id}`, millisecondsOf(schedule.definition.jitter));
+  schedule.dueAtMs = startTimeOf(schedule);
+}
+
 /** Moves a schedule to its first occurrence after `afterMs`. */
-export function planNext(schedule: TenantSchedule, afterMs: number): void {
+export function planNext(loaded: Omit<LoadedSchedule, 'input'>, afterMs: number): void {
+  const { schedule } = loaded;
   const { cron, every, timeZone = 'UTC' } = schedule.definition;
   const nextAtMs =
     cron === undefined
@@ -98,7 +111,8 @@ export function planNext(schedule: TenantSchedule, afterMs: number): void {
       : nextAfter({ cron, timeZone }, afterMs);
   schedule.isWaiting = false;
   schedule.nextAtMs = nextAtMs ?? afterMs;
-  schedule.dueAtMs = schedule.isPaused ? null : (nextAtMs ?? null);
+  if (schedule.isPaused || nextAtMs === undefined) schedule.dueAtMs = null;
+  else applyJitter(loaded);
 }
 
 /** Starts a run, and records the result in the schedule. */
@@ -130,9 +144,10 @@ export async function fire(
   const { tenant, id, schedule } = loaded;
   const { overlap = 'skip', catchUp } = schedule.definition;
   const runAt = (atMs: number) => ({ runId: triggeredRunId(tenant, 'schedule', id, atMs), atMs });
-  const atMs = latestOf(schedule, nowMs);
+  const { offsetMs = 0 } = schedule;
+  const atMs = latestOf(schedule, nowMs - offsetMs);
   const retry = (): false => {
-    const delayMs = Math.max(WAIT_MS, Math.floor((nowMs - schedule.nextAtMs) / 10));
+    const delayMs = Math.max(WAIT_MS, Math.floor((nowMs - startTimeOf(schedule)) / 10));
     schedule.dueAtMs = nowMs + Math.min(RETRY_MS_MAX, delayMs);
     return false;
   };
@@ -156,7 +171,7 @@ export async function fire(
     { overlap, catchUpMs: millisecondsOf(catchUp) },
     {
       busy: busy === 'late' ? 'unknown' : busy,
-      lateMs: schedule.isWaiting ? 0 : servedSinceMs - atMs,
+      lateMs: schedule.isWaiting ? 0 : servedSinceMs - offsetMs - atMs,
     },
   );
   schedule.isWaiting ||= decision === 'wait';
@@ -165,6 +180,6 @@ export async function fire(
   if (error?.code === 'QUOTA_EXCEEDED') return true;
   if (error?.retryable && error.code !== 'TENANT_SUSPENDED') return retry();
   if (decision === 'skip' || error) schedule.skipped++;
-  planNext(schedule, nowMs);
+  planNext(loaded, nowMs - offsetMs);
   return false;
 }

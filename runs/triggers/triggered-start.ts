@@ -38,6 +38,8 @@ export interface EventDelivery extends Subscriber {
 export interface TriggerParts {
   readonly node: RunStarter;
   readonly timers: Timers;
+  /** Returns the data format that every node of the cluster can read. Default: the current one. */
+  readonly format?: () => number | undefined;
   readonly limitsOf: (tenant: TenantId) => ResourceLimits;
   /** Fails while a tenant is suspended or being deleted. */
   readonly refusal: (tenant: TenantId) => Failure | undefined;
@@ -53,6 +55,7 @@ interface TriggeredRun {
   readonly workflow: string;
   readonly input: Json | undefined;
   readonly labels: Readonly<Record<string, string>>;
+  readonly startByMs?: number | undefined;
   /** Set if the caller retries. It tells this cause from an equal one of a deleted tenant with the same name. */
   readonly causedAtMs: number | undefined;
   /** Chooses the code at each attempt. By default, it is the serving version of `workflow`. */
@@ -96,7 +99,7 @@ const LATE_ATTEMPTS_MAX = 100_000;
 
 /** Returns null once the run exists, or why it may not. */
 export async function startOnce(
-  { runId, tenant, workflow, input, labels, causedAtMs, route }: TriggeredRun,
+  { runId, tenant, workflow, input, labels, startByMs, causedAtMs, route }: TriggeredRun,
   { node, timers, limitsOf, refusal }: TriggerParts,
   waitMs: number = START_MS,
 ): Promise<StartError | null> {
@@ -107,7 +110,8 @@ export async function startOnce(
     if (!routed.ok) return routed.error;
     const { workflow: skill, deployment } = routed.value;
     const target = { kind: 'skill', skill, ...(deployment && { deployment }) } as const;
-    return beginRun({ target, runId, tenant, input, labels, profile: limitsOf(tenant) }, node);
+    const profile = limitsOf(tenant);
+    return beginRun({ target, runId, tenant, input, labels, startByMs, profile }, node);
   };
   const attempt = async (): Attempt => {
     const error = refusal(tenant)?.error ?? (await begin());

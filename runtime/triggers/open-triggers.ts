@@ -32,6 +32,7 @@ export function openTriggers(parts: OtherParts, node: NodeTriggersParts['node'])
     publicUrl: () => parts.workflows.publicUrl?.(),
     refusal: (tenant) => tenants.refusal(tenant),
     admitBytes: (tenant, bytes) => parts.storage.admitNow(tenant, 'actors', bytes),
+    format: () => opened.stores.activeFormat?.(),
     limitsOf: (tenant) => tenants.ceilingOf(tenant),
     schedulesMax: (tenant) => valueIn(tenants.of(tenant)).schedules ?? LIMITS.tenantSchedules,
     subscribersOf: (tenant, name, id) => events.subscribers(tenant, name, id),

@@ -17,6 +17,8 @@ import {
   packPayload,
   type RepeatRule,
   type RunTarget,
+  readStartBy,
+  refuseBeforeUpgrade,
   refuseLabels,
   START_MS,
   type Subscriber,
@@ -55,6 +57,8 @@ export class TenantEvents {
 
   async publish(tenant: TenantId, given: NewEvent): Promise<PublishedEvent> {
     valueIn(refuseLabels(given.labels) ?? checkedJson(given, 'event'));
+    if (given.startBy !== undefined)
+      valueIn(refuseBeforeUpgrade('startBy', this.#parts.format?.()) ?? readStartBy(given.startBy));
     const bytes = Buffer.byteLength(JSON.stringify(given.payload ?? null));
     if (bytes > LIMITS.eventPayloadBytes) {
       const expected = `at most ${LIMITS.eventPayloadBytes} bytes`;

@@ -12,9 +12,11 @@ import {
   ambiguityOf,
   type LoadedSchedule,
   lastRunView,
+  refuseBeforeUpgrade,
   refuseSchedule,
   type ScheduleView,
   schedulesActor,
+  startTimeOf,
   type TriggerParts,
   timesWarning,
 } from '../../runs/index.ts';
@@ -54,6 +56,8 @@ export class TenantSchedules {
   ): Promise<AnyScheduleView> {
     this.#refuseConfigured(tenant, id);
     valueIn(refuseSchedule(definition) ?? checkedJson(definition, 'schedule'));
+    const early = definition.jitter && refuseBeforeUpgrade('jitter', this.#parts.format?.());
+    if (early) valueIn(early);
     await this.#refuseAmbiguous(tenant, id, definition);
     valueIn(await this.#parts.find(tenant, definition.workflow));
     const limit = this.#parts.schedulesMax(tenant);
@@ -139,7 +143,7 @@ export class TenantSchedules {
       skipped,
       error,
       ...(cron !== undefined && timesWarning({ cron, timeZone })),
-      nextAtMs: schedule.dueAtMs === null ? null : schedule.nextAtMs,
+      nextAtMs: schedule.dueAtMs === null ? null : startTimeOf(schedule),
       last: await lastRunView(schedule.last, this.#parts.node),
       definition: { ...definition, ...(input !== undefined && { input }) },
     };

@@ -10,7 +10,7 @@
  *     --schedules=100000 daily schedules of the tenants that deploy, of which five each are due at the kill
  *     --source=FOLDER    an installed package to test instead of the checkout
  *
- * Exits with 1 if a check fails.
+ * Exits with 1 if a check fails, or if no event's run reaches the service for 15 s beside the flood and the kill.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,8 +38,9 @@ const { values } = parseArgs({
 const range = (length) => [...Array(Number(length)).keys()];
 const IDLE_MS = 20_000;
 const ZONES = ['Europe/Vienna', 'America/New_York', 'Asia/Kathmandu', 'Pacific/Auckland'];
-/** Three nodes and hundreds of sandbox hosts share one machine, so waits are reported and not judged. */
+/** Three nodes and hundreds of sandbox hosts share one machine, so a single wait is reported and not judged. */
 const PATIENCE_MS = 600_000;
+const STALL_MS_MAX = 15_000;
 const DUE_EACH = 5;
 const due = Math.min(values.schedules, DUE_EACH * values.tenants);
 const folder = fs.mkdtempSync(join(tmpdir(), 'skein-tenants-'));
@@ -78,7 +79,9 @@ try {
   const stopFlood = await flood();
   const replaced = delay(Math.max(0, dueMs + 1_000 - Date.now())).then(replaceNode);
   await delay(Math.max(0, dueMs - 5_000 - Date.now()));
-  await forEach('events beside the flood and the kill', count, 4, (at) => publish(count + at));
+  await withoutStall(() =>
+    forEach('events beside the flood and the kill', count, 4, (at) => publish(count + at)),
+  );
   await replaced;
   const scheduled = () =>
     new Set(crm.requests.flatMap(({ url }) => (url.includes('/daily') ? url : [])));
@@ -110,6 +113,19 @@ async function forEach(what, count, atOnce, act) {
   times.sort((a, b) => a - b);
   const [p50, p99] = [0.5, 0.99].map((share) => times[Math.floor(share * times.length)]);
   print(`${count} ${what}, ${atOnce} at once: p50 ${p50} ms, p99 ${p99} ms`);
+}
+
+async function withoutStall(work) {
+  const arrived = () => crm.requests.filter(({ url }) => !url.includes('/daily')).length;
+  let [count, changedMs, longestMs] = [arrived(), performance.now(), 0];
+  const watch = setInterval(() => {
+    longestMs = Math.max(longestMs, performance.now() - changedMs);
+    if (arrived() > count) [count, changedMs] = [arrived(), performance.now()];
+  }, 100);
+  await work().finally(() => clearInterval(watch));
+  const stall = `events stopped for up to ${(longestMs / 1_000).toFixed(1)} s`;
+  print(stall);
+  if (longestMs > STALL_MS_MAX) problems.push(stall);
 }
 
 async function printIdleCost(what) {

@@ -38,6 +38,7 @@ export class SimulatedTriggers {
   queuedMs = 0;
   schedulesMax = 1_000;
   isHalted = false;
+  format: number | undefined;
   tenantRefusal: Failure | undefined;
   storageRefusal: Failure | undefined;
   refuse: (request: ExecuteRequest) => Failure | undefined = () => undefined;
@@ -71,6 +72,7 @@ export class SimulatedTriggers {
       refusal: () => this.tenantRefusal,
       admitBytes: () => this.storageRefusal ?? success(undefined),
       limitsOf: () => ({}),
+      format: () => this.format,
       schedulesMax: () => this.schedulesMax,
       isConfigured: (_, id) => id === 'configured',
       find: async () => success(undefined),

@@ -48,6 +48,7 @@ const Run = closed({
   idempotencyKey,
   key: Type.Optional(BusinessKeySchema),
   signal: Type.Optional(StartSignalSchema),
+  startByMs: Type.Optional(Type.Number()),
   by: Type.Optional(Type.String()),
   target: Target,
   input: Type.Optional(Type.Unknown()),

@@ -232,6 +232,19 @@ test('the events and starts of a workflow finish after an actor has taken its na
   await expect(acme.start('cart')).rejects.toMatchObject({ code: 'SKILL_REFUSED' });
 });
 
+test('a start and an event carry their deadline, which a repeat may change', async () => {
+  const acme = await tenant('deadlines');
+  await acme.deploy(code(subscriber('thank', 'v1')));
+  const [past, future] = [new Date(0), new Date(Date.now() + 3_600_000)];
+  await acme.start('thank', null, { id: 'late', startBy: past });
+  const repeat = await acme.start('thank', null, { id: 'late', startBy: future });
+  const { runs } = await acme.publish('paid', null, { startBy: past });
+  for (const run of [repeat, acme.run(runs[0].id)])
+    await expect(run.result()).rejects.toMatchObject({ code: 'RUN_EXPIRED' });
+  expect(await (await acme.start('thank', null, { startBy: future })).result()).toBe('thank v1');
+  await expect(acme.start('thank', null, { startBy: 60_000 })).rejects.toThrow(/a valid Date/);
+});
+
 test('a deploy warns of the business keys of a renamed workflow', async () => {
   const acme = await tenant('keyed');
   await acme.deploy(code(flow('order', "(ctx) => ctx.signal('paid')")));

@@ -251,6 +251,17 @@ describe('a schedule', () => {
     await end();
   });
 
+  it('with jitter starts each occurrence once, at the later time that it shows', async () => {
+    const { begin, times, until } = setUp('2026-01-01T00:30Z');
+    const node = await begin(`a: { cron: 0 * * * *, jitter: 50m, overlap: allow, ${SKILL} }`);
+    const [{ nextAtMs }] = valueIn(await node.on(node.scheduled.list()));
+    expect(nextAtMs).toBeGreaterThan(Date.parse('2026-01-01T01:02Z'));
+    await until('2026-01-01T03:55Z');
+    const hourly = [0, 1, 2].map((hours) => new Date(nextAtMs + hours * 3_600_000));
+    expect(times()).toEqual(hourly.map((time) => time.toISOString().slice(0, 16)));
+    await node.end();
+  });
+
   it('starts no run while paused, except on request', async () => {
     const { begin, times, until } = setUp();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);

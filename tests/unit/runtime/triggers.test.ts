@@ -231,3 +231,62 @@ describe('a schedule of a tenant', () => {
     });
   });
 });
+
+describe('the jitter of schedules', () => {
+  const startsOf = ({ runs }: SimulatedTriggers) =>
+    Map.groupBy(runs.values(), ({ labels }) => labels.schedule);
+
+  it('spreads equal schedules, and starts each occurrence once, at the time that was shown', async () => {
+    const world = new SimulatedTriggers();
+    const shown = new Map();
+    for (let at = 0; at < 40; at++) {
+      const view = await set(world, { cron: '0 * * * *', jitter: '30m' }, `s${at}`);
+      shown.set(view.name, view.nextAtMs);
+    }
+    await world.time.advance(2 * HOUR + 30 * MINUTE);
+    const minuteOf = (atMs) => new Date(atMs).toISOString().slice(5, 16);
+    expect(startsOf(world).size).toBe(40);
+    for (const [id, runs] of startsOf(world))
+      expect(runs.map(({ at }) => at)).toEqual([0, HOUR].map((ms) => minuteOf(shown.get(id) + ms)));
+    expect(new Set([...shown.values()].map(minuteOf)).size).toBeGreaterThan(15);
+  });
+
+  it('may be longer than the interval', async () => {
+    const world = new SimulatedTriggers();
+    const { nextAtMs } = await set(world, { every: '1m', jitter: '1h' });
+    await world.time.advance(nextAtMs - world.time.clock.wallMs() + 9.5 * MINUTE);
+    expect(world.runs.size).toBe(10);
+    expect(await control(world, 'get')).toMatchObject({ skipped: 0 });
+  });
+
+  it('can be removed while an occurrence waits for it, which then starts', async () => {
+    const world = new SimulatedTriggers();
+    const { nextAtMs } = await set(world, { cron: '0 1 * * *', jitter: '12h' });
+    await world.time.advance(nextAtMs - world.time.clock.wallMs() - MINUTE);
+    await set(world, { cron: '0 1 * * *' });
+    await world.time.advance(2 * MINUTE);
+    expect(world.runs.size).toBe(1);
+  });
+
+  it('is refused, like a deadline, while nodes of the previous release may be running', async () => {
+    const world = new SimulatedTriggers();
+    world.format = 5;
+    const event = { name: 'paid', id: '1', startBy: '2026-01-01T01:00:00Z' };
+    const refused = { code: 'ARGUMENT_INVALID', message: expect.stringContaining('finalize') };
+    expect(await set(world, { every: '1m', jitter: '1m' })).toMatchObject(refused);
+    expect(await world.ask('publish', { event })).toMatchObject(refused);
+  });
+});
+
+it('gives the deadline of an event to its runs, also to those that had to wait', async () => {
+  const world = new SimulatedTriggers();
+  const startBy = '2026-01-01T01:00:00Z';
+  world.refuse = () => OVER_QUOTA;
+  await world.ask('publish', { event: { name: 'paid', id: '1', startBy } });
+  world.refuse = () => undefined;
+  await world.time.advance(5_000);
+  const startByMs = Date.parse(startBy);
+  expect([...world.runs.values()]).toMatchObject([{ startByMs }, { startByMs }]);
+  const invalid = await world.ask('publish', { event: { name: 'paid', id: '2', startBy: 'soon' } });
+  expect(invalid).toMatchObject({ details: { argument: 'startBy' } });
+});
