@@ -48,6 +48,8 @@ export interface ReplicaHello {
   /** Every call that the replica has received and that no node has acknowledged. */
   readonly calls: readonly string[];
   readonly isDraining?: boolean;
+  /** The connection only shows that the process is alive while it cannot take calls. It overrides `isDraining`. */
+  readonly isBlocked?: boolean;
 }
 
 /** One attempt of a call, as a replica receives it. */

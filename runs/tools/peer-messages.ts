@@ -34,7 +34,7 @@ export type ReplicaOffer = Static<typeof OfferSchema>;
 const StatusSchema = Type.Object({
   id: text,
   connection: count,
-  /** A `silent` replica has missed heartbeats. A `closed` connection may still hold results. */
+  /** A `silent` replica has missed heartbeats, or its thread is blocked. A `closed` connection may still hold results. */
   state: Type.Enum(['ready', 'silent', 'draining', 'closed']),
   /** The calls that are executing or queued. */
   load: count,

@@ -55,6 +55,7 @@ const checkHello = checker(
     tools: ToolsSchema,
     calls: Type.Array(id, { maxItems: 10 * TOOL_PROTOCOL.concurrencyMax }),
     isDraining: Type.Optional(Type.Boolean()),
+    isBlocked: Type.Optional(Type.Boolean()),
   }),
 );
 

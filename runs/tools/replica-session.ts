@@ -66,6 +66,8 @@ export class ReplicaSession {
   readonly #fenced = new Set<string>();
   /** The receivers of the pongs that are due, in order. */
   readonly #pings: (() => void)[] = [];
+  /** The replica's thread is blocked, and another thread holds this connection. */
+  readonly #isBlocked: boolean;
   #missedPings = 0;
   #inheritedLength = 0;
   #outputBytes = 0;
@@ -74,10 +76,11 @@ export class ReplicaSession {
   /** The replica has stopped for good, so this connection was its last. */
   #hasLeft = false;
 
-  constructor(parts: SessionParts, { connection, calls, isDraining }: ReplicaHello) {
+  constructor(parts: SessionParts, { connection, calls, isDraining, isBlocked }: ReplicaHello) {
     this.#parts = parts;
     this.connection = connection;
-    this.#isDraining = isDraining === true;
+    this.#isBlocked = isBlocked === true;
+    this.#isDraining = isDraining === true && !this.#isBlocked;
     for (const id of new Set(calls)) this.#executing.add(this.#hold(id));
     this.#scheduleHeartbeat();
   }
@@ -86,9 +89,13 @@ export class ReplicaSession {
     const { id, offer } = this.#parts;
     const { connection } = this;
     if (this.#isClosed) return { id, connection, state: 'closed', load: 0 };
-    const active = this.#missedPings >= SILENT_PINGS ? 'silent' : 'ready';
+    const active = this.#isSilent ? 'silent' : 'ready';
     const load = this.#executing.size + this.#queued.size;
     return { id, connection, state: this.#isDraining ? 'draining' : active, load, offer };
+  }
+
+  get #isSilent(): boolean {
+    return this.#isBlocked || this.#missedPings >= SILENT_PINGS;
   }
 
   receive(message: Exclude<FromReplica, ReplicaHello>, length: number): void {
@@ -161,7 +168,8 @@ export class ReplicaSession {
 
   #accepts(id: string, tool: string): boolean {
     const isServed = Object.hasOwn(this.#parts.offer.tools, tool);
-    return isServed && !this.#isClosed && !this.#isDraining && !this.#fenced.has(id);
+    const isReady = !this.#isClosed && !this.#isDraining && !this.#isSilent;
+    return isServed && isReady && !this.#fenced.has(id);
   }
 
   #in(delayMs: number): number {
@@ -212,8 +220,14 @@ export class ReplicaSession {
   #suspect(): void {
     if (this.#missedPings >= SILENT_PINGS) return;
     this.#missedPings = SILENT_PINGS;
-    this.#parts.onChange();
+    this.#onSilence();
     void this.#ping();
+  }
+
+  /** A call that is sent to a frozen replica would be in doubt, while one that is withdrawn can go to another. */
+  #onSilence(): void {
+    for (const call of this.#queued.keys()) this.#withdraw(call);
+    this.#parts.onChange();
   }
 
   #cancel(call: HeldCall): void {
@@ -312,7 +326,7 @@ export class ReplicaSession {
   #scheduleHeartbeat(): void {
     this.#parts.timers.after(TOOL_PROTOCOL.pingMs, () => {
       if (this.#isClosed || this.#missedPings++ >= MISSED_PINGS_MAX) return this.close();
-      if (this.#missedPings === SILENT_PINGS) this.#parts.onChange();
+      if (this.#missedPings === SILENT_PINGS) this.#onSilence();
       void this.#ping();
       for (const call of this.#executing) this.#sendReceipt(call);
       const nowMs = this.#parts.clock.monotonicMs();

@@ -2,6 +2,7 @@
 import { executeTool } from '../../api/app/tools/execute-tool.ts';
 import { Replica } from '../../api/app/tools/replica.ts';
 import { toolSetOf } from '../../api/app/tools/serve-tools.ts';
+import { runStandIn } from '../../api/app/tools/stand-in-loop.ts';
 import { SimulatedLife } from '../../chaos/environment/index.ts';
 import { failure, sleep, within } from '../../contracts/index.ts';
 import { ConnectedTools } from '../../runs/index.ts';
@@ -20,6 +21,22 @@ const timersOf = (time, life) => ({
   after: (delayMs, fire) => time.timers.after(delayMs, () => life.act(fire)),
   immediate: (fire) => time.timers.immediate(() => life.act(fire)),
 });
+
+/** A thread of a process. While it is blocked, its events wait. */
+function threadOf(life) {
+  let backlog: (() => void)[] | undefined;
+  return {
+    act: (action) => (backlog ? backlog.push(action) : life.act(action)),
+    block: () => {
+      backlog ??= [];
+    },
+    unblock: () => {
+      const waiting = backlog ?? [];
+      backlog = undefined;
+      for (const action of waiting) life.act(action);
+    },
+  };
+}
 
 export function simulatedReplicas(options) {
   const nodes = new Map();
@@ -103,7 +120,32 @@ export function simulatedReplicas(options) {
   async function connect(given, { via = [RELAY, OWNER], grant, ...identity } = {}) {
     const life = new SimulatedLife();
     const tools = toolSetOf(given);
-    const handle = { refusals: [], connections: 0 };
+    const [main, second] = [threadOf(life), threadOf(life)];
+    const handle = { refusals: [], connections: 0, standInConnections: 0, main, second };
+    const startStandIn = (data, { onTick, onMessage }) => {
+      const loop = runStandIn(data, {
+        forward: (message) => main.act(() => onMessage(message)),
+        open: (events) => {
+          const node = via[handle.standInConnections++ % via.length];
+          handle.standInLink = open(node, events, grant, second);
+          handle.standInLink.isBlackHole = handle.isUnreachable;
+          return handle.standInLink;
+        },
+      });
+      let isStopped = false;
+      const repeat = (thread, tick) =>
+        timersOf(time, thread).after(1_000, () => {
+          if (isStopped) return;
+          tick();
+          repeat(thread, tick);
+        });
+      repeat(main, onTick);
+      repeat(second, loop.tick);
+      const stop = () => {
+        isStopped = true;
+      };
+      return { relay: (message) => second.act(() => loop.relay(message)), stop };
+    };
     const declared = Object.fromEntries(
       [...tools].map(([name, { effects }]) => [name, { effects }]),
     );
@@ -115,11 +157,12 @@ export function simulatedReplicas(options) {
         tools: declared,
         ...identity,
       },
-      timers: timersOf(time, life),
+      startStandIn,
+      timers: timersOf(time, main),
       nowMs: time.clock.monotonicMs,
       backoffMs: () => 50,
       open: (events) => {
-        handle.link = open(via[handle.connections++ % via.length], events, grant, life);
+        handle.link = open(via[handle.connections++ % via.length], events, grant, main);
         handle.link.isBlackHole = handle.isUnreachable;
         return handle.link;
       },
@@ -132,6 +175,7 @@ export function simulatedReplicas(options) {
     const kill = () => {
       life.die();
       handle.link.cut();
+      handle.standInLink?.cut();
     };
     return Object.assign(handle, { close: () => replica.close(), kill });
   }

@@ -5,17 +5,8 @@ import {
   TOOL_PROTOCOL,
   type ToReplica,
 } from '../../../contracts/runs/tool-protocol.ts';
-
-export interface SocketEvents {
-  readonly onOpen: () => void;
-  readonly onMessage: (text: string) => void;
-  readonly onClose: () => void;
-}
-
-export interface ReplicaSocket {
-  readonly send: (text: string) => void;
-  readonly close: () => void;
-}
+import type { ReplicaSocket, SocketEvents } from './replica-socket.ts';
+import type { StandIn } from './stand-in.ts';
 
 export type Refusal = Extract<ToReplica, { readonly type: 'error' }>;
 
@@ -33,6 +24,9 @@ export interface LinkPorts {
 interface LinkOwner {
   readonly hello: (connection: number) => ReplicaHello;
   readonly receive: (message: ToReplica) => void;
+  /** Sends whatever an earlier connection may have lost. */
+  readonly sendAgain: () => void;
+  readonly standIn: Pick<StandIn, 'connection' | 'claimConnection' | 'relay'>;
 }
 
 /** Ticks are counted instead of time, so that a tool that blocks the event loop does not end the connection. */
@@ -40,6 +34,10 @@ const TICK_MS = 1_000;
 const SILENT_TICKS = (4 * TOOL_PROTOCOL.pingMs) / TICK_MS;
 const SLOW_LINK_TICKS = 3 * SILENT_TICKS;
 const CONNECT_TICKS = 5;
+/** A node disconnects a replica that is silent for this long, and may then give its calls to another. */
+const FROZEN_MS = 10 * TOOL_PROTOCOL.pingMs;
+/** An outdated connection is read for this long, because it may hold acknowledgements and cancellations. */
+const LAST_READ_MS = 50;
 const REFUSED_DELAY_MS = 5_000;
 /** The node commits once for each batch, so under load a shorter interval increases the delay. */
 const BATCH_MS = 8;
@@ -54,7 +52,11 @@ export class ReplicaLink {
   #ticksLeft = 0;
   /** A large call on a slow link looks like silence, so each silence raises the limit for a while. */
   #silentTicks = SILENT_TICKS;
-  #connections = 0;
+  /** The number of this thread's latest connection. */
+  #connection = 0;
+  /** The connection of the stand-in that has been sent everything. */
+  #relayedTo = 0;
+  #tickedAtMs = 0;
   #failures = 0;
   #batch = '';
   #batchTimer: TimerHandle | undefined;
@@ -67,23 +69,47 @@ export class ReplicaLink {
   }
 
   get isOpen(): boolean {
-    return this.#isWelcomed;
+    return this.#isWelcomed && !this.#isOutdated;
+  }
+
+  /** Whether the stand-in has connected since this thread last did. */
+  get #isReplaced(): boolean {
+    return this.#owner.standIn.connection !== this.#connection;
+  }
+
+  /** The calls that wait in an outdated connection may have gone to another replica, so none of them may begin. */
+  get #isOutdated(): boolean {
+    return this.#isReplaced || this.#ports.nowMs() - this.#tickedAtMs > FROZEN_MS;
   }
 
   /** A message is dropped while there is no connection. */
   send(text: string): void {
     this.#flush();
-    if (this.#isWelcomed) this.#socket?.send(text);
+    if (this.#isReplaced) this.#relay(text);
+    else if (this.#isWelcomed) this.#socket?.send(text);
   }
 
   /** Like `send`, but messages that follow each other closely share one system call. */
   sendBatched(text: string): void {
     const { timers, nowMs } = this.#ports;
+    if (this.#isReplaced) return this.#relay(text);
     if (!this.#isWelcomed) return;
     this.#batch += this.#batch === '' ? text : TOOL_PROTOCOL.separator + text;
     if (this.#batch.length >= BATCH_LENGTH_MAX || nowMs() - this.#batchSentAtMs >= BATCH_MS)
       this.#flush();
     else this.#batchTimer ??= timers.after(BATCH_MS, () => this.#flush());
+  }
+
+  /** A tool that blocks the thread may still emit items and send heartbeats. */
+  #relay(text: string): void {
+    const { standIn, sendAgain } = this.#owner;
+    const { connection } = standIn;
+    if (this.#relayedTo !== connection) {
+      this.#relayedTo = connection;
+      sendAgain();
+    }
+    // The stand-in may have reconnected meanwhile. It then drops this, and the next message repeats it.
+    standIn.relay({ connection, text });
   }
 
   #flush(): void {
@@ -111,7 +137,9 @@ export class ReplicaLink {
       onOpen: () => {
         if (socket !== this.#socket) return;
         this.#ticksLeft = SILENT_TICKS;
-        socket.send(JSON.stringify(this.#owner.hello(++this.#connections)));
+        this.#tickedAtMs = this.#ports.nowMs();
+        this.#connection = this.#owner.standIn.claimConnection();
+        socket.send(JSON.stringify(this.#owner.hello(this.#connection)));
       },
       onMessage: (text) => socket === this.#socket && this.#receive(text),
       onClose: () => socket === this.#socket && this.#reconnect(),
@@ -122,6 +150,11 @@ export class ReplicaLink {
   }
 
   #tick(): void {
+    if (this.#isWelcomed && this.#isOutdated) {
+      this.#timer = this.#ports.timers.after(LAST_READ_MS, () => this.#reconnect());
+      return;
+    }
+    this.#tickedAtMs = this.#ports.nowMs();
     if (this.#ticksLeft-- > 0) {
       this.#timer = this.#ports.timers.after(TICK_MS, () => this.#tick());
       return;
@@ -135,12 +168,18 @@ export class ReplicaLink {
     if (message?.type === 'ping') this.#silentTicks = Math.max(SILENT_TICKS, this.#silentTicks - 1);
     this.#ticksLeft = this.#silentTicks;
     if (!message || message.type === 'error') return this.#reconnect(message);
-    if (message.type === 'ping') return this.send('{"type":"pong"}');
+    // A pong tells the node that the instance has no newer connection, so it is never relayed.
+    if (message.type === 'ping') return this.#pong();
     if (message.type === 'welcome') {
       this.#isWelcomed = true;
       this.#failures = 0;
     }
     this.#owner.receive(message);
+  }
+
+  #pong(): void {
+    this.#flush();
+    if (this.isOpen) this.#socket?.send('{"type":"pong"}');
   }
 
   #reconnect(refusal?: Refusal): void {

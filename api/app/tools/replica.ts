@@ -10,6 +10,7 @@ import {
 } from '../../../contracts/runs/tool-protocol.ts';
 import { type LinkPorts, ReplicaLink } from './replica-link.ts';
 import { type CallControls, ServedCall } from './served-call.ts';
+import { StandIn, type StartStandIn } from './stand-in.ts';
 
 export interface ReplicaParts extends LinkPorts {
   readonly identity: Pick<
@@ -19,6 +20,7 @@ export interface ReplicaParts extends LinkPorts {
   /** Never rejects. */
   readonly execute: (request: ToolRequest, controls: CallControls) => Promise<ToolReply>;
   readonly onWelcome: () => void;
+  readonly startStandIn: StartStandIn;
 }
 
 /** How long `close` waits for results to be recorded, which outlasts a failover. */
@@ -29,6 +31,7 @@ const FAREWELL_MS = 2_000;
 export class Replica {
   readonly #parts: ReplicaParts;
   readonly #link: ReplicaLink;
+  readonly #standIn = new StandIn();
   readonly #executing = new Map<string, ServedCall>();
   readonly #results = new Map<
     string,
@@ -46,6 +49,8 @@ export class Replica {
     this.#link = new ReplicaLink(parts, {
       hello: (connection) => this.#hello(connection),
       receive: (message) => this.#receive(message),
+      sendAgain: () => this.#sendAgain(),
+      standIn: this.#standIn,
     });
   }
 
@@ -63,6 +68,7 @@ export class Replica {
   leave(): void {
     this.#link.send('{"type":"bye"}');
     this.#link.close();
+    this.#standIn.stop();
     this.#deadline?.cancel();
     for (const id of this.#results.keys()) this.#drop(id);
     this.#closing?.resolve();
@@ -85,9 +91,11 @@ export class Replica {
       case 'welcome':
         this.#sendAgain();
         if (this.#closing && !this.#isDrained) this.#link.send('{"type":"drain"}');
+        this.#startStandIn();
         this.#parts.onWelcome();
         break;
       case 'call':
+        if (!this.#accept(message.id)) break;
         this.#deadline?.cancel();
         this.#deadline = undefined;
         void this.#execute(message.id, message);
@@ -107,6 +115,25 @@ export class Replica {
       default:
     }
     this.#leaveIfIdle();
+  }
+
+  #startStandIn(): void {
+    const { startStandIn, identity } = this.#parts;
+    // A node that does not know `isBlocked` sends no calls either, because of `isDraining`.
+    const flags = { isBlocked: true, isDraining: true };
+    this.#standIn.start(
+      startStandIn,
+      { type: 'hello', protocol: TOOL_PROTOCOL.version, ...identity, ...flags },
+      (message) => this.#receive(message),
+    );
+  }
+
+  /** The call is listed before the connection is checked, so the stand-in either lists it or prevents it. */
+  #accept(id: string): boolean {
+    this.#standIn.list(id);
+    if (this.#link.isOpen) return true;
+    this.#standIn.unlist(id);
+    return false;
   }
 
   async #execute(id: string, request: ToolRequest): Promise<void> {
@@ -145,6 +172,7 @@ export class Replica {
   }
 
   #drop(id: string): void {
+    this.#standIn.unlist(id);
     this.#executing.get(id)?.abandon();
     this.#executing.delete(id);
     this.#results.get(id)?.expiry.cancel();

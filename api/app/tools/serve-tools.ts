@@ -20,8 +20,10 @@ import { backoffMs } from '../../client/waiting.ts';
 import { inTraceOf } from '../caller-trace.ts';
 import { executeTool } from './execute-tool.ts';
 import { Replica } from './replica.ts';
-import type { LinkPorts, Refusal, ReplicaSocket, SocketEvents } from './replica-link.ts';
+import type { LinkPorts, Refusal } from './replica-link.ts';
+import type { ReplicaSocket, SocketEvents } from './replica-socket.ts';
 import type { CallControls } from './served-call.ts';
+import { type StandInTarget, startStandInThread } from './stand-in-thread.ts';
 
 export interface ServeOptions {
   readonly key: string;
@@ -38,6 +40,7 @@ const DEFAULT_CONCURRENCY = 100;
 /** A node that restarts or is replaced is not worth a report. A longer outage is reported about once a minute. */
 const REPORTS = { first: 6, every: 80 };
 const PROBE_MS = 5_000;
+const STAND_IN_TICK_MS = 1_000;
 
 /** These timers keep the process alive while it reconnects. */
 const TIMERS: LinkPorts['timers'] = {
@@ -106,6 +109,8 @@ export async function serveTools(
           });
         },
         execute: (request, controls) => inEmptyContext(() => execute(options, request, controls)),
+        startStandIn: (data, events) =>
+          startStandInThread(standInTargetOf(connection, options), data, events),
         onFailure,
         onWelcome: () => {
           hasConnected = true;
@@ -118,6 +123,20 @@ export async function serveTools(
     throw error;
   });
   return replica;
+}
+
+const addressOf = (url: string): string => `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
+
+/** The stand-in has only the WebSocket of Node.js, which would bypass a forward proxy. */
+function standInTargetOf(connection: Connection, options: ServeOptions): StandInTarget {
+  const urls = connection.urls.map((each) => connection.baseOf(each));
+  const failed = 'this replica has no second thread, so a tool must not block it for 30 s';
+  return {
+    addresses: urls.filter((each) => !hasProxy(each)).map(addressOf),
+    headers: { authorization: `Bearer ${options.key}` },
+    tickMs: STAND_IN_TICK_MS,
+    onError: (cause) => report(options, new Error(failed, { cause })),
+  };
 }
 
 function identityOf({ name, deployment, tools, concurrency = DEFAULT_CONCURRENCY }: ServeOptions) {
@@ -176,7 +195,7 @@ function openSocket(
     onError,
   }: SocketEvents & { readonly onError: (error: Error) => void },
 ): ReplicaSocket {
-  const address = `${url.replace(/^http/i, 'ws')}${TOOL_PROTOCOL.path}`;
+  const address = addressOf(url);
   const headers = { authorization: `Bearer ${key}` };
   let socket: WebSocket | TunnelledSocket | undefined;
   let isClosed = false;

@@ -73,6 +73,8 @@ const DIRECT_IMPORTS = new Set([
   'api/app/tools/replica.ts > contracts/runs/tool-protocol.ts',
   'api/app/tools/replica-link.ts > contracts/interfaces/ports.ts',
   'api/app/tools/replica-link.ts > contracts/runs/tool-protocol.ts',
+  'api/app/tools/stand-in.ts > contracts/runs/tool-protocol.ts',
+  'api/app/tools/stand-in-loop.ts > contracts/runs/tool-protocol.ts',
   'api/app/tools/serve-tools.ts > actors/workflow/tool-definitions.ts',
   'api/app/tools/serve-tools.ts > contracts/runs/tool-protocol.ts',
   'api/app/tools/serve-tools.ts > host/async-context.ts',
