@@ -17,6 +17,7 @@ import {
 import { ControlClient } from '../control/client.ts';
 import type { DirectLink } from '../control/protocol.ts';
 import type { ApiKeys } from './api-keys.ts';
+import { ConnectionLimits } from './connection-limits.ts';
 import { endExperimentOn } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
 import { GatewayTenants } from './gateway-tenants.ts';
@@ -82,8 +83,6 @@ const LIMITS = {
  * exceeds the idle timeouts of common load balancers, which are up to 10 minutes.
  */
 const PROXY_KEEP_ALIVE_MS = 620_000;
-/** Subscriptions to actors and the connections of workers and replicas do not count. */
-const CONNECTIONS_MAX = 4_000;
 
 /** Starts the HTTP API for a data directory. Fails with ARGUMENT_INVALID or PORT_UNAVAILABLE. */
 export async function startHttpServer(options: HttpServerOptions): Promise<Result<HttpServer>> {
@@ -106,7 +105,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   const longLived = { subscriptions: 0, sockets: 0 };
   const countOf = (kind: keyof typeof longLived) => (open: number) => {
     longLived[kind] = open;
-    server.maxConnections = CONNECTIONS_MAX + longLived.subscriptions + longLived.sockets;
+    connections.setLongLived(longLived.subscriptions + longLived.sockets);
   };
   const sockets = new SocketRoutes(socketRoutesOf(node, ports, mounted), auth, countOf('sockets'));
   const subscriptions = new Subscriptions({
@@ -140,7 +139,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<Resul
   );
   if (!created.ok) return created;
   const server: Server = created.value;
-  server.maxConnections = CONNECTIONS_MAX;
+  const connections = new ConnectionLimits(server);
   const held = heldRequestsOf(node);
   server.prependListener('request', held.track);
   if (behindProxy) server.keepAliveTimeout = PROXY_KEEP_ALIVE_MS;
