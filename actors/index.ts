@@ -78,6 +78,7 @@ export type {
   StoredActorState,
 } from './durable/turn-request.ts';
 export { announce } from './effects/at-most-once.ts';
+export type { HostPermits, HostRequest, HostTicket } from './effects/effects-actor.ts';
 export { effectsActor, linesActor } from './effects/effects-actor.ts';
 export { kvActor } from './effects/kv-actor.ts';
 export {

@@ -99,6 +99,7 @@ export {
   skeinError,
   valueIn,
 } from './errors/errors.ts';
+export { type HostWait, hostWaitError, hostWaitIn } from './errors/host-waits.ts';
 export type { Quota, TenantCapacity } from './errors/http-errors.ts';
 export { assertNever, invariant } from './errors/invariant.ts';
 export type { LedgerRule } from './errors/ledger-errors.ts';
@@ -237,6 +238,16 @@ export {
 } from './interfaces/shared-state.ts';
 export { sharedStateOver, type WriteRequest } from './interfaces/state-requests.ts';
 export { LIMITS } from './limits.ts';
+export {
+  type CallLimits,
+  type CallOutcome,
+  describeCallWait,
+  flawOfLimits,
+  limitsIn,
+  periodMsOf,
+  WAIT_REASONS,
+  type WaitReason,
+} from './runs/call-limits.ts';
 export {
   CALLER_ID_LABEL,
   CALLER_ID_LENGTH_MAX,

@@ -359,7 +359,7 @@ function problemOf(definition: unknown): string | undefined {
     const isOmitted = value === undefined && name !== 'kind' && name !== 'methods';
     if (!isOmitted && !isValid(value)) return `${name} must be ${expected}`;
   }
-  if (definition.kind === 'schedule' || definition.kind === 'workflow-gate')
+  if (['schedule', 'workflow-gate', 'skein-call-permits'].includes(String(definition.kind)))
     return `the kind ${definition.kind} is reserved for Skein's own actors; choose another`;
   for (const [option, [pattern, [expected, isValid]]] of Object.entries(MEMBERS))
     for (const [name, value] of Object.entries(definition[option] ?? {})) {

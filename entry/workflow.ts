@@ -115,6 +115,17 @@ export interface Tool<Input = never, Output = unknown> {
   readonly output?: StandardSchema<unknown, unknown>;
   /** Lets the code that any tenant submits by HTTP or MCP call this tool. Default: false. */
   readonly isPublic?: boolean;
+  /**
+   * At most `limit` calls execute at once, across all runs and replicas. Further calls wait. With `key`,
+   * the path of a field of the input such as `customer.id`, each value has a limit of its own.
+   */
+  readonly concurrency?: { readonly limit: number; readonly key?: string };
+  /** At most `limit` calls start in any period of `per`, retries included. `key` is as for `concurrency`. */
+  readonly rateLimit?: {
+    readonly limit: number;
+    readonly per: Duration | (string & {});
+    readonly key?: string;
+  };
 }
 
 /** Tools by name. A function stands for `{ run }`. */

@@ -86,7 +86,7 @@ export { periodsOf, Retention } from './history/retention.ts';
 export { RunIndex } from './history/run-index.ts';
 export type { CallRecord } from './history/run-record.ts';
 export { recordOf } from './history/run-record.ts';
-export type { BudgetReport, ReportOptions, RunReport } from './history/run-report.ts';
+export type { BudgetReport, CurrentWaits, ReportOptions, RunReport } from './history/run-report.ts';
 export { reportRun } from './history/run-report.ts';
 export {
   BUCKETS_MAX,
@@ -117,6 +117,14 @@ export {
 export { StoredTraces, spansIn, TRACE_ENDED, traceIn } from './history/stored-traces.ts';
 export { ValueMover } from './history/value-mover.ts';
 export type { RecordedStep, RecordedWorkflow } from './history/workflow-recording.ts';
+export { CallLimiter, type CallLimiterParts } from './limits/call-limiter.ts';
+export { PERMITS_KIND, PermitCounters } from './limits/counter-actor.ts';
+export { currentWaitsOf } from './limits/current-waits.ts';
+export type { Dependency } from './limits/dependency.ts';
+export { DependencyControl, type DependencyStatus } from './limits/dependency-control.ts';
+export { NodeHostPermits } from './limits/host-permits.ts';
+export { newCounterState, PermitCounter } from './limits/permit-counter.ts';
+export type { CounterRows } from './limits/start-times.ts';
 export { referencesOf } from './plan/conditions.ts';
 export {
   checkPlan,

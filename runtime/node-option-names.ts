@@ -12,7 +12,7 @@ import type { SkeinNode } from './skein-node.ts';
 
 type Nested<Name extends keyof NodeOptions> = NonNullable<NodeOptions[Name]>;
 
-const { notify, llm, memory } = EffectsFileSchema.properties;
+const { notify, llm, hosts, memory } = EffectsFileSchema.properties;
 
 export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   dataDir: true,
@@ -47,6 +47,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
     secretsFile: true,
     notify: optionsOfSchema(notify),
     llm: optionsOfSchema(llm),
+    hosts: optionsOfSchema(hosts),
     memory: optionsOfSchema(memory),
     memoryBackend: true,
   }),

@@ -118,6 +118,8 @@ export interface EffectSettings {
   readonly notify?: EffectsFile['notify'];
   /** The language models that skills may call. */
   readonly llm?: EffectsFile['llm'];
+  /** The limits of the hosts that sandboxed code sends requests to. */
+  readonly hosts?: EffectsFile['hosts'];
   /** The embedding model with which agent memory and indexes are searched. */
   readonly memory?: EffectsFile['memory'];
   /** Where they are stored: `default`, `in-memory`, or a name in the option `memoryBackends`. */

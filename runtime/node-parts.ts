@@ -18,6 +18,7 @@ import type { ActorRef } from '../kernel/index.ts';
 import {
   type ClusterRuns,
   type ConnectedTools,
+  currentWaitsOf,
   deliverFromActor,
   FlowControl,
   failureRules,
@@ -71,6 +72,7 @@ import { delegationPolicy, isDecidedHere } from './policy/delegation-policy.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { answerQuery } from './queries/answer-query.ts';
 import type { Query, QueryAnswers } from './queries/query.ts';
+import { type NodeCallLimits, openCallLimits } from './services/call-limits.ts';
 import { type NodeActors, termsOfActors } from './services/durable-actors.ts';
 import { NodeFaults } from './services/fault-injection.ts';
 import { FaultRelay } from './services/fault-relay.ts';
@@ -132,6 +134,7 @@ export class NodeParts {
   readonly storage: TenantStorage;
   readonly cleanup: NodeCleanup;
   readonly names: NameRegistry;
+  readonly limits: NodeCallLimits;
   readonly connected: ConnectedTools;
   readonly partitioned: PartitionedRuns | undefined;
   /** These four are set during startup. */
@@ -184,6 +187,7 @@ export class NodeParts {
       members,
       actors: () => this.actors,
       runs: () => this.localIndex,
+      hosts: () => this.limits.hosts,
       hear: (run, line) => this.runs.handles.publish(run, line),
       onSandboxUnavailable: () => void this.health.suspectSandbox(),
       onApproval: (event) => this.runs.approvals.changed(event),
@@ -265,12 +269,18 @@ export class NodeParts {
       index: this.index,
       resumesRuns: options.resumesRuns,
     });
+    this.limits = openCallLimits(
+      base,
+      this,
+      (tenant) => this.#stopped({ tenant: tenant as TenantId }) !== undefined,
+    );
     this.connected = openConnectedTools(base, this);
     this.workflows = {
       ...openWorkflows(base, this.services, () => this.actors, this.stopping.signal),
       // No replica can reach a temporary node outside a cluster.
       connected: options.resumesRuns === false && !opened.cluster ? undefined : this.connected,
       flow: this.flow,
+      limiter: this.limits.limiter,
       deliveries: () => this.clusterRuns ?? this.#localControl,
       publicUrl: () => publicUrlOf(base.options, this.endpoints),
     };
@@ -291,7 +301,7 @@ export class NodeParts {
       traces: this.traces,
       approvals: rules.approvals,
       approvalsRef: rules.refs.approvals,
-      tools: this.connected.methods,
+      tools: { ...this.connected.methods, dependencies: this.limits.control.serve },
       query: (query) => this.answer(query as Query),
       onAcquired: () => {
         void this.flow.hostIfNeeded();
@@ -385,6 +395,7 @@ export class NodeParts {
       journal,
       nodeLog: opened.nodeLog,
       keyValue: opened.values,
+      currentWaits: currentWaitsOf(this.limits.limiter, this.connected),
       rules,
       tenants: this.services.effects.tenants,
       node: this.#node,

@@ -194,6 +194,10 @@ export class RunningNode implements SkeinNode {
     return this.#closeGuard.guardFeature(this.#parts.features.load('accounts'), ['wrongStepsOf']);
   }
 
+  get callLimits(): SkeinNode['callLimits'] {
+    return this.#parts.limits;
+  }
+
   get replicas(): SkeinNode['replicas'] {
     return this.#parts.connected;
   }

@@ -20,7 +20,9 @@ import type {
 import type { ActorSystem, DeadLetter, SystemEnd } from '../kernel/index.ts';
 import type { ToolDescription } from '../runs/code/index.ts';
 import type {
+  CallLimiter,
   ConnectedTools,
+  DependencyControl,
   ExecuteRequest,
   NodeApprovals,
   PartitionStatus,
@@ -198,6 +200,11 @@ export interface SkeinNode {
   readonly alerts: AlertsApi;
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
+  /** @internal The limits and pauses of tools and hosts. */
+  readonly callLimits: {
+    readonly limiter: Pick<CallLimiter, 'size'>;
+    readonly control: Pick<DependencyControl, 'list' | 'setPaused'>;
+  };
   /** @internal Accepts and lists the replicas of applications. */
   readonly replicas: Pick<ConnectedTools, 'accept' | 'queue' | 'list' | 'publicTools'>;
   /** @internal Accepts and lists workers. */

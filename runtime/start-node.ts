@@ -33,6 +33,7 @@ import { hasOwnValues, openClusterKeyValue, shareOwnValues } from './cluster/clu
 import { openNodeLog } from './cluster/open-node-log.ts';
 import { refuseAmbiguousAtStart } from './cluster-config/ambiguous-schedules.ts';
 import { readCache } from './cluster-config/config-cache.ts';
+import { flawOfHosts } from './config-files/effects-file.ts';
 import { closeStores, markedFormat, StartAttempt } from './data-directory/index.ts';
 import type { FeatureEntry } from './features/feature.ts';
 import { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
@@ -107,6 +108,8 @@ function invalidOption(options: NodeOptions): Result<never> | undefined {
       found: backend,
       expected: `one of ${backends.join(', ')}`,
     });
+  const hosts = options.effects?.hosts && flawOfHosts(options.effects.hosts);
+  if (hosts) return failure('ARGUMENT_INVALID', { argument: 'effects', ...hosts });
   const terms = options.terms && checkTerms(options.terms);
   return terms?.ok === false
     ? failure('CONFIG_INVALID', { file: 'terms', ...terms.mismatch })

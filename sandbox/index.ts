@@ -32,6 +32,7 @@ export { describePortableLevel, type SandboxLevel } from './confinement/sandbox-
 export { diagnostics, isInstance } from './diagnostics.ts';
 export { addressRefusal } from './egress/addresses.ts';
 export { grantedTarget } from './egress/egress.ts';
+export { retryAfterMs } from './egress/retry-after.ts';
 export type { FileRequest } from './files/file-request.ts';
 export { parsePath } from './files/path-name.ts';
 export { fileText } from './files/serve-file.ts';
@@ -180,7 +181,7 @@ export {
 export { explainDenial } from './run/explain-denial.ts';
 export { BATCH_CALLS, isBatchable } from './run/hosted-batch.ts';
 export { HostedRun } from './run/hosted-run.ts';
-export { judgeDoubt } from './run/non-idempotent-calls.ts';
+export { canResume, judgeDoubt } from './run/non-idempotent-calls.ts';
 export { FetchHintSchema, judgeRepetition } from './run/repeated-requests.ts';
 export { seedWords } from './run/run-frame.ts';
 export type { RunQueue } from './run/run-queue.ts';

@@ -85,6 +85,9 @@ export const METRICS = {
     'Runs of this node that wait for a tool which neither it nor a replica has.',
   ),
   skein_tool_calls_waiting: gauge('Calls of this node that wait for a free replica.'),
+  skein_limited_calls_waiting: gauge(
+    'Calls that wait for the limits, Retry-After, pause or recovery of a tool or host.',
+  ),
   skein_replicas: gauge('Replicas of applications that are connected to this node.'),
   skein_midway_failures_total: counter(
     'Runs that failed halfway with an input error. They count against the success objective.',

@@ -16,6 +16,7 @@ import {
 } from '../../sandbox/index.ts';
 import { type effectsActor, remoteFiles, remoteServices } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
+import { withHostLimits } from '../effects/limited-hosts.ts';
 import { contractOf } from '../resource-contract.ts';
 import { httpClientOf, secretsOfCall } from '../skill/execute-call.ts';
 import type { SkillPoolArgs } from '../skill/pool-state.ts';
@@ -25,7 +26,7 @@ import type { DurableActorTurn } from './turn-request.ts';
 /** The policy and the backends of a node's capabilities. */
 export type TurnServices = Pick<
   SkillPoolArgs,
-  'kv' | 'effects' | 'secretsFile' | 'policy' | 'policyGeneration'
+  'kv' | 'effects' | 'secretsFile' | 'limitedHosts' | 'policy' | 'policyGeneration'
 >;
 
 /** What the turns of a node's durable actors depend on. */
@@ -75,13 +76,18 @@ export class TurnCalls {
       signal: this.#abort.signal,
       onEgress: () => undefined,
     };
-    const served = await guardedCall(call, grants, effects ?? this.#effects(secrets), {
-      policy,
-      principal: principalOf(skill, tenant),
-      correlationId,
-      clock: system.clock,
-      timers: system.timers,
-    });
+    const served = await guardedCall(
+      call,
+      grants,
+      effects ?? this.#effects(secrets, contract.value.resources.wallMs),
+      {
+        policy,
+        principal: principalOf(skill, tenant),
+        correlationId,
+        clock: system.clock,
+        timers: system.timers,
+      },
+    );
     return explainDenial(judgeDoubt(call, served, skill), skill.manifest, withheld);
   }
 
@@ -94,7 +100,7 @@ export class TurnCalls {
     if (effects) system.tell(effects, 'runEnded', { tenant, run: task });
   }
 
-  #effects(secret: HostEffects['secret']): HostEffects {
+  #effects(secret: HostEffects['secret'], wallMs: number): HostEffects {
     const { system, services } = this.#deps;
     const { tenant, task, trace, address } = this.#turn;
     if (!services?.effects) return {};
@@ -103,9 +109,21 @@ export class TurnCalls {
       tell: (ref, type, ...payload) => system.tell(ref, type, ...payload),
       ask: (ref, type, payload, options) => system.ask(ref, type, payload, { trace, ...options }),
     };
+    const [client, hosts] = [httpClientOf(system), services.limitedHosts];
     return {
       ...remoteServices(services.effects, send, { from: address }),
-      http: httpClientOf(system),
+      http: hosts
+        ? withHostLimits(client, {
+            hosts,
+            effects: services.effects,
+            send,
+            clock: system.clock,
+            random: system.random,
+            tenant,
+            attempt: 1,
+            wallMs,
+          })
+        : client,
       fs: remoteFiles(services.effects, { tenant, run: task }, send),
       kv: remoteKeyValue(services.kv, send, false),
       secret,

@@ -73,7 +73,11 @@ export function checkMethod(
 }
 
 /** Skein's own actor types. `defineDurableActor` reserves the same names. */
-const INTERNAL_KINDS: ReadonlySet<string> = new Set(['schedule', 'workflow-gate']);
+const INTERNAL_KINDS: ReadonlySet<string> = new Set([
+  'schedule',
+  'workflow-gate',
+  'skein-call-permits',
+]);
 
 /** Refuses a durable message that would be retried forever: one to an internal type, or to the actor's own kind without a handler. */
 export function checkMessages(

@@ -5,6 +5,7 @@
  * that call it.
  */
 import {
+  type CallOutcome,
   type DeploymentVersion,
   failure,
   formatDeployment,
@@ -12,6 +13,7 @@ import {
   LIMITS,
   type Result,
   type RunId,
+  type WaitReason,
 } from '../../contracts/index.ts';
 import {
   type ActorContext,
@@ -42,7 +44,35 @@ import type { AttemptOfRun, TransientEvent } from '../run-protocol.ts';
 import { OutputSender } from './output-sender.ts';
 import { OpenStorages } from './storage-reads.ts';
 
+/** An HTTP request that needs a permit of its host. */
+export interface HostRequest {
+  readonly id: string;
+  /** Its call, for which its run may have reserved a permit. */
+  readonly task: string | undefined;
+  readonly host: string;
+  readonly tenant: string;
+  readonly attempt: number;
+  readonly digest: string;
+  readonly timeoutMs: number;
+  /** How long it may wait for room, and how long for the first answer about the limits. */
+  readonly patienceMs: number;
+  readonly checkMs: number;
+}
+
+/** Without `waitsFor`, the request may be sent. */
+export interface HostTicket {
+  readonly waitsFor?: WaitReason;
+}
+
+/** Applies the operator's limits of hosts. */
+export interface HostPermits {
+  acquire(request: HostRequest): Promise<HostTicket>;
+  /** Ends the wait of a request, or releases its permit. */
+  end(id: string, outcome?: CallOutcome): void;
+}
+
 export interface NodeEffects {
+  readonly hosts: () => HostPermits;
   readonly workspaces: Workspaces;
   readonly notify: Required<Notify>;
   readonly models: Models;
@@ -107,6 +137,12 @@ export const effectsActor = defineActor({
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.ask(call))),
     tellActor: ({ calls, actors }, call: ActorCall, ctx) =>
       ctx.replyLater(calls.serve({ tenant: call.tenant }, () => actors.tell(call))),
+    admitRequest: ({ hosts }, request: HostRequest, ctx) =>
+      ctx.replyLater(hosts().acquire(request)),
+    endRequest: (
+      { hosts },
+      { id, outcome }: { readonly id: string; readonly outcome: CallOutcome | undefined },
+    ) => hosts().end(id, outcome),
     readStorage: (
       _effects,
       { id, requests }: { readonly id: number; readonly requests: Json },

@@ -33,6 +33,7 @@ import {
 } from '../../kernel/index.ts';
 import {
   type CallSecrets,
+  canResume,
   type HostCallBegun,
   type HostCallEvent,
   type HostEffects,
@@ -59,9 +60,15 @@ import {
   remoteStorage,
 } from '../effects/effects-actor.ts';
 import { remoteKeyValue } from '../effects/kv-actor.ts';
+import { withHostLimits } from '../effects/limited-hosts.ts';
 import { metered } from '../effects/metered-effects.ts';
 import { OutputSender } from '../effects/output-sender.ts';
-import { type Execution, type ExecutionRequest, failedExecution } from '../execution.ts';
+import {
+  type Execution,
+  type ExecutionRequest,
+  failedExecution,
+  type Invocation,
+} from '../execution.ts';
 
 /** The caller, and the services of its node. */
 export interface CallServices {
@@ -77,6 +84,8 @@ export interface CallServices {
    * secret.
    */
   readonly secretsFile?: string;
+  /** The hosts for which the operator has set limits. */
+  readonly limitedHosts?: readonly string[];
   /** Without a policy, everything is denied. */
   readonly policy?: SkillPolicy;
 }
@@ -153,7 +162,8 @@ export async function executeCall(
   const policy = await runPolicyOf(system, state.policy, request);
   recordPause(own, 'for the policy', startTime, clock.wallMs());
   const output = request.outputTo && new OutputSender(request.outputTo, send);
-  const services = { http: httpClientOf(system), ...effectsOf(state, request, send, output) };
+  const http = httpOfCall(state, request, system, send);
+  const services = { http, ...effectsOf(state, request, send, output) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
   const { grants, secrets } = secretsOfCall(system, state, request.grants);
@@ -225,6 +235,33 @@ export async function executeCall(
 function workspaceOf({ tenant }: CallServices, { task, entry }: ExecutionRequest): WorkspaceOwner {
   const [run = ''] = entry?.kind === 'actor' ? [task] : (task?.split('/') ?? []);
   return { tenant, run };
+}
+
+function httpOfCall(
+  { skill, tenant, effects, limitedHosts: hosts }: CallServices,
+  request: ExecutionRequest & Pick<Invocation, 'isDirect'>,
+  system: ActorSystem,
+  send: Detached,
+): HttpClient {
+  const client = httpClientOf(system);
+  if (!hosts || !effects) return client;
+  const { task, isDirect = false, attempt = 1, resources, timeLeftMs = Infinity, kv } = request;
+  const { capabilities, reuseContext } = skill.manifest;
+  // Such a skill would start over, and the run of a delegated call cannot reserve a permit on this node.
+  const keepsProgress =
+    isDirect || (canResume({ ...request, skill }) && !capabilities?.fs && !reuseContext);
+  const isOwn = (kv?.node ?? system.node) === system.node;
+  return withHostLimits(client, {
+    hosts,
+    effects,
+    send,
+    clock: system.clock,
+    random: system.random,
+    tenant,
+    attempt,
+    wallMs: Math.min(resources.wallMs, timeLeftMs),
+    resumable: task !== undefined && keepsProgress && isOwn ? { task, isDirect } : undefined,
+  });
 }
 
 function effectsOf(

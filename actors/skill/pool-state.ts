@@ -21,6 +21,7 @@ export interface SkillPoolArgs {
   readonly lines?: ActorRef;
   /** The path of the operator's secrets file. */
   readonly secretsFile?: string;
+  readonly limitedHosts?: readonly string[];
   /** The number of idle sandbox hosts kept ready on each thread. */
   readonly warmHosts: number;
   readonly sandbox?: SandboxSettings;

@@ -114,7 +114,7 @@ function addSlot(
   thread: ThreadName,
   ctx: ActorContext,
 ): Slot {
-  const { kv, warmHosts, effects, lines, secretsFile, sandbox, policy } = state;
+  const { kv, warmHosts, effects, lines, secretsFile, limitedHosts, sandbox, policy } = state;
   const warmUp = workload.isCompact && warmUpFor(workload.skill);
   const args = {
     skill: workload.skill,
@@ -126,6 +126,7 @@ function addSlot(
     ...(effects ? { effects } : {}),
     ...(lines ? { lines } : {}),
     ...(secretsFile === undefined ? {} : { secretsFile }),
+    ...(limitedHosts && { limitedHosts }),
     ...(sandbox ? { sandbox } : {}),
     ...(policy ? { policy } : {}),
   };

@@ -1,4 +1,5 @@
 /** Validates the tools of a program. `skein/app` loads this module, so it must stay light. */
+import { flawOfLimits } from '../../contracts/runs/call-limits.ts';
 import { nearest } from '../../contracts/text/nearest.ts';
 import type { Tool, Tools } from '../../entry/workflow.ts';
 
@@ -19,6 +20,8 @@ const FIELDS = Object.keys({
   input: true,
   output: true,
   isPublic: true,
+  concurrency: true,
+  rateLimit: true,
 } satisfies Record<keyof Tool, true>);
 /** What other libraries call the fields of a tool. */
 const FOREIGN_FIELDS: ReadonlyMap<string, keyof Tool> = new Map([
@@ -89,7 +92,9 @@ function flawOfTool(name: string, tool: Tool): Flaw | undefined {
   ] as const)
     if (tool[field] !== undefined && typeof tool[field] !== type)
       return { field, found: typeof tool[field], expected: `a ${type}` };
-  return flawOfSchema('input', tool.input) ?? flawOfSchema('output', tool.output);
+  return (
+    flawOfLimits(tool) ?? flawOfSchema('input', tool.input) ?? flawOfSchema('output', tool.output)
+  );
 }
 
 function unknownFieldOf(tool: Tool): Flaw | undefined {

@@ -128,10 +128,14 @@ function asLogged(thrown: unknown): Error {
 /** Returns the failure of a call whose tool has thrown. */
 export function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
   const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
+  const retryAfterMs = diagnostics.read(thrown, 'retryAfterMs');
+  const hasDelay =
+    typeof retryAfterMs === 'number' && Number.isFinite(retryAfterMs) && retryAfterMs > 0;
   const { error } = failure('TOOL_THREW', {
     tool,
     ...thrownDetails(thrown),
     ...(stored !== undefined && { thrown: stored }),
+    ...(hasDelay && { retryAfterMs }),
   });
   return {
     ok: false,

@@ -32,6 +32,11 @@ export class ToolRegistry {
     return (runId && this.#ofRuns.get(runId)?.get(name)) ?? this.#shared.get(name);
   }
 
+  /** Returns whether a run has a tool of its own with this name. */
+  isLent(name: string, runId: RunId): boolean {
+    return this.#ofRuns.get(runId)?.has(name) === true;
+  }
+
   /** Returns the names of the tools that every run has, and of those lent to this one. */
   names(runId?: RunId): readonly string[] {
     const lent = (runId && this.#ofRuns.get(runId)?.keys()) ?? [];

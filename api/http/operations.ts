@@ -34,6 +34,7 @@ import { APPROVAL_OPERATIONS } from './approvals.ts';
 import { CLUSTER_OPERATIONS } from './cluster.ts';
 import { CLUSTER_LOGS } from './cluster-logs.ts';
 import { ADMIN_OPERATIONS } from './configuration.ts';
+import { DEPENDENCY_OPERATIONS } from './dependencies.ts';
 import { DEPLOYMENT_OPERATIONS } from './deployments.ts';
 import { DURABLE_ACTOR_OPERATIONS } from './durable-actors.ts';
 import { ERASURE_OPERATIONS } from './erasures.ts';
@@ -502,6 +503,7 @@ const OPERATIONS: readonly Operation[] = [
   ...ERASURE_OPERATIONS,
   ...DEPLOYMENT_OPERATIONS,
   LIST_REPLICAS,
+  ...DEPENDENCY_OPERATIONS,
 ];
 
 /** Returns the built-in operations, followed by those of the extensions. */

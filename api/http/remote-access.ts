@@ -44,6 +44,9 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/tenants/:name/deployments': admin('createDeployment'),
   'POST /v1/tenants/:name/deployments/pin': admin('pinDeployment'),
   'POST /v1/tenants/:name/deployments/remove': admin('removeDeployment'),
+  'GET /v1/tenants/:name/tools': admin(),
+  'POST /v1/tenants/:name/tools/pause': admin('pauseDependency'),
+  'POST /v1/tenants/:name/tools/resume': admin('resumeDependency'),
   'GET /v1/traces/:id': admin(),
   'POST /v1/runs': admin('createRun'),
   'POST /v1/runs/:id/follow': admin(),
@@ -152,6 +155,8 @@ function resourceOf({ route, name, body = {} }: ControlRequest): string {
   const resources: Readonly<Record<string, () => unknown>> = {
     'POST /v1/halts': () => Object(body.scope).kind,
     'POST /v1/tenants/:name/deployments': () => `${body.name}@${body.version}`,
+    'POST /v1/tenants/:name/tools/pause': () => body.name,
+    'POST /v1/tenants/:name/tools/resume': () => body.name,
     'POST /v1/approvals': () => body.approval,
     'POST /v1/actors': () => `${body.skill}/${body.key}`,
     'POST /v1/config': () => Object.keys(Object(body.items)).join(' '),

@@ -70,7 +70,7 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
     approval,
   }),
   'step.paused': event(
-    'A call waits for a timer, a signal, a child run, a replica or a peer cluster.',
+    'A call waits for a timer, a signal, a child run, a tool or a peer cluster.',
     {
       ...ofCall,
       waitsFor: WaitViewSchema,
@@ -114,11 +114,14 @@ export const RUN_EVENTS: Readonly<Record<RunEvent['type'], ReturnType<typeof eve
       error: Type.Optional(failed('Why the attempt failed.')),
     },
   ),
-  'attempt.delayed': event('An infrastructure fault stopped an execution, which resumes later.', {
-    ...ofAttempt,
-    retryInMs: count('The delay before it resumes.'),
-    error: failed('The fault.'),
-  }),
+  'attempt.delayed': event(
+    'An infrastructure fault or the limits of a host stopped an execution, which resumes later.',
+    {
+      ...ofAttempt,
+      retryInMs: count('The delay before it resumes.'),
+      error: failed('The fault.'),
+    },
+  ),
   'peer.event': event('An event of the run that executes a call on a peer cluster.', {
     ...ofCall,
     peer,

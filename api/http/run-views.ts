@@ -9,6 +9,7 @@ import {
   ERROR_TABLE,
   type ErrorCode,
   type SkeinError,
+  WAIT_REASONS,
 } from '../../contracts/index.ts';
 import type { RecordedCall, RunReport, RunState, RunSummary } from '../../runs/index.ts';
 import { adviceOf } from './repeat-advice.ts';
@@ -41,7 +42,7 @@ const summary = {
   code: orNull(
     Type.String({
       description:
-        'The error code of a failed run, or TOOL_MISSING or OVERLOADED while it waits for a tool; see docs/reference/errors.md.',
+        'The error code of a failed run, or TOOL_MISSING or OVERLOADED while it waits for a tool or a host; see docs/reference/errors.md.',
     }),
   ),
   correlationId: Type.String({ description: "Identifies the run's trace and log lines." }),
@@ -114,12 +115,17 @@ const WorkflowSchema = object(
 /** What a run or a call waits for. */
 export const WaitViewSchema = object({
   kind: Type.String({
-    description: '`approval`, `time`, `signal`, `child`, `tool`, `peer` or `nats`.',
+    description: '`approval`, `time`, `signal`, `child`, `tool`, `host`, `peer` or `nats`.',
   }),
   name: orNull(
     Type.String({
       description:
-        'The name of the signal, tool or peer cluster, or the ID of the approval or child run.',
+        'The name of the signal, tool, host or peer cluster, or the ID of the approval or child run.',
+    }),
+  ),
+  reason: Type.Optional(
+    Type.String({
+      description: `Why a call waits for its tool or host: ${WAIT_REASONS.map((each) => `\`${each}\``).join(', ')}.`,
     }),
   ),
   question: Type.Optional(
@@ -289,8 +295,9 @@ function nameIn(wait: RunReport['waits'][number]): string | null {
 
 /** Converts a wait to its public form. */
 export const waitOf = (wait: RunReport['waits'][number]) => ({
-  kind: wait.kind,
+  kind: wait.kind === 'tool' && wait.isHost ? 'host' : wait.kind,
   name: nameIn(wait),
+  ...(wait.kind === 'tool' && wait.reason ? { reason: wait.reason } : {}),
   ...('question' in wait && wait.question ? { question: wait.question } : {}),
   until: wait.untilMs === null ? null : at(wait.untilMs),
 });

@@ -1,6 +1,6 @@
 /** Prints one line per event while a run executes. */
 
-import { printable } from '../../contracts/index.ts';
+import { hostWaitIn, printable } from '../../contracts/index.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
 import { table } from '../shared/table.ts';
@@ -55,6 +55,8 @@ export function progressPrinter(
           `${event.step}: started${event.calls === 1 ? '' : `, ${event.calls} calls`}`,
         );
       case 'attempt.delayed':
+        if (hostWaitIn(event.error))
+          return printTimed(`${nameOf(event)}: ${printable(event.error.message)}`);
         return printTimed(
           `${nameOf(event)}: delayed by ${formatDuration(event.retryInMs)}: ${printable(event.error.message)}`,
         );

@@ -3,6 +3,7 @@
 import {
   CALLER_ID_LABEL,
   cursorAfter,
+  describeCallWait,
   failure,
   nearest,
   parseCursor,
@@ -316,7 +317,7 @@ export function waitText(
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   const until = wait.untilMs === null ? '' : ` until ${shortTime(wait.untilMs)}`;
   if (wait.kind === 'tool' && wait.untilMs === null)
-    return `for a replica that serves ${wait.name}`;
+    return describeCallWait(wait.name, wait.reason);
   if (wait.kind === 'tool') return `for the unknown tool ${wait.name}${until}`;
   if (wait.kind === 'time' && wait.outage === 'TOOL_MISSING')
     return `for a version of the actor that can serve its call (TOOL_MISSING); it retries at ${shortTime(wait.untilMs)}`;

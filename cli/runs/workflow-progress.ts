@@ -3,7 +3,7 @@
  * A run may make many thousands of calls, so after the first lines it prints about one a second.
  */
 
-import { counted, printable } from '../../contracts/index.ts';
+import { counted, describeCallWait, printable } from '../../contracts/index.ts';
 import { encodeValue } from '../../contracts/values/rich-values.ts';
 import type { RunEvent } from '../../runs/index.ts';
 import { dim, formatDuration, green, red } from '../shared/output.ts';
@@ -148,10 +148,12 @@ export class WorkflowProgress {
   }
 
   #paused({ step, wait }: EventOf<'step.paused'>): void {
+    // Every call with limits waits a moment for their check.
+    if (wait.kind === 'tool' && wait.reason === 'checking') return;
     if (wait.kind === 'child')
       this.#throttled(`${step}: started ${wait.isDetached ? 'detached ' : ''}child ${wait.run}`);
     else if (wait.kind === 'tool')
-      this.#throttled(`${step}: waiting for a replica that serves ${wait.name}`);
+      this.#throttled(`${step}: waiting ${describeCallWait(wait.name, wait.reason)}`);
     else if (wait.untilMs !== null)
       this.#throttled(
         `${step}: waiting until ${new Date(wait.untilMs).toISOString().slice(0, -5)}Z`,

@@ -4,6 +4,7 @@ import { type CliCommand, HELP_GROUPS } from '../shared/command.ts';
 import { oneValue } from '../shared/flags.ts';
 import type { DeploymentsOptions } from './deployments.ts';
 import type { ListOptions } from './list.ts';
+import type { ToolsOptions } from './tools.ts';
 
 export function addWorkflowCommands(program: CliCommand): void {
   const workflows = program
@@ -20,6 +21,18 @@ export function addWorkflowCommands(program: CliCommand): void {
       (await import('./list.ts')).listWorkflowsCommand(options),
     );
   addDeployments(workflows);
+  workflows
+    .add('tools', 'Show the limits and states of tools and hosts, or pause one')
+    .remote()
+    .example('skein workflows tools sendMail --pause')
+    .argument('[name]', 'tool, or host in the effects file (default: all)')
+    .option('--tenant <name>', 'tenant that serves the tools (default: default)', oneValue)
+    .option('--pause', 'make its calls wait, on all nodes')
+    .option('--resume', 'let its calls start again')
+    .notWith('--pause', ['--resume'])
+    .handle(async (options: ToolsOptions, name?: string) =>
+      (await import('./tools.ts')).toolsCommand(name, options),
+    );
   workflows
     .add('test', 'Check the types of workflow files and run their tests')
     .example('skein workflows test workflows/order.ts')

@@ -154,6 +154,31 @@ const ModelSchema = Type.Object(
   { ...closed, description: 'A language model or an embedding model.' },
 );
 
+const hostPattern = String.raw`^([a-z0-9_]([a-z0-9._-]{0,251}[a-z0-9])?|\[[0-9a-f:]+\])(:[0-9]{1,5})?$`;
+const limit = Type.Integer({ minimum: 1, maximum: 1_000_000 });
+
+const HostLimitsSchema = Type.Object(
+  {
+    concurrency: Type.Optional(
+      Type.Object(
+        { limit },
+        { ...closed, description: 'At most `limit` requests are open at once.' },
+      ),
+    ),
+    rateLimit: Type.Optional(
+      Type.Object(
+        { limit, per: Type.Union([Type.Number(), Type.String()]) },
+        {
+          ...closed,
+          description:
+            'At most `limit` requests start in any period of `per`: milliseconds, or a text such as `1s`.',
+        },
+      ),
+    ),
+  },
+  closed,
+);
+
 /** The schema of the file given by `--effects`. */
 export const EffectsFileSchema = Type.Object(
   {
@@ -168,6 +193,14 @@ export const EffectsFileSchema = Type.Object(
     ),
     llm: Type.Optional(
       Type.Record(Type.String({ pattern: name }), ModelSchema, { ...closed, maxProperties: 100 }),
+    ),
+    hosts: Type.Optional(
+      Type.Record(Type.String({ pattern: hostPattern }), HostLimitsSchema, {
+        ...closed,
+        maxProperties: 1_000,
+        description:
+          'The limits of the requests that sandboxed code sends to a host, by its name in lower case. They grant no access.',
+      }),
     ),
     memory: Type.Optional(
       Type.Object(

@@ -285,7 +285,7 @@ const SETTINGS = {
     'rules',
     '--effects <file>',
     file,
-    'YAML file of the notification channels, models and secrets file that skills may be granted',
+    'YAML file of the notification channels, models and secrets file that skills may be granted, and of the limits of hosts',
   ),
   secrets: setting(
     'rules',

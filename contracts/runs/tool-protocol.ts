@@ -3,6 +3,7 @@
  * this module, so it imports only types. See docs/reference/tool-protocol.md.
  */
 import type { Json } from '../errors/outcome.ts';
+import type { CallLimits } from './call-limits.ts';
 
 /** The constants that both sides of the protocol share. */
 export const TOOL_PROTOCOL = {
@@ -22,7 +23,7 @@ export const TOOL_PROTOCOL = {
 } as const;
 
 /** What a replica declares about one tool. */
-export interface ServedTool {
+export interface ServedTool extends CallLimits {
   readonly effects?: 'none' | 'read' | 'idempotent' | 'once';
   /** Set if submitted code may call the tool. `input` and `output` are JSON Schemas. */
   readonly public?: {

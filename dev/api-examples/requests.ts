@@ -239,7 +239,7 @@ const workers: Scenario = async (api, { url, apiKeys, startWorker }) => {
     instance: 'billing-1',
     name: 'billing',
     concurrency: 100,
-    tools: { charge: {} },
+    tools: { charge: { rateLimit: { limit: 5, per: '1s' } } },
   };
   socket.onopen = () =>
     socket.send(
@@ -247,6 +247,9 @@ const workers: Scenario = async (api, { url, apiKeys, startWorker }) => {
     );
   await api.until('listReplicas', {}, ({ replicas }) => replicas.length > 0);
   await api.record('listReplicas');
+  await api.record('pauseDependency', at('charge', {}));
+  await api.record('listDependencies');
+  await api.record('resumeDependency', at('charge', {}));
   socket.close();
   await api.recordUpgrade('connectReplica', key);
 };

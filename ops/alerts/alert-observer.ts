@@ -56,8 +56,13 @@ async function missingToolIn(node: ObserverParts['node']): Promise<MissingTool |
   if (runs[0] === undefined) return undefined;
   const first = await node.query({ kind: 'run', run: runs[0] });
   if (!first.ok) return { runs, reason: null };
-  const wait = first.value.waits.find((each) => each.kind === 'tool');
-  return { runs, reason: wait ? `no replica serves the tool ${wait.name}` : first.value.error };
+  const wait = first.value.waits.find(
+    (each) => each.kind === 'tool' && (each.reason ?? 'noReplica') === 'noReplica',
+  );
+  return {
+    runs,
+    reason: wait?.kind === 'tool' ? `no replica serves the tool ${wait.name}` : first.value.error,
+  };
 }
 
 /** Returns a function that observes the node, and the cluster if that is this node's task. */

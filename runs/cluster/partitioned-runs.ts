@@ -40,8 +40,7 @@ import { type KeepSettings, periodsOf } from '../history/retention.ts';
 import type { RunIndex } from '../history/run-index.ts';
 import { describeUsage, type StorageUsage, storageLevelOf } from '../history/storage-usage.ts';
 import type { StoredTraces } from '../history/stored-traces.ts';
-import type { ConnectedTools } from '../tools/connected-tools.ts';
-import type { CallNode } from '../tools/peer-messages.ts';
+import type { CallNode, ToolMethods } from '../tools/peer-messages.ts';
 import type { RuleDifference } from './access-rules.ts';
 import { clusterApprovals } from './cluster-approvals.ts';
 import { ClusterRules, type RuleSources } from './cluster-rules.ts';
@@ -96,7 +95,7 @@ export interface LocalEngine {
   readonly traces: StoredTraces;
   readonly approvals: NodeApprovals;
   readonly approvalsRef: ActorRef;
-  readonly tools: ConnectedTools['methods'];
+  readonly tools: ToolMethods;
   /** Answers a query from this node's own data. */
   readonly query: (query: RunQuery) => Promise<Result<unknown>>;
   /** Called within seconds after the node has acquired one or more partitions. */

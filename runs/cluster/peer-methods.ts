@@ -17,7 +17,7 @@ import type { ErasureStep } from '../erasure/run-eraser.ts';
 import type { ForkRun } from '../history/fork-run.ts';
 import type { Delivery } from '../requests/delivery.ts';
 import type { StreamPoll } from '../streams/stream-page.ts';
-import type { ConnectedTools } from '../tools/connected-tools.ts';
+import type { ToolMethods } from '../tools/peer-messages.ts';
 import type { RuleSources } from './cluster-rules.ts';
 import type { CodeOffers } from './code-offers.ts';
 import type { ForwardedRun, ForwardedRuns } from './forwarded-run.ts';
@@ -38,7 +38,7 @@ export interface PeerMethodParts {
   readonly subscriptions: Subscriptions;
   readonly forwarded: ForwardedRuns;
   readonly offers: CodeOffers;
-  readonly tools: ConnectedTools['methods'];
+  readonly tools: ToolMethods;
   readonly approvals: Pick<NodeApprovals, 'list' | 'vote'>;
   readonly rules: RuleSources['own'];
   /** Answers a query from this node's own data. */

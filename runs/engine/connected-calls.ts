@@ -18,19 +18,29 @@ import {
   type Result,
   type SkeinError,
   TOOL_PROTOCOL,
+  type WaitReason,
 } from '../../contracts/index.ts';
-import type { ActorContext } from '../../kernel/index.ts';
-import { type CallRecord, isLost } from '../history/run-record.ts';
+import type { CallRecord } from '../history/run-record.ts';
+import type { Permit } from '../limits/call-limiter.ts';
+import { outcomeOfTool } from '../limits/dependency.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeliveryEnd, ToolDelivery } from '../tools/deliveries.ts';
 import type { Slot } from '../tools/replica-slots.ts';
 import { refuseConnectedTool } from '../workflow/uploaded-tools.ts';
 import { warn } from '../workflow/warnings.ts';
-import { nameOf, placeOf } from './attempt.ts';
+import { placeOf } from './attempt.ts';
+import type { CallPermits } from './call-permits.ts';
+import type { CallWaits } from './call-waits.ts';
 import type { ConnectedTarget, LiveCall } from './live-step.ts';
 import type { RunEnd } from './run-args.ts';
 import type { RunContext } from './run-context.ts';
-import { CANCELLED_MS, drainMsOf, ignoredCancellation, isLong } from './workflow-call-options.ts';
+import {
+  CANCELLED_MS,
+  drainMsOf,
+  ignoredCancellation,
+  isInDoubtAfterCancel,
+  isLong,
+} from './workflow-call-options.ts';
 
 export type ConnectedCall = LiveCall & { readonly connected: ConnectedTarget };
 
@@ -39,70 +49,77 @@ export const isConnected = (call: LiveCall): call is ConnectedCall => call.conne
 /** `new`: this incarnation sends it. `stale`: the replica may have executed and dropped it since. */
 type Age = 'new' | 'inherited' | 'stale';
 
-/** A replay costs more than a short wait in memory. */
-const AWAKE_MS = 5_000;
+/** A call counts against its tool's concurrency for this long after its run has let go of it, until the next incarnation follows it. */
+const HANDOVER_MS = 20_000;
 /** A name that no replica has ever served may be misspelt, or belong to a service that is still being deployed. */
 const UNKNOWN_TOOL_MS = 300_000;
 /** The time that an overdue call gets to deliver a result which its replica already has. */
 const LAST_POLL_MS = 5_000;
 const ID_BYTES = 12;
 
+/** What a call holds while a replica has it. */
+interface Held {
+  readonly slot: Slot;
+  /** Undefined for a call of an earlier incarnation that counts against no limit. */
+  readonly permit: Permit | undefined;
+}
+
 export class ConnectedCalls {
   readonly #run: RunContext;
-  readonly #ctx: ActorContext;
   readonly #tools: ConnectedTools;
-  /** The calls that wait for a replica, each with whether it keeps the run in memory. */
-  readonly #waiting = new Map<ConnectedCall, boolean>();
-  readonly #open = new Map<ToolDelivery, Slot>();
+  readonly #waits: CallWaits;
+  readonly #permits: CallPermits;
+  readonly #open = new Map<ToolDelivery, Held>();
   #end: RunEnd['kind'] | undefined;
 
-  constructor(run: RunContext, ctx: ActorContext, tools: ConnectedTools) {
+  constructor(run: RunContext, tools: ConnectedTools, waits: CallWaits, permits: CallPermits) {
     this.#run = run;
-    this.#ctx = ctx;
     this.#tools = tools;
+    this.#waits = waits;
+    this.#permits = permits;
   }
 
-  get keepsAwake(): boolean {
-    // The history does not say which calls the code has cancelled.
-    for (const [{ live }, isAwake] of this.#waiting) if (isAwake || live.cancellation) return true;
-    return false;
-  }
-
-  /** Why calls wait, if any do: no replica has their tool, or all are busy. */
-  get waitCode(): 'TOOL_MISSING' | 'OVERLOADED' | undefined {
-    if (this.#waiting.size === 0) return undefined;
-    return this.#waiting.keys().every((call) => this.#isServed(call))
-      ? 'OVERLOADED'
-      : 'TOOL_MISSING';
-  }
-
-  /** Assigns an attempt that has started to a replica, or makes it wait for one. */
+  /**
+   * Assigns an attempt that has started to a replica, or makes it wait. It gets its permit first, so that it
+   * holds no slot while the tool's limits delay it.
+   */
   dispatch(call: ConnectedCall): void {
     const run = this.#run;
-    const { queue } = this.#tools;
+    const { queue, slots } = this.#tools;
+    const { wanted } = call.connected;
     const place = { runId: run.args.runId, step: call.step.id };
-    const again = (): void => {
-      if (this.#waiting.has(call)) this.dispatch(call);
-    };
+    const again = (): void => this.dispatch(call);
+    const onChange = this.#waits.notifier(call, again);
     const error = this.#whyUnwanted(call);
-    const onReady = (): void => void run.system.tell(this.#ctx.self, 'due', again);
-    const slot =
-      !error && !run.isResting && queue.request({ ...call.connected.wanted, ...place }, onReady);
-    if (slot) return this.#send(call, slot);
-    this.#wait(call, again);
+    const mayStart = !error && !run.isResting;
+    const dependency = mayStart ? slots.dependencyOf(wanted) : undefined;
+    const request = dependency && { call, dependency, keepsPermit: this.#tools.awaitsSlot(place) };
+    const limit = request && this.#permits.check(request, onChange);
+    if (!request) this.#permits.withdraw(call);
+    if (limit || error) queue.withdraw(place.runId, place.step);
+    const slot = mayStart && !limit && queue.request({ ...wanted, ...place }, onChange);
+    if (slot && request) return this.#send(call, { slot, permit: this.#permits.take(request) });
+    if (slot) {
+      // The replica of a reserved slot has left.
+      slot.release();
+      return this.dispatch(call);
+    }
+    this.#wait(call, limit ?? slots.whyNoSlot(wanted), again);
     if (!error) return;
-    this.#waiting.delete(call);
-    queue.withdraw(place.runId, place.step);
+    this.#waits.end(call);
     run.completeCall(call.live, call.call, { ok: false, error });
   }
 
   /** Follows a delivery of an earlier incarnation. */
   recover(call: ConnectedCall, delivery: NonNullable<CallRecord['delivery']>): void {
     const { nowMs, record } = this.#run;
-    const { atMs, replica, effects } = delivery;
+    const { atMs, replica, effects, permit } = delivery;
     const isStale =
       nowMs - atMs > TOOL_PROTOCOL.resultKeptMs / 2 || (record.retriedAtMs ?? 0) > atMs;
-    this.#open.set(delivery, this.#tools.slots.occupy(replica, effects));
+    this.#open.set(delivery, {
+      slot: this.#tools.slots.occupy(replica, effects),
+      permit: permit && this.#permits.occupy(call, permit),
+    });
     this.#follow(call, delivery, isStale ? 'stale' : 'inherited');
   }
 
@@ -113,68 +130,51 @@ export class ConnectedCalls {
     this.#end = end;
     if (end === 'parked' && !this.#run.isResting) queue.suspend(runId);
     else queue.withdraw(runId);
-    for (const [delivery, slot] of this.#open) {
+    for (const [delivery, { slot, permit }] of this.#open) {
       slot.release();
+      permit?.start();
+      permit?.release(end === 'over' ? TOOL_PROTOCOL.stopMs : HANDOVER_MS);
       if (end === 'over') deliveries.acknowledge(delivery);
     }
   }
 
-  #isServed({ connected }: ConnectedCall): boolean {
-    return this.#tools.slots.candidates(connected.wanted).length > 0;
-  }
-
   #deadlineOf(call: ConnectedCall): number | null {
     const { attempt, connected, startWallMs } = call;
-    if (!connected.unknown || attempt > 1 || this.#isServed(call)) return null;
+    if (!connected.unknown || attempt > 1) return null;
+    if (this.#tools.slots.candidates(connected.wanted).length > 0) return null;
     return Math.ceil(Math.max(startWallMs, this.#run.record.retriedAtMs ?? 0) + UNKNOWN_TOOL_MS);
   }
 
   #whyUnwanted(call: ConnectedCall): SkeinError | undefined {
     const { step, live, connected } = call;
     const { error, effects } = this.#run.recordOf(step.id, call.call) ?? {};
-    // A cancelled call is repeated only if it was cut off, to learn whether it took effect.
-    const isInDoubt = error && isLost(error) && effects === 'idempotent' && !isLong(step);
-    if (live.cancellation && !isInDoubt) return live.cancellation;
+    if (live.cancellation && !isInDoubtAfterCancel(call, error, effects)) return live.cancellation;
     if (this.#tools.slots.isPrivate(connected.wanted))
       return refuseConnectedTool(connected.wanted.tool).error;
     return this.#run.nowMs >= (this.#deadlineOf(call) ?? Infinity) ? connected.unknown : undefined;
   }
 
-  #wait(call: ConnectedCall, again: () => void): void {
+  #wait(call: ConnectedCall, reason: WaitReason, again: () => void): void {
     const run = this.#run;
-    const { step, live, connected } = call;
-    const { state, waitsFor } = run.recordOf(step.id, call.call) ?? {};
-    const wait = {
-      kind: 'tool',
-      name: connected.wanted.tool,
-      untilMs: this.#deadlineOf(call),
-    } as const;
-    if (state !== 'waiting' || waitsFor?.untilMs !== wait.untilMs)
-      run.emit({ type: 'step.paused', step: step.id, call: call.call, wait });
-    if (wait.untilMs !== null)
-      this.#ctx.after(`unknown ${step.id}`, Math.max(1, wait.untilMs - run.nowMs), 'due', again);
-    if (this.#waiting.has(call)) return;
-    if (wait.untilMs !== null && state !== 'waiting')
+    const { wanted, unknown } = call.connected;
+    const untilMs = this.#deadlineOf(call);
+    const isNew = run.recordOf(call.step.id, call.call)?.state !== 'waiting';
+    this.#waits.forTool(call, reason, untilMs, again);
+    if (untilMs !== null && isNew)
       warn(
         run,
-        `no replica has ever served ${wait.name}. Unless one does soon, the call fails: ${connected.unknown?.message}`,
+        `no replica has ever served ${wanted.tool}. Unless one does soon, the call fails: ${unknown?.message}`,
       );
-    this.#waiting.set(call, state !== 'waiting' && this.#isServed(call));
-    live.interruptWait = again;
-    this.#ctx.after(`awake ${step.id}`, AWAKE_MS, 'due', () => {
-      if (this.#waiting.has(call)) this.#waiting.set(call, false);
-    });
-    run.budget.settle(nameOf(call, call.attempt));
   }
 
-  #send(call: ConnectedCall, slot: Slot): void {
+  #send(call: ConnectedCall, held: Held): void {
     const run = this.#run;
-    const { replica, effects } = slot;
+    const { replica, effects } = held.slot;
+    const permit = held.permit?.record;
     const id = Buffer.from(run.system.random.bytes(ID_BYTES)).toString('base64url');
-    const delivery = { id, replica, ...(effects && { effects }) };
-    this.#waiting.delete(call);
-    call.live.interruptWait = undefined;
-    this.#open.set(delivery, slot);
+    const delivery = { id, replica, ...(effects && { effects }), ...(permit && { permit }) };
+    this.#waits.end(call);
+    this.#open.set(delivery, held);
     run.emit({ type: 'attempt.reached', ...placeOf(call), delivery });
     this.#follow(call, delivery, 'new');
   }
@@ -183,7 +183,9 @@ export class ConnectedCalls {
     const run = this.#run;
     const call = { ...given, ...given.connected.withEffects(delivery.effects) };
     run.after(this.#execute(call, delivery, age), (answer) => {
-      this.#open.get(delivery)?.release();
+      this.#open.get(delivery)?.slot.release();
+      // The permit of a call that was sent has been released already.
+      this.#open.get(delivery)?.permit?.release();
       this.#open.delete(delivery);
       if (answer === 'detached') return run.rest();
       if (answer === 'unsent') this.dispatch(call);
@@ -218,6 +220,7 @@ export class ConnectedCalls {
       ? { restarting: run.restarting, cancelledMs: CANCELLED_MS }
       : undefined;
     const drain = long && { drainMs: drainMsOf(!isOnce(call.skill)) };
+    const permit = this.#open.get(delivery)?.permit;
     let state: DeliveryEnd['state'] | undefined;
     const execution = await perform(call, async (local) => {
       if (call.live.cancellation && !isRepeatAfterCancel) local.abort.abort();
@@ -236,15 +239,28 @@ export class ConnectedCalls {
         cancellation: local.abort.signal,
         isDetached: () => this.#end !== undefined,
         isMoving: () => run.isResting && !run.record.paused,
+        onStart: permit?.awaitsStart ? permit.start : undefined,
         losses: run.recordOf(call.step.id, call.call)?.lost ?? 0,
       });
       ({ state } = end);
-      if (state === 'ignored') return ignoredCancellation(call.skill);
-      return resultOf(end, wanted.tool, delivery, local);
+      const result =
+        state === 'ignored'
+          ? ignoredCancellation(call.skill)
+          : resultOf(end, wanted.tool, delivery, local);
+      if (permit && state !== 'unsent') settlePermit(permit, state, result);
+      return result;
     });
     if (state === 'detached' || (state === 'unsent' && age !== 'stale')) return state;
     return { ...execution, thread: `replica/${delivery.replica}` };
   }
+}
+
+/** A call that has ended without a result may still be executing, and so keeps its permit for a while. */
+function settlePermit(permit: Permit, state: DeliveryEnd['state'], result: Result<Json>): void {
+  permit.report(outcomeOfTool(result.ok ? undefined : result.error));
+  permit.start();
+  if (state === 'detached') permit.release(HANDOVER_MS);
+  else permit.release(state === 'done' ? 0 : TOOL_PROTOCOL.stopMs);
 }
 
 function resultOf(

@@ -13,6 +13,8 @@ import {
   skeinError,
 } from '../../contracts/index.ts';
 import type { RunFailure } from '../history/events.ts';
+import type { Permit } from '../limits/call-limiter.ts';
+import type { Dependency } from '../limits/dependency.ts';
 import type { Scope } from '../plan/references.ts';
 import type { Slot, WantedTool } from '../tools/replica-slots.ts';
 import type { Attempt } from './attempt.ts';
@@ -31,6 +33,9 @@ export interface LiveCall extends Attempt {
   readonly afterFailure?: (call: LiveCall, error: SkeinError) => LiveCall;
   /** Set for a tool that replicas serve. */
   readonly connected?: ConnectedTarget;
+  /** Set for an embedded tool. An attempt executes only with a `permit`. */
+  readonly embedded?: Dependency;
+  readonly permit?: Permit;
   /** For a child workflow: its name if it is not the package's main one, and whether it is detached. */
   readonly child?: { readonly name?: string; readonly isDetached?: boolean };
 }
@@ -59,6 +64,7 @@ export type CallTarget = Pick<
   | 'perform'
   | 'afterFailure'
   | 'connected'
+  | 'embedded'
   | 'child'
   | 'executes'
   | 'fetch'

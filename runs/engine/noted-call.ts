@@ -179,6 +179,7 @@ export class NotedCall {
     if (events.length >= WITHHELD_MAX) return undefined;
     switch (event.type) {
       case 'attempt.started':
+      case 'attempt.recovered':
       case 'step.paused':
         return [...events, event];
       // The delivery keeps its own time, because the event may be recorded much later.

@@ -13,6 +13,7 @@ import {
   success,
   TIMESTAMP_EXPECTED,
   timeSpan,
+  type WaitReason,
 } from '../../contracts/index.ts';
 
 /**
@@ -28,8 +29,14 @@ export type Wait =
   | { readonly kind: 'approval'; readonly approval: string; readonly untilMs: number }
   /** `outage` is the error code of the infrastructure fault that has delayed the call, or TOOL_MISSING if it needs a deploy. */
   | { readonly kind: 'time'; readonly untilMs: number; readonly outage?: string }
-  /** The call waits for a free replica with this tool. Only a tool that none has ever served has a deadline. */
-  | { readonly kind: 'tool'; readonly name: string; readonly untilMs: number | null }
+  /** The call waits for a tool, or with `isHost` for a host. Only a tool that no replica has ever served has a deadline. */
+  | {
+      readonly kind: 'tool';
+      readonly name: string;
+      readonly reason?: WaitReason;
+      readonly isHost?: true;
+      readonly untilMs: number | null;
+    }
   /** The call waits for the outcome of a child workflow, or only for the start of a detached one. */
   | {
       readonly kind: 'child';

@@ -16,6 +16,7 @@ import type { ActorSystem } from '../../kernel/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
 import { type CallRecord, isLost } from '../history/run-record.ts';
+import { RETRY_AFTER_MS_MAX } from '../limits/call-limiter.ts';
 import { type Attempt, isInterruption } from './attempt.ts';
 import { type FailureRule, ruleFor } from './failure-rules.ts';
 import type { RunParts } from './run-args.ts';
@@ -32,8 +33,6 @@ export const FREE_RETRIES = 2;
  * reread its write.
  */
 const CONFLICT_TRIES = 20;
-/** The longest `Retry-After` that is honoured. */
-const RETRY_AFTER_MS_MAX = 600_000;
 
 /** Retries without a limit must not become a busy loop. */
 const LATE_DELAY_MS_MIN = 10;

@@ -27,6 +27,7 @@ import type { Claim, ClaimAnswer, FlowScope } from '../flow/gate-messages.ts';
 import type { RunEvent, RunStarted } from '../history/events.ts';
 import type { RunLog } from '../history/run-log.ts';
 import type { RunRecord } from '../history/run-record.ts';
+import type { CallLimiter } from '../limits/call-limiter.ts';
 import type { RunDeliveries } from '../requests/delivery.ts';
 import type { ConnectedTools } from '../tools/connected-tools.ts';
 import type { DeployedTools } from '../workflow/deployed-tools.ts';
@@ -98,6 +99,7 @@ export interface WorkflowParts {
   readonly calls: Pick<LocalCalls, 'callers' | 'tool' | 'authorizeTool' | 'actor' | 'authorize'>;
   /** Without it, no application can serve tools to this node. */
   readonly connected?: ConnectedTools | undefined;
+  readonly limiter: CallLimiter;
   readonly deliveries: () => RunDeliveries;
   /** Without it, every run is admitted at once. */
   readonly flow?: FlowGates | undefined;

@@ -56,6 +56,8 @@ import {
   suppliedOutput,
 } from './attempt.ts';
 import { CallNotes } from './call-notes.ts';
+import { CallPermits } from './call-permits.ts';
+import { CallWaits } from './call-waits.ts';
 import { Backoffs } from './calls-awaiting-retry.ts';
 import { isUnwanted, loadCheckpoints, mayRecover } from './checkpoints.ts';
 import { ChildCalls } from './child-calls.ts';
@@ -67,6 +69,7 @@ import {
 } from './compensation.ts';
 import { ConnectedCalls, isConnected } from './connected-calls.ts';
 import { loadHeld, mayWait, storeHeld } from './held-calls.ts';
+import { LimitedCalls } from './limited-calls.ts';
 import { linkedInvocation } from './linked-invocation.ts';
 import type { CallTarget, LiveCall, LiveStep } from './live-step.ts';
 import { DETACHED } from './long-tools.ts';
@@ -119,6 +122,9 @@ export class Run implements RunContext {
   readonly #driver: RunDriver;
   readonly #backoffs: Backoffs;
   readonly #pacing: RunPacing;
+  readonly #waits: CallWaits;
+  readonly #permits: CallPermits;
+  readonly #limited: LimitedCalls;
   readonly #connected: ConnectedCalls | undefined;
   readonly #forwarding = new Forwarding(this);
   readonly #finished = Promise.withResolvers<RunEnd>();
@@ -144,8 +150,11 @@ export class Run implements RunContext {
     this.#ctx = ctx;
     this.#backoffs = new Backoffs(this, ctx, (call) => this.#afterBackoff(call));
     this.#pacing = new RunPacing(this, ctx);
+    this.#waits = new CallWaits(this, ctx);
+    this.#permits = new CallPermits(this, args.workflows.limiter);
+    this.#limited = new LimitedCalls(this, this.#waits, this.#permits);
     const connected = args.workflow === undefined ? undefined : args.workflows.connected;
-    this.#connected = connected && new ConnectedCalls(this, ctx, connected);
+    this.#connected = connected && new ConnectedCalls(this, connected, this.#waits, this.#permits);
     this.record = past?.record ?? this.#started();
     this.budget = new RunBudget(plan, this.record, ctx.clock);
     this.#driver = this.record.workflow ? new WorkflowDriver(this) : new PlanDriver(this);
@@ -178,7 +187,7 @@ export class Run implements RunContext {
   get isWaiting(): boolean {
     if (this.#outcome || this.#scheduled.length > 0 || this.#pending > 0) return false;
     if (this.isResting) return true;
-    if (this.#connected?.keepsAwake) return false;
+    if (this.#waits.keepsAwake) return false;
     return !this.#pacing.isQueued && !this.#backoffs.keepsAwake && !this.children.starts.keepsAwake;
   }
 
@@ -328,12 +337,7 @@ export class Run implements RunContext {
     if (call.skill.peer && before.state !== 'retrying') return this.#forwarding.poll(call);
     switch (before.state) {
       case 'waiting':
-        if (before.waitsFor?.kind !== 'tool') return this.checkApproval(call);
-        if (isConnected(call)) return this.#schedule(call);
-        // The tool has been embedded since.
-        if (this.#endIfCancelled(call)) return;
-        this.emit({ type: 'attempt.recovered', ...placeOf(call) });
-        return this.#schedule(call);
+        return before.waitsFor?.kind === 'tool' ? this.#schedule(call) : this.checkApproval(call);
       case 'checking':
         return resumeVerification(this, call, () => {
           if (!this.#endIfCancelled(call)) this.#attempt(call);
@@ -341,10 +345,11 @@ export class Run implements RunContext {
       case 'running':
         if (before.delivery && isConnected(call))
           return this.#connected?.recover(call, before.delivery);
-        if (isLong(call.step) && this.args.longTools.has(call)) return this.#schedule(call);
+        if (isLong(call.step) && this.args.longTools.has(call))
+          return void this.#scheduled.push(call);
         return this.#cutOff(call, interruptedExecution(call));
       default:
-        return this.#backoffs.resume(call);
+        if (!this.#awaitsHost(call, false)) this.#backoffs.resume(call);
     }
   }
 
@@ -384,7 +389,13 @@ export class Run implements RunContext {
   /** Executes an attempt once this turn's events are durable. */
   #schedule(call: LiveCall): void {
     if (isConnected(call)) this.#connected?.dispatch(call);
-    else this.#scheduled.push(call);
+    else if (!call.embedded) this.#scheduled.push(call);
+    else this.#limited.admit(call, call.embedded, (admitted) => this.#scheduled.push(admitted));
+  }
+
+  /** Returns whether a host's limits have delayed a call, which then resumes when its turn comes. */
+  #awaitsHost(call: LiveCall, isNew: boolean): boolean {
+    return this.#limited.awaitHost(call, isNew, () => this.#afterBackoff(call));
   }
 
   /**
@@ -468,7 +479,8 @@ export class Run implements RunContext {
     const delayed = delayOf(this, call, execution);
     if (delayed) {
       this.emit(delayed);
-      return this.#backoffs.start(call, delayed.retryInMs);
+      if (!this.#awaitsHost(call, true)) this.#backoffs.start(call, delayed.retryInMs);
+      return;
     }
     const { hasReached = true } = this.recordOf(call.step.id, call.call) ?? {};
     const hasCalled = hasReached || execution.usage.hostCalls > 0;
@@ -728,7 +740,7 @@ export class Run implements RunContext {
     if (mayPark) this.notes.release();
     if (mayPark && !this.isResting) {
       this.#driver.suspend?.();
-      const code = missingActorCodeIn(this.record) ? 'TOOL_MISSING' : this.#connected?.waitCode;
+      const code = missingActorCodeIn(this.record) ? 'TOOL_MISSING' : this.#waits.code;
       this.emit({ type: 'run.parked', wakeAtMs, ...(code && { code }) });
     }
     this.#isParked = mayPark;
@@ -738,6 +750,7 @@ export class Run implements RunContext {
     const [system, outcome] = [this.#ctx.system, this.#outcome];
     const written = this.#append();
     if (outcome) {
+      for (const { permit } of begun) permit?.release();
       const isOver = this.record.outcome !== undefined;
       const end: RunEnd = isOver ? { kind: 'over', outcome } : { kind: 'undo' };
       void written.then((writeError) => this.#finish(end, writeError));
@@ -751,11 +764,11 @@ export class Run implements RunContext {
           ? RUN_STOPPED
           : execute(call, invocation, { system, pool }, this.budget.callLeftMs);
       const prepared = this.#driver.prepareAttempt?.(call);
-      const answer = async (): Promise<Execution | SkeinError> =>
-        (prepared && (await prepared)) ??
-        (await this.beforeEffect(call)) ??
-        call.perform?.(call) ??
-        lease.callPool(send);
+      const answer = async (): Promise<Execution | SkeinError> => {
+        const refused = (prepared && (await prepared)) ?? (await this.beforeEffect(call));
+        if (refused) call.permit?.release();
+        return refused ?? call.perform?.(call) ?? lease.callPool(send);
+      };
       this.after(answer(), (execution) => this.onAttemptDone(call, execution));
     }
     if (!mayPark) return this.#pacing.endTurn(written, this.#driver.isComputing);
@@ -789,7 +802,9 @@ export class Run implements RunContext {
     this.#forwarding.stop();
     this.stream.close();
     this.notes.close();
+    for (const { permit } of this.#scheduled) permit?.release();
     this.#connected?.release(writeError ? 'cut' : end.kind);
+    this.#permits.release(writeError ? 'cut' : end.kind);
     this.#driver.release?.();
     if (!writeError && end.kind === 'over') this.args.related.ended(this.record);
     if (!writeError) this.#finished.resolve(end);

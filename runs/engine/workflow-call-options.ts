@@ -4,9 +4,11 @@ import {
   type Failure,
   failure,
   LIMITS,
+  type SkeinError,
   type SkillPackage,
   type Step,
 } from '../../contracts/index.ts';
+import { isLost } from '../history/run-record.ts';
 
 export type CallStep = Step & {
   readonly heartbeatTimeoutMs?: number;
@@ -46,3 +48,10 @@ export function ignoredCancellation(tool: SkillPackage): Failure {
     ? failure('EFFECT_UNKNOWN', { skill: tool.manifest.name, reason })
     : failure('RUN_CANCELLED', { reason });
 }
+
+/** Returns whether a cancelled call is repeated, which it is only if it was cut off, to learn whether it took effect. */
+export const isInDoubtAfterCancel = (
+  { step }: { readonly step: CallStep },
+  error: SkeinError | undefined,
+  effects: string | undefined,
+): boolean => error !== undefined && isLost(error) && effects === 'idempotent' && !isLong(step);

@@ -9,6 +9,7 @@ import {
   awaitsCode,
   type Budget,
   CODE_LABEL,
+  hostWaitIn,
   NO_USAGE,
   type RecordedEvent,
   type SkeinError,
@@ -61,6 +62,8 @@ export interface CallRecord {
   readonly hasFailed?: true;
   readonly facts?: StoredValue;
   readonly waitsFor?: Wait;
+  /** A `waiting` call has been held because its tool keeps failing, and has seen no sign of a recovery since. */
+  readonly isHeldAsFailing?: boolean;
   /** What the latest attempt had done when it was last held for approval. */
   readonly held?: { readonly tape: StoredValue; readonly logBytes: number } | undefined;
   /** What the latest attempt has recorded since it started or was held. */
@@ -345,8 +348,13 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return change(record, event, { state: 'waiting', waitsFor, held, isInDoubt: false });
     }
     case 'step.paused': {
-      const attempt = callIn(record, event)?.attempt || 1;
-      return change(record, event, { attempt, state: 'waiting', waitsFor: event.wait });
+      const before = callIn(record, event);
+      const { wait } = event;
+      const held = wait.kind === 'tool' && {
+        isHeldAsFailing: isHeldAsFailing(wait.reason, before),
+      };
+      const attempt = before?.attempt || 1;
+      return change(record, event, { attempt, state: 'waiting', waitsFor: wait, ...held });
     }
     case 'peer.event':
       return applyPeerEvent(record, event);
@@ -371,6 +379,15 @@ export function applyEvent(record: RunRecord, event: RunEvent, atMs: number): vo
       return applyLifecycleEvent(record, event, atMs);
   }
 }
+
+/** A call waits for these reasons whether or not its tool has recovered. */
+const BEFORE_BREAKER: readonly unknown[] = ['noReplica', 'checking', 'paused', 'retryAfter'];
+
+const isHeldAsFailing = (reason: string | undefined, before: CallRecord | undefined): boolean =>
+  reason === 'failing' ||
+  (before?.state === 'waiting' &&
+    before.isHeldAsFailing === true &&
+    BEFORE_BREAKER.includes(reason));
 
 function applyFailure(
   record: RunRecord,
@@ -641,6 +658,11 @@ function waitsOfCall({
   isDelayed,
   error,
 }: CallRecord): readonly Wait[] {
+  const hostWait = state === 'retrying' && isDelayed && hostWaitIn(error);
+  if (hostWait)
+    return [
+      { kind: 'tool', name: hostWait.host, reason: hostWait.reason, isHost: true, untilMs: null },
+    ];
   if (state === 'retrying' && retryAtMs !== undefined) {
     const outage = error && awaitsCode(error) ? 'TOOL_MISSING' : error?.code;
     return [{ kind: 'time', untilMs: retryAtMs, ...(isDelayed && { outage }) }];

@@ -6,6 +6,8 @@
 import {
   type Budget,
   failure,
+  hostWaitError,
+  hostWaitIn,
   type Json,
   type KeyValue,
   keepNewest,
@@ -14,6 +16,7 @@ import {
   success,
   thrownValueOf,
   type Usage,
+  type WaitReason,
   whyFailed,
 } from '../../contracts/index.ts';
 import { type JournalReader, loadValue, type StoredValue } from '../../store/index.ts';
@@ -21,7 +24,13 @@ import type { Wait } from '../engine/plan-waits.ts';
 import { applyNotes } from './call-report.ts';
 import { type LoadedRun, loadForReport } from './load-run.ts';
 import { CallInputs } from './recording.ts';
-import { missingActorCodeIn, type RunRecord, usageOfStep, waitsIn } from './run-record.ts';
+import {
+  type CallRecord,
+  missingActorCodeIn,
+  type RunRecord,
+  usageOfStep,
+  waitsIn,
+} from './run-record.ts';
 import type { RunSummary } from './run-summary.ts';
 import type { RunTable } from './run-table.ts';
 import { reportStep, type StepReport, versionOf } from './step-report.ts';
@@ -83,6 +92,18 @@ export interface ReportOptions {
   readonly tenant?: string;
 }
 
+/** Returns why a call waits now, if this node has it queued. */
+export type CurrentWaits = (
+  place: { readonly runId: RunId; readonly step: string; readonly call: number },
+  record: CallRecord,
+) => WaitReason | undefined;
+
+/** What a running node knows about open calls beyond their history. */
+interface LiveCalls {
+  readonly notes: KeyValue;
+  readonly waits: CurrentWaits;
+}
+
 /**
  * Builds the report of a run, given its run ID or correlation ID. Fails with RUN_NOT_FOUND or an
  * error of the journal.
@@ -92,7 +113,7 @@ export async function reportRun(
   journal: JournalReader,
   runs: RunTable,
   { withOutput = false, orContinuation, tenant }: ReportOptions = {},
-  notes?: KeyValue,
+  live?: LiveCalls,
 ): Promise<Result<RunReport>> {
   let found = await runs.find(id);
   if (orContinuation && found.ok && !found.value) found = await runs.newestInChain(id);
@@ -101,7 +122,7 @@ export async function reportRun(
   if (tenant !== undefined && found.value?.tenant !== tenant)
     return failure('RUN_NOT_FOUND', { runId: id });
   if (!found.value) return failure('RUN_NOT_FOUND', { runId: id });
-  const made = await reportOf(found.value, journal, runs, notes);
+  const made = await reportOf(found.value, journal, runs, live);
   if (!made.ok) return made;
   const { value: where, ...report } = made.value;
   if (report.workflow?.continuedAs) {
@@ -131,7 +152,7 @@ async function reportOf(
   run: RunSummary,
   journal: JournalReader,
   runs: RunTable,
-  notes: KeyValue | undefined,
+  live: LiveCalls | undefined,
 ): Promise<Result<CachedReport>> {
   const known = cache.get(runs) ?? new Map<string, CachedReport>();
   cache.set(runs, known);
@@ -146,7 +167,10 @@ async function reportOf(
   if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = loaded.value;
   const { record } = past;
-  if (notes && !record.outcome) await applyNotes(record, notes);
+  if (live && !record.outcome) {
+    await applyNotes(record, live.notes);
+    applyCurrentWaits(record, live.waits);
+  }
   const { attempts, usage: used, outcome } = record;
   const progress = record.workflow
     ? await reportWorkflow(loaded.value, record.workflow, journal)
@@ -178,6 +202,19 @@ async function reportOf(
   if (run.state === 'succeeded' && outcome?.ok && isSmall)
     keepNewest(known, key, report, CACHED_MAX);
   return success(report);
+}
+
+function applyCurrentWaits({ started: { runId }, steps }: RunRecord, waits: CurrentWaits): void {
+  for (const [step, { state, called }] of steps)
+    for (const [call, record] of state === 'running' ? called : []) {
+      const reason = waits({ runId, step, call }, record);
+      if (!reason) continue;
+      const { waitsFor, error, isDelayed } = record;
+      const hostWait = isDelayed && hostWaitIn(error);
+      if (hostWait) called.set(call, { ...record, error: hostWaitError({ ...hostWait, reason }) });
+      else if (waitsFor?.kind === 'tool')
+        called.set(call, { ...record, waitsFor: { ...waitsFor, reason } });
+    }
 }
 
 async function reportPlan(

@@ -5,7 +5,13 @@
  * every incarnation of the run.
  */
 import { hash } from 'node:crypto';
-import type { RecordedEvent, SkeinError, TraceContext } from '../../contracts/index.ts';
+import {
+  describeCallWait,
+  hostWaitIn,
+  type RecordedEvent,
+  type SkeinError,
+  type TraceContext,
+} from '../../contracts/index.ts';
 import { CALLER_TRACE, type SpanRecord } from '../../telemetry/index.ts';
 import type { Wait } from '../engine/plan-waits.ts';
 import type { RunEvent, RunStarted } from './events.ts';
@@ -126,7 +132,7 @@ class RunSpans {
           this.#wait(event, atMs, reasonOf(event.wait));
         break;
       case 'attempt.delayed':
-        this.#wait(event, atMs, `for an outage to end (${event.error.code})`);
+        this.#wait(event, atMs, reasonOfDelay(event.error));
         break;
       case 'attempt.reached':
         if (event.delivery) this.#endWait(event, atMs);
@@ -369,11 +375,16 @@ class RunSpans {
 const waitKey = (place: Place | undefined): string =>
   place ? `wait/${place.step}/${place.call}` : 'wait/run';
 
+function reasonOfDelay(error: SkeinError): string {
+  const wait = hostWaitIn(error);
+  return wait ? describeCallWait(wait.host, wait.reason) : `for an outage to end (${error.code})`;
+}
+
 const reasonOf = (wait: Wait): string => {
   if (wait.kind === 'signal') return `for the signal ${wait.name}`;
   if (wait.kind === 'approval') return `for approval ${wait.approval}`;
   if (wait.kind === 'peer') return `for peer ${wait.peer}: ${wait.reason}`;
-  if (wait.kind === 'tool') return `for a replica that serves ${wait.name}`;
+  if (wait.kind === 'tool') return describeCallWait(wait.name, wait.reason);
   if (wait.kind === 'child') return `for child run ${wait.run}`;
   return `until ${new Date(wait.untilMs).toISOString()}`;
 };

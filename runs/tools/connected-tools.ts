@@ -11,8 +11,9 @@ import {
   success,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
-import type { PeerMethod } from '../cluster/peer-calls.ts';
 import type { ToolDescription } from '../code/declarations.ts';
+import type { CallLimiter } from '../limits/call-limiter.ts';
+import type { Dependency } from '../limits/dependency.ts';
 import { Deliveries } from './deliveries.ts';
 import type {
   CallAcks,
@@ -20,17 +21,18 @@ import type {
   CallPoll,
   ReplicaOffer,
   ReplicaStatus,
-  ToolMethod,
+  ToolMethods,
 } from './peer-messages.ts';
 import { ReplicaDirectory } from './replica-directory.ts';
 import { type ReplicaGrant, ReplicaHub } from './replica-hub.ts';
 import { ReplicaSlots, servesTenant } from './replica-slots.ts';
 import { ServedNames } from './served-names.ts';
-import { ToolQueue, type ToolQueueParts } from './tool-queue.ts';
+import { type QueuedCall, ToolQueue, type ToolQueueParts } from './tool-queue.ts';
 
 export interface ConnectedToolsParts extends Pick<ToolQueueParts, 'wake'> {
   readonly system: Pick<ActorSystem, 'node' | 'clock' | 'timers' | 'log'>;
   readonly values: KeyValue;
+  readonly limiter: Pick<CallLimiter, 'declare' | 'holds'>;
   readonly others: () => readonly NodeId[];
   readonly callOther: CallNode;
   /** Returns whether the node cannot reach the rest of its cluster. */
@@ -70,7 +72,7 @@ export class ConnectedTools {
   constructor(parts: ConnectedToolsParts) {
     const { system, others, isCutOff, stopping, wake } = parts;
     const call: CallNode = (node, method, request, timeoutMs) =>
-      node === system.node
+      node === system.node && method !== 'dependencies'
         ? this.methods[method](request as never, undefined)
         : parts.callOther(node, method, request, timeoutMs);
     const directory = new ReplicaDirectory({
@@ -104,7 +106,7 @@ export class ConnectedTools {
   }
 
   /** The requests that this node serves for the owners of runs. */
-  readonly methods: Readonly<Record<ToolMethod, PeerMethod['serve']>> = {
+  readonly methods: Omit<ToolMethods, 'dependencies'> = {
     replicas: async (statuses: readonly ReplicaStatus[], from) =>
       success(from ? this.#directory.receive(from, statuses) : []),
     toolCall: async (poll: CallPoll) => {
@@ -153,6 +155,23 @@ export class ConnectedTools {
       );
   }
 
+  /** Lists the tools that a tenant's replicas serve or have served last. Fails as the store does. */
+  async toolsOf(owner: string): Promise<Result<readonly Dependency[]>> {
+    const loaded = await this.names.load(owner);
+    if (!loaded.ok) return loaded;
+    const served = this.list(owner).flatMap(({ tools }) => tools);
+    const names = new Set([...served, ...this.names.ownTools(owner)]);
+    return success([...names].map((name) => this.slots.declarationOf(owner, name)));
+  }
+
+  /** Returns a function that tells whether a call waits for a busy replica. It does not refer to the call's run. */
+  awaitsSlot({ runId, step }: Pick<QueuedCall, 'runId' | 'step'>): () => boolean {
+    return () => {
+      const queued = this.queue.find(runId, step);
+      return queued !== undefined && this.slots.whyNoSlot(queued) === 'busyReplicas';
+    };
+  }
+
   /** Describes the tools that a tenant's submitted code may call. */
   publicTools(tenant: string): readonly ToolDescription[] {
     const found = new Map<string, ToolDescription>();
@@ -178,8 +197,13 @@ export class ConnectedTools {
   }
 
   #onChange(added: readonly ReplicaOffer[]): void {
-    for (const { tenants } of added)
+    const { limiter } = this.#parts;
+    for (const { tenant, tenants, tools } of added) {
       void this.names.refresh(tenants).then(() => this.queue.advance());
+      if (!limiter.holds.isLoaded(tenant)) void limiter.holds.load(tenant);
+      for (const name of Object.keys(tools))
+        limiter.declare(this.slots.declarationOf(tenant, name));
+    }
     this.queue.advance();
     if (added.length > 0) this.#parts.onConnected();
   }

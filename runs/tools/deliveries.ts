@@ -12,6 +12,7 @@ import {
   type ToolRequest,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import type { PermitRecord } from '../limits/call-limiter.ts';
 import {
   type CallNews,
   type CallNode,
@@ -29,6 +30,8 @@ export interface ToolDelivery {
   readonly replica: string;
   /** What that replica has declared. */
   readonly effects?: NonNullable<ServedTool['effects']>;
+  /** Set if the call counts against a concurrency limit. */
+  readonly permit?: PermitRecord;
 }
 
 export interface DeliveriesParts {
@@ -56,6 +59,8 @@ export interface FollowOptions {
   readonly isDetached: () => boolean;
   /** Returns whether the run waits for its calls so that it can move, or its node can stop. */
   readonly isMoving: () => boolean;
+  /** Called once the replica has certainly read the call, unless it ends first. */
+  readonly onStart?: (() => void) | undefined;
   /** How often the call has been lost before. */
   readonly losses: number;
 }
@@ -90,7 +95,7 @@ export class Deliveries {
     const { id, replica, effects = 'once' } = delivery;
     const { wanted, cancellation, isDetached, isMoving, losses, heartbeatTimeoutMs, sink, long } =
       options;
-    let { request, timeoutMs } = options;
+    let { request, timeoutMs, onStart } = options;
     let isQueued = false;
     let cancelledMs = 0;
     const known: Pick<CallPoll, 'recorded' | 'progressTag'> = {};
@@ -110,10 +115,15 @@ export class Deliveries {
           ...known,
           ...(heartbeatTimeoutMs && { heartbeatTimeoutMs }),
           ...(request && { request }),
+          ...(onStart && { confirmsStart: true }),
         },
         options,
       );
       request = undefined;
+      if (status?.hasStarted) {
+        onStart?.();
+        onStart = undefined;
+      }
       const error = status && (await passOn(status, sink, known));
       if (error) return { state: 'refused', error };
       if (status?.state === 'done') return status;

@@ -1,4 +1,5 @@
 /** What the owner of a run and the node that holds a replica's connection tell each other. */
+
 import Type, { type Static } from 'typebox';
 import {
   checker,
@@ -9,6 +10,7 @@ import {
   type ToolProgress,
   type ToolReply,
 } from '../../contracts/index.ts';
+import type { PeerMethod } from '../cluster/peer-calls.ts';
 import { ItemBatchSchema, ResultSchema, ToolsSchema } from './replica-messages.ts';
 
 const text = Type.String({ maxLength: 400 });
@@ -58,6 +60,8 @@ const PollSchema = Type.Object({
   isCancelled: Type.Boolean(),
   /** Withdraws the call if it is still queued. */
   withdraws: Type.Boolean(),
+  /** Asks for an answer as soon as the replica has certainly read the call. */
+  confirmsStart: Type.Optional(Type.Boolean()),
 });
 export type CallPoll = Static<typeof PollSchema>;
 
@@ -80,12 +84,15 @@ export type CallState =
 
 /** What the tool has reported and its run does not have yet. A call does not end before its last item is recorded. */
 export interface CallNews {
+  /** The answer to `confirmsStart`. */
+  readonly hasStarted?: true;
   readonly batch?: ItemBatch;
   readonly progress?: { readonly tag: string; readonly value: ToolProgress };
 }
 export type CallStatus = CallState & CallNews;
 
 const news = {
+  hasStarted: Type.Optional(Type.Literal(true)),
   batch: Type.Optional(ItemBatchSchema),
   progress: Type.Optional(
     Type.Object({ tag: text, value: Type.Object({ progress: Type.Unknown(), emitted: count }) }),
@@ -105,8 +112,12 @@ export const TOOL_REQUESTS = {
   replicas: checker(Type.Array(StatusSchema)),
   toolCall: checker(PollSchema),
   toolAcks: checker(AcksSchema),
+  dependencies: checker(Type.Object({ owner: text })),
 };
 export type ToolMethod = keyof typeof TOOL_REQUESTS;
+
+/** The functions with which a node serves these requests. */
+export type ToolMethods = Readonly<Record<ToolMethod, PeerMethod['serve']>>;
 
 /** Calls a method on a node, which may be this one. Fails as `PeerCalls.call` does. */
 export type CallNode = (

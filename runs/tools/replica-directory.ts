@@ -2,7 +2,7 @@
  * Knows through which node each replica of the cluster is connected. A node announces its replicas when
  * they change, and once a second. A cluster without replicas exchanges nothing.
  */
-import { type NodeId, type TimerHandle, within } from '../../contracts/index.ts';
+import { limitsIn, type NodeId, type TimerHandle, within } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { CallNode, ReplicaOffer, ReplicaStatus } from './peer-messages.ts';
 
@@ -30,6 +30,12 @@ interface Announcement {
 const TICK_MS = 1_000;
 const EXPIRY_TICKS = 8;
 const ANNOUNCE_MS = 3_000;
+
+/** A node of a release without limits refuses them. Its calls of those tools then wait until it is upgraded. */
+const withoutLimitedTools = (offer: ReplicaOffer): ReplicaOffer => ({
+  ...offer,
+  tools: Object.fromEntries(Object.entries(offer.tools).filter(([, tool]) => !limitsIn(tool))),
+});
 
 export class ReplicaDirectory {
   readonly #parts: DirectoryParts;
@@ -109,12 +115,16 @@ export class ReplicaDirectory {
   }
 
   async #send(node: NodeId, withOffers: readonly unknown[]): Promise<readonly unknown[]> {
-    const statuses = this.#parts
-      .own()
-      .map(({ offer, ...status }) =>
-        withOffers.includes(status.id) ? { ...status, offer } : status,
+    const { own, call } = this.#parts;
+    const send = (shown: (offer: ReplicaOffer) => ReplicaOffer) => {
+      const statuses = own().map(({ offer, ...status }) =>
+        offer && withOffers.includes(status.id) ? { ...status, offer: shown(offer) } : status,
       );
-    const reply = await this.#parts.call(node, 'replicas', statuses, ANNOUNCE_MS);
+      return call(node, 'replicas', statuses, ANNOUNCE_MS);
+    };
+    const first = await send((offer) => offer);
+    const isRefused = !first.ok && first.error.code === 'ARGUMENT_INVALID' && withOffers.length > 0;
+    const reply = isRefused ? await send(withoutLimitedTools) : first;
     return reply.ok && Array.isArray(reply.value) ? reply.value : [];
   }
 

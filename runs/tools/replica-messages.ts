@@ -8,6 +8,7 @@ import {
   ERROR_TABLE,
   type FromReplica,
   failure,
+  flawOfLimits,
   jsonArgumentError,
   parseJson,
   parseLeniently,
@@ -26,11 +27,17 @@ const id = Type.String({ minLength: 1, maxLength: 64 });
 const phrase = Type.String({ maxLength: 4_000 });
 const name = Type.String({ pattern: '^[^\\p{C}]{1,200}$' });
 
+/** `flawOfLimits` checks the values. */
+const limitFields = { limit: Type.Number(), key: Type.Optional(Type.String()) };
+const per = Type.Union([Type.Number(), Type.String()]);
+
 export const ToolsSchema = Type.Record(
   Type.String({ pattern: TOOL_NAME.source }),
   Type.Object(
     {
       effects: Type.Optional(Type.Enum(['none', 'read', 'idempotent', 'once'])),
+      concurrency: Type.Optional(Type.Object(limitFields, closed)),
+      rateLimit: Type.Optional(Type.Object({ ...limitFields, per }, closed)),
       public: Type.Optional(
         Type.Object(
           { description: Type.String(), input: Type.Unknown(), output: Type.Unknown() },
@@ -118,9 +125,15 @@ export function readHello(text: string): Result<ReplicaHello> {
   const parsed = storableJson(text, 'hello');
   if (!parsed.ok) return parsed;
   const checked = checkHello(parsed.value);
-  return checked.ok
-    ? success(checked.value)
-    : failure('ARGUMENT_INVALID', { argument: 'hello', ...checked.mismatch });
+  if (!checked.ok) return failure('ARGUMENT_INVALID', { argument: 'hello', ...checked.mismatch });
+  for (const [tool, declared] of Object.entries(checked.value.tools)) {
+    const flaw = flawOfLimits(declared);
+    if (!flaw) continue;
+    const { field, found, expected } = flaw;
+    const pointer = `/tools/${tool}/${field}`;
+    return failure('ARGUMENT_INVALID', { argument: 'hello', pointer, found, expected });
+  }
+  return success(checked.value);
 }
 
 /**

@@ -37,6 +37,8 @@ interface HeldCall {
   timeout?: TimerHandle;
   heartbeats?: HeartbeatWatch;
   readonly output: RelayedOutput;
+  /** The replica has certainly read the call. */
+  hasStarted?: true;
   isCancelled?: true;
   isAcknowledged?: true;
   /** The monotonic time at which the call is dropped. */
@@ -126,7 +128,8 @@ export class ReplicaSession {
     if (this.#executing.has(call)) this.#limit(call, poll);
     if (isCancelled) this.#cancel(call);
     this.#changeOutput(call, () => call.output.confirm(poll.recorded ?? 0));
-    if (!call.ending && !call.output.newsFor(poll)) {
+    if (poll.confirmsStart && !call.hasStarted) void this.#confirmStart(call);
+    if (!call.ending && !call.output.newsFor(poll) && !(poll.confirmsStart && call.hasStarted)) {
       const { promise: ended, resolve } = Promise.withResolvers<void>();
       call.polls.add(resolve);
       await within(
@@ -138,7 +141,8 @@ export class ReplicaSession {
     }
     const news = call.output.newsFor(poll);
     if (call.ending && !news?.batch) return { ...call.ending, ...news };
-    return { state: this.#queued.has(call) ? 'queued' : 'running', ...news };
+    const started = call.hasStarted && { hasStarted: call.hasStarted };
+    return { state: this.#queued.has(call) ? 'queued' : 'running', ...news, ...started };
   }
 
   /** Drops calls that their runs no longer need. One that is still executing is cancelled first. */
@@ -316,6 +320,15 @@ export class ReplicaSession {
     if (this.#fenced.add(id).size > FENCED_MAX) this.#fenced.delete(oldest);
     if (!this.#isClosed) await this.#ping();
     return { state: this.#isClosed && !this.#hasLeft ? 'disconnected' : 'unsent' };
+  }
+
+  /** A replica reads its messages in order, so a pong proves that it has read the call. */
+  async #confirmStart(call: HeldCall): Promise<void> {
+    if (!this.#executing.has(call)) return;
+    await this.#ping();
+    if (this.#isClosed) return;
+    call.hasStarted = true;
+    for (const answer of call.polls) answer();
   }
 
   #ping(): Promise<void> {

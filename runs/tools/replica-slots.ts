@@ -2,7 +2,8 @@
  * Chooses the replica for a call. A node assigns a replica no more calls than its limit. Several nodes
  * together may, and the replica's session then queues the excess.
  */
-import type { ServedTool } from '../../contracts/index.ts';
+import { limitsIn, type ServedTool, type WaitReason } from '../../contracts/index.ts';
+import type { Dependency } from '../limits/dependency.ts';
 import { ALL_TENANTS, type ReplicaOffer } from './peer-messages.ts';
 import type { ListedReplica, ReplicaDirectory } from './replica-directory.ts';
 import type { ServedNames } from './served-names.ts';
@@ -62,6 +63,34 @@ export class ReplicaSlots {
     // The tool of another deployment may only share the name. A service may have taken it over.
     const isOwned = this.#names.ownersOf(tenant, tool).includes(application);
     return isOwned ? all.filter(({ offer }) => offer.deployment === undefined) : all;
+  }
+
+  /** Returns why a call that has no slot must wait. */
+  whyNoSlot(wanted: WantedTool): WaitReason {
+    return this.candidates(wanted).length > 0 ? 'busyReplicas' : 'noReplica';
+  }
+
+  /** Returns the tool as the limiter knows it, or undefined if no replica takes such calls. */
+  dependencyOf(wanted: WantedTool): Dependency | undefined {
+    const owners = new Set(this.candidates(wanted).map(({ offer }) => offer.tenant));
+    // If both a tenant and a shared service have the tool, a declared limit must not be missed.
+    const all = [...owners].sort().map((owner) => this.declarationOf(owner, wanted.tool));
+    return (
+      all.find(({ limits }) => limits) ?? all.find(({ owner }) => owner === wanted.tenant) ?? all[0]
+    );
+  }
+
+  /** Replicas differ during a deploy. The newest one that declares limits for the tool decides them. */
+  declarationOf(owner: string, name: string): Dependency {
+    let newest: ReplicaOffer | undefined;
+    for (const { offer } of this.#directory.all()) {
+      const declares =
+        offer?.tenant === owner &&
+        Object.hasOwn(offer.tools, name) &&
+        limitsIn(offer.tools[name] ?? {});
+      if (declares && offer.connectedAtMs >= (newest?.connectedAtMs ?? 0)) newest = offer;
+    }
+    return { owner, name, limits: limitsIn(newest?.tools[name] ?? {}), isRemote: true };
   }
 
   /** Returns whether a call needs a public tool, and the replicas have only a private one. */

@@ -3,6 +3,7 @@
  * such a name must wait, and not fail or reach a skill of the same name.
  */
 import {
+  DEFAULT_TENANT,
   type KeyValue,
   RequestCoalescer,
   type Result,
@@ -74,6 +75,13 @@ export class ServedNames {
   ownersOf(tenant: string, tool: string): readonly string[] {
     const all = this.#of(tenant).flatMap(({ current }) => current);
     return all.flatMap(({ name, tools }) => (tools.includes(tool) ? name : []));
+  }
+
+  /** Returns the current tools of the applications that serve a tenant. The default tenant owns the shared ones. */
+  ownTools(tenant: string): readonly string[] {
+    const scopes =
+      tenant === DEFAULT_TENANT ? this.#of(tenant) : [this.#cached.get(tenant) ?? NONE];
+    return scopes.flatMap(currentIn);
   }
 
   /** Returns the current and the retired names. */

@@ -47,6 +47,21 @@ export class ToolQueue {
     return this.#byRun.values().reduce((sum, { size }) => sum + size, 0);
   }
 
+  /** Returns a call that waits, or that has a slot reserved. */
+  find(runId: RunId, step: string): QueuedCall | undefined {
+    return this.#byRun.get(runId)?.get(step)?.call;
+  }
+
+  /** Returns how many of a tenant's calls wait for each tool. */
+  countsOf(tenant: string): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const waiters of this.#byTenant.get(tenant)?.values() ?? []) {
+      const [first] = waiters;
+      if (first) counts.set(first.call.tool, (counts.get(first.call.tool) ?? 0) + waiters.size);
+    }
+    return counts;
+  }
+
   /** Returns a slot, or queues the call. After `onReady`, the next request returns one, unless the call is denied. */
   request(call: QueuedCall, onReady: () => void): Slot | undefined {
     const known = this.#byRun.get(call.runId)?.get(call.step);

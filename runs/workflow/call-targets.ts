@@ -9,6 +9,7 @@ import {
 } from '../../actors/index.ts';
 import {
   type CodeInput,
+  DEFAULT_TENANT,
   decodeValue,
   encodedJsonOf,
   type Failure,
@@ -16,6 +17,7 @@ import {
   formatDeployment,
   type Json,
   LIMITS,
+  limitsIn,
   NO_USAGE,
   plainCopy,
   type Result,
@@ -27,6 +29,7 @@ import {
   withSortedKeys,
 } from '../../contracts/index.ts';
 import { isHeldHere } from '../../contracts/schemas.ts';
+import type { Tool } from '../../entry/workflow.ts';
 import { encodedBytesOf, timeoutMsOf } from '../../sandbox/index.ts';
 import type { Attempt } from '../engine/attempt.ts';
 import { taskOf, withNonce } from '../engine/call-identity.ts';
@@ -36,6 +39,7 @@ import type { RunContext } from '../engine/run-context.ts';
 import { isLong } from '../engine/workflow-call-options.ts';
 import { traceOfAttempt } from '../history/run-trace.ts';
 import type { CommandRoute } from '../history/workflow-record.ts';
+import type { Permit } from '../limits/call-limiter.ts';
 import { requestOfWorkflow } from '../requests/workflow-requests.ts';
 import { storable, withinLimit } from './call-results.ts';
 import { newTicket } from './callbacks.ts';
@@ -44,6 +48,7 @@ import { codeKeyOf, codeOf, isDeployedWith, skillKeyOf } from './definition.ts';
 import type { Command, CommandOptions } from './guest-output.ts';
 import { isHttpRequest } from './http-steps.ts';
 import { changeLabels } from './labels.ts';
+import { withPermit } from './permitted-tool.ts';
 import { fieldOf } from './request-order.ts';
 import { refuseEmbeddedTool, refuseUnoffered } from './uploaded-tools.ts';
 
@@ -289,7 +294,7 @@ export class CallTargets {
   }
 
   #tool(name: string, input: Json | undefined, step: string): Result<CallTarget> {
-    const { workflows, runId } = this.#run.args;
+    const { workflows, runId, tenant } = this.#run.args;
     const refused = refuseEmbeddedTool(this.#run.args, name);
     if (refused) return refused;
     const tool = workflows.tools.find(name, runId);
@@ -317,12 +322,21 @@ export class CallTargets {
       return success({ ...target, connected });
     }
     if (!tool) return failure('TOOL_MISSING', { tool: name });
-    const execute = async (call: LocalCall) =>
-      storable(name, await workflows.calls.tool(name, tool, input, call));
+    const owner = workflows.tools.isLent(name, runId) ? tenant : DEFAULT_TENANT;
+    const executeWith = async (permit: Permit | undefined, call: LocalCall) => {
+      const invoke = (given: Tool) => workflows.calls.tool(name, given, input, call);
+      const { timers } = this.#run.system;
+      return storable(
+        name,
+        await (permit ? withPermit(tool, permit, timers, invoke) : invoke(tool)),
+      );
+    };
     return success({
       ...target,
+      embedded: { owner, name, limits: limitsIn(tool) },
       perform: (attempt) =>
         this.#perform(attempt, ATTEMPT_MS, (call) => {
+          const execute = (local: LocalCall) => executeWith(attempt.permit, local);
           if (!isLong(attempt.step)) return this.#run.args.longTools.watch(call, execute);
           if (attempt.live.cancellation) call.abort.abort();
           return this.#run.args.longTools.follow(attempt, call, this.#run, execute);

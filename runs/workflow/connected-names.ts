@@ -3,6 +3,7 @@
 import { isToolName } from '../../actors/index.ts';
 import {
   type CodeInput,
+  DEFAULT_TENANT,
   DEPLOYMENT_LABEL,
   type Failure,
   failure,
@@ -31,7 +32,16 @@ export class ConnectedNames {
   load(): Promise<Result<void>> | undefined {
     const { workflows, tenant } = this.#run.args;
     const names = this.#allowed ? undefined : workflows.connected?.names;
-    return names?.isLoaded(tenant) ? undefined : names?.load(tenant);
+    const { holds } = workflows.limiter;
+    const loads = [
+      ...(!names || names.isLoaded(tenant) ? [] : [names.load(tenant)]),
+      // A call would otherwise have to record that it waits for these.
+      ...[tenant, DEFAULT_TENANT].flatMap((owner) =>
+        holds.isLoaded(owner) ? [] : holds.load(owner),
+      ),
+    ];
+    if (loads.length === 0) return undefined;
+    return Promise.all(loads).then((all) => all.find(({ ok }) => !ok) ?? success(undefined));
   }
 
   wanted(tool: string): WantedTool {

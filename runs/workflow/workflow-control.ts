@@ -55,7 +55,7 @@ function withoutBlockedSteps(
   const { record } = run.past;
   const isBlocked =
     record.paused?.spent?.code === 'TOOL_MISSING' ||
-    waitsIn(record).some(({ kind }) => kind === 'tool');
+    waitsIn(record).some((wait) => wait.kind === 'tool' && !wait.isHost);
   if (!record.workflow || !isBlocked) return undefined;
   const kept =
     [...record.steps.values()].findLastIndex(

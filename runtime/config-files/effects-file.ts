@@ -1,7 +1,14 @@
 /** Reads the external services that an operator configures for skills. See `EffectsFileSchema`. */
 import { dirname, resolve } from 'node:path';
 import type { TObject } from 'typebox';
-import { checker, failure, type Result, success } from '../../contracts/index.ts';
+import {
+  checker,
+  failure,
+  flawOfLimits,
+  type Mismatch,
+  type Result,
+  success,
+} from '../../contracts/index.ts';
 import { EffectsFileSchema } from '../../contracts/schemas.ts';
 import { readConfig } from '../../host/config-file.ts';
 import type { EffectSettings } from '../node-options.ts';
@@ -29,12 +36,39 @@ function check(value: unknown): ReturnType<typeof checkFile> {
   return checked;
 }
 
+const checkHosts = checker(EffectsFileSchema.properties.hosts);
+
+/** Returns what is wrong with the limits of hosts, with a pointer from the root of the effects. */
+export function flawOfHosts(hosts: EffectSettings['hosts'] = {}): Mismatch | undefined {
+  const checked = checkHosts(hosts);
+  if (!checked.ok) return { ...checked.mismatch, pointer: `/hosts${checked.mismatch.pointer}` };
+  for (const [host, limits] of Object.entries(hosts)) {
+    const flaw = flawOfLimits(limits);
+    if (flaw)
+      return {
+        pointer: `/hosts/${host}/${flaw.field}`,
+        found: flaw.found,
+        expected: flaw.expected,
+      };
+    // A URL leaves these out, so no request would match.
+    if (/:(80|443)$/.test(host))
+      return {
+        pointer: `/hosts/${host}`,
+        found: 'a default port',
+        expected: 'the host without it',
+      };
+  }
+  return undefined;
+}
+
 /** Fails like `readConfig`. */
 export async function readEffects(file: string): Promise<Result<EffectSettings>> {
   const effects = await readConfig(file, check);
   if (!effects.ok) return effects;
   const { secrets, ...rest } = effects.value;
   const { memory, llm = {} } = rest;
+  const flaw = flawOfHosts(rest.hosts);
+  if (flaw) return failure('CONFIG_INVALID', { file, ...flaw });
   if (memory && !Object.hasOwn(llm, memory.embeddings)) {
     const expected = `a model name under llm: ${Object.keys(llm).join(', ') || 'none is configured'}`;
     const mismatch = { pointer: '/memory/embeddings', found: memory.embeddings, expected };

@@ -24,7 +24,7 @@ export interface UploadRules {
 }
 
 /** The actor types that Skein registers only once it needs them. */
-const OWN_KINDS: readonly string[] = ['schedule', 'workflow-gate'];
+const OWN_KINDS: readonly string[] = ['schedule', 'workflow-gate', 'skein-call-permits'];
 
 /** Fails with HALTED, SIGNATURE_REFUSED, CAPABILITY_DENIED, DEPLOYMENT_REFUSED, or as `readUpload` does. */
 export async function admitUpload(

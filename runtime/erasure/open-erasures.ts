@@ -14,6 +14,7 @@ import {
   EVENTS_KIND,
   GATE_KIND,
   type NodeRuns,
+  PERMITS_KIND,
   periodsOf,
   type Retention,
   RunEraser,
@@ -171,7 +172,9 @@ function erasableData(node: Sources, eraser: RunEraser, search: Search): Erasabl
       }
       const actors = tenantActorsOf(node);
       await actors.purge(tenant);
-      const kinds = (await actors.skippedKinds()).filter((kind) => kind !== GATE_KIND);
+      const kinds = (await actors.skippedKinds()).filter(
+        (kind) => kind !== GATE_KIND && kind !== PERMITS_KIND,
+      );
       const left = kinds.map((kind) => remainder('actor-type', kind));
       const keepsCode =
         partitioned && !(await purges.ask('code', () => partitioned.stored.purgeCode()));

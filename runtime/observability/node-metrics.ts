@@ -254,6 +254,7 @@ export interface ObservedParts {
     | 'facts'
     | 'halts'
     | 'replicas'
+    | 'callLimits'
     | 'threads'
     | 'virtual'
     | 'gateway'
@@ -302,6 +303,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_queued_runs', parts.queuedRuns()],
     ...(missingTool.ok ? [['skein_runs_missing_tool', missingTool.value] as const] : []),
     ['skein_tool_calls_waiting', node.replicas.queue.size],
+    ['skein_limited_calls_waiting', node.callLimits.limiter.size],
     [
       'skein_replicas',
       node.replicas.list().filter((each) => each.node === node.system.node).length,

@@ -13,6 +13,7 @@ import {
   success,
 } from '../../contracts/index.ts';
 import {
+  type CurrentWaits,
   outcomeOf,
   type RunTable,
   readRequest,
@@ -38,6 +39,7 @@ export interface QueryParts extends Pick<ClusterAuditParts, 'nodeLog'> {
   readonly dataDir: string;
   readonly journal: Journal;
   readonly keyValue: KeyValue;
+  readonly currentWaits: CurrentWaits;
   readonly policy: ResourceLimits | undefined;
   readonly rules: NodePolicy;
   readonly tenants: Pick<TenantLimits, 'ceilingOf' | 'offersOf'>;
@@ -98,7 +100,8 @@ export async function answerFromJournal(
 async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>> {
   switch (query.kind) {
     case 'run': {
-      const found = await reportRun(query.run, parts.journal, parts.runs, query, parts.keyValue);
+      const live = { notes: parts.keyValue, waits: parts.currentWaits };
+      const found = await reportRun(query.run, parts.journal, parts.runs, query, live);
       if (!found.ok || found.value.run.state !== 'running') return found;
       const { run, waits } = found.value;
       const nats = parts.awaitsNats(run.runId) ? [{ kind: 'nats', untilMs: null } as const] : [];

@@ -6,7 +6,13 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ActorWaits, effectsActor, linesActor, type TransientEvent } from '../../actors/index.ts';
+import {
+  ActorWaits,
+  effectsActor,
+  type HostPermits,
+  linesActor,
+  type TransientEvent,
+} from '../../actors/index.ts';
 import {
   type Json,
   LIMITS,
@@ -55,6 +61,7 @@ export interface NodeEffectsParts {
   readonly hear: (run: RunId, event: TransientEvent) => void;
   /** Undefined until the node is ready. */
   readonly actors: () => NodeActors | undefined;
+  readonly hosts: () => HostPermits;
   /** Returns the members of the cluster. */
   readonly members: () => readonly { readonly node: NodeId }[];
 }
@@ -64,6 +71,7 @@ export interface OpenedEffects {
     readonly effects: ActorRef;
     readonly lines: ActorRef;
     readonly secretsFile?: string;
+    readonly limitedHosts?: readonly string[];
   };
   readonly tenants: TenantLimits;
   readonly secrets: SecretStore;
@@ -80,7 +88,7 @@ const SECRETS_POLL_MS = 2_000;
 /** Creates the services from the operator's configuration. */
 export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
   const { system, options, ports, features } = parts;
-  const { dataDir, effects: { secretsFile, notify = {} } = {} } = options;
+  const { dataDir, effects: { secretsFile, notify = {}, hosts } = {} } = options;
   const file = secretsFile === undefined ? {} : { secretsFile };
   const workspaces = new Workspaces({
     folder: workspaceFolder(dataDir, ports),
@@ -145,6 +153,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     mailboxOf: (address) => parts.actors()?.virtual.mailboxOf(address),
   });
   const effects = {
+    hosts: parts.hosts,
     workspaces,
     notify: notifier,
     models,
@@ -161,7 +170,7 @@ export function openNodeEffects(parts: NodeEffectsParts): OpenedEffects {
     secrets,
     workspaces,
     notify: notifier,
-    poolArgs: { effects: ref, lines, ...file },
+    poolArgs: { effects: ref, lines, ...file, ...(hosts && { limitedHosts: Object.keys(hosts) }) },
     prepare: async () => {
       const loaded = secrets.load();
       pollSecrets();

@@ -36,7 +36,7 @@ export interface NodeBase {
 export interface LaterParts
   extends Pick<
     NodeEffectsParts,
-    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear' | 'storage'
+    'config' | 'tenants' | 'features' | 'members' | 'actors' | 'runs' | 'hear' | 'hosts' | 'storage'
   > {
   readonly onApproval: (event: ApprovalEvent) => void;
   readonly onSandboxUnavailable: () => void;
@@ -77,6 +77,7 @@ export function startServices(base: NodeBase, later: LaterParts): NodeServices {
     actors: later.actors,
     runs: later.runs,
     hear: later.hear,
+    hosts: later.hosts,
     storage: later.storage,
   });
   const hashesKeysOf = (tenant: string): boolean => {

@@ -15,6 +15,7 @@ import {
   type RunTable,
   type WorkflowParts,
 } from '../../runs/index.ts';
+import type { NodeCallLimits } from './call-limits.ts';
 import type { NodeActors } from './durable-actors.ts';
 import type { NodeBase, NodeServices } from './node-services.ts';
 
@@ -24,7 +25,7 @@ export function openWorkflows(
   { pool, rules, halts, hostCapacity }: NodeServices,
   actors: () => NodeActors | undefined,
   stopping: AbortSignal,
-): Omit<WorkflowParts, 'deliveries'> {
+): Omit<WorkflowParts, 'deliveries' | 'limiter'> {
   const calls = new LocalCalls({
     system,
     policy: rules.poolArgs.policy,
@@ -59,6 +60,7 @@ interface EngineParts {
   readonly index: Pick<RunTable, 'find' | 'pausedForTool'>;
   readonly partitioned: PartitionedRuns | undefined;
   readonly stopping: AbortController;
+  readonly limits: Pick<NodeCallLimits, 'limiter'>;
 }
 
 /** `engine.runs` is read only once a replica has connected. */
@@ -70,6 +72,7 @@ export function openConnectedTools(
   return new ConnectedTools({
     system,
     values: opened.values,
+    limiter: engine.limits.limiter,
     stopping: engine.stopping.signal,
     others: () => partitioned?.others() ?? [],
     callOther: partitioned?.callNode ?? (async (peer) => failure('PEER_AWAY', { peer })),

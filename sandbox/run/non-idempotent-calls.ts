@@ -15,7 +15,11 @@ import type { HostCall } from './effect-log.ts';
 import type { RunRequest } from './run-request.ts';
 
 /** Returns whether code can be stopped at a host call, and later resume from its effect log. */
-export const canResume = ({ entry, skill, grants }: RunRequest): boolean =>
+export const canResume = ({
+  entry,
+  skill,
+  grants,
+}: Pick<RunRequest, 'entry' | 'skill' | 'grants'>): boolean =>
   (entry?.kind ?? 'skill') === 'skill' &&
   skill.manifest.sandbox !== false &&
   !grants.secret?.reveal;

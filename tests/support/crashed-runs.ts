@@ -3,6 +3,7 @@
  * External effects go to one service that honours idempotency keys and one that does not, which
  * exposes duplicates.
  */
+
 import assert from 'node:assert/strict';
 import { announce } from '../../actors/effects/at-most-once.ts';
 import type { Execution, Invocation } from '../../actors/index.ts';
@@ -29,6 +30,7 @@ import { outcomeOf } from '../../runs/history/load-run.ts';
 import { RunIndex } from '../../runs/history/run-index.ts';
 import type { SkillRegistry } from '../../skills/index.ts';
 import { Contents, memoryJournal } from '../../store/index.ts';
+import { idleLimiter } from './idle-limiter.ts';
 import { testSystem } from './systems.ts';
 import { runOn } from './virtual-run.ts';
 
@@ -276,7 +278,7 @@ export function startIncarnation(
     verifier: pool,
     approvals: pool,
     failureRules,
-    workflows: {},
+    workflows: { limiter: idleLimiter(system) },
   });
   const accounts = { wrongStepsOf: async () => ({ ok: true, value: [] }) as const };
   const control = new RunController({ ...parts, runs, accounts, durability: 'fsynced' });

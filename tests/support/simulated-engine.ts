@@ -11,9 +11,11 @@ import { MAIN_THREAD, NO_USAGE, RateWindows, success, valueIn } from '../../cont
 import { VM_SANDBOX } from '../../entry/test-kit/workflows/vm-sandbox.ts';
 import { ActorSystem, defineActor } from '../../kernel/index.ts';
 import {
+  CallLimiter,
   deliverFromActor,
   FlowControl,
   NodeRuns,
+  PermitCounters,
   RunController,
   RunGate,
   RunIndex,
@@ -160,10 +162,22 @@ export function simulatedEngine({
       search: (filter) => index.search(filter),
       index,
     });
+    const limiter = new CallLimiter({
+      system,
+      values,
+      report: new PermitCounters(() => valueIn(virtual)).report,
+      wake: async (runId) => {
+        runs.resume([runId]);
+        return ['waiting', 'running'].includes((await index.find(runId)).value.state);
+      },
+      announce: () => undefined,
+      stopping: new AbortController().signal,
+    });
     const workflows = {
+      limiter,
       flow,
       values,
-      connected: connect?.({ time, system, life, index, runs: () => runs }),
+      connected: connect?.({ time, system, life, index, limiter, runs: () => runs }),
       sandbox: { open },
       deliveries: () => control,
       tools: new ToolRegistry(new Map(toolSet)),
@@ -212,7 +226,7 @@ export function simulatedEngine({
       durability: 'memory',
       accounts: { wrongStepsOf: async () => success([]) },
     });
-    return { life, flow, contents, gate, runs, control, actors: durable };
+    return { life, flow, limiter, contents, gate, runs, control, actors: durable };
   }
 
   const engine = {

@@ -1,7 +1,7 @@
 /** Real replicas and the real engine on virtual time. A second node, `relay`, only holds connections. */
 import { executeTool } from '../../api/app/tools/execute-tool.ts';
 import { Replica } from '../../api/app/tools/replica.ts';
-import { toolSetOf } from '../../api/app/tools/serve-tools.ts';
+import { declarationOf, toolSetOf } from '../../api/app/tools/serve-tools.ts';
 import { runStandIn } from '../../api/app/tools/stand-in-loop.ts';
 import { SimulatedLife } from '../../chaos/environment/index.ts';
 import { failure, sleep, within } from '../../contracts/index.ts';
@@ -15,6 +15,8 @@ export const OWNER = NODE;
 export const RELAY = 'n-relay';
 const LATENCY_MS = 2;
 const GRANT = { key: 'key', tenant: 'default', tools: ['*'], tenants: ['default'] };
+/** The relay has no runs. */
+const IDLE_LIMITER = { declare: () => undefined, holds: { isLoaded: () => true } };
 const NEVER = new Promise(() => undefined);
 const copy = (value) => JSON.parse(JSON.stringify(value));
 const timersOf = (time, life) => ({
@@ -44,7 +46,7 @@ export function simulatedReplicas(options) {
   const values = memoryKeyValue({ wallMs: () => 0 });
   let replicas = 0;
 
-  function startNode(node, { time, life, index, runs }) {
+  function startNode(node, { time, life, index, runs, limiter = IDLE_LIMITER }) {
     const timers = timersOf(time, life);
     const ask = async (other, method, request) => {
       const target = nodes.get(other);
@@ -59,6 +61,7 @@ export function simulatedReplicas(options) {
     const tools = new ConnectedTools({
       system: { node, clock: time.clock, timers, log: recordingLog().log },
       values,
+      limiter,
       others: () => [...nodes.keys()].filter((each) => each !== node),
       callOther: async (other, method, request, timeoutMs) => {
         const reply = await within(
@@ -147,7 +150,7 @@ export function simulatedReplicas(options) {
       return { relay: (message) => second.act(() => loop.relay(message)), stop };
     };
     const declared = Object.fromEntries(
-      [...tools].map(([name, { effects }]) => [name, { effects }]),
+      [...tools].map(([name, tool]) => [name, declarationOf(name, tool)]),
     );
     const replica = new Replica({
       identity: {

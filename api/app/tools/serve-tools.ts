@@ -4,6 +4,7 @@ import type { Agent } from 'node:http';
 import { hostname } from 'node:os';
 import type { WebSocket as TunnelledSocket } from 'ws';
 import { checkTools, type ToolSet } from '../../../actors/workflow/tool-definitions.ts';
+import { limitsIn } from '../../../contracts/runs/call-limits.ts';
 import {
   type ServedTool,
   TOOL_PROTOCOL,
@@ -152,11 +153,12 @@ function identityOf({ name, deployment, tools, concurrency = DEFAULT_CONCURRENCY
   };
 }
 
-function declarationOf(name: string, tool: Tool): ServedTool {
-  const effects = tool.effects && { effects: tool.effects };
-  if (!tool.isPublic) return { ...effects };
+/** Returns what the `hello` of a replica says about a tool. */
+export function declarationOf(name: string, tool: Tool): ServedTool {
+  const terms = { ...(tool.effects && { effects: tool.effects }), ...limitsIn(tool) };
+  if (!tool.isPublic) return terms;
   const { description, input, output } = describeFunction(name, tool);
-  return { ...effects, public: { description, input, output } };
+  return { ...terms, public: { description, input, output } };
 }
 
 function execute(options: ServeOptions, request: ToolRequest, controls: CallControls) {

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { RunView, SkeinClient } from 'skein/client';
+import { describeCallWait } from '../../../contracts/runs/call-limits.ts';
 import { waitOfTimer } from '../timed-waits.ts';
 import { ConfirmButton, Problem, StaleNotice } from './components.tsx';
 import { Graph } from './graph.tsx';
@@ -54,7 +55,6 @@ const callbackOf = (signal: string | null): string | undefined =>
 
 /** Returns the words that precede the name of a wait. */
 function subjectOf(kind: string, name: string | null): string {
-  if (kind === 'tool') return 'a replica that serves ';
   return callbackOf(name) ? '' : `${kind} `;
 }
 
@@ -218,10 +218,16 @@ export function RunPage({
             )}
           </p>
         )}
-        {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, until }) => (
+        {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, reason, until }) => (
           <p class="waits">
-            Waiting for {kind === 'time' ? timer : subjectOf(kind, name)}
-            {kind === 'child' && name ? <RunLink id={name} /> : (callbackOf(name) ?? name)}
+            {kind === 'tool' || kind === 'host' ? (
+              `Waiting ${describeCallWait(name ?? '', reason)}`
+            ) : (
+              <>
+                Waiting for {kind === 'time' ? timer : subjectOf(kind, name)}
+                {kind === 'child' && name ? <RunLink id={name} /> : (callbackOf(name) ?? name)}
+              </>
+            )}
             {until && `, until ${new Date(until).toLocaleString()}`}
             {kind === 'approval' && (
               <>

@@ -164,6 +164,17 @@ export const RUN_ROUTES: readonly Route[] = [
     node: ({ replicas }, { body }) => success(replicas.list(body.tenant)),
     group: oneNode,
   }),
+  get('/v1/tenants/:name/tools', {
+    node: ({ callLimits }, { name }) => callLimits.control.list(name),
+    group: oneNode,
+  }),
+  ...(['pause', 'resume'] as const).map((action) =>
+    post(`/v1/tenants/:name/tools/${action}`, closed({ name: text(300), by: text(300) }), {
+      node: ({ callLimits }, { name: tenant, body }) =>
+        callLimits.control.setPaused(tenant, body.name, action === 'pause' ? body.by : undefined),
+      group: oneNode,
+    }),
+  ),
   post(RUN_STREAM_PATH, StreamPollSchema, {
     node: ({ gateway }, { body }) => gateway.readStream(body),
     group: anyNode,

@@ -27,6 +27,7 @@ import {
   UPDATE_TIMEOUT_MS_MAX,
 } from '../../../runs/index.ts';
 import { memoryKeyValue } from '../../../store/index.ts';
+import { memoryCounters } from './memory-counters.ts';
 import { type Engine, type Surroundings, startEngine } from './node-incarnation.ts';
 import type { SkippedTime } from './skipped-time.ts';
 
@@ -66,6 +67,7 @@ export class CrashingNode {
   readonly histories = new Map<RunId, RunEvent[]>();
   readonly #parts: CrashingNodeParts;
   readonly #values: KeyValue;
+  readonly #counters: ReturnType<typeof memoryCounters>;
   readonly #index: RunIndex;
   #current: Incarnation;
   #incarnations = 0;
@@ -75,6 +77,7 @@ export class CrashingNode {
   constructor(parts: CrashingNodeParts) {
     this.#parts = parts;
     this.#values = memoryKeyValue(parts.time.clock);
+    this.#counters = memoryCounters(parts.time.clock);
     this.#index = new RunIndex(parts.journal, parts.time.timers);
     this.#current = this.#boot();
   }
@@ -193,6 +196,7 @@ export class CrashingNode {
         askActor: whileAlive(life, surroundings.askActor),
       },
       values: this.#values,
+      counters: whileAlive(life, this.#counters),
       journal: { ...journal, append: whileAlive(life, this.#append) },
       ports: {
         clock: time.clock,

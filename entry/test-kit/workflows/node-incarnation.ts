@@ -19,7 +19,13 @@ import {
   success,
 } from '../../../contracts/index.ts';
 import { ActorSystem, defineActor } from '../../../kernel/index.ts';
-import { NodeRuns, RunController, type RunIndex } from '../../../runs/index.ts';
+import {
+  CallLimiter,
+  type CallLimiterParts,
+  NodeRuns,
+  RunController,
+  type RunIndex,
+} from '../../../runs/index.ts';
 import type { SkillRegistry } from '../../../skills/index.ts';
 import { Contents } from '../../../store/index.ts';
 import { ExplainedCalls } from './explained-calls.ts';
@@ -38,6 +44,7 @@ export interface IncarnationParts {
   readonly sandbox: WorkflowSandbox;
   readonly journal: Journal;
   readonly values: KeyValue;
+  readonly counters: CallLimiterParts['report'];
   readonly index: RunIndex;
   readonly ports: Ports;
   readonly log: Log;
@@ -73,7 +80,20 @@ export function startEngine(parts: IncarnationParts): Engine {
   const { surroundings, sandbox, journal, index, ports, log } = parts;
   const system = new ActorSystem({ node: 'n-test' as NodeId, thread: MAIN_THREAD, ports, log });
   const pool = system.spawn(poolActor, surroundings.invoke);
+  const limiter: CallLimiter = new CallLimiter({
+    system,
+    values: parts.values,
+    report: parts.counters,
+    wake: async (runId) => {
+      runs.resume([runId]);
+      const found = await index.find(runId);
+      return found.ok && (found.value?.state === 'waiting' || found.value?.state === 'running');
+    },
+    announce: () => undefined,
+    stopping: new AbortController().signal,
+  });
   const workflows = {
+    limiter,
     values: parts.values,
     sandbox,
     tools: new ToolRegistry(surroundings.tools),

@@ -54,6 +54,8 @@ const DIRECT_IMPORTS = new Set([
   'api/app/values.ts > contracts/values/encode-plain.ts',
   'api/app/values.ts > contracts/values/rich-values.ts',
   'actors/workflow/tool-definitions.ts > contracts/text/nearest.ts',
+  'actors/workflow/tool-definitions.ts > contracts/runs/call-limits.ts',
+  'api/app/tools/serve-tools.ts > contracts/runs/call-limits.ts',
   'api/app/tools/execute-tool.ts > actors/workflow/tool-input.ts',
   'api/app/tools/execute-tool.ts > contracts/values/rich-values.ts',
   'api/app/tools/execute-tool.ts > contracts/errors/thrown-values.ts',

@@ -6,6 +6,7 @@ import type { RunEvent } from '../../../runs/history/events.ts';
 import { RunIndex } from '../../../runs/history/run-index.ts';
 import type { SkillRegistry } from '../../../skills/index.ts';
 import { Contents, memoryJournal } from '../../../store/index.ts';
+import { idleLimiter } from '../../support/idle-limiter.ts';
 import { testSystem } from '../../support/systems.ts';
 import { runOn } from '../../support/virtual-run.ts';
 
@@ -42,7 +43,7 @@ function setUp(writesMax: number, hasSpaceAgainMs = Number.POSITIVE_INFINITY) {
     leave: () => undefined,
   };
   const runs = new NodeRuns({
-    workflows: {},
+    workflows: { limiter: idleLimiter(system) },
     system,
     registry,
     journal,

@@ -6,6 +6,7 @@ import { defineDurableActor, typed } from '../../../entry/actor.ts';
 import { MemoryStorage } from '../../../entry/test-kit/memory-storage.ts';
 import { testActor } from '../../../entry/testing.ts';
 import { GATE_KIND } from '../../../runs/flow/gate-actor.ts';
+import { PERMITS_KIND } from '../../../runs/limits/counter-actor.ts';
 import { compileActorTurn } from '../../../sandbox/index.ts';
 import cart from '../../fixtures/cart-actor.ts';
 import mirror from '../../fixtures/mirror-actor.ts';
@@ -15,7 +16,7 @@ import { MIRROR_CASES } from '../../support/mirror-cases.ts';
 
 it.each(MIRROR_CASES)('%s', async (_, check) => check((await testActor({ actor: mirror })).call));
 
-it.each(['schedule', GATE_KIND])(
+it.each(['schedule', GATE_KIND, PERMITS_KIND])(
   'refuses a durable message to the internal type %s',
   async (kind) => {
     const { call } = await testActor({ actor: notebook });

@@ -1,6 +1,6 @@
 /** Reports the events of a run as MCP progress notifications, if the client asked for them. */
 import type { ServerContext } from '@modelcontextprotocol/server';
-import type { Timers } from '../../../../contracts/index.ts';
+import { describeCallWait, type Timers } from '../../../../contracts/index.ts';
 import type { RunEvent, RunReport } from '../../../../runs/index.ts';
 
 /** Clients restart their timeout at each notification, so a silent run repeats its last one. */
@@ -79,7 +79,7 @@ function describeWait(wait: RunReport['waits'][number]): string {
     case 'time':
       return `Waiting until ${new Date(wait.untilMs).toISOString()}.`;
     case 'tool':
-      return `Waiting for a replica that serves ${wait.name}.`;
+      return `Waiting ${describeCallWait(wait.name, wait.reason)}.`;
     case 'peer':
       return `Waiting for the peer cluster ${wait.peer}.`;
     default:
