@@ -1,19 +1,18 @@
 /**
  * The backpressure of a client: decides when each request of one tenant is sent.
  *
- * A node is kept busy by a small window of requests, and more would only wait there, with their
- * deadlines running. A slow request leaves the window, because it may be waiting for a later one, but
- * it still counts as open. Requests that a node serves in turn share a lane, and lanes take turns.
+ * Only a window of requests is sent at a time. A slow request leaves the window, but still counts as
+ * open. Requests that a node serves in turn share a lane, and lanes take turns.
  */
 import { isNodeFailure, SkeinHttpError } from './http-error.ts';
 import { type Link, LinkedQueue } from './linked-queue.ts';
 import { OutageWatch } from './outage-watch.ts';
+import { RequestWindow } from './request-window.ts';
 import { RetryBudget } from './retry-budget.ts';
 
 export const CLIENT_LIMITS = {
-  /** The open requests of a tenant that are younger than `slowMs`. */
-  window: 128,
-  slowMs: 250,
+  /** The calls that a program makes at once beyond this number are a burst. */
+  burst: 128,
   /** The open requests of a tenant. A gateway accepts 1,000. */
   open: 960,
   /** A burst leaves the rest of `open` to other calls, on which its own may depend. */
@@ -79,11 +78,10 @@ export class RequestQueue {
   readonly #lanes = new Map<string, Lane>();
   readonly #burstTurns = new LinkedQueue<Lane>();
   readonly #otherTurns = new LinkedQueue<Lane>();
-  /** The requests in the window, oldest first, each with the time at which it becomes slow. */
-  readonly #window = new Map<Permit, number>();
+  readonly #window = new RequestWindow<Permit>();
   #open = 0;
   #waiting = 0;
-  /** The calls since the last dispatch. Those beyond one window are a burst. */
+  /** The calls since the last dispatch. */
   #arrivals = 0;
   #wasBurstLast = false;
   #isDispatchDue = false;
@@ -101,7 +99,7 @@ export class RequestQueue {
     if (this.#waiting >= CLIENT_LIMITS.waiting && !isAccepted)
       return Promise.reject(notSent(`${this.#waiting} calls are waiting in this client`));
     const lane = this.#laneOf(entry);
-    const isInBurst = ++this.#arrivals > CLIENT_LIMITS.window;
+    const isInBurst = ++this.#arrivals > CLIENT_LIMITS.burst;
     return new Promise((resolve, reject) => {
       const mayLeave = waitMs !== undefined || signal;
       const admit = mayLeave
@@ -162,35 +160,28 @@ export class RequestQueue {
 
   #dispatch(): void {
     const nowMs = performance.now();
-    for (const [permit, slowAtMs] of this.#window) {
-      if (slowAtMs > nowMs) break;
-      this.#window.delete(permit);
-    }
     let lane = this.#nextLane();
-    for (; lane && this.#window.size < CLIENT_LIMITS.window; lane = this.#nextLane()) {
-      if (!this.#hasShare()) break;
+    while (lane && this.#hasShare() && this.#window.waitMs(nowMs) === 0) {
       this.#admitFrom(lane, nowMs);
       this.#all.blocked.delete(this);
+      lane = this.#nextLane();
     }
-    const isWindowFull = this.#window.size >= CLIENT_LIMITS.window;
-    if (lane && !isWindowFull) this.#all.blocked.add(this);
+    const waitMs = lane ? this.#window.waitMs(nowMs) : 0;
+    if (lane && waitMs === 0) this.#all.blocked.add(this);
     else this.#all.blocked.delete(this);
-    if (lane && isWindowFull) this.#dispatchWhenSlow(nowMs);
+    if (waitMs > 0) this.#dispatchAfter(waitMs);
     else if (this.#timer !== undefined) {
       clearTimeout(this.#timer);
       this.#timer = undefined;
     }
+    if (this.#open === 0) this.#window.reset();
   }
 
-  #dispatchWhenSlow(nowMs: number): void {
-    const [slowAtMs = nowMs] = this.#window.values();
-    this.#timer ??= setTimeout(
-      () => {
-        this.#timer = undefined;
-        this.#dispatchSoon();
-      },
-      Math.ceil(slowAtMs - nowMs),
-    );
+  #dispatchAfter(waitMs: number): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      this.#dispatchSoon();
+    }, waitMs);
   }
 
   /** A tenant may open only as many requests as all tenants leave unused, so a newcomer finds capacity. */
@@ -213,17 +204,18 @@ export class RequestQueue {
     endTurn(lane);
     this.#count(lane, 1);
     this.#remove(lane, link);
-    const permit = this.#permitIn(lane);
-    if (!isHeld) this.#window.set(permit, nowMs + CLIENT_LIMITS.slowMs);
+    const permit = this.#permitIn(lane, nowMs);
+    if (!isHeld) this.#window.add(permit, nowMs);
     admit(permit);
   }
 
-  #permitIn(lane: Lane): Permit {
+  #permitIn(lane: Lane, sentMs: number): Permit {
     const permit: Permit = {
       lane,
       answered: () => {
         lane.outage.answered();
         this.#outage.answered();
+        this.#window.adapt(performance.now() - sentMs);
         this.retries.earn();
       },
       failed: (error) => {

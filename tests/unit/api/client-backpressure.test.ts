@@ -82,11 +82,17 @@ it('a burst of actor calls outlasts the default timeout, in the time that the ca
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it('a node that answers quickly gets one window of requests, whatever their kind', async () => {
-  const { node, skein, call } = nodeWith(() => sleep(50));
+it('a busy node gets a small window of requests, whatever their kind', async () => {
+  const { node, skein, call } = nodeWith(serial(2));
   const calls = [...times(300, call), ...times(300, () => skein.run({ skill: 'hello' }))];
-  expect((await outcomes(calls)).counts).toEqual({ ok: 600 });
-  expect(node.mostOpen).toBe(CLIENT_LIMITS.window);
+  expect(await outcomes(calls)).toEqual({ counts: { ok: 600 }, tookMs: 1_200 });
+  expect(node.mostOpen).toBeLessThanOrEqual(65);
+});
+
+it('a distant node gets more requests at once, while its latency does not grow', async () => {
+  const { node, call } = nodeWith(() => sleep(100));
+  expect((await outcomes(times(2_000, call))).counts).toEqual({ ok: 2_000 });
+  expect(node.mostOpen).toBe(CLIENT_LIMITS.openInBurst);
 });
 
 it('the calls to a slow actor are sent in order, all succeed, and delay no other actor', async () => {
