@@ -97,6 +97,7 @@ async function heal(world: World): Promise<void> {
       await fleet.takeDown(at, 'close', 100, { ...deployment, hasInvoice: true });
   await fleet.recovered;
   history.healedAtMs = time.clock.wallMs();
+  await OPERATIONS['resume tool'].apply(world, {});
   await OPERATIONS['resume all'].apply(world, {});
   const node = await fleet.anyNode();
   while (history.scenario.scheduledRunMs && !(await node.schedules.pause(SCHEDULE)).ok)

@@ -182,7 +182,7 @@ export class Fleet {
       warmHosts: 0,
       sandbox: { level: 'process' },
       keep,
-      tools: services.toolsOf(deployment, life),
+      tools: services.toolsOf(deployment, life, history.scenario.limitsShip),
       ...(this.#network && { cluster: { name: CLUSTER }, virtual: VIRTUAL }),
       ...(scheduledRunMs && { schedules: schedulesOf(scheduledRunMs) }),
     };

@@ -28,6 +28,7 @@ export function generateScenario(seed: number): Scenario {
       draws.chance(0.1) && { scheduledRunMs: draws.pick([5_000, 130_000, 190_000]) }),
     operations: [operation('start'), ...draws.list(8, 24, () => operation(draws.pick(kinds)))],
   };
+  if (hasActors && draws.chance(0.5)) scenario.limitsShip = true;
   if (scenario.scheduledRunMs) {
     const period = { kind: 'wait', ms: SCHEDULE_PERIOD_MS };
     scenario.operations = [period, ...scenario.operations, period, period];

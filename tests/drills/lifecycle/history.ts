@@ -69,6 +69,8 @@ export class History {
   readonly calls: Call[] = [];
   readonly requests: Request[] = [];
   readonly downtimes: Downtime[] = [];
+  /** From each acknowledged pause of `ship` until the first request to resume it. */
+  readonly toolPauses: Period[] = [];
   /** The latest report of each run, including the runs that retention has deleted since. */
   readonly reports = new Map<string, Report>();
   /** The report of each failure, including those that were retried. */

@@ -16,6 +16,8 @@ export interface OperationType<Args = object> {
 }
 
 const by = 'operator';
+/** The node that takes a pause of a tool may crash before it answers. */
+const PAUSE_MS = 30_000;
 const define = <Args>(type: OperationType<Args>) => type;
 const aJob = (draws: Draws) => ({ job: draws.recentJob() });
 const someJobs = (draws: Draws) => ({ jobs: draws.list(1, 4, () => draws.recentJob()) });
@@ -186,6 +188,33 @@ export const OPERATIONS = {
     draw: () => ({}),
     apply: ({ services }) => {
       services.isDown = true;
+    },
+  }),
+  'pause tool': define({
+    weight: 1,
+    draw: () => ({}),
+    apply: async ({ fleet, history, time, sleep }) => {
+      if (!history.scenario.limitsShip) return;
+      const { control } = (await fleet.anyNode()).callLimits;
+      const paused = await Promise.race([
+        control.setPaused('default', 'ship', by),
+        sleep(PAUSE_MS),
+      ]);
+      if (paused?.ok) history.toolPauses.push({ fromMs: time.clock.wallMs(), untilMs: Infinity });
+    },
+  }),
+  'resume tool': define({
+    weight: 1,
+    draw: () => ({}),
+    apply: async ({ fleet, history, time, sleep }) => {
+      for (const pause of history.toolPauses)
+        pause.untilMs = Math.min(pause.untilMs, time.clock.wallMs());
+      while (history.scenario.limitsShip) {
+        const { control } = (await fleet.anyNode()).callLimits;
+        const resuming = control.setPaused('default', 'ship', undefined);
+        if ((await Promise.race([resuming, sleep(PAUSE_MS)]))?.ok) return;
+        await sleep(1_000);
+      }
     },
   }),
   'recover and retry': define({

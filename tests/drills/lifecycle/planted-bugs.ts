@@ -77,9 +77,15 @@ const omitsNonces: StartNode = (options, ports) =>
     openStores: async (...args) =>
       success({ ...valueIn(await ports.openStores(...args)), activeFormat: () => 5 }),
   });
+const dropsLimit = (limit: string): StartNode =>
+  withOptions(({ tools }) => ({
+    tools: { ...tools, ship: { ...tools.ship, [limit]: undefined } },
+  }));
 const acknowledge = async () => success(undefined);
 
 const CHARGE: Step = { kind: 'call', tool: 'charge', ms: 2_000 };
+const SHIP: Step = { kind: 'call', tool: 'ship', ms: 300 };
+const LIMITED = { limitsShip: true };
 const AWAIT: Step = { kind: 'signal' };
 const WAIT = { kind: 'wait', ms: 1_000 };
 const SIGNAL = { kind: 'signal', jobs: ['j1'], signal: 's1' };
@@ -109,6 +115,13 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     starting('plain', 1, CHARGE),
     { kind: 'repeat starts' },
   ]),
+  toolConcurrencyHolds: bug(dropsLimit('concurrency'), [starting('plain', 2, SHIP)], LIMITED),
+  toolRateHolds: bug(dropsLimit('rateLimit'), [starting('plain', 3, SHIP)], LIMITED),
+  pausedToolsGetNoCalls: bug(
+    withNode(() => ({ callLimits: { control: { setPaused: acknowledge } } })),
+    [{ kind: 'pause tool' }, WAIT, WAIT, starting('plain', 1, SHIP), WAIT],
+    LIMITED,
+  ),
   noStepIsSkipped: bug(keepsFirstResult, [starting('plain', 2, CHARGE)]),
   failuresHaveCauses: bug(
     withNode((node) => ({ close: () => node.close({ graceMs: 0 }) })),

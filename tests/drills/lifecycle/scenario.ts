@@ -62,11 +62,15 @@ export interface Scenario {
   members: number;
   /** Whether the first deployment has the tool `invoice`. */
   hasInvoice: boolean;
+  /** Whether the tool `ship` has `SHIP_LIMITS`, and an operator may pause it. */
+  limitsShip?: boolean;
   keep: { succeededMs: number; failedMs: number };
   /** If set, a schedule starts runs that take this long. */
   scheduledRunMs?: number;
   operations: Operation[];
 }
+
+export const SHIP_LIMITS = { concurrency: { limit: 1 }, rateLimit: { limit: 2, per: 4_000 } };
 
 export const SCHEDULE_PERIOD_MS = 120_000;
 

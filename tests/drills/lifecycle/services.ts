@@ -3,7 +3,7 @@ import type { SimulatedLife, SimulatedTime } from '../../../chaos/environment/in
 import { sleep } from '../../../contracts/index.ts';
 import type { ToolContext, Tools } from '../../../entry/workflow.ts';
 import type { Call } from './history.ts';
-import type { Deployment } from './scenario.ts';
+import { type Deployment, SHIP_LIMITS } from './scenario.ts';
 
 type Input = Pick<Call, 'path' | 'signal' | 'startedAtMs'> & { readonly ms?: number };
 
@@ -23,7 +23,7 @@ export class Services {
     this.#onCall = onCall;
   }
 
-  toolsOf({ hasInvoice }: Deployment, life: SimulatedLife): Tools {
+  toolsOf({ hasInvoice }: Deployment, life: SimulatedLife, limitsShip = false): Tools {
     const run = (tool: string) => (input: Input, ctx: ToolContext) =>
       new Promise((resolve, reject) => {
         life.act(() => {
@@ -35,7 +35,7 @@ export class Services {
       });
     return {
       record: { effects: 'idempotent', run: run('record') },
-      ship: { effects: 'idempotent', run: run('ship') },
+      ship: { effects: 'idempotent', run: run('ship'), ...(limitsShip && SHIP_LIMITS) },
       charge: run('charge'),
       ...(hasInvoice && { invoice: run('invoice') }),
     };

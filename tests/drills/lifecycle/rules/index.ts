@@ -9,6 +9,7 @@ import * as outcomes from './outcomes.ts';
 import * as reusedIds from './reused-ids.ts';
 import * as schedules from './schedules.ts';
 import * as signals from './signals.ts';
+import * as toolLimits from './tool-limits.ts';
 
 export interface Violation {
   readonly rule: string;
@@ -20,6 +21,7 @@ export const RULES: Record<string, (history: History) => Generator<string>> = {
   ...outcomes,
   ...operators,
   ...flowControl,
+  ...toolLimits,
   ...signals,
   ...messages,
   ...reusedIds,
