@@ -57,6 +57,11 @@ export class CallPermits {
     return start ? both(permit, this.#limiter.take(start.request)) : permit;
   }
 
+  /** Takes back a call that has not reached its replica, so that it still counts as the first of its tool. */
+  reopen({ wanted: tool }: LiveCall): void {
+    if (this.#starts.get(tool) === null) this.#starts.delete(tool);
+  }
+
   /** Counts a call that an earlier incarnation has sent. */
   occupy(call: LiveCall, record: PermitRecord): Permit {
     const dependency = { owner: record.owner, name: call.wanted, isRemote: true };

@@ -188,6 +188,7 @@ export class ConnectedCalls {
       this.#open.get(delivery)?.permit?.release();
       this.#open.delete(delivery);
       if (answer === 'detached') return run.rest();
+      if (answer === 'unsent') this.#permits.reopen(call);
       if (answer === 'unsent') this.dispatch(call);
       else run.onAttemptDone(call, answer);
       void run.durable().then((error) => {

@@ -3,7 +3,6 @@
  * such a name must wait, and not fail or reach a skill of the same name.
  */
 import {
-  DEFAULT_TENANT,
   type KeyValue,
   RequestCoalescer,
   type Result,
@@ -17,6 +16,8 @@ type Application = {
   /** Null for a service that only serves tools. It may have the name of a deployment too. */
   readonly deployment: string | null;
   readonly tools: readonly string[];
+  /** The tenant of its API key. Earlier releases did not store it. */
+  readonly owner?: string;
 };
 
 type Names = {
@@ -47,8 +48,19 @@ export class ServedNames {
   }
 
   /** Fails as the store does. */
-  async register({ name, deployment, tools, tenants }: ReplicaOffer): Promise<Result<void>> {
-    const application = { name, deployment: deployment ?? null, tools: Object.keys(tools) };
+  async register({
+    name,
+    deployment,
+    tools,
+    tenant,
+    tenants,
+  }: ReplicaOffer): Promise<Result<void>> {
+    const application = {
+      name,
+      deployment: deployment ?? null,
+      tools: Object.keys(tools),
+      owner: tenant,
+    };
     for (const scope of tenants) {
       const stored = await this.#store(scope, application);
       if (!stored.ok) return stored;
@@ -77,11 +89,10 @@ export class ServedNames {
     return all.flatMap(({ name, tools }) => (tools.includes(tool) ? name : []));
   }
 
-  /** Returns the current tools of the applications that serve a tenant. The default tenant owns the shared ones. */
+  /** Returns the current tools of a tenant's own applications, without those that another tenant serves to it. */
   ownTools(tenant: string): readonly string[] {
-    const scopes =
-      tenant === DEFAULT_TENANT ? this.#of(tenant) : [this.#cached.get(tenant) ?? NONE];
-    return scopes.flatMap(currentIn);
+    const all = this.#of(tenant).flatMap(({ current }) => current);
+    return all.flatMap(({ owner, tools }) => (owner === tenant ? tools : []));
   }
 
   /** Returns the current and the retired names. */
@@ -108,7 +119,7 @@ export class ServedNames {
 
   async #store(
     scope: string,
-    { name, deployment, tools: own }: Application,
+    { name, deployment, tools: own, owner }: Required<Application>,
   ): Promise<Result<unknown>> {
     for (;;) {
       const entry = await this.#values.get(SPACE, scope);
@@ -120,9 +131,10 @@ export class ServedNames {
       const isSame = previous?.deployment === deployment;
       // The processes of one version may serve different tools.
       const tools = [...new Set(isSame && deployment ? [...previous.tools, ...own] : own)].sort();
-      if (isSame && previous.tools.join() === tools.join()) return entry;
+      if (isSame && previous.owner === owner && previous.tools.join() === tools.join())
+        return entry;
       const others = before.current.filter((each) => each !== previous);
-      const current = [{ name, deployment, tools }, ...others].slice(0, APPLICATIONS_MAX);
+      const current = [{ name, deployment, tools, owner }, ...others].slice(0, APPLICATIONS_MAX);
       const known = new Set([...currentIn(before), ...before.retired]);
       const retired = [...known.difference(new Set(currentIn({ current })))].slice(0, RETIRED_MAX);
       const expectedRevision = entry.value?.revision ?? 0;

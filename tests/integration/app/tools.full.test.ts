@@ -146,6 +146,30 @@ withNats.describe('connected tools', { timeout: 120_000 }, () => {
     expect(await submit('hidden')).toMatchObject({ code: 'ARGUMENT_INVALID' });
   });
 
+  it('keep their own limits and their pause for the runs of both nodes, while one restarts', async () => {
+    const starts = [];
+    const run = () => void starts.push(performance.now());
+    await serve({ mail: { run, effects: 'idempotent', rateLimit: { limit: 3, per: '1s' } } });
+    valueIn(await cluster.a.callLimits.control.setPaused('default', 'mail', 'ada'));
+    const runs = [];
+    for (const name of 'ab'.repeat(9))
+      runs.push(await startWorkflow(cluster[name], relay, { input: { tool: 'mail' } }));
+    const stateAtB = async () =>
+      valueIn(await cluster.b.callLimits.control.list('default')).find(
+        ({ name }) => name === 'mail',
+      );
+    await until('all calls wait', async () => (await stateAtB()).waiting === runs.length);
+    expect([starts, (await stateAtB()).state]).toEqual([[], 'paused']);
+    valueIn(await cluster.b.callLimits.control.setPaused('default', 'mail', undefined));
+    await until('some calls have started', () => starts.length > 3);
+    await cluster.nodes.stop('a');
+    await startA();
+    for (const { runId } of runs) expect(valueIn(await cluster.b.runs.follow(runId)).ok).toBe(true);
+    const gapsMs = starts.slice(3).map((atMs, at) => atMs - starts[at]);
+    expect(starts).toHaveLength(runs.length);
+    expect(Math.min(...gapsMs)).toBeGreaterThanOrEqual(1_000);
+  });
+
   it('may be deployed after the workflow that calls them', async () => {
     const app = await serve({}, { workflows: files.folder, name: 'early' });
     const run = await app.start('relay', { tool: 'late' });

@@ -297,6 +297,14 @@ describe('a connected tool with limits', () => {
     expect(calls.map(({ tenant }) => tenant)).toEqual(['a', 'b']);
   });
 
+  it('is listed for the tenant that serves it, and not for those that it serves', async () => {
+    const { engine, time, tools, serve } = await setUp('embedded');
+    (await serve({ grant: { tenant: 'default', tenants: ['default', 'a'] } })).kill();
+    await time.advance(50);
+    expect(await engine.must(tools().toolsOf('default'))).toMatchObject([{ name: 'work' }]);
+    expect(await engine.must(tools().toolsOf('a'))).toEqual([]);
+  });
+
   it('applies the limits of a new deploy to the calls that wait', async () => {
     const { time, calls, connect, work, start } = await setUp('connected', {
       rateLimit: { limit: 1, per: '1d' },
