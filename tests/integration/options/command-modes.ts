@@ -38,6 +38,7 @@ export DONE
 examples list
 examples copy
 workflows ls
+workflows tools
 workflows deployments
 ! workflows deployments main --unpin
 ! workflows deployments main --ramp 000000000000 --share 5%
