@@ -194,7 +194,7 @@ export class RunningNode implements SkeinNode {
     return this.#closeGuard.guardFeature(this.#parts.features.load('accounts'), ['wrongStepsOf']);
   }
 
-  get callLimits(): SkeinNode['callLimits'] {
+  get callLimits(): NonNullable<SkeinNode['callLimits']> {
     return this.#parts.limits;
   }
 

@@ -200,8 +200,8 @@ export interface SkeinNode {
   readonly alerts: AlertsApi;
   /** The ledger in which the node pays other nodes, and its disputes with them. */
   readonly accounts: AccountsApi;
-  /** @internal The limits and pauses of tools and hosts. */
-  readonly callLimits: {
+  /** @internal The limits and pauses of tools and hosts. Skein always sets it. */
+  readonly callLimits?: {
     readonly limiter: Pick<CallLimiter, 'size'>;
     readonly control: Pick<DependencyControl, 'list' | 'setPaused'>;
   };

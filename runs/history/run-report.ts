@@ -98,12 +98,6 @@ export type CurrentWaits = (
   record: CallRecord,
 ) => WaitReason | undefined;
 
-/** What a running node knows about open calls beyond their history. */
-interface LiveCalls {
-  readonly notes: KeyValue;
-  readonly waits: CurrentWaits;
-}
-
 /**
  * Builds the report of a run, given its run ID or correlation ID. Fails with RUN_NOT_FOUND or an
  * error of the journal.
@@ -113,7 +107,8 @@ export async function reportRun(
   journal: JournalReader,
   runs: RunTable,
   { withOutput = false, orContinuation, tenant }: ReportOptions = {},
-  live?: LiveCalls,
+  notes?: KeyValue,
+  waits?: CurrentWaits,
 ): Promise<Result<RunReport>> {
   let found = await runs.find(id);
   if (orContinuation && found.ok && !found.value) found = await runs.newestInChain(id);
@@ -122,7 +117,7 @@ export async function reportRun(
   if (tenant !== undefined && found.value?.tenant !== tenant)
     return failure('RUN_NOT_FOUND', { runId: id });
   if (!found.value) return failure('RUN_NOT_FOUND', { runId: id });
-  const made = await reportOf(found.value, journal, runs, live);
+  const made = await reportOf(found.value, journal, runs, notes, waits);
   if (!made.ok) return made;
   const { value: where, ...report } = made.value;
   if (report.workflow?.continuedAs) {
@@ -152,7 +147,8 @@ async function reportOf(
   run: RunSummary,
   journal: JournalReader,
   runs: RunTable,
-  live: LiveCalls | undefined,
+  notes: KeyValue | undefined,
+  waits: CurrentWaits | undefined,
 ): Promise<Result<CachedReport>> {
   const known = cache.get(runs) ?? new Map<string, CachedReport>();
   cache.set(runs, known);
@@ -167,10 +163,8 @@ async function reportOf(
   if (!loaded.value) return failure('RUN_NOT_FOUND', { runId: run.runId });
   const { definition, past } = loaded.value;
   const { record } = past;
-  if (live && !record.outcome) {
-    await applyNotes(record, live.notes);
-    applyCurrentWaits(record, live.waits);
-  }
+  if (notes && !record.outcome) await applyNotes(record, notes);
+  if (waits && !record.outcome) applyCurrentWaits(record, waits);
   const { attempts, usage: used, outcome } = record;
   const progress = record.workflow
     ? await reportWorkflow(loaded.value, record.workflow, journal)

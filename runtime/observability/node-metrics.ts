@@ -303,7 +303,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ['skein_queued_runs', parts.queuedRuns()],
     ...(missingTool.ok ? [['skein_runs_missing_tool', missingTool.value] as const] : []),
     ['skein_tool_calls_waiting', node.replicas.queue.size],
-    ['skein_limited_calls_waiting', node.callLimits.limiter.size],
+    ['skein_limited_calls_waiting', node.callLimits?.limiter.size ?? 0],
     [
       'skein_replicas',
       node.replicas.list().filter((each) => each.node === node.system.node).length,

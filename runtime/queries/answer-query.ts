@@ -100,8 +100,8 @@ export async function answerFromJournal(
 async function answer(query: Query, parts: QueryParts): Promise<Result<unknown>> {
   switch (query.kind) {
     case 'run': {
-      const live = { notes: parts.keyValue, waits: parts.currentWaits };
-      const found = await reportRun(query.run, parts.journal, parts.runs, query, live);
+      const { journal, runs, keyValue, currentWaits } = parts;
+      const found = await reportRun(query.run, journal, runs, query, keyValue, currentWaits);
       if (!found.ok || found.value.run.state !== 'running') return found;
       const { run, waits } = found.value;
       const nats = parts.awaitsNats(run.runId) ? [{ kind: 'nats', untilMs: null } as const] : [];

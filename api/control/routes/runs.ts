@@ -1,5 +1,11 @@
 import Type from 'typebox';
-import { isRunId, type RunId, success, type TenantId } from '../../../contracts/index.ts';
+import {
+  invariant,
+  isRunId,
+  type RunId,
+  success,
+  type TenantId,
+} from '../../../contracts/index.ts';
 import {
   BusinessKeySchema,
   CeilingSchema,
@@ -15,7 +21,7 @@ import {
   type RunOperation,
   StreamPollSchema,
 } from '../../../runs/index.ts';
-import { type Query, TriggerRequestSchema } from '../../../runtime/index.ts';
+import { type Query, type SkeinNode, TriggerRequestSchema } from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
 import { anyNode, oneNode, owningNode, queryGroup, traceOfGroup } from '../group-queries.ts';
 import { RUN_STARTS_PATH, RUN_STREAM_PATH } from '../protocol.ts';
@@ -32,6 +38,13 @@ import {
   text,
   viewer,
 } from './route.ts';
+
+function dependenciesOf({
+  callLimits,
+}: SkeinNode): NonNullable<SkeinNode['callLimits']>['control'] {
+  invariant(callLimits !== undefined, 'a running node has its call limits');
+  return callLimits.control;
+}
 
 const Target = Type.Union([
   // The caller parses plan text, because YAML can cost more CPU than a node can spare.
@@ -165,13 +178,13 @@ export const RUN_ROUTES: readonly Route[] = [
     group: oneNode,
   }),
   get('/v1/tenants/:name/tools', {
-    node: ({ callLimits }, { name }) => callLimits.control.list(name),
+    node: (node, { name }) => dependenciesOf(node).list(name),
     group: oneNode,
   }),
   ...(['pause', 'resume'] as const).map((action) =>
     post(`/v1/tenants/:name/tools/${action}`, closed({ name: text(300), by: text(300) }), {
-      node: ({ callLimits }, { name: tenant, body }) =>
-        callLimits.control.setPaused(tenant, body.name, action === 'pause' ? body.by : undefined),
+      node: (node, { name: tenant, body }) =>
+        dependenciesOf(node).setPaused(tenant, body.name, action === 'pause' ? body.by : undefined),
       group: oneNode,
     }),
   ),

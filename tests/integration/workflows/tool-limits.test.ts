@@ -1,7 +1,9 @@
 /** The limits, pauses and breakers of embedded and connected tools, on virtual time. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checkTools } from '../../../actors/workflow/tool-definitions.ts';
 import { sleep, success, valueIn } from '../../../contracts/index.ts';
+import { testWorkflow } from '../../../entry/testing.ts';
 import { currentWaitsOf, DependencyControl, reportRun } from '../../../runs/index.ts';
 import { readHello } from '../../../runs/tools/replica-messages.ts';
 import { loadSkillPackage } from '../../../skills/index.ts';
@@ -59,8 +61,8 @@ async function setUp(kind, limits = {}, { forMs = 0, act = (value) => value } = 
     return runs;
   };
   const reportOf = ({ runId }) => {
-    const live = { notes: engine.values, waits: currentWaitsOf(engine.limiter, tools()) };
-    return engine.must(reportRun(runId, engine.journal, engine.index, {}, live));
+    const waits = currentWaitsOf(engine.limiter, tools());
+    return engine.must(reportRun(runId, engine.journal, engine.index, {}, engine.values, waits));
   };
   const control = (others = {}) =>
     new DependencyControl({
@@ -395,5 +397,16 @@ describe('a pause', () => {
       expect.stringContaining('wrok'),
       expect.stringContaining('earlier release'),
     ]);
+  });
+});
+
+describe('the test kit', () => {
+  it('applies the limits of a tool', async () => {
+    const file = files.make(
+      "const fromMs = Date.now(); await Promise.all([1, 2, 3].map((n) => ctx.call('work', n))); return Date.now() - fromMs;",
+    );
+    const work = { run: () => null, rateLimit: { limit: 1, per: '1m' } };
+    const { value } = await testWorkflow(file, { calls: { work } });
+    expect(Math.round(value / 60_000)).toBe(2);
   });
 });
