@@ -76,9 +76,10 @@ export class FairPlaces {
   /** Takes a place if the tenant can have one now, without overtaking its own waiters. */
   tryTake(tenant: TenantId, priority: Priority): boolean {
     const account = this.#accountOf(tenant);
-    const isSpare = this.#parts.limit() - this.#held > this.#waiting.size;
+    const limit = this.#parts.limit();
+    const isSpare = limit - this.#held > this.#waiting.size;
     const isFree =
-      (isSpare || this.#isBelowShare(account)) &&
+      (isSpare || account.held < this.#shareOf(account, limit)) &&
       // The last places go to the tenants that already wait for them.
       LIMITS.concurrentRuns - this.#held > this.#waiting.size &&
       this.#leavesRoom(account) &&
@@ -123,7 +124,8 @@ export class FairPlaces {
     this.#isAdvancing = true;
     this.#parts.timers.immediate(() => {
       this.#isAdvancing = false;
-      for (let account = this.#next(); account; account = this.#next()) this.#serve(account);
+      const limit = this.#parts.limit();
+      for (let next = this.#next(limit); next; next = this.#next(limit)) this.#serve(next);
     });
   }
 
@@ -141,14 +143,15 @@ export class FairPlaces {
    * Chooses the tenant for the next place. Those below their share go first, because a tenant whose code computes
    * for long would otherwise come to hold every place.
    */
-  #next(): Account | undefined {
-    const isFull = this.#held >= this.#parts.limit();
+  #next(limit: number): Account | undefined {
+    const isFull = this.#held >= limit;
     let best: Account | undefined;
     let isBestBelow = false;
     for (const account of this.#waiting) {
+      const share = this.#shareOf(account, limit);
       // Others may hold their places for long, so a tenant gets its whole places beyond the limit too.
-      if (isFull && account.held + 1 > this.#shareOf(account)) continue;
-      const isBelow = this.#isBelowShare(account);
+      if (isFull && account.held + 1 > share) continue;
+      const isBelow = account.held < share;
       const isBetter = !best || (isBelow === isBestBelow ? account.round < best.round : isBelow);
       if (!isBetter || !this.#leavesRoom(account) || !this.#canAdvance(account)) continue;
       best = account;
@@ -165,12 +168,8 @@ export class FairPlaces {
     return queue.has((priority) => this.#isAllowed(tenant, priority));
   }
 
-  #shareOf({ weight }: Account): number {
-    return (this.#parts.limit() * weight) / this.#totalWeight;
-  }
-
-  #isBelowShare(account: Account): boolean {
-    return account.held < this.#shareOf(account);
+  #shareOf({ weight }: Account, limit: number): number {
+    return (limit * weight) / this.#totalWeight;
   }
 
   /** A place cannot be revoked, so a tenant gets at most half of what the others leave of the node's maximum. */
