@@ -3,11 +3,11 @@
  * Skein with their baselines.
  *
  *     --json       prints JSON lines instead of a table
- *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling`)
+ *     --rounds=N   sets the number of rounds (default 5, and 1 for `scheduling` and `overload`)
  *     --only=A,B   measures only Skein and these baselines
  *     --complete   fails if a baseline is missing or fails, instead of leaving it out
  *     --against=C  also measures Skein at the commit C, in the same rounds
- *     --packed     measures `runs` and `scheduling` on the packed package, installed outside the checkout
+ *     --packed     measures `runs`, `scheduling` and `overload` on the packed package, installed outside the checkout
  *     --smoke      checks that the benchmarks work, with one round and shorter loads
  *     --record     saves the results in dev/bench/recorded.json
  *     --gate       fails if a ratio has fallen below 0.7 of the recorded one, or if none was compared
@@ -137,7 +137,9 @@ if (files.some((file) => file.includes('/') && !/^(sandbox|scheduling)\//.test(f
 if (options.against !== undefined) installRelease(options.against, printStatus);
 if (options.packed) {
   if (!files.some(isPacked))
-    refuse('--packed applies only to the suites `runs` and `scheduling`. Name one, or no suite.');
+    refuse(
+      '--packed applies only to the suites `runs`, `scheduling` and `overload`. Name one, or no suite.',
+    );
   printStatus('Packing and installing Skein ...');
   process.env.BENCH_SKEIN = installPacked(root);
 }

@@ -13,6 +13,8 @@ const SUITES: Readonly<Record<string, string>> = {
   runs: 'Durable runs of three small steps, with journal, policy, audit log, effect log and tracing. Each step is sandboxed unless the metric says otherwise. The rows "reused context" call a copy of `hello` that sets `reuseContext`. No baseline has a sandbox.',
   scheduling:
     'Many workflow types and tenants on one node with default settings, by default in one round. A run calls a function of the program three times, and a failed run fails the benchmark. Before throughput is measured, each type or tenant runs once, and the load runs for 10 s. Host memory includes the spare hosts. The quiet tenant runs one script at a time. Its neighbour keeps 600 runs in flight (flood), starts 520 children at once that each wait a second for a tool (fan-out), or keeps 8 endless loops in flight (spin).',
+  overload:
+    "Runs of three calls to a tool in the benchmark's process, on one node, by default in one round. The capacity is what a system completes for 32 callers that each wait for their run. A client in another process then offers a multiple of it for 10 s without waiting, while a second tenant starts two runs a second. The next multiple follows once every run has finished. Memory is that of all the server's processes at the end of the 10 s. Skein's client keeps the part of a surge that the node has not accepted yet. Restate's steps are closures without a sandbox, and its tenants are two services.",
   actors:
     "Calls of a durable counter by HTTP, with 32 in flight and a durable write for each. Skein checks the API key and the policy, and writes the audit log. Restate's virtual objects run unsandboxed in a service process. In a cluster, a write must reach two of three servers. Both systems are warmed up for 19 s on one node, and for 44 s on three. The figures for memory, traffic and failover have a fixed budget as their baseline. That of idle traffic is a tenth more than without actors.",
   sandbox:
@@ -94,6 +96,16 @@ function section(suite: string, description: string, lines: readonly Recorded[])
   ].join('\n\n');
 }
 
+function chartOf(suite: string, lines: readonly Recorded[]): string {
+  if (suite === 'scale') return lineChart(lines);
+  if (suite !== 'overload') return barChart(lines);
+  const points = lines.filter(({ metric }) => metric.includes(', at '));
+  return lineChart(points, {
+    baseline: 'Restate',
+    axis: 'offered load, as a multiple of the capacity',
+  });
+}
+
 /** Returns the contents of the page and its charts, by path from the repository root. */
 export function reportFiles(lines: readonly Recorded[]): ReadonlyMap<string, string> {
   const files = new Map<string, string>();
@@ -102,10 +114,7 @@ export function reportFiles(lines: readonly Recorded[]): ReadonlyMap<string, str
     const own = lines.filter((line) => line.suite === suite);
     if (own.length === 0) continue;
     parts.push(section(suite, description, own));
-    files.set(
-      `${FOLDER}/benchmarks/${suite}.svg`,
-      suite === 'scale' ? lineChart(own) : barChart(own),
-    );
+    files.set(`${FOLDER}/benchmarks/${suite}.svg`, chartOf(suite, own));
   }
   return files.set(`${FOLDER}/benchmarks.md`, `${parts.join('\n\n')}\n`);
 }

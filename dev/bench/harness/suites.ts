@@ -14,6 +14,7 @@ const FOLDERS = [
   'policy',
   'runs',
   'scheduling',
+  'overload',
   'actors',
   'api',
   'agents',
@@ -30,7 +31,7 @@ const filesOf = (folder: string): readonly string[] =>
 export const benchmarkFiles = (): readonly string[] => [...FOLDERS.flatMap(filesOf), ...SINGLE];
 
 /** Whether the file can measure the packed package. */
-export const isPackable = (file: string): boolean => /^(runs|scheduling)\//.test(file);
+export const isPackable = (file: string): boolean => /^(runs|scheduling|overload)\//.test(file);
 
 /** Whether the file runs its contestants in alternating rounds, which an earlier release can join. */
 export const isContest = (file: string): boolean =>

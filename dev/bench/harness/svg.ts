@@ -64,15 +64,16 @@ const PLOT = { height: 240, left: 50, right: 60, bottom: 40 };
 interface Point {
   readonly x: number;
   readonly y: number;
+  readonly baselineY: number;
 }
 
-/** Groups the results of the `scale` suite into series. */
+/** Groups the results whose metrics end in `, at X` into series. */
 export function seriesIn(lines: readonly Line[]): ReadonlyMap<string, readonly Point[]> {
   const series = new Map<string, Point[]>();
-  for (const { metric, unit, median } of lines) {
+  for (const { metric, unit, median, baselineMedian } of lines) {
     const cut = metric.lastIndexOf(', at ');
     const title = `${metric.slice(0, cut)}, ${unit}`;
-    const point = { x: Number(metric.slice(cut + 5)), y: median };
+    const point = { x: Number(metric.slice(cut + 5)), y: median, baselineY: baselineMedian };
     series.set(title, [...(series.get(title) ?? []), point]);
   }
   return series;
@@ -89,30 +90,65 @@ function positionsOf(points: readonly Point[]): readonly number[] {
   return logs.map((log) => (last > first ? (log - first) / (last - first) : 0));
 }
 
+interface LineChartOptions {
+  /** The name of a baseline that gets a line of its own. */
+  readonly baseline?: string;
+  /** The label of the horizontal axis. */
+  readonly axis?: string;
+}
+
+interface PlacedPoint {
+  readonly value: number;
+  readonly px: number;
+  readonly py: number;
+  /** The label of the lower of two lines goes below it. */
+  readonly isLower: boolean;
+}
+
+const curve = (points: readonly PlacedPoint[], colour: string): readonly string[] => [
+  `<polyline points="${points.map(({ px, py }) => `${px},${py}`).join(' ')}" fill="none" stroke="${colour}" stroke-width="2"/>`,
+  ...points.flatMap(({ value, px, py, isLower }) => [
+    `<circle cx="${px}" cy="${py}" r="3" fill="${colour}"/>`,
+    `<text x="${px}" y="${isLower ? py + 16 : py - 8}" text-anchor="middle">${Number(value.toPrecision(3))}</text>`,
+  ]),
+];
+
 /** Draws one line chart per series. */
-export function lineChart(lines: readonly Line[]): string {
+export function lineChart(
+  lines: readonly Line[],
+  { baseline, axis }: LineChartOptions = {},
+): string {
   const series = seriesIn(lines);
   const { height, left, right, bottom } = PLOT;
   const plots = [...series].map(([title, points], at) => {
     const top = at * (height + GAP) + 50;
     const base = top + height - bottom - 50;
-    const largest = Math.max(...points.map(({ y }) => y));
-    const positions = positionsOf(points);
-    const placed = points.map((point, index) => ({
-      ...point,
-      px: Math.round(left + (positions[index] ?? 0) * (WIDTH - left - right)),
-      py: Math.round(base - (point.y / largest) * (base - top)),
-    }));
-    const path = placed.map(({ px, py }) => `${px},${py}`).join(' ');
+    const largest = Math.max(
+      ...points.map(({ y, baselineY }) => Math.max(y, baseline ? baselineY : 0)),
+    );
+    const xs = positionsOf(points).map((position) =>
+      Math.round(left + position * (WIDTH - left - right)),
+    );
+    const place = (value: number, other: number, index: number): PlacedPoint => {
+      const py = Math.round(base - (value / largest) * (base - top));
+      const isLower = baseline !== undefined && value < other && py + 20 < base;
+      return { value, px: xs[index] ?? 0, py, isLower };
+    };
+    const own = points.map(({ y, baselineY }, index) => place(y, baselineY, index));
+    const other = points.map(({ y, baselineY }, index) => place(baselineY, y, index));
+    const legend = `<text x="${WIDTH - 8}" y="${top - 32}" text-anchor="end" font-weight="bold"><tspan fill="${OWN}">Skein</tspan> <tspan fill="${OTHER}">${baseline}</tspan></text>`;
     return [
       `<text x="8" y="${top - 32}" font-weight="bold">${escaped(title)}</text>`,
       `<line x1="${left}" y1="${base}" x2="${WIDTH - right}" y2="${base}" stroke="${OTHER}"/>`,
-      `<polyline points="${path}" fill="none" stroke="${OWN}" stroke-width="2"/>`,
-      ...placed.flatMap(({ x, y, px, py }) => [
-        `<circle cx="${px}" cy="${py}" r="3" fill="${OWN}"/>`,
-        `<text x="${px}" y="${py - 8}" text-anchor="middle">${Number(y.toPrecision(3))}</text>`,
-        `<text x="${px}" y="${base + 16}" text-anchor="middle">${x.toLocaleString('en')}</text>`,
-      ]),
+      ...(baseline ? [legend, ...curve(other, OTHER)] : []),
+      ...curve(own, OWN),
+      ...points.map(
+        ({ x }, index) =>
+          `<text x="${xs[index]}" y="${base + 16}" text-anchor="middle">${x.toLocaleString('en')}</text>`,
+      ),
+      ...(axis
+        ? [`<text x="${WIDTH / 2}" y="${base + 34}" text-anchor="middle">${escaped(axis)}</text>`]
+        : []),
     ].join('\n');
   });
   const y = series.size * (height + GAP) + 20;

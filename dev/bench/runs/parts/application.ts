@@ -46,10 +46,11 @@ export const embedded: Prepare = async (cleanup, files) => ({
 });
 
 const connectedTo =
-  (args: readonly string[]): Prepare =>
+  (args: readonly string[], keyArgs: readonly string[] = []): Prepare =>
   async (cleanup, files) => {
     const { dataDir, workflows } = project(cleanup, files);
-    const key = await outputOf(CLI, 'keys', 'create', 'bench', '--tools', '*', '--data', dataDir);
+    const create = ['keys', 'create', 'bench', '--tools', '*', ...keyArgs];
+    const key = await outputOf(CLI, ...create, '--data', dataDir);
     const port = await freePort();
     const up = [CLI, 'up', '--data', dataDir, '--http-port', String(port), ...args];
     const node = spawn(process.execPath, up, { stdio: 'ignore' });
@@ -62,6 +63,12 @@ const connectedTo =
   };
 
 export const connected: Prepare = connectedTo([]);
+
+/** Its key can create tenants, and serve tools to all of them. */
+export const connectedAsPlatform: Prepare = connectedTo(
+  [],
+  ['--role', 'admin', '--tool-tenants', '*'],
+);
 
 /** A group of three nodes keeps three copies of its data, on three NATS servers. */
 export const connectedToCluster: Prepare = async (cleanup, files) => {

@@ -72,6 +72,17 @@ export async function startRestateWith(
   handler: Handler,
   count = 1,
 ): Promise<(name: string, input: object) => Promise<unknown>> {
+  const ingress = await startRestateServices(cleanup, names, handler, count);
+  return (name, input) => post(ingress, `/${name}/run`, input);
+}
+
+/** Returns the ingress port of the first of `count` servers. Each service has the handler `run`. */
+export async function startRestateServices(
+  cleanup: AsyncDisposableStack,
+  names: readonly string[],
+  handler: Handler,
+  count = 1,
+): Promise<number> {
   const uri = `http://${at(await serve(names, handler))}`;
   const processes = cleanup.adopt(new Processes(), (each) => each.end());
   const [{ ingress, admin }] = (await spawnServers(count, processes)) as [ServerPorts];
@@ -80,7 +91,7 @@ export async function startRestateWith(
   await until('Restate has the service', answers(admin, '/deployments', { uri }), READY_MS);
   // The election of partition leaders belongs to the start, not to the first runs.
   await until('Restate answers', answers(ingress, `/${names[0]}/ready`, {}), READY_MS);
-  return (name, input) => post(ingress, `/${name}/run`, input);
+  return ingress;
 }
 
 export type ServerPorts = Readonly<Record<'ingress' | 'admin' | 'own', number>>;
