@@ -66,6 +66,7 @@ export class Draws {
       ...(this.chance(0.15) && { priority: 1 }),
       ...(this.chance(0.7) && { hasHandlers: true }),
       ...(this.chance(0.3) && { deposits: [] }),
+      ...(this.chance(0.15) && { startWithinMs: this.pick([10, 1_000, 5_000]) }),
       rounds: this.#rounds(0),
     };
   }

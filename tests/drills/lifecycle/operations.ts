@@ -1,8 +1,9 @@
 /** What clients, operators and the environment do. To add an operation, add an entry to the table. */
+
 import type { Draws } from './draws.ts';
 import type { World } from './execution.ts';
 import { isOpen } from './history.ts';
-import { RELEASES } from './releases.ts';
+import { limitsOf, RELEASES } from './releases.ts';
 import { reuseId } from './reuse.ts';
 import { rootOf } from './scenario.ts';
 
@@ -45,13 +46,17 @@ export const OPERATIONS = {
       tenant: draws.chance(0.75) ? 'acme' : 'globex',
       jobs: draws.list(1, 3, () => draws.newJob()),
     }),
-    apply: async ({ client }, { workflow, tenant, jobs }) => {
+    apply: async ({ client, time }, { workflow, tenant, jobs }) => {
       const target = { kind: 'skill', skill: workflow };
-      for (const input of jobs)
+      for (const { startWithinMs, ...job } of jobs) {
+        // The rules of the debounce expect the latest run to start.
+        const deadline = startWithinMs &&
+          !limitsOf(workflow).debounce && { startByMs: time.clock.wallMs() + startWithinMs };
         await client.start(
-          { kind: 'start', job: input.id },
-          { target, tenant, input, idempotencyKey: input.id },
+          { kind: 'start', job: job.id },
+          { target, tenant, input: { ...job, ...deadline }, idempotencyKey: job.id, ...deadline },
         );
+      }
     },
   }),
   wait: define({

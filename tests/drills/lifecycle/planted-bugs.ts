@@ -127,6 +127,12 @@ export const PLANTED_BUGS: Record<string, PlantedBug> = {
     withNode((node) => ({ close: () => node.close({ graceMs: 0 }) })),
     [starting('plain', 1, { ...CHARGE, ms: 12_000 }), WAIT, DEPLOY],
   ),
+  deadlinesHold: bug(withRequests({ startByMs: undefined }), [
+    {
+      ...starting('plain', 0),
+      jobs: [{ id: 'j1', key: 'a', rounds: [[CHARGE]], startWithinMs: -1 }],
+    },
+  ]),
   oneRetryIsEnough: bug(keepsFirstResult, [
     { kind: 'outage' },
     starting('plain', 1, CHARGE),

@@ -32,6 +32,9 @@ export interface Job {
   round?: number;
   priority?: number;
   isScheduled?: boolean;
+  /** The deadline of the job's start, which the operation turns from a duration into a time. */
+  startWithinMs?: number;
+  startByMs?: number;
   /** The job handles the update `add` and the signal `note`. */
   hasHandlers?: boolean;
   /** A background loop collects the signal `deposit` here, and a shield delays each continuation. */

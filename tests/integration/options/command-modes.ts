@@ -177,6 +177,7 @@ export const VALUES = {
   'skills deployments --share': '10%',
   '--signal-value': '1',
   '--since': '2999-01-01',
+  '--start-within': '1ms',
   '--state': 'paused',
   '--threads': '2',
   '--timeout': '7s',

@@ -66,6 +66,7 @@ export const VALUES = {
   grants: { kv: true },
   headers: ['x-shop'],
   idPrefix: 'run-000000',
+  jitter: '7m',
   keepPreviousSecret: '7m',
   label: 'team=none',
   labels: { team: 'none' },

@@ -16,6 +16,8 @@ function hasCause(history: History, report: Report): boolean {
         history.failures.some((other) => input.id.startsWith(`${other.input.id}/`)) ||
         (limitsOf(run.plan).debounce !== undefined && !(history.startOf(report) < run.changedAtMs))
       );
+    case 'RUN_EXPIRED':
+      return input.startByMs <= run.changedAtMs && !(history.startOf(report) < run.changedAtMs);
     case 'TOOL_TIMEOUT':
       return input.isTimed === true;
     case 'EFFECT_UNKNOWN':
@@ -41,6 +43,16 @@ export function* failuresHaveCauses(history: History) {
   for (const report of history.failures)
     if (!hasCause(history, report))
       yield `${nameOf(report)} failed with ${report.run.code}: ${report.error}`;
+}
+
+/** Only a retry starts the code of a run after its deadline. */
+export function* deadlinesHold(history: History) {
+  for (const report of history.runs) {
+    const { startByMs, round, reuses } = report.input;
+    const isExempt = round || reuses || history.requestsFor(report, 'retry').length > 0;
+    if (!isExempt && history.startOf(report) > startByMs)
+      yield `${nameOf(report)} started ${history.startOf(report) - startByMs} ms after its deadline`;
+  }
 }
 
 /** The generated code never acts on an outage. */
