@@ -96,6 +96,7 @@ export class CallPermits {
       runId,
       tenant,
       attempt: call.attempt,
+      isNeverRetried: (call.step.retry?.attempts ?? 1) === 1,
       input: call.input as Json,
       wasHeldAsFailing: state === 'waiting' && isHeldAsFailing === true,
       ...(keepsPermit && { keepsPermit }),

@@ -305,7 +305,9 @@ export class CallLimiter {
     });
   }
 
-  #learn({ dependency, tenant, id, input }: LimitedCall, outcome: CallOutcome): void {
+  #learn(call: LimitedCall, outcome: CallOutcome): void {
+    const { dependency, tenant, id, input, isNeverRetried } = call;
+    if (outcome.kind === 'failed' && isNeverRetried) return;
     if (outcome.kind === 'retryAfter') void this.#delay(dependency, outcome.delayMs);
     else if (outcome.kind === 'failed') this.#queueOf(dependency).fail(tenant, id, digestOf(input));
     else if (this.#queues.size > 0) this.#queues.get(idOf(dependency))?.succeed(tenant);

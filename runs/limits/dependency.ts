@@ -21,6 +21,8 @@ export interface LimitedCall {
   readonly runId?: RunId | undefined;
   readonly tenant: string;
   readonly attempt: number;
+  /** A tool may throw to refuse an input. If its caller does not retry, a failure is no sign of an outage. */
+  readonly isNeverRetried?: boolean;
   readonly input: Json | undefined;
   /** The call was waiting for its dependency to recover, perhaps on a node that has since stopped. */
   readonly wasHeldAsFailing?: boolean;

@@ -236,6 +236,15 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     expect(await outcomesOf([events[0]])).toMatchObject([{ ok: true }]);
   });
 
+  it('is not held back by failures that no caller retries, such as refused inputs', async () => {
+    const act = () => Promise.reject(new Error('invalid row'));
+    const { time, calls, start } = await setUp(kind, {}, { act });
+    await start(numbers(30));
+    await start(numbers(30));
+    await time.advance(200);
+    expect(calls).toHaveLength(60);
+  });
+
   it('does not delay the retries of a few failing calls', async () => {
     const act = () => Promise.reject(new Error('no'));
     const { time, start, outcomesOf } = await setUp(kind, {}, { act });
