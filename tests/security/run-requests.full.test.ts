@@ -176,6 +176,7 @@ withNats.describe('a request of another member', () => {
       { replica: 'a', id: 'b', timeoutMs: -1, isCancelled: false, withdraws: false },
     ],
     toolAcks: () => [{ replica: 'a', ids: 'all' }],
+    dependencies: () => [{ owner: 7 }, { owner: 'a'.repeat(401) }],
     lacking: () => [[{ run: suspended, length: -1 }]],
     restore: () => [
       copy(),

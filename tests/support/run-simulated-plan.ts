@@ -47,6 +47,8 @@ export async function runSimulatedPlan(
     terms: { grants: { http: { hosts: ['bank.test'], methods: ['POST'] } }, ceilings: [] },
     log,
     lease: scheduler.tryStart('default' as TenantId),
+    // A plan calls no tool, so it never waits for a permit.
+    workflows: { limiter: { suspend: () => undefined, withdrawRun: () => undefined } },
     related: { ended: () => undefined },
   });
   const answer = await system.ask(run, 'start', undefined, { timeoutMs: 600_000 });
