@@ -131,6 +131,8 @@ const EXECUTES_TEXT: readonly Rule[] = [
     what: 'a worker thread',
     pattern: /\bWorker\b(?! threads)|\bPiscina\)\(/,
     allowed: {
+      'api/app/tools/stand-in-thread.ts':
+        'a constant script that keeps a blocked replica connected',
       'host/threads.ts': 'always with the constants THREAD_MAIN_URL or GOSSIP_MAIN_URL',
       'host/debugger.ts': 'a constant script for a command that is being debugged',
       'host/task-pool.ts':
