@@ -44,6 +44,8 @@ export interface ReplicaHello {
   /** The name of the application. */
   readonly name: string;
   readonly deployment?: string;
+  /** The Unix time at which the instance has started. Default: that of this connection. */
+  readonly startedAtMs?: number;
   readonly concurrency: number;
   readonly tools: Readonly<Record<string, ServedTool>>;
   /** Every call that the replica has received and that no node has acknowledged. */

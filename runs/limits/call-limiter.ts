@@ -130,7 +130,12 @@ export class CallLimiter {
 
   /** Applies changed limits to the calls that wait. */
   declare(dependency: Dependency): void {
-    this.#queues.get(idOf(dependency))?.declare(dependency);
+    const queue = this.#queues.get(idOf(dependency));
+    if (!queue) return;
+    const hasNewKeys = keyPathsOf(queue.dependency) !== keyPathsOf(dependency);
+    queue.declare(dependency);
+    // Only its run has the input of a call, from which the new keys are computed.
+    if (hasNewKeys) for (const waiter of queue.calls) if (!waiter.onChange) void this.#wake(waiter);
   }
 
   /**

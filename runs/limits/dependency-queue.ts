@@ -188,15 +188,27 @@ export class DependencyQueue<Call extends QueuedCall> {
     for (const [tenant, breaker] of this.#breakers) {
       const calls = breaker.isOpen ? (byTenant.get(tenant) ?? []) : [];
       if (calls.length === 0 && breaker.isOutdated(nowMs)) this.#breakers.delete(tenant);
-      // A probe may itself wait for the limits, and further ones would pile up behind it.
-      if (calls.length === 0 || calls.some(({ probes }) => probes === breaker)) continue;
+      if (calls.length === 0) continue;
+      // A probe may itself wait for a limit, and further ones with its key would pile up behind it.
+      const waiting = calls.filter(({ probes }) => probes === breaker);
       const probe = breaker.chooseProbe(
-        calls.filter((call) => this.obstacleOf(call) === 'failing'),
+        calls.filter(
+          (call) =>
+            this.obstacleOf(call) === 'failing' &&
+            waiting.every((earlier) => this.#mayOvertake(call, earlier)),
+        ),
         nowMs,
       );
       if (!probe) continue;
       probe.probes = breaker;
       this.#place(probe);
     }
+  }
+
+  /** Returns whether an earlier call waits for a key of a limit that this call does not have. */
+  #mayOvertake(call: Call, earlier: Call): boolean {
+    const reason = this.client.reasonOf(earlier);
+    if (reason === 'concurrency') return call.busyKey !== earlier.busyKey;
+    return reason === 'rateLimit' && call.rateKey !== earlier.rateKey;
   }
 }

@@ -80,7 +80,7 @@ export class ConnectedTools {
       others,
       call,
       own: () => this.#hub.statuses(),
-      onChange: (added) => this.#onChange(added),
+      onChange: (added, ended) => this.#onChange(added, ended),
       onTick: () => {
         this.#cutOffTicks = isCutOff() ? this.#cutOffTicks + 1 : 0;
         if (this.#cutOffTicks >= CUT_OFF_TICKS) this.#hub.disconnectAll();
@@ -196,14 +196,17 @@ export class ConnectedTools {
     return this.names.register(offer);
   }
 
-  #onChange(added: readonly ReplicaOffer[]): void {
+  #onChange(added: readonly ReplicaOffer[], ended: readonly ReplicaOffer[]): void {
     const { limiter } = this.#parts;
-    for (const { tenant, tenants, tools } of added) {
+    for (const { tenant, tenants } of added) {
       void this.names.refresh(tenants).then(() => this.queue.advance());
       if (!limiter.holds.isLoaded(tenant)) void limiter.holds.load(tenant);
-      for (const name of Object.keys(tools))
-        limiter.declare(this.slots.declarationOf(tenant, name));
     }
+    // While no replica has a tool, its calls keep their positions under the last limits.
+    for (const { tenant, tools } of [...added, ...ended])
+      for (const name of Object.keys(tools))
+        if (this.slots.offersOf(tenant, name).length > 0)
+          limiter.declare(this.slots.declarationOf(tenant, name));
     this.queue.advance();
     if (added.length > 0) this.#parts.onConnected();
   }

@@ -29,6 +29,7 @@ const OfferSchema = Type.Object({
   tools: ToolsSchema,
   concurrency: count,
   connectedAtMs: Type.Number(),
+  startedAtMs: Type.Optional(Type.Number()),
 });
 /** What does not change during a connection. */
 export type ReplicaOffer = Static<typeof OfferSchema>;

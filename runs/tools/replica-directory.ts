@@ -11,8 +11,8 @@ export interface DirectoryParts {
   readonly own: () => readonly ReplicaStatus[];
   readonly others: () => readonly NodeId[];
   readonly call: CallNode;
-  /** Called after each announcement, with the offers of the connections that are new. */
-  readonly onChange: (added: readonly ReplicaOffer[]) => void;
+  /** Called after each announcement, with the offers of the connections that are new or have ended. */
+  readonly onChange: (added: readonly ReplicaOffer[], ended: readonly ReplicaOffer[]) => void;
   /** Called once a second while the cluster has replicas. */
   readonly onTick: () => void;
 }
@@ -133,10 +133,13 @@ export class ReplicaDirectory {
     for (const { replicas } of this.#byNode.values())
       for (const [id, replica] of replicas)
         if (replica.connection > (newest.get(id)?.connection ?? 0)) newest.set(id, replica);
+    const ended = this.all().flatMap(({ id, offer }) =>
+      offer && !newest.get(id)?.offer ? offer : [],
+    );
     this.#replicas = newest;
     if (newest.size > 0 && !this.#isClosed)
       this.#timer ??= this.#parts.system.timers.after(TICK_MS, () => this.#tick());
-    this.#parts.onChange(added);
+    this.#parts.onChange(added, ended);
     for (const onChange of this.#watchers) onChange();
   }
 

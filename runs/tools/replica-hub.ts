@@ -110,7 +110,7 @@ export class ReplicaHub {
   async #admit(line: string, grant: ReplicaGrant): Promise<Result<Admitted>> {
     const hello = readHello(line);
     if (!hello.ok) return hello;
-    const { instance, name, deployment, tools, concurrency } = hello.value;
+    const { instance, name, deployment, tools, concurrency, startedAtMs } = hello.value;
     const offer: ReplicaOffer = {
       name,
       ...(deployment && { deployment }),
@@ -119,6 +119,7 @@ export class ReplicaHub {
       tenant: grant.tenant,
       tenants: [...grant.tenants],
       connectedAtMs: this.#parts.system.clock.wallMs(),
+      ...(startedAtMs !== undefined && { startedAtMs }),
     };
     const registered =
       refuseUngranted(Object.keys(tools), grant) ?? (await this.#parts.register(offer));

@@ -58,6 +58,7 @@ const checkHello = checker(
     connection: Type.Integer({ minimum: 1 }),
     name,
     deployment: Type.Optional(name),
+    startedAtMs: Type.Optional(Type.Number()),
     concurrency: Type.Integer({ minimum: 1, maximum: TOOL_PROTOCOL.concurrencyMax }),
     tools: ToolsSchema,
     calls: Type.Array(id, { maxItems: 10 * TOOL_PROTOCOL.concurrencyMax }),

@@ -48,10 +48,13 @@ export class ReplicaSlots {
   }
 
   /** Returns the replicas that take such calls, whether or not they are busy. */
-  candidates({ tool, tenant, deployment, isPublic }: WantedTool): readonly OfferingReplica[] {
+  candidates(
+    { tool, tenant, deployment, isPublic }: WantedTool,
+    wantedState: ListedReplica['state'] = 'ready',
+  ): readonly OfferingReplica[] {
     const all = this.#directory.all().filter((replica): replica is OfferingReplica => {
       const { state, offer } = replica;
-      if (state !== 'ready' || !offer || !Object.hasOwn(offer.tools, tool)) return false;
+      if (state !== wantedState || !offer || !Object.hasOwn(offer.tools, tool)) return false;
       return servesTenant(offer, tenant) && (!isPublic || offer.tools[tool]?.public !== undefined);
     });
     if (deployment === undefined) return all;
@@ -65,9 +68,11 @@ export class ReplicaSlots {
     return isOwned ? all.filter(({ offer }) => offer.deployment === undefined) : all;
   }
 
-  /** Returns why a call that has no slot must wait. */
+  /** Returns why a call that has no slot must wait. A replica whose thread is blocked is busy, and not missing. */
   whyNoSlot(wanted: WantedTool): WaitReason {
-    return this.candidates(wanted).length > 0 ? 'busyReplicas' : 'noReplica';
+    const isServed =
+      this.candidates(wanted).length > 0 || this.candidates(wanted, 'silent').length > 0;
+    return isServed ? 'busyReplicas' : 'noReplica';
   }
 
   /** Returns the tool as the limiter knows it, or undefined if no replica takes such calls. */
@@ -80,15 +85,21 @@ export class ReplicaSlots {
     );
   }
 
+  /** Returns the offers of a tenant's replicas that have a tool, whether or not they take calls now. */
+  offersOf(owner: string, name: string): readonly ReplicaOffer[] {
+    return this.#directory
+      .all()
+      .flatMap(({ offer }) =>
+        offer?.tenant === owner && Object.hasOwn(offer.tools, name) ? offer : [],
+      );
+  }
+
   /** Replicas differ during a deploy. The newest one that declares limits for the tool decides them. */
   declarationOf(owner: string, name: string): Dependency {
     let newest: ReplicaOffer | undefined;
-    for (const { offer } of this.#directory.all()) {
-      const declares =
-        offer?.tenant === owner &&
-        Object.hasOwn(offer.tools, name) &&
-        limitsIn(offer.tools[name] ?? {});
-      if (declares && offer.connectedAtMs >= (newest?.connectedAtMs ?? 0)) newest = offer;
+    for (const offer of this.offersOf(owner, name)) {
+      const isNewer = !newest || startTimeOf(offer) >= startTimeOf(newest);
+      if (isNewer && limitsIn(offer.tools[name] ?? {})) newest = offer;
     }
     return { owner, name, limits: limitsIn(newest?.tools[name] ?? {}), isRemote: true };
   }
@@ -152,5 +163,9 @@ export class ReplicaSlots {
     else this.#taken.delete(replica);
   }
 }
+
+/** A replica that reconnects has not become newer. */
+const startTimeOf = ({ startedAtMs, connectedAtMs }: ReplicaOffer): number =>
+  startedAtMs ?? connectedAtMs;
 
 const isFull = ({ load, offer }: OfferingReplica): boolean => load >= offer.concurrency;

@@ -156,6 +156,7 @@ export function simulatedReplicas(options) {
       identity: {
         instance: `replica-${++replicas}`,
         name: 'shop',
+        startedAtMs: time.clock.wallMs(),
         concurrency: 10,
         tools: declared,
         ...identity,

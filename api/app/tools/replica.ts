@@ -15,7 +15,7 @@ import { StandIn, type StartStandIn } from './stand-in.ts';
 export interface ReplicaParts extends LinkPorts {
   readonly identity: Pick<
     ReplicaHello,
-    'instance' | 'name' | 'deployment' | 'concurrency' | 'tools'
+    'instance' | 'name' | 'deployment' | 'startedAtMs' | 'concurrency' | 'tools'
   >;
   /** Never rejects. */
   readonly execute: (request: ToolRequest, controls: CallControls) => Promise<ToolReply>;

@@ -148,6 +148,7 @@ function identityOf({ name, deployment, tools, concurrency = DEFAULT_CONCURRENCY
     instance: `${host}-${process.pid}-${crypto.randomUUID().slice(-12)}`,
     name,
     ...(deployment && { deployment }),
+    startedAtMs: Date.now(),
     concurrency,
     tools: Object.fromEntries([...tools].map(([each, tool]) => [each, declarationOf(each, tool)])),
   };

@@ -236,6 +236,25 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     expect(await outcomesOf([events[0]])).toMatchObject([{ ok: true }]);
   });
 
+  it('probes with another key while a probe waits for the limit of its own', async () => {
+    let answer = () => Promise.reject(new Error('down'));
+    const { time, start, outcomesOf } = await setUp(
+      kind,
+      { concurrency: { limit: 1, key: 'to' } },
+      { act: ({ to }) => (to === 'bad' ? answer() : to) },
+    );
+    await start(
+      numbers(25).map((id) => ({ to: 'bad', id })),
+      { options: RETRY },
+    );
+    await time.advance(900);
+    answer = () => new Promise(() => undefined);
+    await time.advance(3_000);
+    const runs = await start([{ to: 'good' }]);
+    await time.advance(2_500);
+    expect(await outcomesOf(runs)).toMatchObject([{ ok: true }]);
+  });
+
   it('is not held back by failures that no caller retries, such as refused inputs', async () => {
     const act = () => Promise.reject(new Error('invalid row'));
     const { time, calls, start } = await setUp(kind, {}, { act });
@@ -326,6 +345,32 @@ describe('a connected tool with limits', () => {
     await time.advance(100);
     expect(calls).toHaveLength(3);
   });
+
+  it.each([
+    ['removes its limit', undefined],
+    ['gives its limit a key', { limit: 1, per: '1d', key: 'id' }],
+  ])('releases the calls of suspended runs when a deploy %s', async (_, rateLimit) => {
+    const { time, calls, connect, work, replica, start } = await setUp('connected', {
+      rateLimit: { limit: 1, per: '1d' },
+    });
+    await start(numbers(3).map((id) => ({ id })));
+    await time.advance(6_000);
+    await connect({ work: { ...work, rateLimit } }, { grant: EVERYONE });
+    void replica.close();
+    await time.advance(1_000);
+    expect(calls).toHaveLength(3);
+  });
+
+  it('keeps the limits of the newer replica when an older one reconnects', async () => {
+    const { time, calls, connect, work, replica, start } = await setUp('connected', {
+      rateLimit: { limit: 100, per: '1d' },
+    });
+    await connect({ work: { ...work, rateLimit: { limit: 1, per: '1d' } } }, { grant: EVERYONE });
+    replica.link.cut();
+    await time.advance(1_000);
+    await start(numbers(3));
+    expect(calls).toHaveLength(1);
+  });
 });
 
 describe('a waiting call', () => {
@@ -339,6 +384,9 @@ describe('a waiting call', () => {
     const single = await serve({ concurrency: 1 });
     const [, run] = await start([1, 2]);
     await time.advance(6_000);
+    expect(await reasonOf(run)).toBe('busyReplicas');
+    single.main.block();
+    await time.advance(10_000);
     expect(await reasonOf(run)).toBe('busyReplicas');
     single.kill();
     await time.advance(100);
