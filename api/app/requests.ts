@@ -13,6 +13,8 @@ const ATTEMPT_MAX_MS = 60_000;
 const LANE = { name: 'requests', limit: 64 };
 /** Held requests have a lane of their own, because they may wait for a request that comes later. */
 const HELD_LANE = { name: 'held requests', limit: 256 };
+/** The waits for results must not queue behind updates, each of which may be held for long. */
+const RESULTS_LANE = { name: 'held results', limit: 64 };
 
 /** A request that is safe to repeat: it only reads, or it has an idempotency key or a caller's ID. */
 export interface AppRequest {
@@ -56,9 +58,13 @@ export class Requests {
   async send<Answer>(request: AppRequest): Promise<Answer> {
     if (this.#isClosed) throw appClosed();
     // In the context of a page, the `fetch` of Next.js may answer from a cache.
-    const answer = inEmptyContext(() => this.#repeat(request));
+    return (await this.track(inEmptyContext(() => this.#repeat(request)))) as Answer;
+  }
+
+  /** Makes `close` wait for a call. */
+  track<Answer>(answer: Promise<Answer>): Promise<Answer> {
     this.#open.add(answer);
-    return (await answer.finally(() => this.#open.delete(answer))) as Answer;
+    return answer.finally(() => this.#open.delete(answer));
   }
 
   /** Refuses new requests, and resolves when the open ones have settled. */
@@ -106,11 +112,13 @@ export class Requests {
 
     const { queue } = this.#connection;
     const isHeld = holdMs > 0;
-    const lane = isHeld ? HELD_LANE : LANE;
+    const kind = routeOf(path);
+    const heldLane = kind === 'runs/result' ? RESULTS_LANE : HELD_LANE;
+    const lane = isHeld ? heldLane : LANE;
     for (let failures = 0; ; failures++) {
       const queuedMs = performance.now();
       const isAccepted = failures > 0 || until !== undefined;
-      const permit = await queue.enter({ lane, isHeld, isAccepted, signal: until });
+      const permit = await queue.enter({ lane, kind, isHeld, isAccepted, signal: until });
       deadlineMs += performance.now() - queuedMs;
       try {
         // The permit is released before a retry, because a request that is behind may lift the refusal.
@@ -121,7 +129,10 @@ export class Requests {
         const delayMs = backoffMs(failures) + (thrown.retryAfterMs ?? 0);
         if (delayMs >= leftMs()) throw thrown;
         request.onRetry?.(thrown);
-        if (!(await queue.retries.wait(delayMs, deadlineMs, until))) throw thrown;
+        const failedMs = performance.now();
+        if (await queue.retries.wait(delayMs, deadlineMs, until)) continue;
+        // If the outage has ended, the request has only waited behind other retries, so it gets a last attempt.
+        if (!isNodeFailure(thrown) || queue.answeredMs <= failedMs) throw thrown;
       }
     }
   }
@@ -134,6 +145,12 @@ export class Requests {
     if (!isAnswer && isNodeFailure(error)) this.#connection.failOver(url);
     return error;
   }
+}
+
+/** Names the route of a path without its IDs: `/v1/runs/ID/signal` becomes `runs/signal`. */
+function routeOf(path: string): string {
+  const [, , collection, , action = ''] = path.replace(/\?.*/, '').split('/');
+  return `${collection}/${action}`;
 }
 
 const jsonOf = (response: Response): Promise<unknown> => response.json();

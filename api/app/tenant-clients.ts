@@ -44,7 +44,7 @@ export class TenantClients {
       ...tenantApi(requests),
       start: (name, ...[input, how]) => runs.start(name, input, how) as never,
       run: (id) => runs.handle(id) as never,
-      actor: (kind, key) => actorClient(connection, kind, key),
+      actor: (kind, key) => actorClient(connection, kind, key, (call) => requests.track(call)),
     };
     const opened = { client, requests, runs };
     this.#opened.set(connection, opened);

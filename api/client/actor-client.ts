@@ -9,10 +9,12 @@ import { type EventSourceOf, subscribe } from './subscription.ts';
 /** `await` and `JSON.stringify` look these up, which must not call the actor. */
 const NOT_METHODS: ReadonlySet<string> = new Set(['then', 'toJSON']);
 
+/** `track` gets each call, and returns what its caller awaits. */
 export function actorClient<Actor extends AnyDurableActor>(
   connection: Connection,
   kind: Actor['kind'],
   key: string,
+  track = (call: Promise<unknown>): Promise<unknown> => call,
 ): ActorClient<Actor> {
   for (const [name, value] of Object.entries({ kind, key }))
     if (typeof value !== 'string' || value === '')
@@ -23,7 +25,7 @@ export function actorClient<Actor extends AnyDurableActor>(
       typeof type === 'symbol' || NOT_METHODS.has(type)
         ? undefined
         : (payload?: unknown, options?: ActorCallOptions) =>
-            callActor(connection, address, { type, payload }, options),
+            track(callActor(connection, address, { type, payload }, options)),
   });
   const source: EventSourceOf<EventOf<Actor>> = {
     address,

@@ -26,6 +26,8 @@ export const CLIENT_LIMITS = {
 export interface QueueEntry {
   /** The requests of a lane are sent in order, and `limit` of them at first. By default a request has its own. */
   readonly lane?: { readonly name: string; readonly limit: number };
+  /** Only requests of the same kind keep their order in the lane. Kinds take turns, as do a burst and other calls. */
+  readonly kind?: string;
   /** The node is expected to hold the request, so it is slow from the start. */
   readonly isHeld?: boolean;
   /** The caller has been accepted before, so a full queue must not report it as not delivered. */
@@ -54,9 +56,16 @@ interface Waiter {
   readonly admit: (permit: Permit) => void;
 }
 
+/** The waiting requests of a lane that keep their order. */
+interface Line {
+  readonly name: string;
+  readonly waiters: LinkedQueue<Waiter>;
+}
+
 interface Lane {
   readonly name: string | undefined;
-  readonly waiters: LinkedQueue<Waiter>;
+  /** The lines that are not empty, in the order of their turns. */
+  readonly lines: Line[];
   readonly outage: OutageWatch;
   limit: number;
   open: number;
@@ -92,23 +101,29 @@ export class RequestQueue {
     this.#all = sibling ? sibling.#all : { open: 0, blocked: new Set() };
   }
 
+  /** The time of the latest answer to any request. */
+  get answeredMs(): number {
+    return this.#outage.answeredMs;
+  }
+
   /** Resolves when the request may be sent. Rejects with OVERLOADED, or with the reason of the signal. */
   enter(entry: QueueEntry): Promise<Permit> {
-    const { isHeld = false, isAccepted = false, waitMs, signal } = entry;
+    const { kind, isHeld = false, isAccepted = false, waitMs, signal } = entry;
     if (signal?.aborted) return Promise.reject(signal.reason);
     if (this.#waiting >= CLIENT_LIMITS.waiting && !isAccepted)
       return Promise.reject(notSent(`${this.#waiting} calls are waiting in this client`));
     const lane = this.#laneOf(entry);
     const isInBurst = ++this.#arrivals > CLIENT_LIMITS.burst;
+    const line = lineOf(lane, kind === undefined ? '' : `${kind} ${isInBurst}`);
     return new Promise((resolve, reject) => {
       const mayLeave = waitMs !== undefined || signal;
       const admit = mayLeave
         ? watchWait(entry, resolve, (reason) => {
-            this.#remove(lane, link);
+            this.#remove(lane, line, link);
             reject(reason);
           })
         : resolve;
-      const link = lane.waiters.push({ isHeld, isInBurst, admit });
+      const link = line.waiters.push({ isHeld, isInBurst, admit });
       this.#waiting++;
       this.#update(lane);
     });
@@ -119,7 +134,7 @@ export class RequestQueue {
     if (known) return known;
     const lane: Lane = {
       name: wanted?.name,
-      waiters: new LinkedQueue(),
+      lines: [],
       outage: new OutageWatch(),
       limit: wanted?.limit ?? 1,
       open: 0,
@@ -129,15 +144,16 @@ export class RequestQueue {
     return lane;
   }
 
-  #remove(lane: Lane, link: Link<Waiter>): void {
-    lane.waiters.remove(link);
+  #remove(lane: Lane, line: Line, link: Link<Waiter>): void {
+    line.waiters.remove(link);
+    if (!line.waiters.first) lane.lines.splice(lane.lines.indexOf(line), 1);
     this.#waiting--;
     this.#update(lane);
   }
 
   /** Gives a lane a turn if it can send, and drops it once it is unused. */
   #update(lane: Lane): void {
-    const next = lane.waiters.first?.item;
+    const next = lane.lines[0]?.waiters.first?.item;
     if (!next || lane.open >= lane.limit) endTurn(lane);
     else if (!lane.turn) {
       const queue = next.isInBurst ? this.#burstTurns : this.#otherTurns;
@@ -198,12 +214,14 @@ export class RequestQueue {
   }
 
   #admitFrom(lane: Lane, nowMs: number): void {
-    const link = lane.waiters.first as Link<Waiter>;
+    const line = lane.lines.shift() as Line;
+    lane.lines.push(line);
+    const link = line.waiters.first as Link<Waiter>;
     const { isHeld, admit } = link.item;
     this.#wasBurstLast = lane.turn?.queue === this.#burstTurns;
     endTurn(lane);
     this.#count(lane, 1);
-    this.#remove(lane, link);
+    this.#remove(lane, line, link);
     const permit = this.#permitIn(lane, nowMs);
     if (!isHeld) this.#window.add(permit, nowMs);
     admit(permit);
@@ -250,6 +268,14 @@ export class RequestQueue {
       return;
     }
   }
+}
+
+function lineOf(lane: Lane, name: string): Line {
+  const known = lane.lines.find((line) => line.name === name);
+  if (known) return known;
+  const line: Line = { name, waiters: new LinkedQueue() };
+  lane.lines.push(line);
+  return line;
 }
 
 function endTurn(lane: Lane): void {

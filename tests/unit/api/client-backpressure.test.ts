@@ -172,6 +172,50 @@ it('a burst rides out a failover, and fails soon in a lasting outage', async () 
   expect(tookMs).toBeLessThanOrEqual(20_000);
 });
 
+it('a burst of starts that outlasts the timeout succeeds after a short outage', async () => {
+  const upAtMs = Date.now() + 2_000;
+  const turn = serial(10);
+  nodeWith(() => (Date.now() < upAtMs ? problem('NODE_AWAY', 503) : turn()));
+  const app = await connect({ url, key: 'key', timeoutMs: 6_000 });
+  const starts = times(1_000, (index) => app.start('order', null, { id: `order-${index}` }));
+  expect((await outcomes(starts)).counts).toEqual({ ok: 1_000 });
+});
+
+it('a backlog of starts delays no signal, and a burst of them no single start', async () => {
+  const { node } = nodeWith(serial(10));
+  const app = await connect({ url, key: 'key' });
+  const start = (id: unknown) => app.start('order', null, { id: `order-${id}` });
+  const burst = times(1_500, start);
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect((await outcomes([start('single')])).tookMs).toBeLessThan(1_000);
+  for (let round = 0; round < 5; round++) {
+    burst.push(...times(100, (index) => start(`${round}-${index}`)));
+    await vi.advanceTimersByTimeAsync(1);
+  }
+  expect((await outcomes([app.run('order-1').signal('paid', true)])).tookMs).toBeLessThan(1_000);
+  expect((await outcomes(burst)).counts).toEqual({ ok: 2_000 });
+  expect(node.mostOpen).toBe(64);
+});
+
+it('updates that are held delay no result', async () => {
+  const gate = Promise.withResolvers();
+  nodeWith(({ name }) => (name ? gate.promise : Response.json({ isFinished: true })));
+  const app = await connect({ url, key: 'key' });
+  const updates = times(300, (index) => app.run(`cart-${index}`).update('pay', null));
+  await vi.advanceTimersByTimeAsync(100);
+  expect(await outcomes([app.run('order-1').result()])).toEqual({ counts: { ok: 1 }, tookMs: 0 });
+  gate.resolve(0);
+  await outcomes(updates);
+});
+
+it('an application that closes first finishes the actor calls that wait in it', async () => {
+  nodeWith(serial(10));
+  const app = await connect({ url, key: 'key' });
+  const calls = times(200, () => app.actor('tally', 'one').call.add());
+  expect((await outcomes([app.close()])).tookMs).toBe(2_000);
+  expect((await outcomes(calls)).counts).toEqual({ ok: 200 });
+});
+
 it('retries add little to an overload, for actor calls and starts together', async () => {
   const { node } = nodeWith(() => problem('OVERLOADED', 429));
   const app = await connect({ url, key: 'key', timeoutMs: 10_000 });
