@@ -108,6 +108,8 @@ interface ScheduleState {
   /** The cron expression and time zone from which `nextAtMs` was computed. */
   times: string;
   nextAtMs: number;
+  /** The next occurrence is due this much later, because of the schedule's jitter. Default 0. */
+  offsetMs?: number;
   isPaused: boolean;
   /** The due occurrence has waited for the previous run, so it is not missed however late it starts. */
   isWaiting?: boolean;
@@ -405,15 +407,24 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
     stored: ScheduleState,
     schedule: Schedule,
     ctx: VirtualContext,
-    afterMs = ctx.clock.wallMs(),
+    afterMs: number,
   ): void => {
     const nextAtMs = nextAfter(schedule, afterMs);
     stored.isWaiting = false;
     stored.times = nextAtMs === undefined ? '' : timesText(schedule);
     if (nextAtMs === undefined) return void ctx.cancelReminder('due');
     stored.nextAtMs = nextAtMs;
-    const dueAtMs = nextAtMs + jitterOffsetMs(ctx.key, schedule.jitterMs);
-    ctx.remind('due', { afterMs: Math.max(0, dueAtMs - ctx.clock.wallMs()) });
+    stored.offsetMs = jitterOffsetMs(ctx.key, schedule.jitterMs);
+    ctx.remind('due', { afterMs: Math.max(0, nextAtMs + stored.offsetMs - ctx.clock.wallMs()) });
+  };
+  /** Plans a schedule that has changed. It keeps an occurrence that only its jitter still delays. */
+  const planAgain = (stored: ScheduleState, schedule: Schedule, ctx: VirtualContext): void => {
+    const nowMs = ctx.clock.wallMs();
+    const { nextAtMs, offsetMs = 0 } = stored;
+    const isDelayed = nextAtMs <= nowMs && nowMs < nextAtMs + offsetMs;
+    setNext(stored, schedule, ctx, isDelayed ? nextAtMs - 1 : nowMs);
+    // A shorter jitter must not make it a missed one.
+    stored.isWaiting = isDelayed && stored.nextAtMs + (stored.offsetMs ?? 0) < nowMs;
   };
   /**
    * Starts the run of one occurrence exactly once. Its ID is derived from the time, so a run that
@@ -454,7 +465,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
         // After the clock was set back, earlier occurrences than the planned one lie ahead.
         const isSetBack =
           (nextAfter(schedule, ctx.clock.wallMs() + CLOCK_SKEW_MS) ?? Infinity) < stored.nextAtMs;
-        if (isSetBack || stored.times !== timesText(schedule)) setNext(stored, schedule, ctx);
+        if (isSetBack || stored.times !== timesText(schedule)) planAgain(stored, schedule, ctx);
       },
       show: (stored) => stored,
       run: async (stored, runId: RunId | undefined, ctx) => {
@@ -470,7 +481,7 @@ function scheduleActor({ schedules, node, isRemoved = () => true }: ScheduledPar
       },
       resume: (stored, _none: undefined, ctx) => {
         const schedule = schedules.get(ctx.key);
-        if (schedule && !stored.isWaiting) setNext(stored, schedule, ctx);
+        if (schedule && !stored.isWaiting) planAgain(stored, schedule, ctx);
         stored.isPaused = false;
         return stored;
       },

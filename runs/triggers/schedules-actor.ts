@@ -9,6 +9,7 @@ import {
   applyJitter,
   fire,
   type LoadedSchedule,
+  planAgain,
   planNext,
   startScheduled,
   type TenantSchedule,
@@ -93,7 +94,10 @@ class Schedules {
     };
     const schedule: TenantSchedule = { ...(before ?? unused), definition, bytes };
     // An application that sets its schedules at every start must not postpone them.
-    if (!before || timesOf(before.definition) !== timesOf(definition)) {
+    const hasNewTimes = !before || timesOf(before.definition) !== timesOf(definition);
+    if (hasNewTimes && before && definition.cron !== undefined)
+      planAgain({ tenant, id, schedule }, this.#nowMs);
+    else if (hasNewTimes) {
       schedule.nextAtMs = this.#nowMs;
       planNext({ tenant, id, schedule }, this.#nowMs);
     } else if (schedule.dueAtMs !== null && schedule.nextAtMs > this.#nowMs)
@@ -107,7 +111,7 @@ class Schedules {
     const loaded = this.load(id);
     if (loaded.schedule.isPaused === isPaused) return loaded;
     loaded.schedule.isPaused = isPaused;
-    planNext(loaded, this.#nowMs);
+    planAgain(loaded, this.#nowMs);
     return this.#save(loaded);
   }
 

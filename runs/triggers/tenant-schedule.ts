@@ -95,9 +95,13 @@ function latestOf({ definition, nextAtMs }: TenantSchedule, nowMs: number): numb
 export const startTimeOf = ({ nextAtMs, offsetMs = 0 }: TenantSchedule): number =>
   nextAtMs + offsetMs;
 
+const offsetOf = ({ tenant, id, schedule }: Omit<LoadedSchedule, 'input'>): number =>
+  jitterOffsetMs(`${tenant} ${id}`, millisecondsOf(schedule.definition.jitter));
+
 /** Makes the next occurrence due at its time plus the schedule's current offset. */
-export function applyJitter({ tenant, id, schedule }: Omit<LoadedSchedule, 'input'>): void {
-  schedule.offsetMs = jitterOffsetMs(`${tenant} ${id}`, millisecondsOf(schedule.definition.jitter));
+export function applyJitter(loaded: Omit<LoadedSchedule, 'input'>): void {
+  const { schedule } = loaded;
+  schedule.offsetMs = offsetOf(loaded);
   schedule.dueAtMs = startTimeOf(schedule);
 }
 
@@ -113,6 +117,12 @@ export function planNext(loaded: Omit<LoadedSchedule, 'input'>, afterMs: number)
   schedule.nextAtMs = nextAtMs ?? afterMs;
   if (schedule.isPaused || nextAtMs === undefined) schedule.dueAtMs = null;
   else applyJitter(loaded);
+}
+
+/** Plans a schedule that was changed at `nowMs`. It keeps the occurrences that only its jitter still delays. */
+export function planAgain(loaded: Omit<LoadedSchedule, 'input'>, nowMs: number): void {
+  const delayedAfterMs = Math.max(loaded.schedule.nextAtMs - 1, nowMs - offsetOf(loaded));
+  planNext(loaded, Math.min(nowMs, delayedAfterMs));
 }
 
 /** Starts a run, and records the result in the schedule. */

@@ -262,6 +262,25 @@ describe('a schedule', () => {
     await node.end();
   });
 
+  it.each(['is paused and resumed', 'loses its jitter'])(
+    'starts an occurrence that waits for its jitter while it %s',
+    async (change) => {
+      const { begin, times, until } = setUp('2026-01-01T00:30Z');
+      let node = await begin(`a: { cron: 0 * * * *, jitter: 50m, ${SKILL} }`);
+      await until('2026-01-01T01:02Z');
+      if (change === 'loses its jitter') {
+        await node.end();
+        node = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);
+      } else {
+        valueIn(await node.on(node.scheduled.pause('a')));
+        valueIn(await node.on(node.scheduled.resume('a')));
+      }
+      await until('2026-01-01T01:55Z');
+      expect(times()).toHaveLength(1);
+      await node.end();
+    },
+  );
+
   it('starts no run while paused, except on request', async () => {
     const { begin, times, until } = setUp();
     const { scheduled, on, end } = await begin(`a: { cron: 0 * * * *, ${SKILL} }`);

@@ -268,6 +268,25 @@ describe('the jitter of schedules', () => {
     expect(world.runs.size).toBe(1);
   });
 
+  it.each(['a pause', 'a change of the cron expression'])(
+    'delays an occurrence that survives %s meanwhile',
+    async (change) => {
+      const world = new SimulatedTriggers();
+      const { nextAtMs } = await set(world, { cron: '0 1 * * *', jitter: '12h' });
+      await world.time.advance(nextAtMs - world.time.clock.wallMs() - MINUTE);
+      if (change === 'a pause') {
+        await control(world, 'pause');
+        await control(world, 'resume');
+      } else await set(world, { cron: '0 1,23 * * *', jitter: '12h' });
+      expect(await control(world, 'get')).toMatchObject({ nextAtMs });
+      await world.time.advance(2 * MINUTE);
+      await control(world, 'pause');
+      await control(world, 'resume');
+      await world.time.advance(HOUR);
+      expect(world.runs.size).toBe(1);
+    },
+  );
+
   it('is refused, like a deadline, while nodes of the previous release may be running', async () => {
     const world = new SimulatedTriggers();
     world.format = 5;
