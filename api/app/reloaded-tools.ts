@@ -4,7 +4,15 @@ import type { Tool, Tools } from '../../entry/workflow.ts';
 
 /** Returns a text that is equal for tools which can replace each other without a restart. */
 export const shapeOfTools = (tools: ToolSet): string =>
-  JSON.stringify([...tools].map(([name, { effects, isPublic }]) => [name, effects, isPublic]));
+  JSON.stringify(
+    [...tools].map(([name, tool]) => [
+      name,
+      tool.effects,
+      tool.isPublic,
+      tool.concurrency,
+      tool.rateLimit,
+    ]),
+  );
 
 /** Returns tools that read each field from the current ones, and keep their unfinished calls in `calls`. */
 export function forwardingTools(current: () => ToolSet, calls: Set<unknown>): Tools {
