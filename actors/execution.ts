@@ -114,6 +114,8 @@ export interface Invocation extends ExecutionRequest {
   readonly startByMs?: number | undefined;
   /** Called when the call leaves the queue. Only a caller on the pool's thread may set it. */
   readonly onStart?: () => void;
+  /** A schedule or a reminder has caused the call, so no client waits for it. */
+  readonly isBackground?: boolean;
   /** The host of the lane saves memory at the cost of CPU time. */
   readonly isCompact?: boolean;
   /** The call restores the state of its lane, so the pool keeps the host for the call that follows. */

@@ -108,6 +108,7 @@ async function runAlone(
     tenant,
     task,
     startByMs,
+    isBackground: cause.kind === 'reminder',
     ...(callerTrace && { callerTrace }),
     input: input as unknown as Json,
     entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },

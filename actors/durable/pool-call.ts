@@ -28,7 +28,7 @@ export interface TurnDependencies {
 }
 
 export interface PoolCall
-  extends Pick<Invocation, 'startByMs' | 'entry' | 'storage' | 'callerTrace'> {
+  extends Pick<Invocation, 'startByMs' | 'entry' | 'storage' | 'callerTrace' | 'isBackground'> {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
   readonly task: string;

@@ -71,7 +71,10 @@ async function runBatch(
   );
   const input = chains.flatMap(({ turns }) => turns.map((turn) => turn.input as unknown as Json));
   const entry = { kind: 'actor', batch } as const;
-  const call = { skill, tenant, task: batch[0]?.seed ?? '', input, entry };
+  const isBackground = chains.every(({ turns }) =>
+    turns.every((turn) => turn.input.cause.kind === 'reminder'),
+  );
+  const call = { skill, tenant, task: batch[0]?.seed ?? '', input, entry, isBackground };
   const options = {
     trace: chains[0]?.trace,
     onUsage: chains[0]?.onUsage,

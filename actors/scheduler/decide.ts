@@ -9,6 +9,7 @@ import {
   type Decision,
   firstCallOf,
   hasHost,
+  isBackground,
   isServing,
   type Queue,
   type Situation,
@@ -41,16 +42,21 @@ export function decide(situation: Situation): Decision | undefined {
 
 function nextStart(situation: Situation, permits: CpuPermits): Decision | 'hold' | undefined {
   const { slots, capacity, nowMs } = situation;
-  let starting = 0;
-  for (const { host } of slots) if (host === 'starting') starting++;
-  if (starting >= Math.max(2, capacity.cores)) return undefined;
+  const startsMax = Math.max(2, capacity.cores);
+  const starting: Workload[] = [];
+  for (const { host, workload } of slots) if (host === 'starting') starting.push(workload);
+  if (starting.length >= startsMax) return undefined;
+  // Schedules of many tenants can need hosts for minutes, so they get at most half of the starts that others want.
+  const backgroundYields = 2 * starting.filter(isBackground).length >= startsMax;
   const needed = neededHosts(situation);
   const requests = (needed.length > 0 ? needed : optionalHosts(situation, permits))
     .map((request) => {
       const starts = Math.max(NEGLIGIBLE_STARTS, request.workload.tenant.starts.at(nowMs));
-      return { request, starts };
+      return { request, starts, rank: Number(backgroundYields && isBackground(request.workload)) };
     })
-    .sort((a, b) => a.starts - b.starts || a.request.sinceMs - b.request.sinceMs);
+    .sort(
+      (a, b) => a.rank - b.rank || a.starts - b.starts || a.request.sinceMs - b.request.sinceMs,
+    );
   /** Requests of the same size for the same threads get the same verdict, and there may be thousands. */
   const skipped = new Set<string>();
   for (const { request } of requests) {

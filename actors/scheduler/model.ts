@@ -59,6 +59,8 @@ export interface QueuedCall {
   failedStarts: number;
   /** A call that a slot has declined is not offered again. */
   isBatchable: boolean;
+  /** See `Invocation.isBackground`. It is cleared when other work waits for the call. */
+  isBackground: boolean;
   /** `isOffered`: the slot may run the call in a batch. */
   readonly start: (slot: Slot, isOffered: boolean) => void;
   readonly refuse: (execution: Execution) => void;
@@ -127,6 +129,10 @@ export type Decision =
   | { readonly kind: 'evict'; readonly slot: Slot };
 
 export const firstCallOf = ({ calls }: Queue): QueuedCall => calls[0] as QueuedCall;
+
+/** Whether only calls that no client waits for are queued for the workload. */
+export const isBackground = ({ queues }: Workload): boolean =>
+  queues.size > 0 && queues.values().every(({ calls }) => calls.every((call) => call.isBackground));
 
 export const hasHost = ({ host }: Slot): boolean => host !== 'released' && host !== 'wanted';
 

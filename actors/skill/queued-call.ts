@@ -31,6 +31,7 @@ export function queuedCall(
     onStart,
     isCompact,
     rebuildsLane,
+    isBackground = false,
     startByMs = Infinity,
     ...asked
   } = invocation;
@@ -77,6 +78,7 @@ export function queuedCall(
     untilMs: Math.min(endsAtMs, Math.min(deadlineMs, startByMs) + TIMEOUT_LAG_MS),
     failedStarts: 0,
     isBatchable: isBatchable(invocation),
+    isBackground,
     start,
     refuse: resolve,
   };

@@ -143,6 +143,11 @@ export const skillPoolActor = defineActor({
       state.isSweeping = state.queued.prune(nowMs);
       if (state.isSweeping) ctx.after('sweep', DELAYS_MS.sweep, 'sweep');
     },
+    /** Reports that a run of a client waits behind the queued call of a lane. */
+    expediteLane: (state, lane: Pick<Invocation, 'skill' | 'tenant' | 'lane'>) => {
+      for (const { calls } of state.queued.workload(keyOf(lane))?.queues.values() ?? [])
+        for (const call of calls) call.isBackground = false;
+    },
     /** Rejects the queued calls of a lane that has no runs left, and with `stopsHost` ends its host. */
     leaveLane: (
       state,

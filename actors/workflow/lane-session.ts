@@ -21,6 +21,14 @@ export interface LaneSource {
   readonly overflowedWith: (instances: number) => void;
 }
 
+/** What the lanes need to know about a run. */
+export interface SessionOptions {
+  /** Called when an activation starts and stops waiting for a host. */
+  readonly onQueued?: ((isQueued: boolean) => void) | undefined;
+  /** See `Invocation.isBackground`. */
+  readonly isBackground?: boolean;
+}
+
 /** The place of a package among the workflows of its deployment. */
 export interface Sharing {
   readonly lanes: LaneSource;
@@ -47,7 +55,7 @@ export class LaneSession {
   /** Those of the deployment, until a batch there has failed. */
   #lanes: LaneSource;
   readonly #instance: string;
-  readonly #onQueued: ((isQueued: boolean) => void) | undefined;
+  readonly #options: SessionOptions;
   #lane: Lane;
   #isClosed = false;
   #unfinished: Unfinished;
@@ -59,9 +67,9 @@ export class LaneSession {
   constructor(
     { lanes, sharing }: { readonly lanes: LaneSource; readonly sharing: Sharing | undefined },
     instance: string,
-    onQueued?: (isQueued: boolean) => void,
+    options: SessionOptions = {},
   ) {
-    this.#onQueued = onQueued;
+    this.#options = options;
     this.#ownLanes = lanes;
     this.#sharing = sharing;
     this.#lanes = sharing?.lanes ?? lanes;
@@ -74,14 +82,16 @@ export class LaneSession {
     activation: Omit<Activation, 'instance'>,
     onCpu?: (cpuMs: number) => void,
   ): Promise<Result<ActivationReport>> => {
+    const { onQueued, isBackground = false } = this.#options;
     const own = { ...activation, instance: this.#instance };
     const outcome = await this.#lane.submit({
       activation: own,
       member: this.#isInDeployment ? this.#sharing?.member : undefined,
       follows: this.#unfinished,
-      onQueued: this.#onQueued,
+      onQueued,
+      isBackground,
     });
-    this.#onQueued?.(false);
+    onQueued?.(false);
     if (!activation.isReplay) onCpu?.(outcome.cpuMs ?? 0);
     const { report } = outcome;
     if (this.#isClosed) return report;

@@ -45,6 +45,8 @@ export interface Submission {
   readonly member: Member | undefined;
   readonly follows: Unfinished;
   readonly onQueued: ((isQueued: boolean) => void) | undefined;
+  /** See `Invocation.isBackground`. */
+  readonly isBackground: boolean;
 }
 
 interface Queued extends Submission {
@@ -81,6 +83,8 @@ export class Lane {
   /** When the current batch reached its host. */
   #startedMs = Infinity;
   #crowdedUntilMs = 0;
+  /** The current batch is queued in the pool as background work. */
+  #waitsInBackground = false;
 
   constructor(options: LaneOptions) {
     this.#options = options;
@@ -118,8 +122,9 @@ export class Lane {
 
   /** Unfinished work goes first if other runs might displace its instance meanwhile. */
   submit(submission: Submission): Promise<LaneOutcome> {
-    const { follows, onQueued } = submission;
+    const { follows, onQueued, isBackground } = submission;
     onQueued?.(true);
+    if (this.#waitsInBackground && !isBackground) this.#expedite();
     return new Promise((settle) => {
       const mayBeDisplaced = this.sessions > this.#options.instancesMax();
       if (follows === 'replay' || (follows && mayBeDisplaced))
@@ -131,6 +136,12 @@ export class Lane {
 
   get #nowMs(): number {
     return this.#options.system.clock.monotonicMs();
+  }
+
+  #expedite(): void {
+    const { system, pool, program, name: lane } = this.#options;
+    this.#waitsInBackground = false;
+    system.tell(pool, 'expediteLane', { skill: program.skill, tenant: program.tenant, lane });
   }
 
   async #drain(): Promise<void> {
@@ -174,12 +185,16 @@ export class Lane {
     const rebuildsLane = queued.some(
       ({ activation: { isReplay, inputs }, follows }) => isReplay || (follows && inputs.length > 1),
     );
+    const isBackground = (each: Queued): boolean => each.isBackground;
+    this.#waitsInBackground = queued.every(isBackground) && this.#queue.every(isBackground);
     const invocation = {
       ...activationCall(program, batch),
       ...ofMembers,
       lane,
       rebuildsLane,
+      isBackground: this.#waitsInBackground,
       onStart: (): void => {
+        this.#waitsInBackground = false;
         this.#startedMs = this.#nowMs;
         for (const { onQueued } of queued) onQueued?.(false);
       },

@@ -196,7 +196,7 @@ export class HostedPartition {
 
   /** Expired events and receipts are deleted without activating their actor. */
   async #handleDue(key: string, field: string): Promise<boolean> {
-    const { system, ports, log, definition } = this.#type;
+    const { ports, definition } = this.#type;
     if (!this.isOpen) return false;
     const view = this.partition.view(key);
     const nowMs = Math.floor(ports.clock.wallMs());
@@ -213,6 +213,14 @@ export class HostedPartition {
       const [, expiresAtMs = nowMs] = readField<Received>(view, field) ?? [];
       return expiresAtMs > nowMs || (await this.partition.commit([[key, field, null]])).ok;
     }
+    const fire = (): Promise<boolean> => this.#fire(key, field);
+    return definition.paceDue ? definition.paceDue(fire) : fire();
+  }
+
+  async #fire(key: string, field: string): Promise<boolean> {
+    const { system, ports, log, definition } = this.#type;
+    if (!this.isOpen) return false;
+    const view = this.partition.view(key);
     const before = view.get(field);
     if (before === undefined) return true;
     const answer = await this.deliver(key, {

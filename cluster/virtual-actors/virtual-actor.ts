@@ -206,6 +206,8 @@ export interface VirtualActorDefinition<S, H extends VirtualHandlers<S>> {
   readonly pipelined?: boolean;
   /** @internal Returns the time limit of a turn, which for a package depends on its current version. */
   readonly turnMs?: () => number | undefined;
+  /** @internal Decides when a due reminder enters the mailbox of its actor, which handles other messages until then. */
+  readonly paceDue?: <T>(fire: () => T | Promise<T>) => Promise<T>;
   /**
    * The message handlers, by message type. Their return values are the replies. A type cannot start
    * with `$`.
@@ -241,6 +243,7 @@ const DEFINITION_OPTIONS = knownOptions<VirtualActorDefinition<object, VirtualHa
   migrations: true,
   pipelined: true,
   turnMs: true,
+  paceDue: true,
   receive: true,
   reminders: true,
   otherReminder: true,

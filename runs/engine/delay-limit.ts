@@ -1,5 +1,5 @@
 /**
- * Finds how many runs may advance at once. All runs share one event loop, and a run passes through it dozens of times,
+ * Finds how much work may advance at once. All runs share one event loop, and a run passes through it dozens of times,
  * so the length of a turn decides every tenant's latency. The limit grows while work waits and turns are short, and
  * shrinks while they are long. A loop that is idle has no delay, so the limit never keeps a node idle.
  */
@@ -8,6 +8,8 @@ import { type Clock, LIMITS, type Timers } from '../../contracts/index.ts';
 export interface DelayLimitParts {
   readonly clock: Clock;
   readonly timers: Pick<Timers, 'after'>;
+  readonly min: number;
+  readonly initial: number;
   /** Returns the number of places in use. */
   readonly held: () => number;
   readonly onRaised: () => void;
@@ -15,15 +17,13 @@ export interface DelayLimitParts {
 
 /** How long a message that arrives at a random time may wait for the event loop, on average. */
 const TARGET_DELAY_MS = 4;
-/** Other processes delay the loop too. Fewer runs would share too few commits and sandbox calls, and so add to the load. */
-export const LIMIT_MIN = 16;
 const SAMPLE_MS = 5;
 const WINDOW_MS = 250;
 const FACTOR = { min: 0.75, max: 1.5 };
 
 export class DelayLimit {
   readonly #parts: DelayLimitParts;
-  #limit: number = LIMITS.busyRuns;
+  #limit: number;
   #isSampling = false;
   #sampledMs = 0;
   /** The sum of the delay over the sampled time. A turn of length L delays what arrives in it by L / 2 on average. */
@@ -32,6 +32,7 @@ export class DelayLimit {
 
   constructor(parts: DelayLimitParts) {
     this.#parts = parts;
+    this.#limit = parts.initial;
   }
 
   get value(): number {
@@ -42,11 +43,11 @@ export class DelayLimit {
   onTaken(): void {
     const held = this.#parts.held();
     this.#heldMax = Math.max(this.#heldMax, held);
-    if (!this.#isSampling && held >= LIMIT_MIN) this.#sample();
+    if (!this.#isSampling && held >= this.#parts.min) this.#sample();
   }
 
   #sample(): void {
-    const { clock, timers, held } = this.#parts;
+    const { clock, timers, held, min } = this.#parts;
     const startMs = clock.monotonicMs();
     this.#isSampling = true;
     timers.after(SAMPLE_MS, () => {
@@ -55,7 +56,7 @@ export class DelayLimit {
       this.#sampledMs += SAMPLE_MS + lateMs;
       this.#delayIntegral += lateMs ** 2 / 2;
       if (this.#sampledMs >= WINDOW_MS) this.#adjust();
-      if (held() >= LIMIT_MIN) this.#sample();
+      if (held() >= min) this.#sample();
     });
   }
 
@@ -69,7 +70,7 @@ export class DelayLimit {
     this.#delayIntegral = 0;
     this.#heldMax = this.#parts.held();
     if (!wasReached) return;
-    this.#limit = Math.min(LIMITS.concurrentRuns, Math.max(LIMIT_MIN, this.#limit * factor));
+    this.#limit = Math.min(LIMITS.concurrentRuns, Math.max(this.#parts.min, this.#limit * factor));
     if (factor > 1) this.#parts.onRaised();
   }
 }

@@ -65,6 +65,11 @@ export class FairPlaces {
       .reduce((most, { queue }) => Math.max(most, nowMs - queue.oldestMs), 0);
   }
 
+  /** Whether the tenant holds or wants a place. */
+  isActive(tenant: TenantId): boolean {
+    return this.#accounts.has(tenant);
+  }
+
   queuedOf(tenant: TenantId): number {
     return this.#accounts.get(tenant)?.queue.size ?? 0;
   }

@@ -4,14 +4,16 @@ import type { ActorRef } from '../../kernel/index.ts';
 import { type Attempt, invocationOf, nameOf, placeOf, reachOf } from './attempt.ts';
 import { takesCheckpoints } from './checkpoints.ts';
 import type { RunContext } from './run-context.ts';
+import { isScheduled } from './run-definition.ts';
 
 /** `isOmitted`: the history leaves this attempt out, so it takes only the checkpoints that prevent a repeat. */
 export function linkedInvocation(
   call: Attempt,
-  { budget, args: { callerTrace } }: RunContext,
+  { budget, args }: RunContext,
   { run, isOmitted }: { readonly run: ActorRef; readonly isOmitted: boolean },
 ): Invocation {
   const { step, skill, attempt, resumes } = call;
+  const { callerTrace } = args;
   const outputTo = { run, ...placeOf(call) };
   return {
     ...invocationOf(call),
@@ -21,5 +23,6 @@ export function linkedInvocation(
     outputTo,
     ...(resumes && { resumes }),
     ...(callerTrace && { callerTrace }),
+    ...(isScheduled(args) && { isBackground: true }),
   };
 }

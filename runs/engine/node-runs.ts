@@ -50,6 +50,7 @@ import {
   type RunParts,
   runStarted,
 } from './run-args.ts';
+import { isScheduled } from './run-definition.ts';
 import { type RunHandle, RunHandles, type RunHandlesParts } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
 import { RunScheduler, type RunSchedulerParts } from './run-scheduler.ts';
@@ -378,7 +379,8 @@ export class NodeRuns {
 
   /** Queues a run whose start has been recorded. Its caller stays attached unless the node has suspended its runs. */
   #enqueueNew(run: RunHandle, { definition }: NewRun): void {
-    this.#queue.enqueue(run, 'start');
+    const { runId, tenant } = run;
+    this.#queue.enqueue({ runId, tenant, isScheduled: isScheduled(definition) }, 'start');
     this.wakeBy(definition.startByMs ?? null);
     if (this.#isResting) this.handles.interrupt(run, 'the node has suspended its runs');
   }

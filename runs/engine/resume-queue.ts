@@ -25,7 +25,7 @@ import type { RunDefinition, RunParts } from './run-args.ts';
 import type { RunCounter, RunHandles } from './run-handles.ts';
 import type { RunPlacement } from './run-placement.ts';
 import type { RunLease } from './run-resources.ts';
-import type { RunScheduler } from './run-scheduler.ts';
+import { accountOf, type RunScheduler } from './run-scheduler.ts';
 import type { Priority } from './tenant-queue.ts';
 
 export interface ResumeParts
@@ -61,6 +61,8 @@ export interface QueuedRun {
   readonly tenant: TenantId;
   /** The memory that its values took when it last had one. */
   readonly bytes?: number;
+  /** Set for a new run that a schedule has started. */
+  readonly isScheduled?: boolean;
 }
 
 /** The engine that executes the resumed runs. */
@@ -126,7 +128,7 @@ export class ResumeQueue {
   }
 
   /** Gives a run an actor when its turn comes, unless it has one or is already queued. */
-  enqueue({ runId, tenant, bytes }: QueuedRun, priority: Priority): void {
+  enqueue({ runId, tenant, bytes, isScheduled }: QueuedRun, priority: Priority): void {
     const { handles, scheduler } = this.#target;
     const { system, counter, halted } = this.#parts;
     this.#finding.delete(runId);
@@ -134,11 +136,12 @@ export class ResumeQueue {
     const stopped = halted?.({ tenant });
     if (stopped?.code === 'TENANT_SUSPENDED') return void this.#held.set(runId, tenant);
     if (stopped) return this.addLater(runId);
+    const account = accountOf(tenant, isScheduled);
     const resume = (queuedMs?: number): void =>
-      void this.#resume(runId, scheduler.activate(tenant, bytes), queuedMs);
-    if (scheduler.places.tryTake(tenant, priority)) return resume();
+      void this.#resume(runId, scheduler.activate(account, bytes), queuedMs);
+    if (scheduler.places.tryTake(account, priority)) return resume();
     const sinceMs = system.clock.monotonicMs();
-    const withdraw = scheduler.places.wait(tenant, priority, () => {
+    const withdraw = scheduler.places.wait(account, priority, () => {
       const queuedMs = Math.ceil(system.clock.monotonicMs() - sinceMs);
       this.#queue.delete(runId);
       counter?.queued(queuedMs);

@@ -40,3 +40,7 @@ export interface RunDefinition {
   /** The ancestors with flow control that cannot finish before this run. */
   readonly awaitedBy?: readonly { readonly runId: RunId; readonly workflow: string }[] | undefined;
 }
+
+/** Returns whether a schedule has started the run. */
+export const isScheduled = ({ plan }: Pick<RunDefinition, 'plan'>): boolean =>
+  plan.labels?.schedule !== undefined;

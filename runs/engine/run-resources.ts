@@ -7,6 +7,8 @@ import type { RunMemory } from './run-memory.ts';
 export interface RunLeaseParts {
   readonly clock: Clock;
   readonly places: FairPlaces;
+  /** The account in `places`. */
+  readonly account: TenantId;
   readonly memory: RunMemory;
   readonly pool: PoolPressure;
   readonly onQueued: ((queuedMs: number) => void) | undefined;
@@ -60,16 +62,16 @@ export class RunLease {
 
   /** Returns whether the run has a place now. If not, `onGranted` is called when it gets one. */
   takePlace(onGranted: (queuedMs: number) => void): boolean {
-    const { clock, places, onQueued } = this.#parts;
+    const { clock, places, account, onQueued } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (this.#place.kind === 'held' && nowMs - this.#place.sinceMs > HOLD_MS_MAX)
       this.releasePlace();
     if (this.#place.kind !== 'released') return this.#place.kind === 'held';
-    if (places.tryTake(this.#tenant, 'continue')) {
+    if (places.tryTake(account, 'continue')) {
       this.#place = { kind: 'held', sinceMs: nowMs };
       return true;
     }
-    const withdraw = places.wait(this.#tenant, 'continue', () => {
+    const withdraw = places.wait(account, 'continue', () => {
       const sinceMs = clock.monotonicMs();
       this.#place = { kind: 'held', sinceMs };
       onQueued?.(sinceMs - nowMs);
@@ -82,7 +84,7 @@ export class RunLease {
   releasePlace(): void {
     if (this.#place.kind !== 'held') return;
     this.#place = { kind: 'released' };
-    this.#parts.places.release(this.#tenant);
+    this.#parts.places.release(this.#parts.account);
   }
 
   /** Accounts for a value that stays in memory until the lease ends. */

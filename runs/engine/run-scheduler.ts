@@ -30,11 +30,25 @@ export interface RunSchedulerParts
   readonly heapBytes?: number | undefined;
 }
 
+/** Other processes delay the loop too. Fewer runs would share too few commits and sandbox calls, and so add to the load. */
+export const LIMIT_MIN = 16;
 /** While runs wait for a place, this many are accepted at once for each that advances. */
 const INTAKE_RATIO = 1 / 16;
 const INTAKE_RATIO_MAX = 1 / 2;
 /** The ratio grows in proportion once a caller has waited for longer than this. */
 const INTAKE_WAIT_MS = 1_000;
+
+const SCHEDULED = '/scheduled';
+
+/**
+ * Returns the account under which a run takes its places. The scheduled runs of a tenant have their own, so that the
+ * runs of its clients never queue behind them. The two accounts share the tenant's weight.
+ */
+export const accountOf = (tenant: TenantId, isScheduled = false): TenantId =>
+  isScheduled ? (`${tenant}${SCHEDULED}` as TenantId) : tenant;
+
+const tenantOf = (account: TenantId): TenantId =>
+  account.endsWith(SCHEDULED) ? (account.slice(0, -SCHEDULED.length) as TenantId) : account;
 
 export class RunScheduler {
   readonly #parts: RunSchedulerParts;
@@ -52,6 +66,8 @@ export class RunScheduler {
     this.#limit = new DelayLimit({
       clock,
       timers,
+      min: LIMIT_MIN,
+      initial: LIMITS.busyRuns,
       held: () => this.places.held,
       onRaised: () => {
         this.places.advance();
@@ -67,10 +83,10 @@ export class RunScheduler {
     this.places = new FairPlaces({
       clock,
       timers,
-      weightOf,
+      weightOf: (account) => this.#weightOf(account),
       limit: () => this.#limit.value,
       onTaken: () => this.#limit.onTaken(),
-      isAllowed: (tenant, priority) => this.#isAllowed(tenant, priority),
+      isAllowed: (account, priority) => this.#isAllowed(tenantOf(account), priority),
     });
     this.#pool = new PoolPressure({ timers, waitingCalls, onRelief: () => this.places.advance() });
   }
@@ -86,26 +102,31 @@ export class RunScheduler {
 
   /** Returns OVERLOADED if the tenant has used its share of the queue, which is as much as it leaves free. */
   refusal(tenant: TenantId): SkeinError | undefined {
-    const own = this.places.queuedOf(tenant) + this.intake.queuedOf(tenant);
+    const { places, intake } = this;
+    const own =
+      places.queuedOf(tenant) + places.queuedOf(accountOf(tenant, true)) + intake.queuedOf(tenant);
     if (own < LIMITS.queuedRuns - this.queued) return undefined;
     const reason = `tenant ${tenant} has ${own} queued runs, which is its share of the limit of ${LIMITS.queuedRuns} per node`;
     return skeinError('OVERLOADED', { reason });
   }
 
   /** Makes a new run active if it need not wait. It has no history to load, so it can pass a closed queue. */
-  tryStart(tenant: TenantId): RunLease | undefined {
+  tryStart(account: TenantId): RunLease | undefined {
+    const tenant = tenantOf(account);
     // The rest of a large burst is queued at once, where it holds up neither the skill pool nor a drain.
-    if (this.intake.queuedOf(tenant) > 0 || this.places.isQueued(tenant, 'start')) return undefined;
+    if (this.intake.queuedOf(tenant) > 0 || this.places.isQueued(account, 'start'))
+      return undefined;
     const mayPass = !this.#parts.isOpen() && this.#memory.hasRoom(tenant, 'start');
-    return this.places.tryTake(tenant, mayPass ? 'continue' : 'start')
-      ? this.activate(tenant)
+    return this.places.tryTake(account, mayPass ? 'continue' : 'start')
+      ? this.activate(account)
       : undefined;
   }
 
   /** Makes a run active that has just been given a place. `expectedBytes` are reserved for its values. */
-  activate(tenant: TenantId, expectedBytes = 0): RunLease {
+  activate(account: TenantId, expectedBytes = 0): RunLease {
     const { clock, onQueued } = this.#parts;
-    return new RunLease(tenant, expectedBytes, {
+    return new RunLease(tenantOf(account), expectedBytes, {
+      account,
       clock,
       places: this.places,
       memory: this.#memory,
@@ -123,6 +144,12 @@ export class RunScheduler {
     if (!this.places.isExhausted) return Math.max(LIMITS.busyRuns, value);
     const urgency = Math.max(1, this.intake.longestWaitMs / INTAKE_WAIT_MS);
     return Math.ceil(value * Math.min(INTAKE_RATIO_MAX, INTAKE_RATIO * urgency));
+  }
+
+  #weightOf(account: TenantId): number {
+    const tenant = tenantOf(account);
+    const isShared = this.places.isActive(accountOf(tenant, account === tenant));
+    return (this.#parts.weightOf?.(tenant) ?? 1) / (isShared ? 2 : 1);
   }
 
   #isAllowed(tenant: TenantId, priority: Priority): boolean {

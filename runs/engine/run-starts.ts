@@ -22,11 +22,12 @@ import type { RunEvent } from '../history/events.ts';
 import { idOfKey, keyedRunId } from '../requests/delivery.ts';
 import { type ExecuteRequest, type Prepared, prepare } from './prepare-run.ts';
 import type { ResumeParts } from './resume-queue.ts';
+import { isScheduled } from './run-definition.ts';
 import { notify, type RunHandle, type RunHandles } from './run-handles.ts';
 import type { NewRun } from './run-placement.ts';
 import { beginTrace, duplicateRunId, logRejection, readRequest, runIdIn } from './run-request.ts';
 import type { RunLease } from './run-resources.ts';
-import type { RunScheduler } from './run-scheduler.ts';
+import { accountOf, type RunScheduler } from './run-scheduler.ts';
 import { refuseBeforeUpgrade } from './start-deadline.ts';
 import type { TenantQuotas } from './tenant-quotas.ts';
 import { unlistedSkillError } from './unlisted-skills.ts';
@@ -247,7 +248,7 @@ export class RunStarts {
     const { runId, tenant } = run.definition;
     const handle = handles.take(runId, tenant);
     if (!left?.aborted) handle.listeners.add(onEvent);
-    const lease = scheduler.tryStart(tenant);
+    const lease = scheduler.tryStart(accountOf(tenant, isScheduled(run.definition)));
     if (lease) execute(handle, run, lease);
     else handle.done = this.#queue(handle, run);
     return onAbortDuring(handle.outcome.promise, left, () =>

@@ -1,9 +1,10 @@
 /** The actor that holds all schedules of one tenant. A schedule that waits is only a few stored rows. */
 import { splitActorKey } from '../../actors/index.ts';
 import { defineVirtualActor, type VirtualContext } from '../../cluster/index.ts';
-import { failure, LIMITS, type TenantId, valueIn } from '../../contracts/index.ts';
+import { type Clock, failure, LIMITS, type TenantId, valueIn } from '../../contracts/index.ts';
 import type { PageRequest, ScheduleDefinition } from '../../contracts/schemas.ts';
 import { DueTable, emptyTable, type TableState } from './due-table.ts';
+import { FiringQueue } from './firing-queue.ts';
 import { LATE_MS } from './occurrences.ts';
 import {
   applyJitter,
@@ -151,11 +152,12 @@ class Schedules {
 }
 
 /** Defines the actor for one node. */
-export function schedulesActor(parts: TriggerParts) {
+export function schedulesActor(parts: TriggerParts, clock: Clock) {
   const service: Service = { sinceMs: 0, untilMs: 0 };
   return defineVirtualActor({
     kind: 'SkeinSchedules',
     pipelined: true,
+    paceDue: new FiringQueue({ clock, timers: parts.timers }).during,
     initial: (): SchedulesState => ({ ...emptyTable(), service: { sinceMs: 0, untilMs: 0 } }),
     receive: {
       set: (state, request: SetRequest, ctx) => new Schedules(state, ctx).set(request, parts),

@@ -53,6 +53,8 @@ const BYTES_PER_INPUT = 4_096;
 /** How often an activation is tried in one incarnation of the run. */
 const ACTIVATION_TRIES = 6;
 const ACTIVATION_RETRY_MS = 100;
+/** A run that leaves its node waits this long for its code. The other runs of its partition wait with it. */
+const LEAVE_MS = 1_000;
 
 export class WorkflowDriver implements RunDriver {
   readonly #run: RunContext;
@@ -73,6 +75,8 @@ export class WorkflowDriver implements RunDriver {
   #unread: readonly string[];
   #handedOver: readonly Signalled[] = [];
   #isBusy = false;
+  /** Ends the current wait for the sandbox. */
+  #abandon: (() => void) | undefined;
   #hasSentAdmission = false;
   /** Whether the code has handled the inputs with which this incarnation began. */
   #hasCaughtUp = false;
@@ -145,6 +149,7 @@ export class WorkflowDriver implements RunDriver {
   advance(): void {
     const run = this.#run;
     if (!this.#isBusy) this.#rewind();
+    if (run.isLeaving && this.#abandon) run.system.timers.after(LEAVE_MS, this.#abandon);
     if (run.isResting || !this.#passFlowControl()) return;
     if (this.#history.continued) return this.#isBusy ? undefined : this.#continue();
     // Inherited steps resume once the code has seen its inputs, because it may cancel them.
@@ -241,7 +246,7 @@ export class WorkflowDriver implements RunDriver {
     if (!admission || admission.isAdmitted) return true;
     if (this.#isBusy) return false;
     if (admission.needsGates) {
-      this.#work(
+      this.#compute(
         this.#withRetries(() => readGates(run)),
         (gates) => (gates.ok ? admission.setGates(gates.value) : this.#fail(gates.error)),
       );
@@ -293,6 +298,20 @@ export class WorkflowDriver implements RunDriver {
     });
   }
 
+  /**
+   * Awaits workflow code, which may be queued behind the backlog of its tenant. The code has no effects, so a run that
+   * leaves can abandon it, and its next incarnation executes it again.
+   */
+  #compute<T extends object>(work: Promise<T>, act: (value: T) => void): void {
+    const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
+    work.then(resolve, reject);
+    this.#abandon = () => resolve(undefined);
+    this.#work(promise, (value) => {
+      this.#abandon = undefined;
+      if (value) act(value);
+    });
+  }
+
   async #restore(): Promise<Result<void>> {
     const { record, log } = this.#run;
     const tools = await log.load(this.#history.tools ?? { value: [] });
@@ -337,7 +356,7 @@ export class WorkflowDriver implements RunDriver {
     }
     const advance = () => this.#withRetries(() => this.#instance.advance(length));
     const names = this.#targets.connected.load();
-    this.#work(
+    this.#compute(
       names?.then(async (loaded) => (loaded.ok ? advance() : loaded)) ?? advance(),
       (progress) => (progress.ok ? this.#apply(progress.value) : this.#fail(progress.error)),
     );

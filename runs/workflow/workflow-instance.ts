@@ -34,6 +34,7 @@ import { callSiteOf, seedWords } from '../../sandbox/index.ts';
 import type { StoredValue } from '../../store/index.ts';
 import { activatedPackage } from '../code/code-run.ts';
 import type { RunDefinition } from '../engine/run-args.ts';
+import { isScheduled } from '../engine/run-definition.ts';
 import type { RunRecord } from '../history/run-record.ts';
 import {
   deliveryOf,
@@ -155,7 +156,7 @@ export class WorkflowInstance {
     this.#batchBytes = batchBytesOf(contract.value);
     this.#session = sandbox.open(
       { skill, tenant: definition.tenant, contract: contract.value },
-      onQueued,
+      { onQueued, isBackground: isScheduled(definition) },
     );
     return success(this.#session);
   }

@@ -2,6 +2,7 @@
 import {
   checkedJson,
   failure,
+  type Ports,
   type Result,
   resultOf,
   type TenantId,
@@ -28,6 +29,7 @@ import {
 } from '../services/tenant-actor.ts';
 
 export interface TenantSchedulesParts extends TriggerParts, TenantActorParts {
+  readonly ports: Pick<Ports, 'clock' | 'random'>;
   readonly schedulesMax: (tenant: TenantId) => number;
   /** Fails unless the tenant has a workflow of this name. */
   readonly find: (tenant: TenantId, workflow: string) => Promise<Result<unknown>>;
@@ -46,7 +48,7 @@ export class TenantSchedules {
 
   constructor(parts: TenantSchedulesParts) {
     this.#parts = parts;
-    this.actor = new TenantActor(schedulesActor(parts), parts);
+    this.actor = new TenantActor(schedulesActor(parts, parts.ports.clock), parts);
   }
 
   async set(

@@ -193,3 +193,41 @@ describe('the quotas of a tenant', () => {
     expect(await engine.outcomeOf(run)).toMatchObject({ ok: true });
   });
 });
+
+describe('while the code of its runs waits for a sandbox', () => {
+  function setUpBlocked() {
+    const { promise, resolve: unblock } = Promise.withResolvers();
+    const activations = [];
+    const beforeActivation = ({ inputs }) => {
+      activations.push(inputs);
+      return promise;
+    };
+    return { ...setUp({ beforeActivation }), activations, unblock };
+  }
+
+  it('a partition is handed over within a second, and the next owner finishes the runs', async () => {
+    const { engine, time, start, unblock } = setUpBlocked();
+    const run = start('slow');
+    await time.advance(100);
+    let isSuspended = false;
+    engine.runs.rest();
+    void engine.runs.suspend(() => true).then(() => (isSuspended = true));
+    await time.advance(1_100);
+    expect(isSuspended).toBe(true);
+    await engine.restart();
+    unblock();
+    await time.advance(11_000);
+    expect(await engine.outcomeOf(run)).toMatchObject({ ok: true });
+  });
+
+  it('the scheduled runs of a tenant do not hold up the run of its client', async () => {
+    const { engine, time, start, activations } = setUpBlocked();
+    for (let count = 0; count < LIMITS.concurrentRuns; count++)
+      engine.start('flow', { input: 'slow', tenant: 'a', labels: { schedule: 'daily' } });
+    await time.advance(100);
+    expect(activations.length).toBeLessThan(LIMITS.concurrentRuns);
+    start('pages');
+    await time.advance(100);
+    expect(JSON.stringify(activations)).toContain('pages');
+  });
+});

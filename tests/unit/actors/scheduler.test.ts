@@ -1,5 +1,5 @@
 /** How tenants share the hosts, the memory and the CPU of one node. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   kvActor,
   processesOf,
@@ -460,4 +460,36 @@ it('a burst waits for the memory of brief calls, and evicts no host that fits', 
   for (let round = 0; round < 3; round++)
     await finish(tenantsOf(20).map((each) => call(each, { input: 200 })));
   expect(await status()).toMatchObject({ starts: 20, evictions: 0 });
+});
+
+describe('while scheduled work of 200 tenants waits for hosts', () => {
+  const activation = { from: 0, inputs: [[0, '{}']] };
+
+  it('a call of a client gets one of the next hosts, and the scheduled calls keep half of the starts', async () => {
+    const { call, finish } = startPool(shortCalls, {});
+    const done = [];
+    const send = (tenant, isBackground) =>
+      call(tenant, { isBackground }).then(() => done.push(isBackground));
+    await finish([
+      ...tenantsOf(200).map((tenant) => send(tenant, true)),
+      ...tenantsOf(20).map((tenant) => send(`client-${tenant}`, false)),
+    ]);
+    expect(done.indexOf(false)).toBeLessThan(5);
+    expect(done.lastIndexOf(false)).toBeLessThan(50);
+    expect(done.lastIndexOf(false)).toBeGreaterThan(30);
+  });
+
+  it('a run of a client does not wait behind a scheduled run in its own lane', async () => {
+    const { lanes, finish, cluster } = startPool(workflowHost(2), {});
+    const done = [];
+    const run = (tenant, isBackground) =>
+      lanes
+        .open({ skill, tenant, contract }, { isBackground })
+        .activate(activation)
+        .then(() => done.push(isBackground));
+    const scheduled = tenantsOf(200).map((tenant) => run(tenant, true));
+    await cluster.advance(0);
+    await finish([...scheduled, run('t199', false)]);
+    expect(done.indexOf(false)).toBeLessThan(10);
+  });
 });
