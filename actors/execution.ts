@@ -84,6 +84,8 @@ export interface ExecutionRequest {
   readonly isDelegated?: true;
   /** See `RunRequest.mayReuseContext`. */
   readonly mayReuseContext?: true;
+  /** An actor's turn that has had no effect ends at a request for which a limited host has no room. */
+  readonly stopsAtLimit?: boolean;
   /** See `RunRequest.yieldsHost`. */
   readonly yieldsHost?: boolean;
   /** Set by the pool for a call that may run in a batch, or be declined; see `RunQueue.offer`. */

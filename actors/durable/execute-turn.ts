@@ -2,13 +2,16 @@
 
 import {
   failure,
+  hostWaitIn,
   type Json,
   type Result,
   type SkillPackage,
   success,
   type TurnInput,
 } from '../../contracts/index.ts';
+import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { contractOf } from '../resource-contract.ts';
+import { awaitHost, notProcessed } from './host-wait.ts';
 import {
   askMsOf,
   callPool,
@@ -114,8 +117,28 @@ async function runAlone(
     entry: { kind: 'actor', ...(cause.kind === 'message' ? { message: cause.type } : {}) },
     ...(storage && { storage }),
   };
-  return callPool(call, contract.value, deps, { trace, timeoutMs, onUsage: turn.onUsage });
+  const options = { trace, timeoutMs, onUsage: turn.onUsage };
+  if (!deps.services?.limitedHosts || !skill.manifest.capabilities?.http)
+    return callPool(call, contract.value, deps, options);
+  const { clock } = deps.system;
+  const endMs = clock.monotonicMs() + timeoutMs;
+  const first = await callPool({ ...call, stopsAtLimit: true }, contract.value, deps, options);
+  const result = first.ok ? first.value.execution.result : undefined;
+  const wait = result?.ok === false ? hostWaitIn(result.error) : undefined;
+  if (!wait) return first;
+  // The second execution keeps half of the turn's time.
+  const reserved = await awaitHost(wait, turn, endMs - timeoutMs / 2, deps);
+  if (!reserved.ok) return reserved;
+  const leftMs = Math.max(1, Math.ceil(endMs - clock.monotonicMs()));
+  const wallMs = Math.min(contract.value.resources.wallMs, leftMs);
+  const shortened = { ...contract.value, resources: { ...contract.value.resources, wallMs } };
+  return callPool(call, shortened, deps, { ...options, timeoutMs: leftMs });
 }
 
-const outputOf = (executed: Result<Executed>): Result<Json> =>
-  executed.ok ? executed.value.execution.result : executed;
+function outputOf(executed: Result<Executed>): Result<Json> {
+  const result = executed.ok ? executed.value.execution.result : executed;
+  // A turn has no run. The pool gives it this error only if its caller has left before it started.
+  return !result.ok && result.error.message === CALL_DEADLINE_PASSED.message
+    ? notProcessed('its time ran out while it waited for a sandbox')
+    : result;
+}

@@ -11,6 +11,7 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import type { HaltCheck } from '../../sandbox/index.ts';
 import type { Execution, Invocation } from '../execution.ts';
 import { type CallContract, type ContractTerms, resourcesOf } from '../resource-contract.ts';
+import type { SkillPoolArgs } from '../skill/pool-state.ts';
 import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
@@ -25,10 +26,14 @@ export interface TurnDependencies {
   readonly terms: (tenant: TenantId, code?: Pick<SkillPackage, 'deployment'>) => ContractTerms;
   /** Checks the kill switch for a turn that does not pass the pool. Default: nothing is halted. */
   readonly halted?: HaltCheck | undefined;
+  readonly services?: Pick<SkillPoolArgs, 'effects' | 'limitedHosts'> | undefined;
 }
 
 export interface PoolCall
-  extends Pick<Invocation, 'startByMs' | 'entry' | 'storage' | 'callerTrace' | 'isBackground'> {
+  extends Pick<
+    Invocation,
+    'startByMs' | 'entry' | 'storage' | 'callerTrace' | 'isBackground' | 'stopsAtLimit'
+  > {
   readonly skill: SkillPackage;
   readonly tenant: TenantId;
   readonly task: string;

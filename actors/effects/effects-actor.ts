@@ -57,6 +57,8 @@ export interface HostRequest {
   /** How long it may wait for room, and how long for the first answer about the limits. */
   readonly patienceMs: number;
   readonly checkMs: number;
+  /** The permit is only reserved, for a later request of `task`. */
+  readonly isReservation?: boolean;
 }
 
 /** Without `waitsFor`, the request may be sent. */

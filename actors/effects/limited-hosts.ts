@@ -27,6 +27,8 @@ export interface HostCaller {
   readonly wallMs: number;
   /** Set if its run can stop it at a request, and resume it when the host has room. */
   readonly resumable?: { readonly task: string; readonly isDirect: boolean } | undefined;
+  /** Set for a sandboxed turn, which can end at a request and start over unless it has had an effect. */
+  readonly turn?: { readonly task: string; readonly mayStop: () => boolean } | undefined;
 }
 
 /** Resuming a skill replays it, which costs more than a short wait in its sandbox. */
@@ -51,52 +53,67 @@ function patienceMsOf({ resumable, wallMs }: HostCaller): number {
 
 /** Returns a client whose requests to limited hosts wait for their permits. */
 export function withHostLimits(client: HttpClient, caller: HostCaller): HttpClient {
-  const { hosts, send, clock, random, tenant, attempt, resumable } = caller;
+  const { hosts, send, clock, random, tenant, attempt, resumable, turn } = caller;
   const effects = caller.effects as RefOf<typeof effectsActor>;
   const untilMs = clock.monotonicMs() + patienceMsOf(caller);
+  let hasSent = false;
+  /** Set once the execution is to start over. It may then send nothing more. */
+  let stopped: HttpReply | undefined;
+  const mayRestart = (): boolean => turn?.mayStop() === true && !hasSent;
+  const sendNow: HttpClient['send'] = async (request) => {
+    if (stopped) return stopped;
+    hasSent = true;
+    return client.send(request);
+  };
   return {
     resolve: client.resolve,
     send: async (request) => {
       const { hostHeader, hostname, method, path, body, timeoutMs, signal } = request;
       const host = [hostHeader, hostname].find((each) => hosts.includes(each));
-      if (host === undefined) return client.send(request);
+      if (host === undefined) return sendNow(request);
       const id = Buffer.from(random.bytes(ID_BYTES)).toString('hex');
       const digest = hashOf([method, path, typeof body === 'string' ? body : null]);
-      const patienceMs = Math.ceil(untilMs - clock.monotonicMs());
+      const task = (resumable ?? turn)?.task;
       const end = (outcome?: CallOutcome): void =>
         void send.tell(effects, 'endRequest', { id, outcome });
       const abort = (): void => end();
-      const asked = { id, task: resumable?.task, host, tenant, attempt, digest, timeoutMs };
+      const admit = async (patienceMs: number): Promise<WaitReason | undefined> => {
+        const answer = await send.ask(
+          effects,
+          'admitRequest',
+          { id, task, host, tenant, attempt, digest, timeoutMs, patienceMs, checkMs: CHECK_MS },
+          { timeoutMs: Math.max(patienceMs, CHECK_MS) + GRACE_MS },
+        );
+        return answer.kind === 'answered' ? answer.value.waitsFor : 'checking';
+      };
+      const leftMs = (): number => Math.ceil(untilMs - clock.monotonicMs());
       signal.addEventListener('abort', abort);
-      const answer = await send.ask(
-        effects,
-        'admitRequest',
-        { ...asked, patienceMs, checkMs: CHECK_MS },
-        { timeoutMs: Math.max(patienceMs, CHECK_MS) + GRACE_MS },
-      );
+      const isImpatient = mayRestart();
+      let waitsFor = await admit(isImpatient ? 0 : leftMs());
+      // Another call of the execution may have had an effect meanwhile.
+      if (waitsFor && isImpatient && !mayRestart() && !signal.aborted)
+        waitsFor = await admit(leftMs());
       signal.removeEventListener('abort', abort);
-      const waitsFor = answer.kind === 'answered' ? answer.value.waitsFor : 'checking';
-      if (waitsFor || signal.aborted) {
+      if (signal.aborted) {
         end();
-        return waitsFor && !signal.aborted ? unsent(host, waitsFor, digest, caller) : ABORTED;
+        return ABORTED;
       }
-      const reply = await client.send(request);
-      end(signal.aborted ? undefined : outcomeOf(reply, clock.wallMs()));
-      return reply;
+      if (!waitsFor) {
+        const reply = await sendNow(request);
+        end(signal.aborted ? undefined : outcomeOf(reply, clock.wallMs()));
+        return reply;
+      }
+      end();
+      if (task === undefined || !(resumable || mayRestart())) return unsent(host, waitsFor);
+      const error = hostWaitError({ host, reason: waitsFor, request: digest, call: task });
+      const refusal: HttpReply = { kind: 'refused', error, bytes: 0 };
+      if (turn) stopped = refusal;
+      return refusal;
     },
   };
 }
 
-function unsent(
-  host: string,
-  reason: WaitReason,
-  request: string,
-  { resumable }: HostCaller,
-): HttpReply {
-  if (resumable) {
-    const error = hostWaitError({ host, reason, request, call: resumable.task });
-    return { kind: 'refused', error, bytes: 0 };
-  }
+function unsent(host: string, reason: WaitReason): HttpReply {
   const why = `it was not sent, because its time ran out while it waited ${describeCallWait(host, reason)}`;
   return { kind: 'failed', reason: why, isUnsent: true, bytes: 0 };
 }

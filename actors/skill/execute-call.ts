@@ -100,6 +100,18 @@ const HTTP = breakableServices(realHttpClient, {
   faults: () => activeFaults().services,
 });
 
+/** A turn can start over after these host calls. The HTTP client knows whether it has sent a request. */
+const REPEATABLE_CALLS: ReadonlySet<string> = new Set([
+  'http.request',
+  'storage.read',
+  'kv.get',
+  'kv.entry',
+  'secret.get',
+  'random.bytes',
+  'clock.now',
+  'timer.wait',
+]);
+
 /** Returns the HTTP client of this thread's skills. The first caller's `client` wins. */
 export function httpClientOf(system: ActorSystem, client: HttpClient = HTTP): HttpClient {
   return system.extension('http', () => ({ value: client, close: async () => undefined }));
@@ -162,7 +174,8 @@ export async function executeCall(
   const policy = await runPolicyOf(system, state.policy, request);
   recordPause(own, 'for the policy', startTime, clock.wallMs());
   const output = request.outputTo && new OutputSender(request.outputTo, send);
-  const http = httpOfCall(state, request, system, send);
+  let mayStop = request.stopsAtLimit === true;
+  const http = httpOfCall(state, request, system, send, () => mayStop);
   const services = { http, ...effectsOf(state, request, send, output) };
   const { counted, ...meteredServices } = metered(services, request.purse, send);
   const { kv = state.kv } = request;
@@ -181,6 +194,12 @@ export async function executeCall(
       log: lineWriter(log, callOf(request), state.lines, send),
     },
     ...spans?.events,
+    ...(mayStop && {
+      onHostCallBegun: (begun: HostCallBegun) => {
+        mayStop &&= REPEATABLE_CALLS.has(begun.name);
+        spans?.events.onHostCallBegun(begun);
+      },
+    }),
     // An actor's spans are not exported, so its turn passes the caller's headers on unchanged.
     traceHeaders: (seq) =>
       request.entry?.kind === 'actor' && request.callerTrace
@@ -242,6 +261,7 @@ function httpOfCall(
   request: ExecutionRequest & Pick<Invocation, 'isDirect'>,
   system: ActorSystem,
   send: Detached,
+  mayStop: () => boolean,
 ): HttpClient {
   const client = httpClientOf(system);
   if (!hosts || !effects) return client;
@@ -261,6 +281,7 @@ function httpOfCall(
     attempt,
     wallMs: Math.min(resources.wallMs, timeLeftMs),
     resumable: task !== undefined && keepsProgress && isOwn ? { task, isDirect } : undefined,
+    turn: task !== undefined && request.entry?.kind === 'actor' ? { task, mayStop } : undefined,
   });
 }
 

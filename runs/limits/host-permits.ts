@@ -38,7 +38,7 @@ export class NodeHostPermits implements HostPermits {
       for (const timer of timers) timer.cancel();
       this.#open.delete(id);
       if (waitsFor) limiter.withdraw(call.id);
-      else this.#hold(request, limiter.take(call));
+      else if (!request.isReservation) this.#hold(request, limiter.take(call));
       resolve(waitsFor ? { waitsFor } : {});
     };
     const look = (isLast = false): void => {

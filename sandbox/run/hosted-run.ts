@@ -14,6 +14,8 @@ import { hash } from 'node:crypto';
 import {
   type Clock,
   canonicalJson,
+  type Failure,
+  hostWaitIn,
   type Json,
   LIMITS,
   type ResourceContract,
@@ -134,6 +136,11 @@ export class HostedRun implements HostJob {
   #restart: RestartFrame | undefined;
   /** Whether the current execution is not to be suspended. */
   #holdsHost = false;
+  /**
+   * Set for a turn that starts over once a limited host has room. Killing its sandbox host would cost more than
+   * letting it end, so all its further calls fail with this, and its result is replaced.
+   */
+  #stopped: Failure | undefined;
   /**
    * Counters for the execution in the current host: calls made, answers delivered and log bytes
    * written.
@@ -526,6 +533,8 @@ export class HostedRun implements HostJob {
   }
 
   async #serve(call: HostCall): Promise<void> {
+    if (this.#stopped)
+      return this.#answer({ seq: call.seq, answer: this.#stopped, atMs: this.#virtualMs });
     // A timer advances the virtual clock by its full delay, whatever the node's clock says.
     const dueMs = call.name === WAIT ? this.#virtualMs + Number(call.args[0]) : 0;
     const { result, endWallMs } = await this.#hostCalls.serve(
@@ -533,6 +542,8 @@ export class HostedRun implements HostJob {
       this.#checkpoints?.beforeCall(call.name, isKeyed(call, this.request)),
       call.fetch?.isLive && this.#hold && this.#partSinkOf(call),
     );
+    if (!result.ok && this.request.entry?.kind === 'actor' && hostWaitIn(result.error))
+      this.#stopped ??= result;
     if (this.#hold?.passes(call, result) !== false)
       this.#answer({
         seq: call.seq,
@@ -617,7 +628,7 @@ export class HostedRun implements HostJob {
     // This line was already logged in a previous host.
     if (this.#logBytesInHost <= this.#logBytes) return undefined;
     this.#logBytes = this.#logBytesInHost;
-    if (this.#replayer) return undefined;
+    if (this.#replayer || this.#stopped) return undefined;
     const line = logLine(redactedLine(frame, this.#secrets), originOf(this.request));
     notifyListener(this.request, ({ effects }) => effects.log?.(line));
     return undefined;
@@ -651,10 +662,11 @@ export class HostedRun implements HostJob {
   }
 
   #finish(
-    result: Result<Json>,
+    ended: Result<Json>,
     host: { exit?: SandboxExit; cpuMs: number; heapBytes: number; limitTouched: boolean },
   ): void {
     if (this.#settled) return;
+    const result = this.#stopped ?? ended;
     if (this.#phase.kind === 'suspended') this.#phase.deadline.cancel();
     this.#phase = { kind: 'settled', slot: this.#slot };
     this.#watchdog?.stop();

@@ -48,7 +48,12 @@ const paths = [
   files.write(
     'actor.ts',
     `${before} import { defineDurableActor } from 'skein/actor';
-export default defineDurableActor({ kind: 'actor', ...${options}, methods: { post: (_, input) => post(input) } });`,
+export default defineDurableActor({ kind: 'actor', ...${options}, methods: {
+  post: (_, input) => post(input),
+  catching: (_, input) => post(input).catch(() => 'caught'),
+  twice: async (_, input) => [...(await post(input.slice(0, 1))), ...(await post(input.slice(1)))],
+  ping: () => 'pong',
+} });`,
   ),
 ];
 const dataDir = join(files.folder, 'data');
@@ -100,6 +105,46 @@ describe.each(['workflow', 'skill', 'actor'])('the requests of a %s', (kind) => 
     valueIn(await control.setPaused('default', host, undefined));
     expect(valueIn(await outcome)).toEqual([200, 200]);
     expect(requests).toHaveLength(2);
+  });
+});
+
+describe("an actor's turn that waits for its host", () => {
+  const ask = (key, type, payload, timeoutMs = 30_000) =>
+    node.actors.ask({ skill: 'actor', key, type, payload, timeoutMs });
+  const waiting = async () => valueIn(await control.list('default'))[0].waiting;
+  const setPaused = async (by) => valueIn(await control.setPaused('default', host, by));
+
+  it('holds no sandbox, and starts over although its code has caught the refusal', async () => {
+    await setPaused('ada');
+    const keys = Array.from({ length: 12 }, (_, at) => `/${at}`);
+    const replies = Promise.all(keys.map((key) => ask(key, 'catching', [key])));
+    await until('every request waits', async () => (await waiting()) === keys.length);
+    await until(
+      'no sandbox waits for a request',
+      async () => !JSON.stringify(await node.activity()).includes('http.request'),
+    );
+    expect(valueIn(await ask('other', 'ping'))).toBe('pong');
+    await setPaused(undefined);
+    expect((await replies).map(valueIn)).toEqual(keys.map(() => [200]));
+    expect(requests.toSorted()).toEqual(keys.toSorted());
+  });
+
+  it('is refused as not processed before its caller times out, and sends nothing later', async () => {
+    await setPaused('ada');
+    const { error } = await ask('late', 'post', ['/late'], 3_000);
+    const left = await waiting();
+    await setPaused(undefined);
+    expect(error).toMatchObject({ code: 'OVERLOADED', retryable: true });
+    expect(error.message).toContain(`resume ${host}`);
+    expect([left, requests]).toEqual([0, []]);
+  });
+
+  it('does not repeat a request that it has sent', async () => {
+    const keys = ['a', 'b', 'c', 'd'];
+    const input = (key) => [`/${key}1`, `/${key}2`];
+    const replies = await Promise.all(keys.map((key) => ask(key, 'twice', input(key))));
+    expect(replies.map(valueIn)).toEqual(keys.map(() => [200, 200]));
+    expect(requests.toSorted()).toEqual(keys.flatMap(input));
   });
 });
 
