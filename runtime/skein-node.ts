@@ -202,7 +202,7 @@ export interface SkeinNode {
   readonly accounts: AccountsApi;
   /** @internal The limits and pauses of tools and hosts. Skein always sets it. */
   readonly callLimits?: {
-    readonly limiter: Pick<CallLimiter, 'size'>;
+    readonly limiter: Pick<CallLimiter, 'size' | 'failing'>;
     readonly control: Pick<DependencyControl, 'list' | 'setPaused'>;
   };
   /** @internal Accepts and lists the replicas of applications. */

@@ -128,7 +128,9 @@ function asLogged(thrown: unknown): Error {
 /** Returns the failure of a call whose tool has thrown. */
 export function threw(tool: string, thrown: unknown, { manifest }: SkillPackage): Result<never> {
   const stored = encodeThrown(manifest.workflow?.sealed ? asLogged(thrown) : thrown);
-  const retryAfterMs = diagnostics.read(thrown, 'retryAfterMs');
+  // Skein's client reports the quota of one tenant in this way, which must not delay a tool's other callers.
+  const isOwn = diagnostics.read(thrown, 'name') === 'SkeinHttpError';
+  const retryAfterMs = isOwn ? undefined : diagnostics.read(thrown, 'retryAfterMs');
   const hasDelay =
     typeof retryAfterMs === 'number' && Number.isFinite(retryAfterMs) && retryAfterMs > 0;
   const { error } = failure('TOOL_THREW', {

@@ -14,7 +14,15 @@ const MINUTE_MS = 60_000;
 interface ObserverParts {
   readonly node: Pick<
     SkeinNode,
-    'id' | 'approvals' | 'query' | 'activity' | 'status' | 'virtual' | 'config' | 'schedules'
+    | 'id'
+    | 'approvals'
+    | 'query'
+    | 'activity'
+    | 'status'
+    | 'virtual'
+    | 'config'
+    | 'schedules'
+    | 'callLimits'
   >;
   readonly clock: Clock;
   /** Undefined on a standalone node. */
@@ -87,6 +95,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
       overloaded: node.virtual
         .statistics()
         .flatMap(({ kind, overloaded: actor }) => (actor ? { kind, actor } : [])),
+      failing: node.callLimits?.limiter.failing ?? [],
       waitingCalls,
       journal: status.journal && { ...status.journal, isCache: partitions !== null },
       drift: node.config.view().drift,

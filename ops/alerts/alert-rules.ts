@@ -57,6 +57,8 @@ export interface AlertFacts {
   readonly busy: readonly BusyActor[];
   /** The actor types of which an actor has refused a message in the last minute, with its address. */
   readonly overloaded?: readonly { readonly kind: string; readonly actor: string }[];
+  /** The tools and hosts whose calls the node holds because they keep failing, with the tenants that serve them. */
+  readonly failing?: readonly { readonly owner: string; readonly name: string }[];
   /** The number of skill calls waiting for a free slot. */
   readonly waitingCalls: number;
   /** The number of forged or corrupted packets in the last minute. */
@@ -162,6 +164,11 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     advice:
       'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders',
   }));
+  const outages = (facts.failing ?? []).map(({ owner, name }) => ({
+    name: `${name} of tenant ${owner} keeps failing on ${node}`,
+    summary: `${node} is holding calls of ${name} (tenant ${owner}), because they keep failing`,
+    advice: `skein runs --tenant ${owner} lists the waiting runs, and skein runs show ID has the last error; they continue once a call succeeds`,
+  }));
   const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
     summary: `${by} returned a wrong result for ${skill}: re-execution on ${node} gave a different result`,
@@ -195,6 +202,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     ...unready,
     ...busy.flatMap(stuckAlert),
     ...overloads,
+    ...outages,
     ...quarantines,
     ...wrongResults,
     ...(waitingCalls >= CALLS_MIN ? [full] : []),

@@ -1,6 +1,7 @@
 /** Gets the permits that a run's calls of tools need before they may start. */
 import type { Json, WaitReason } from '../../contracts/index.ts';
 import { delayedStartOf, rateOfStart } from '../flow/delayed-starts.ts';
+import { holdMsOf } from '../limits/breaker.ts';
 import type { CallLimiter, Permit, PermitRecord } from '../limits/call-limiter.ts';
 import { callIdOf, type Dependency, type LimitedCall } from '../limits/dependency.ts';
 import type { LiveCall } from './live-step.ts';
@@ -89,7 +90,8 @@ export class CallPermits {
 
   #limitedCall({ call, dependency, keepsPermit }: PermitRequest): LimitedCall {
     const { runId, tenant } = this.#run.args;
-    const { state, isHeldAsFailing } = this.#run.recordOf(call.step.id, call.call) ?? {};
+    const { state, isHeldAsFailing, failingSinceMs, startWallMs } =
+      this.#run.recordOf(call.step.id, call.call) ?? {};
     return {
       dependency,
       id: this.#idOf(call),
@@ -99,6 +101,7 @@ export class CallPermits {
       isNeverRetried: (call.step.retry?.attempts ?? 1) === 1,
       input: call.input as Json,
       wasHeldAsFailing: state === 'waiting' && isHeldAsFailing === true,
+      overdueAtMs: (failingSinceMs ?? startWallMs ?? call.startWallMs) + holdMsOf(call.step),
       ...(keepsPermit && { keepsPermit }),
     };
   }

@@ -2,6 +2,12 @@
  * A circuit breaker for the calls of one tenant to one dependency, on one node. It exists from a retryable
  * failure until the next call that the dependency answers.
  */
+import type { Retry } from '../../contracts/index.ts';
+
+interface RetryTerms {
+  readonly retry?: Retry | undefined;
+  readonly retryForMs?: number | undefined;
+}
 
 /** It opens after this many failures in a row, if they belong to this many different calls. */
 const FAILURES_MIN = 20;
@@ -14,6 +20,19 @@ const OPEN_PROBES_MAX = 3;
 const SLOW_PROBE_MS = 10_000;
 /** Failures that lie further apart say nothing about the present. */
 const MEMORY_MS = 60_000;
+/** The longest backoff of a retry policy that states none. */
+const RETRY_MAX_MS = 5_000;
+/** Every call may be held for this long, so that a short outage does not use up a few quick attempts. */
+const HOLD_MS_MIN = 60_000;
+
+/**
+ * Returns how long after its start a breaker may hold a call. Probes use one attempt a second, so without a
+ * limit a backlog would take hours to fail, and so would the fallbacks that wait for those failures.
+ */
+export function holdMsOf({ retry, retryForMs = Infinity }: RetryTerms): number {
+  const { attempts = 1, maxMs = RETRY_MAX_MS } = retry ?? {};
+  return Math.min(retryForMs, Math.max(HOLD_MS_MIN, (attempts - 1) * maxMs));
+}
 
 export class Breaker {
   #failures = 0;

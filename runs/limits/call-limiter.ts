@@ -109,6 +109,13 @@ export class CallLimiter {
     return this.#queues.values().reduce((sum, { calls }) => sum + calls.size, 0);
   }
 
+  /** The tools and hosts whose calls a breaker holds on this node. */
+  get failing(): readonly Pick<Dependency, 'owner' | 'name'>[] {
+    return [...this.#queues.values()]
+      .filter(({ isFailing }) => isFailing)
+      .map(({ dependency: { owner, name } }) => ({ owner, name: name.replace(HOST_PREFIX, '') }));
+  }
+
   queuesOf(owner: string): readonly DependencyQueue<Waiter>[] {
     return [...this.#queues.values()].filter(({ dependency }) => dependency.owner === owner);
   }
@@ -235,12 +242,13 @@ export class CallLimiter {
   }
 
   #enqueue(call: LimitedCall, queue: DependencyQueue<Waiter>, isNew: boolean): Waiter {
-    const { id, runId, tenant, attempt, keepsPermit } = call;
+    const { id, runId, tenant, attempt, keepsPermit, overdueAtMs = Infinity } = call;
     const waiter: Waiter = {
       id,
       runId,
       tenant,
       attempt,
+      overdueAtMs,
       ...(keepsPermit && { keepsPermit }),
       ...keysOf(call),
       input: digestOf(call.input),

@@ -13,6 +13,10 @@ export interface QueuedCall extends CallKeys {
   readonly attempt: number;
   /** A digest of its input. */
   readonly input: string;
+  /** See `LimitedCall.overdueAtMs`. */
+  readonly overdueAtMs: number;
+  /** Set once that time has passed. */
+  isOverdue?: boolean;
   /** Set if the call may pass this open breaker. */
   probes?: Breaker | undefined;
 }
@@ -92,8 +96,8 @@ export class DependencyQueue<Call extends QueuedCall> {
   }
 
   /** Returns what keeps a call from starting, apart from the limits. */
-  obstacleOf({ tenant, input, probes }: Call): WaitReason | undefined {
-    const isHeld = !probes && this.#breakers.get(tenant)?.holds(input);
+  obstacleOf({ tenant, input, probes, isOverdue }: Call): WaitReason | undefined {
+    const isHeld = !probes && !isOverdue && this.#breakers.get(tenant)?.holds(input);
     return holdReasonOf(this.#parts.holds, this.dependency) ?? (isHeld ? 'failing' : undefined);
   }
 
@@ -111,6 +115,7 @@ export class DependencyQueue<Call extends QueuedCall> {
     if (wasHeldAsFailing && this.#breakerOf(call.tenant).restore(call.input, nowMs))
       this.#placeAll();
     this.review();
+    call.isOverdue = call.overdueAtMs <= this.#parts.clock.wallMs();
     this.#calls.add(call);
     this.#place(call);
   }
@@ -176,10 +181,21 @@ export class DependencyQueue<Call extends QueuedCall> {
     const { holds, onIdle } = this.#parts;
     if (this.#hold === 'checking') void holds.load(this.dependency.owner);
     this.review();
+    if (this.isFailing) this.#releaseOverdue();
     if (this.#breakers.size > 0) this.#probe();
     if (this.#calls.size + this.#breakers.size > 0 || !this.client.isIdle) return this.#schedule();
     this.#timer?.cancel();
     onIdle();
+  }
+
+  #releaseOverdue(): void {
+    const nowMs = this.#parts.clock.wallMs();
+    for (const call of this.#calls) {
+      if (call.isOverdue || nowMs < call.overdueAtMs) continue;
+      call.isOverdue = true;
+      this.#place(call);
+      if (this.#calls.has(call)) this.#parts.onChange(call);
+    }
   }
 
   #probe(): void {

@@ -26,6 +26,8 @@ export interface LimitedCall {
   readonly input: Json | undefined;
   /** The call was waiting for its dependency to recover, perhaps on a node that has since stopped. */
   readonly wasHeldAsFailing?: boolean;
+  /** The wall-clock time from which a breaker no longer holds the call. By default there is none. */
+  readonly overdueAtMs?: number;
   /** Returns whether a permit that has not been used for a while is still needed. */
   readonly keepsPermit?: () => boolean;
 }

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { checkTools } from '../../../actors/workflow/tool-definitions.ts';
+import { SkeinHttpError } from '../../../api/client/http-error.ts';
 import { sleep, success, valueIn } from '../../../contracts/index.ts';
 import { testWorkflow } from '../../../entry/testing.ts';
 import { currentWaitsOf, DependencyControl, reportRun } from '../../../runs/index.ts';
@@ -192,6 +193,16 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     expect(calls[1].atMs - calls[0].atMs).toBeGreaterThanOrEqual(30_000);
   });
 
+  it("delays no other caller when Skein's own client has met a tenant's quota", async () => {
+    const problem = { code: 'QUOTA_EXCEEDED', status: 429, detail: 'over quota', retryable: true };
+    const refused = new SkeinHttpError({ ...problem, retryAfterMs: 30_000 });
+    const act = (value) => (value === 'first' ? Promise.reject(refused) : value);
+    const { calls, start } = await setUp(kind, {}, { act });
+    await start(['first']);
+    await start(['second'], { tenant: 'other' });
+    expect(calls).toHaveLength(2);
+  });
+
   it('stays paused across a restart, until an operator resumes it', async () => {
     const { engine, time, calls, start, reasonOf, control, outcomesOf } = await setUp(kind);
     await engine.must(control().setPaused('default', 'work', 'ada'));
@@ -220,10 +231,36 @@ describe.each(['embedded', 'connected'])('a tool without limits that is %s', (ki
     await time.advance(6_000);
     expect(calls.length - before).toBeLessThanOrEqual(12);
     expect(await reasonOf(runs[12])).toBe('failing');
+    expect(engine.limiter.failing).toEqual([{ owner: 'default', name: 'work' }]);
     expect(await outcomesOf(await start([1], { tenant: 'other' }))).toMatchObject([{ ok: true }]);
     isDown = false;
     await time.advance(2_500);
     expect(await outcomesOf(runs)).toMatchObject(runs.map(() => ({ ok: true })));
+    expect(engine.limiter.failing).toEqual([]);
+  });
+
+  it.each([
+    { retry: RETRY.retry, withinMs: 63_000 },
+    { retry: { for: '3s' }, withinMs: 5_000 },
+  ])('lets calls with $retry fail in time, however many are held', async ({ retry, withinMs }) => {
+    const act = () => Promise.reject(new Error('down'));
+    const { time, calls, start, outcomesOf } = await setUp(kind, {}, { act });
+    const first = await start(numbers(40), { options: { retry } });
+    await time.advance(500);
+    const runs = [...first, ...(await start(numbers(10, 40), { options: { retry } }))];
+    await time.advance(withinMs);
+    const made = calls.length;
+    await time.advance(5_000);
+    expect(calls).toHaveLength(made);
+    expect(await outcomesOf(runs)).toMatchObject(runs.map(() => ({ ok: false })));
+  });
+
+  it('keeps holding calls whose retries would last longer', async () => {
+    const act = () => Promise.reject(new Error('down'));
+    const { time, calls, start } = await setUp(kind, {}, { act });
+    await start(numbers(25), { options: { retry: { for: '1h', maxMs: 100 } } });
+    await time.advance(90_000);
+    expect(calls.length).toBeLessThanOrEqual(25 + 90);
   });
 
   it('holds back no healthy call because one input keeps failing', async () => {

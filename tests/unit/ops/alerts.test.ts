@@ -51,6 +51,9 @@ describe('alerts', () => {
     expect(names({ ...HEALTHY, overloaded: [{ kind: 'cart', actor: 'skein://cart/7' }] })).toEqual([
       'cart actors are overloaded on n-a',
     ]);
+    expect(names({ ...HEALTHY, failing: [{ owner: 'acme', name: 'mail' }] })).toEqual([
+      'mail of tenant acme keeps failing on n-a',
+    ]);
     expect(names(ofCluster({ dead: [B] }))).toEqual(['n-b is unreachable']);
     expect(names(ofCluster({ awaitedMs: 3_700_000 }))).toEqual(['operator action is overdue']);
     expect(names(ofCluster({ changedMsAgo: [1, 910_000] }))).toEqual(['runs are stalled']);
