@@ -11,7 +11,7 @@ import {
 } from '../../contracts/index.ts';
 import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
 import { contractOf } from '../resource-contract.ts';
-import { awaitHost, notProcessed } from './host-wait.ts';
+import { awaitHost, notProcessed, waitLimitOf } from './host-wait.ts';
 import {
   askMsOf,
   callPool,
@@ -122,12 +122,15 @@ async function runAlone(
     return callPool(call, contract.value, deps, options);
   const { clock } = deps.system;
   const endMs = clock.monotonicMs() + timeoutMs;
-  const first = await callPool({ ...call, stopsAtLimit: true }, contract.value, deps, options);
+  const limitMs = startByMs && waitLimitOf(startByMs, clock.monotonicMs());
+  const stoppable = { ...call, startByMs: limitMs, stopsAtLimit: true };
+  const first = await callPool(stoppable, contract.value, deps, options);
   const result = first.ok ? first.value.execution.result : undefined;
   const wait = result?.ok === false ? hostWaitIn(result.error) : undefined;
   if (!wait) return first;
   // The second execution keeps half of the turn's time.
-  const reserved = await awaitHost(wait, turn, endMs - timeoutMs / 2, deps);
+  const untilMs = Math.min(endMs - timeoutMs / 2, limitMs ?? Infinity);
+  const reserved = await awaitHost(wait, turn, untilMs, deps);
   if (!reserved.ok) return reserved;
   const leftMs = Math.max(1, Math.ceil(endMs - clock.monotonicMs()));
   const wallMs = Math.min(contract.value.resources.wallMs, leftMs);
@@ -137,7 +140,7 @@ async function runAlone(
 
 function outputOf(executed: Result<Executed>): Result<Json> {
   const result = executed.ok ? executed.value.execution.result : executed;
-  // A turn has no run. The pool gives it this error only if its caller has left before it started.
+  // A turn has no run. The pool gives it this error only if it has not started in time for its caller.
   return !result.ok && result.error.message === CALL_DEADLINE_PASSED.message
     ? notProcessed('its time ran out while it waited for a sandbox')
     : result;

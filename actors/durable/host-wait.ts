@@ -15,9 +15,16 @@ import type { effectsActor } from '../effects/effects-actor.ts';
 import type { TurnDependencies } from './pool-call.ts';
 import type { DurableActorTurn } from './turn-request.ts';
 
-/** The wait ends this long before its caller's timeout, so that the caller learns that nothing was processed. */
-const REPLY_MS = 500;
+/**
+ * Waiting leaves this much of its caller's time. A turn that gets its permit last must still finish, and a
+ * refusal must reach a caller whose clock started before the message arrived.
+ */
+const RESERVE = { share: 1 / 3, mostMs: 5_000 };
 const GRACE_MS = 5_000;
+
+/** Returns until when a turn may wait for a sandbox and then for its host, given its caller's deadline. */
+export const waitLimitOf = (deadlineMs: number, nowMs: number): number =>
+  deadlineMs - Math.min(RESERVE.mostMs, Math.max(0, deadlineMs - nowMs) * RESERVE.share);
 
 /** Returns the failure of a turn that has had no effect, and that its sender may repeat. */
 export function notProcessed(reason: string): Result<never> {
@@ -29,12 +36,11 @@ export function notProcessed(reason: string): Result<never> {
 /** Reserves the permit for a request at which a turn has stopped. Fails with OVERLOADED if that takes too long. */
 export async function awaitHost(
   { host, call, request }: HostWait,
-  { tenant, startByMs = Infinity }: Pick<DurableActorTurn, 'tenant' | 'startByMs'>,
+  { tenant }: Pick<DurableActorTurn, 'tenant'>,
   untilMs: number,
   { system, services }: TurnDependencies,
 ): Promise<Result<void>> {
-  const endMs = Math.min(untilMs, startByMs - REPLY_MS);
-  const patienceMs = Math.max(0, Math.floor(endMs - system.clock.monotonicMs()));
+  const patienceMs = Math.max(0, Math.floor(untilMs - system.clock.monotonicMs()));
   const answer = await system.ask(
     services?.effects as RefOf<typeof effectsActor>,
     'admitRequest',

@@ -1,5 +1,6 @@
 /** Calls a method of an actor. All attempts carry one idempotency key, so the actor runs it once. */
 import type { ActorCallOptions } from '../../entry/actor.ts';
+import { CallDeadline } from './call-deadline.ts';
 import {
   type ActorAddress,
   type Connection,
@@ -16,7 +17,7 @@ import {
 } from './http-error.ts';
 import { keyHeader } from './request-parts.ts';
 import type { Permit } from './request-queue.ts';
-import { abortAfter, awaitCredential, backoffMs } from './waiting.ts';
+import { abortAfter, awaitCredential } from './waiting.ts';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const TIMEOUT_MAX_MS = 600_000;
@@ -31,7 +32,8 @@ const REPLY_MS = 1_000;
  * of open calls to it therefore grows while replies are quick, and shrinks when they are not.
  */
 const OPEN_CALLS = { first: 8, least: 2, most: 64, quickMs: 1_000 };
-const TOO_MANY_REQUESTS = 429;
+/** After these errors the next attempt gets twice the time, so that the call can wait longer on the node. */
+const NEEDS_MORE_TIME: ReadonlySet<string | undefined> = new Set(['ASK_TIMEOUT', 'OVERLOADED']);
 const UNAVAILABLE = 503;
 const GATEWAY_TIMEOUT = 504;
 
@@ -79,9 +81,7 @@ export async function callActor(
   };
   const permit = await connection.queue.enter({
     lane: { name: `${actor.kind}/${actor.key}`, limit: OPEN_CALLS.first },
-    waitMs: call.hasOwnTimeout
-      ? timeoutMs - Math.min(REPLY_MS, Math.floor(timeoutMs / 10))
-      : undefined,
+    waitMs: call.hasOwnTimeout ? timeoutMs - replyMsOf(call) : undefined,
   });
   try {
     const outage = permit.outageSince(call.calledMs, timeoutMs);
@@ -92,13 +92,24 @@ export async function callActor(
   }
 }
 
+const replyMsOf = ({ timeoutMs }: ActorCall): number =>
+  Math.min(REPLY_MS, Math.floor(timeoutMs / 10));
+
 /** The call keeps its permit between attempts, so that an outage does not start the deadlines of a whole burst. */
 async function sendCall(connection: Connection, call: ActorCall, permit: Permit): Promise<unknown> {
   const { actor, timeoutMs, hasOwnTimeout, idempotencyKey = randomKey() } = call;
   const path = `/v1/actors/${encodeURIComponent(actor.kind)}`;
   const headers = keyHeader(idempotencyKey);
-  let deadlineMs = (hasOwnTimeout ? call.calledMs : performance.now()) + timeoutMs;
-  const leftMs = (): number => Math.ceil(deadlineMs - performance.now());
+  const deadline = new CallDeadline({
+    startMs: hasOwnTimeout ? call.calledMs : performance.now(),
+    timeoutMs,
+    // A retry must reach the actor while it remembers the key.
+    longestMs: hasOwnTimeout ? timeoutMs : TIMEOUT_MAX_MS,
+    replyMs: replyMsOf(call),
+    queue: connection.queue,
+    lane: permit.lane,
+  });
+  const leftMs = (): number => deadline.leftMs;
   let attemptMs = connection.urls.length > 1 ? FIRST_ATTEMPT_MS : timeoutMs;
   let lastError: Error | undefined;
   let mayBeProcessed = false;
@@ -133,12 +144,9 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
           refusals = 0;
           permit.failed(requestError(url, thrown, attempt.signal));
         }
-        // While the actor answers other calls, one that is refused for overload is only waiting for its turn.
-        if (error?.status === TOO_MANY_REQUESTS && !hasOwnTimeout && !mayBeProcessed)
-          deadlineMs = Math.max(deadlineMs, permit.lane.outage.answeredMs + timeoutMs);
         if (isNodeFailure(thrown)) connection.failOver(url);
         if (attempt.signal.aborted && mayReport) connection.leaveIfSilent(url, sentMs);
-        if (attempt.signal.aborted || error?.code === 'ASK_TIMEOUT') attemptMs *= 2;
+        if (attempt.signal.aborted || NEEDS_MORE_TIME.has(error?.code)) attemptMs *= 2;
         mayBeProcessed ||= error
           ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
           : !wasNotSent(thrown);
@@ -147,9 +155,7 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
         if (isCutOff && lastError instanceof SkeinHttpError && lastError.retryable) break;
         lastError = error ?? connectionError(url, thrown, attempt.signal);
       }
-    const askedMs = lastError instanceof SkeinHttpError ? (lastError.retryAfterMs ?? 0) : 0;
-    const delayMs = backoffMs(failures) + Math.min(askedMs, leftMs() / 2);
-    if (!(await connection.queue.retries.wait(delayMs, deadlineMs))) break;
+    if (!(await deadline.awaitRetry(lastError, failures))) break;
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;

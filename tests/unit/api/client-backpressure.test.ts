@@ -119,6 +119,58 @@ it('a call that an overloaded actor refuses waits for as long as the actor answe
   expect((await outcomes(calls)).counts).toEqual({ ok: 30 });
 });
 
+/** Stands for a host with a rate limit of 5 per second. A call that cannot get its turn in time is refused. */
+function limitedHost(): (body: { timeoutMs: number }) => Promise<Response | undefined> {
+  let freeAtMs = 0;
+  return async ({ timeoutMs }) => {
+    const patienceMs = (timeoutMs * 2) / 3;
+    const waitMs = Math.max(0, freeAtMs - Date.now());
+    if (waitMs <= patienceMs) freeAtMs = Date.now() + waitMs + 200;
+    await sleep(Math.min(waitMs, patienceMs));
+    return waitMs <= patienceMs ? undefined : problem('OVERLOADED', 429);
+  };
+}
+
+it.each([150, 700])(
+  '%i calls to actors that share a limited host all succeed, within the retry budget',
+  async (count) => {
+    const { node, call } = nodeWith(limitedHost());
+    const { counts, tookMs } = await outcomes(times(count, call));
+    expect(counts).toEqual({ ok: count });
+    expect(tookMs).toBeLessThan(count * 200 + 10_000);
+    expect(node.requests - count).toBeLessThanOrEqual(100 + count + (20 * tookMs) / 1_000);
+  },
+);
+
+it("overload does not postpone a caller's own timeout", async () => {
+  const { call } = nodeWith(limitedHost());
+  const { counts, tookMs } = await outcomes(times(150, (key) => call(key, { timeoutMs: 10_000 })));
+  expect(Object.keys(counts).toSorted()).toEqual(['OVERLOADED', 'ok']);
+  expect(tookMs).toBeLessThanOrEqual(10_000);
+});
+
+it('a refused call is not sent again so late that it would end in doubt', async () => {
+  const { call } = nodeWith(async ({ timeoutMs }) => {
+    await sleep(Math.max(timeoutMs - 900, 950));
+    return problem('OVERLOADED', 429);
+  });
+  expect((await outcomes([call('a')])).counts).toEqual({ OVERLOADED: 1 });
+});
+
+it('a call in doubt waits through overload too, but only while the actor remembers its key', async () => {
+  let attempts = 0;
+  const { call } = nodeWith(({ key }) => {
+    if (key === 'other') return undefined;
+    return attempts++ === 0 ? problem('ASK_TIMEOUT', 504) : problem('OVERLOADED', 429);
+  });
+  const others = setInterval(() => call('other'), 2_000);
+  const { counts, tookMs } = await outcomes([call('refused')]);
+  clearInterval(others);
+  expect(counts).toEqual({ ASK_TIMEOUT: 1 });
+  expect(tookMs).toBeGreaterThan(590_000);
+  expect(tookMs).toBeLessThanOrEqual(600_000);
+});
+
 it('a burst whose calls each wait for two further calls of the same client does not deadlock', async () => {
   const { call } = nodeWith(async ({ key }) => {
     await sleep(5);
