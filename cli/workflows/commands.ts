@@ -26,7 +26,11 @@ export function addWorkflowCommands(program: CliCommand): void {
     .remote()
     .example('skein workflows tools sendMail --pause')
     .argument('[name]', 'tool, or host in the effects file (default: all)')
-    .option('--tenant <name>', 'tenant that serves the tools (default: default)', oneValue)
+    .option(
+      '--tenant <name>',
+      'tenant that serves the tools (default: that of the API key, or default)',
+      oneValue,
+    )
     .option('--pause', 'make its calls wait, on all nodes')
     .option('--resume', 'let its calls start again')
     .notWith('--pause', ['--resume'])

@@ -1,7 +1,7 @@
 /** The limits of a host and the operator's commands, on a real node. */
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { afterAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ApiKeys } from '../../../api/http/index.ts';
 import { valueIn } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
@@ -170,6 +170,29 @@ it('an operator pauses a host with the CLI, sees why a run waits, and resumes it
     (await api(`dependencies/${encodeURIComponent(host)}/resume`, 'POST')).dependencies,
   ).toMatchObject([{ kind: 'host', state: 'active', concurrency: { limit: 1 } }]);
   expect(await outcome).toMatchObject({ ok: true, attempts: 1 });
+});
+
+it('an operator key lists, pauses and resumes with --url, for its own tenant only', async () => {
+  const tools = (tenant, ...args) => {
+    const fields = {
+      name: `ops-${tenant}-${args.length}`,
+      tenant,
+      role: 'operator',
+      expiresAtMs: null,
+    };
+    vi.stubEnv('SKEIN_API_KEY', valueIn(new ApiKeys(dataDir, realPorts).create(fields)));
+    const finished = skein(['workflows', 'tools', ...args, '--url', node.httpUrl], '');
+    vi.unstubAllEnvs();
+    return finished;
+  };
+  expect((await tools('default', host, '--pause')).stdout).toMatch(/paused by .*ops-default/);
+  expect((await tools('default', host, '--resume', '--tenant', 'default')).stdout).toContain(
+    'active',
+  );
+  expect((await tools('ada')).stdout).toContain('The tenant ada has no tools.');
+  expect((await tools('ada', host, '--pause', '--tenant', 'default')).stderr).toContain(
+    'ROLE_MISSING',
+  );
 });
 
 it('an invalid limit of a host is refused in the file and in the option', async () => {
