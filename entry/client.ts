@@ -23,6 +23,7 @@ import type { ReplicaView } from '../api/http/app-replicas.ts';
 import type { ApprovalOfCaller } from '../api/http/approvals.ts';
 import type { AlertView, NodeView } from '../api/http/cluster.ts';
 import type { ClusterLogLineView } from '../api/http/cluster-logs.ts';
+import type { DependencyView } from '../api/http/dependencies.ts';
 import type { DeploymentView } from '../api/http/deployments.ts';
 import type {
   ExperimentCheckView,
@@ -57,6 +58,7 @@ export type {
   ClientOptions,
   ClusterLogLineView,
   ConnectionOptions,
+  DependencyView,
   DeploymentView,
   ExperimentCheckView,
   ExperimentSummaryView,
@@ -633,6 +635,20 @@ export class SkeinClient {
   /** Lists the connected replicas of the tenant's applications, with the tools that they serve. */
   async replicas(): Promise<readonly ReplicaView[]> {
     return (await this.#request<{ replicas: readonly ReplicaView[] }>('/v1/replicas')).replicas;
+  }
+
+  /** Lists the tenant's tools and limited hosts, with their states. Requires the operator role. */
+  async dependencies(): Promise<readonly DependencyView[]> {
+    return (await this.#request<{ dependencies: DependencyView[] }>('/v1/dependencies'))
+      .dependencies;
+  }
+  /** Pauses a tool or a host, so that its calls wait. Requires the operator role. */
+  async pauseDependency(name: string): Promise<void> {
+    await this.#request(`/v1/dependencies/${encodeURIComponent(name)}/pause`, {});
+  }
+  /** Resumes a paused tool or host. Requires the operator role. */
+  async resumeDependency(name: string): Promise<void> {
+    await this.#request(`/v1/dependencies/${encodeURIComponent(name)}/resume`, {});
   }
 
   /** Lists the nodes with their activity and readiness. Requires the operator role. */

@@ -1,5 +1,5 @@
 /** Lists, pauses and resumes the tools of a tenant, and the hosts that the operator has limited. */
-import Type from 'typebox';
+import Type, { type Static } from 'typebox';
 import { closed, type Result, success } from '../../contracts/index.ts';
 import type { DependencyStatus } from '../../runs/index.ts';
 import { type Operation, operation, type Session } from './operation.ts';
@@ -29,6 +29,9 @@ const DependencySchema = Type.Object(
   },
   closed,
 );
+/** A tool or a limited host, with its limits and its state. */
+export type DependencyView = Static<typeof DependencySchema>;
+
 const answer = Type.Object({ dependencies: Type.Array(DependencySchema) }, closed);
 
 const pathOf = ({ caller }: Pick<Session, 'caller'>): string =>

@@ -94,7 +94,7 @@ function Page({
         </>
       );
     case 'workflows':
-      return <WorkflowsPage client={client} mayAct={mayAct} />;
+      return <WorkflowsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />;
     case 'schedules':
       return <SchedulesPage client={client} mayAct={mayAct} />;
     case 'runs':

@@ -1,8 +1,9 @@
-/** The tenant's deployed workflows with their versions, its waiting events and webhooks, and the replicas that serve its tools. */
+/** The tenant's deployed workflows with their versions, its waiting events and webhooks, its tools, and the replicas that serve them. */
 import type { ReplicaView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
 import { DeploymentCard, runsOf } from './deployment-card.tsx';
 import { ago, useQuery } from './session.ts';
+import { ToolsCard } from './tools-card.tsx';
 import { WaitingEventsCard } from './waiting-events-card.tsx';
 import { WebhooksCard } from './webhooks-card.tsx';
 
@@ -35,7 +36,13 @@ function ReplicaRow({ replica }: { replica: ReplicaView }) {
   );
 }
 
-export function WorkflowsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
+interface PageProps {
+  readonly client: SkeinClient;
+  readonly mayAct: boolean;
+  readonly isOperator: boolean;
+}
+
+export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
   const query = useQuery(
     () => Promise.all([client.deployments(), client.replicas()]),
     EVERY_MS,
@@ -70,6 +77,7 @@ export function WorkflowsPage({ client, mayAct }: { client: SkeinClient; mayAct:
           mayAct={mayAct}
         />
       ))}
+      {isOperator && <ToolsCard client={client} />}
       <WaitingEventsCard client={client} />
       <WebhooksCard client={client} />
       {replicas && (

@@ -7,9 +7,10 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ApiKeys, type HttpServer, startHttpServer } from '../../../api/http/index.ts';
 import { startControlServer } from '../../../api/index.ts';
+import { connect } from '../../../entry/app.ts';
 import { SkeinClient } from '../../../entry/client.ts';
 import { startNode } from '../../../entry/start.ts';
 import { loadHttpExtensions } from '../../../features/index.ts';
@@ -20,6 +21,7 @@ import { keyText } from '../../../transport/index.ts';
 import { valueIn } from '../../conformance/journal-suite.ts';
 import { until } from '../../support/until.ts';
 import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+import { workflowFiles } from '../../support/workflows.ts';
 
 const dataDir = mkdtempSync(join(tmpdir(), 'skein-console-'));
 const keys = new ApiKeys(dataDir, realPorts);
@@ -40,7 +42,7 @@ withChromium('the console', () => {
     const policyFile = join(dataDir, 'policy.cedar');
     writeFileSync(
       policyFile,
-      `permit (principal, action in [Action::"run", Action::"log"], resource);
+      `permit (principal, action in [Action::"run", Action::"log", Action::"tool.call"], resource);
        @risk("medium") permit (principal, action == Action::"notify.send", resource);`,
     );
     const effects = { notify: { ops: { log: true } } } as const;
@@ -225,6 +227,58 @@ withChromium('the console', () => {
     await client.run({ skill: 'hello', input: { name: 'x' } });
     expect(browserErrors).toEqual([]);
     await expect(client.nodes()).rejects.toThrow('ROLE_MISSING');
+  });
+
+  it('shows an operator which tools are delayed, failing or paused, and pauses and resumes one', async () => {
+    const serves = { tools: ['*'], tenants: ['ada'] };
+    const fields = { name: 'app', tenant: 'ada', role: 'runner', expiresAtMs: null } as const;
+    const tools = {
+      mail: {
+        run: () => 'sent',
+        rateLimit: { limit: 5, per: '1s' },
+        concurrency: { limit: 1, key: 'to' },
+      },
+      search: () => Promise.reject(Object.assign(new Error('busy'), { retryAfterMs: 300_000 })),
+      lab: { effects: 'idempotent', run: () => Promise.reject(new Error('down')) },
+    } as const;
+    const files = workflowFiles();
+    files.make('return ctx.call(input.tool, input.at, input.options);', { name: 'caller' });
+    const appKey = valueIn(keys.create({ ...fields, serves }));
+    const app = await connect({
+      url: server.url,
+      key: appKey,
+      name: 'vet',
+      workflows: files.folder,
+      tools,
+    });
+    const retried = { retry: { attempts: 100 } };
+    const failing = await Promise.all(
+      Array.from({ length: 12 }, (_, at) =>
+        app.start('caller', { tool: 'lab', at, options: retried }),
+      ),
+    );
+    onTestFinished(async () => {
+      await Promise.all(failing.map((run) => run.cancel()));
+      await app.close();
+      files.remove();
+    });
+    await app.start('caller', { tool: 'search', at: 0, options: {} });
+    const { page, complaints } = await open(keyOf('operator'), '#/workflows');
+    const rowOf = (name: string) =>
+      page.getByRole('table', { name: 'tools' }).getByRole('row', { name });
+    await rowOf('search').getByText('delayed').waitFor();
+    await rowOf('lab').getByText('failing').waitFor();
+    await page.getByRole('button', { name: 'Pause mail' }).click();
+    await rowOf('mail').getByText('paused').waitFor();
+    const held = await app.start('caller', { tool: 'mail', at: 0, options: {} });
+    await rowOf('mail').getByRole('cell', { name: '1', exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Resume mail' }).click();
+    expect(await held.result()).toBe('sent');
+    await rowOf('mail').getByText('active').waitFor();
+    const runner = await open(key, '#/workflows');
+    await runner.page.getByRole('table', { name: 'replicas' }).waitFor();
+    expect(await runner.page.getByRole('table', { name: 'tools' }).count()).toBe(0);
+    expect([...complaints, ...runner.complaints]).toEqual([]);
   });
 
   it("shows a skill's promotions with their scores, newest first", async () => {
