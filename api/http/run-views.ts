@@ -261,6 +261,13 @@ export const callOf = (
   did: (effects ?? []).map(({ name, args }) => ({ call: name, arguments: [...args] })),
 });
 
+/** The messages of these errors name internal paths, and their advice does not tell a client what has happened. */
+const PUBLIC_DETAILS: Partial<Record<SkeinError['code'], string>> = {
+  NODE_UNREACHABLE: 'The node behind this address did not answer. Retry, or use another node.',
+  NODE_UNRESPONSIVE: 'A node did not respond in time. Retry, or use another node.',
+  ASK_TIMEOUT: 'No reply arrived in time, so the request may or may not have been processed.',
+};
+
 /**
  * Returns the text of an error that a client may see: the message if it concerns the request or a
  * skill, and only the advice if the error is internal.
@@ -269,12 +276,9 @@ export function detailOf(error: Pick<SkeinError, 'code' | 'message'>): string {
   const { code, message } = error;
   if (adviceOf(error).isUnrepeatable || code === 'TOOL_TIMEOUT') return message;
   const { httpStatus, category, advice } = ERROR_TABLE[code];
-  // The advice is for a command on the node's machine.
-  if (code === 'NODE_UNREACHABLE')
-    return 'The node behind this address did not answer. Retry, or use another node.';
   const isOfCaller =
     httpStatus < 500 || code === 'DEADLOCK' || category === 'capability' || category === 'sandbox';
-  return isOfCaller ? message : advice;
+  return isOfCaller ? message : (PUBLIC_DETAILS[code] ?? advice);
 }
 
 /** The advice for a lost thread does not fit a call that is still being retried. */

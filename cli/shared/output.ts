@@ -64,11 +64,11 @@ const adviceHere = (error: SkeinError): string =>
  */
 export function reportError(error: SkeinError, json: boolean, advice = adviceHere(error)): number {
   const { exitCode } = ERROR_TABLE[error.code];
+  const headline = wrapForTerminal(`error ${error.code}: ${error.message}`);
   if (json) printJson({ ok: false, error });
-  else
-    printNote(
-      `${wrapForTerminal(`error ${error.code}: ${error.message}`)}\n  ${wrapForTerminal(advice)}`,
-    );
+  // The HTTP API replaces the message of an internal error with its advice.
+  else if (error.message === advice) printNote(headline);
+  else printNote(`${headline}\n  ${wrapForTerminal(advice)}`);
   return exitCode;
 }
 
