@@ -19,7 +19,7 @@ const ALLOWED = 0.7;
 export const RECORDED_FILE: string = join(ROOT, 'dev/bench/recorded.json');
 
 /** The ratios of tail latencies and of values near zero vary too much to be checked. */
-const UNGATED = /^idle CPU time|p99/;
+const UNGATED = /^idle CPU time|p99|^slowest run of a quiet tenant, at/;
 
 export interface Conditions {
   /** The measured commit, with `-dirty` appended if there were uncommitted changes. */

@@ -60,7 +60,8 @@ export function medianInterval(values: readonly number[]): readonly [number, num
 export const rounded = (value: number): number => Number(value.toPrecision(4));
 
 /** Whether higher is better for a unit. It is for throughput and density. */
-export const isRate = (unit: string): boolean => unit.endsWith('/s') || unit.endsWith('/GiB');
+export const isRate = (unit: string): boolean =>
+  unit.endsWith('/s') || unit.endsWith('/GiB') || unit === 'share of the capacity';
 
 export interface Pair {
   readonly suite: string;

@@ -101,17 +101,22 @@ interface PlacedPoint {
   readonly value: number;
   readonly px: number;
   readonly py: number;
-  /** The label of the lower of two lines goes below it. */
-  readonly isLower: boolean;
+  readonly labelY: number;
 }
 
 const curve = (points: readonly PlacedPoint[], colour: string): readonly string[] => [
   `<polyline points="${points.map(({ px, py }) => `${px},${py}`).join(' ')}" fill="none" stroke="${colour}" stroke-width="2"/>`,
-  ...points.flatMap(({ value, px, py, isLower }) => [
+  ...points.flatMap(({ value, px, py, labelY }) => [
     `<circle cx="${px}" cy="${py}" r="3" fill="${colour}"/>`,
-    `<text x="${px}" y="${isLower ? py + 16 : py - 8}" text-anchor="middle">${Number(value.toPrecision(3))}</text>`,
+    `<text x="${px}" y="${labelY}" text-anchor="middle">${Number(value.toPrecision(3))}</text>`,
   ]),
 ];
+
+/** The label of the lower of two points goes below it. If the axis leaves no space there, the upper label moves up. */
+function labelHeight(py: number, otherPy: number, isLower: boolean, axisY: number): number {
+  if (Math.max(py, otherPy) + 20 < axisY) return isLower ? py + 16 : py - 8;
+  return isLower ? py - 8 : Math.min(py - 8, otherPy - 22);
+}
 
 /** Draws one line chart per series. */
 export function lineChart(
@@ -129,10 +134,11 @@ export function lineChart(
     const xs = positionsOf(points).map((position) =>
       Math.round(left + position * (WIDTH - left - right)),
     );
+    const heightOf = (value: number): number => Math.round(base - (value / largest) * (base - top));
     const place = (value: number, other: number, index: number): PlacedPoint => {
-      const py = Math.round(base - (value / largest) * (base - top));
-      const isLower = baseline !== undefined && value < other && py + 20 < base;
-      return { value, px: xs[index] ?? 0, py, isLower };
+      const py = heightOf(value);
+      const labelY = baseline ? labelHeight(py, heightOf(other), value < other, base) : py - 8;
+      return { value, px: xs[index] ?? 0, py, labelY };
     };
     const own = points.map(({ y, baselineY }, index) => place(y, baselineY, index));
     const other = points.map(({ y, baselineY }, index) => place(baselineY, y, index));

@@ -1,5 +1,5 @@
 /**
- * Offers a multiple of a system's capacity without waiting for answers, and measures what it completes meanwhile.
+ * Offers a multiple of a system's capacity without waiting for answers, and measures how fast it completes the runs.
  *
  *     node dev/bench/overload/offered-load.ts
  */
@@ -20,8 +20,6 @@ const CALLERS = 32;
 /** In a shorter period, a cold system may finish nothing. */
 const PERIOD_MS = Math.max(3_000, scaled(10_000));
 const QUIET_EVERY_MS = 500;
-/** A run of the quiet tenant that takes longer is reported with this time. */
-const QUIET_MS_MAX = 60_000;
 const CAPACITY = `capacity with ${CALLERS} callers`;
 const SERIES = {
   'completed runs': 'share of the capacity',
@@ -72,22 +70,22 @@ async function measure(startSystem: StartSystem): Promise<Results> {
     const quiet: Promise<number>[] = [];
     sender.send({ count, forMs: PERIOD_MS } satisfies Offer);
     for (; performance.now() < sinceMs + PERIOD_MS; await delay(QUIET_EVERY_MS))
-      quiet.push(Promise.race([run('quiet'), delay(QUIET_MS_MAX, QUIET_MS_MAX, { ref: false })]));
-    // A ratio needs a baseline above zero.
-    const n = Math.max(1, finished - before);
-    const share = (n * 1_000) / (performance.now() - sinceMs) / capacity;
+      quiet.push(run('quiet'));
+    const memoryMB = (processTreePssKiB(server) * 1_024) / 1e6;
+    // A system that advances all its runs together finishes them in waves, which a fixed period could miss.
+    while (finished < before + count) {
+      if (sender.exitCode !== null) throw new Error('a start has failed');
+      await delay(20);
+    }
+    const share = (count * 1_000) / (performance.now() - sinceMs) / capacity;
     const values: Record<keyof typeof SERIES, number> = {
       'completed runs': share,
-      'memory of the server': (processTreePssKiB(server) * 1_024) / 1e6,
+      'memory of the server': memoryMB,
       'slowest run of a quiet tenant': Math.max(...(await Promise.all(quiet))),
     };
     for (const [series, value] of Object.entries(values))
-      results[metricOf(series, load)] = { value, n };
+      results[metricOf(series, load)] = { value, n: count };
     progress(`offered ${load} times the capacity, completed ${share.toFixed(2)}`);
-    while (finished < before + count && load !== LOADS.at(-1)) {
-      if (sender.exitCode !== null) throw new Error('a start has failed');
-      await delay(100);
-    }
   }
   return results;
 }
