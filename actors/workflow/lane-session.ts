@@ -22,7 +22,7 @@ export interface LaneSource {
 }
 
 /** What the lanes need to know about a run. */
-export interface SessionOptions {
+interface SessionOptions {
   /** Called when an activation starts and stops waiting for a host. */
   readonly onQueued?: ((isQueued: boolean) => void) | undefined;
   /** See `Invocation.isBackground`. */

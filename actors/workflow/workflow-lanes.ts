@@ -14,7 +14,7 @@ import type { skillPoolActor } from '../skill/skill-pool-actor.ts';
 import type { WorkflowProgram } from './activation-call.ts';
 import { DeploymentGroup } from './deployment-group.ts';
 import { Lane, type LaneKind } from './lane.ts';
-import { LaneSession, type LaneSource, type SessionOptions, type Sharing } from './lane-session.ts';
+import { LaneSession, type LaneSource, type Sharing } from './lane-session.ts';
 
 /** The connection to one instance of a workflow. It takes one activation at a time. */
 export interface WorkflowSession {
@@ -28,7 +28,12 @@ export interface WorkflowSession {
 
 /** Executes the code of workflows. */
 export interface WorkflowSandbox {
-  readonly open: (program: WorkflowProgram, options?: SessionOptions) => WorkflowSession;
+  /** The optional arguments are those of `SessionOptions`. */
+  readonly open: (
+    program: WorkflowProgram,
+    onQueued?: (isQueued: boolean) => void,
+    isBackground?: boolean,
+  ) => WorkflowSession;
 }
 
 const PROGRAMS_MAX = 1_000;
@@ -96,7 +101,7 @@ export class WorkflowLanes implements WorkflowSandbox {
     this.#node = { system, pool: pool as NodeLanes['pool'], cores, extra: new Set(), extraMax };
   }
 
-  readonly open: WorkflowSandbox['open'] = (program, options) => {
+  readonly open: WorkflowSandbox['open'] = (program, onQueued, isBackground = false) => {
     const { skill, tenant, contract } = program;
     const { cpuMs, memoryMiB, inputBytes, outputBytes, logBytes } = contract.resources;
     const mayLog = contract.grants.log === true;
@@ -111,7 +116,7 @@ export class WorkflowLanes implements WorkflowSandbox {
     const { lanes, sharing, apartUntilMs } = placement;
     const isApart = this.#node.system.clock.monotonicMs() < apartUntilMs;
     const places = { lanes, sharing: isApart ? undefined : sharing };
-    return new LaneSession(places, String(++this.#instances), options);
+    return new LaneSession(places, String(++this.#instances), { onQueued, isBackground });
   };
 
   #place(program: WorkflowProgram, terms: string): Placement {

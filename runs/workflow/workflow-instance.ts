@@ -156,7 +156,8 @@ export class WorkflowInstance {
     this.#batchBytes = batchBytesOf(contract.value);
     this.#session = sandbox.open(
       { skill, tenant: definition.tenant, contract: contract.value },
-      { onQueued, isBackground: isScheduled(definition) },
+      onQueued,
+      isScheduled(definition),
     );
     return success(this.#session);
   }

@@ -484,7 +484,7 @@ describe('while scheduled work of 200 tenants waits for hosts', () => {
     const done = [];
     const run = (tenant, isBackground) =>
       lanes
-        .open({ skill, tenant, contract }, { isBackground })
+        .open({ skill, tenant, contract }, undefined, isBackground)
         .activate(activation)
         .then(() => done.push(isBackground));
     const scheduled = tenantsOf(200).map((tenant) => run(tenant, true));
