@@ -122,9 +122,11 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
     const sentMs = performance.now();
     const limitMs = Math.max(1, Math.min(attemptMs, leftMs()));
     const mayReport = limitMs + REPORT_MS <= leftMs();
+    let failure: Error;
     if (credential instanceof Error) {
       connection.discard(actor, pending);
-      lastError = credential;
+      failure = credential;
+      lastError = failure;
     } else
       try {
         const body = `${call.json.slice(0, -1)},"timeoutMs":${limitMs}}`;
@@ -150,12 +152,13 @@ async function sendCall(connection: Connection, call: ActorCall, permit: Permit)
         mayBeProcessed ||= error
           ? error.status === GATEWAY_TIMEOUT || error.code === 'HTTP_STATUS'
           : !wasNotSent(thrown);
+        failure = error ?? connectionError(url, thrown, attempt.signal);
         // An attempt that the deadline has cut off explains less than an earlier answer.
         const isCutOff = attempt.signal.aborted && !mayReport;
-        if (isCutOff && lastError instanceof SkeinHttpError && lastError.retryable) break;
-        lastError = error ?? connectionError(url, thrown, attempt.signal);
+        if (!(isCutOff && lastError instanceof SkeinHttpError && lastError.retryable))
+          lastError = failure;
       }
-    if (!(await deadline.awaitRetry(lastError, failures))) break;
+    if (!(await deadline.awaitRetry(failure, failures))) break;
   }
   // The last error may say that the call was not processed, which is true only of its own attempt.
   if (!mayBeProcessed && lastError instanceof SkeinHttpError) throw lastError;

@@ -10,7 +10,7 @@ export interface CallDeadlineParts {
   readonly longestMs: number;
   /** A call that was refused as overloaded is not sent again this close to its deadline. */
   readonly replyMs: number;
-  readonly queue: Pick<RequestQueue, 'answeredMs' | 'retries'>;
+  readonly queue: Pick<RequestQueue, 'answeredMs' | 'overloadedMs' | 'retries'>;
   readonly lane: Permit['lane'];
 }
 
@@ -30,9 +30,9 @@ export class CallDeadline {
   }
 
   /** Waits for the backoff and the retry budget. Resolves to false if no time is left for a retry. */
-  async awaitRetry(lastError: Error | undefined, failures: number): Promise<boolean> {
+  async awaitRetry(failure: Error, failures: number): Promise<boolean> {
     const { queue, replyMs } = this.#parts;
-    const error = lastError instanceof SkeinHttpError ? lastError : undefined;
+    const error = failure instanceof SkeinHttpError ? failure : undefined;
     const marginMs = error?.code === 'OVERLOADED' ? replyMs : 0;
     this.#postpone(error);
     for (;;) {
@@ -43,17 +43,23 @@ export class CallDeadline {
     }
   }
 
-  /**
-   * While other calls are answered, a refused one is only waiting for its turn. OVERLOADED concerns
-   * something that actors share, so any answer counts. Otherwise only those of the same actor do.
-   */
   #postpone(error: SkeinHttpError | undefined): boolean {
-    if (error?.status !== TOO_MANY_REQUESTS) return false;
-    const { startMs, timeoutMs, longestMs, queue, lane } = this.#parts;
-    const { answeredMs } = error.code === 'OVERLOADED' ? queue : lane.outage;
-    const atMs = Math.min(answeredMs + timeoutMs, startMs + longestMs);
+    const { startMs, timeoutMs, longestMs } = this.#parts;
+    const atMs = Math.min(this.#progressMs(error) + timeoutMs, startMs + longestMs);
     if (atMs <= this.#atMs) return false;
     this.#atMs = atMs;
     return true;
+  }
+
+  /**
+   * Returns the time of the latest sign that a failed call is only waiting for its turn. OVERLOADED concerns something
+   * that actors share, so any answer is such a sign. After another refusal, only an answer of the same actor is.
+   */
+  #progressMs(error: SkeinHttpError | undefined): number {
+    const { queue, lane } = this.#parts;
+    if (error?.code === 'OVERLOADED') return queue.answeredMs;
+    if (error?.status === TOO_MANY_REQUESTS) return lane.outage.answeredMs;
+    // An overloaded node can be too slow even to refuse a call in time.
+    return Math.min(queue.answeredMs, queue.overloadedMs);
   }
 }

@@ -90,6 +90,7 @@ export class RequestQueue {
   readonly #window = new RequestWindow<Permit>();
   #open = 0;
   #waiting = 0;
+  #overloadedMs = Number.NEGATIVE_INFINITY;
   /** The calls since the last dispatch. */
   #arrivals = 0;
   #wasBurstLast = false;
@@ -104,6 +105,11 @@ export class RequestQueue {
   /** The time of the latest answer to any request. */
   get answeredMs(): number {
     return this.#outage.answeredMs;
+  }
+
+  /** The time at which a node last refused a request as overloaded. */
+  get overloadedMs(): number {
+    return this.#overloadedMs;
   }
 
   /** Resolves when the request may be sent. Rejects with OVERLOADED, or with the reason of the signal. */
@@ -238,6 +244,7 @@ export class RequestQueue {
       },
       failed: (error) => {
         lane.outage.failed(error);
+        if (error.code === 'OVERLOADED') this.#overloadedMs = performance.now();
         if (isNodeFailure(error)) this.#outage.failed(error);
       },
       outageSince: (calledMs, durationMs) =>

@@ -142,6 +142,32 @@ it.each([150, 700])(
   },
 );
 
+it('a call that an overloaded node is too slow to refuse is retried while it refuses others', async () => {
+  const host = limitedHost();
+  const silentUntilMs = Date.now() + 15_000;
+  const { call } = nodeWith((body) =>
+    body.key % 10 === 0 && Date.now() < silentUntilMs ? NEVER : host(body),
+  );
+  expect((await outcomes(times(150, call))).counts).toEqual({ ok: 150 });
+});
+
+it('a call that gets no reply times out once the overload is over, although others are answered', async () => {
+  const overloadedUntilMs = Date.now() + 20_000;
+  const { call } = nodeWith(({ key }) => {
+    if (key === 'silent') return NEVER;
+    return Date.now() < overloadedUntilMs && key === 'refused'
+      ? problem('OVERLOADED', 429)
+      : undefined;
+  });
+  const others = setInterval(() => call('other'), 1_000);
+  void call('refused');
+  const { counts, tookMs } = await outcomes([call('silent')]);
+  clearInterval(others);
+  expect(counts).toEqual({ ASK_TIMEOUT: 1 });
+  expect(tookMs).toBeGreaterThan(20_000);
+  expect(tookMs).toBeLessThanOrEqual(30_000);
+});
+
 it("overload does not postpone a caller's own timeout", async () => {
   const { call } = nodeWith(limitedHost());
   const { counts, tookMs } = await outcomes(times(150, (key) => call(key, { timeoutMs: 10_000 })));
