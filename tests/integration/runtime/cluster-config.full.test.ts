@@ -330,6 +330,13 @@ withNats.describe('the configuration of a cluster', { timeout: 120_000 }, () => 
   });
 
   it('fires applied schedules on whichever node hosts them, until they are pruned', async () => {
+    // A node refuses to pass a run to an owner with another policy, and the owner of a run is random.
+    cluster.dataDir('guest', { 'policy.cedar': PERMIT });
+    const policyOf = async (name: string) => (await node(name).status()).policy.hash;
+    await until(
+      'the policies agree',
+      async () => (await policyOf('guest')) === (await policyOf('c')),
+    );
     const names = ['s1', 's2', 's3', 's4'];
     const schedules = names.map((name) => schedule(name, '*/2 * * * * *')).join('');
     const folder = cluster.dataDir('input', { 'schedules.yaml': schedules });
