@@ -96,6 +96,7 @@ export class CallPermits {
       dependency,
       id: this.#idOf(call),
       runId,
+      runStartMs: this.#run.record.startedAtMs,
       tenant,
       attempt: call.attempt,
       isNeverRetried: (call.step.retry?.attempts ?? 1) === 1,

@@ -97,7 +97,8 @@ export class ConnectedCalls {
     const limit = request && this.#permits.check(request, onChange);
     if (!request) this.#permits.withdraw(call);
     if (limit || error) queue.withdraw(place.runId, place.step);
-    const slot = mayStart && !limit && queue.request({ ...wanted, ...place }, onChange);
+    const queued = { ...wanted, ...place, runStartMs: run.record.startedAtMs };
+    const slot = mayStart && !limit && queue.request(queued, onChange);
     if (slot && request) return this.#send(call, { slot, permit: this.#permits.take(request) });
     if (slot) {
       // The replica of a reserved slot has left.

@@ -61,6 +61,7 @@ export class LimitedCalls {
       dependency: this.#limiter.hostDependency(wait.host),
       id: wait.call,
       runId,
+      runStartMs: run.record.startedAtMs,
       tenant,
       attempt: call.attempt,
       input: wait.request,

@@ -246,6 +246,7 @@ export class CallLimiter {
     const waiter: Waiter = {
       id,
       runId,
+      runStartMs: call.runStartMs ?? this.#parts.system.clock.wallMs(),
       tenant,
       attempt,
       overdueAtMs,

@@ -4,12 +4,12 @@
  */
 import type { TimerHandle, WaitReason } from '../../contracts/index.ts';
 import { Breaker, PROBE_MS } from './breaker.ts';
-import type { CallKeys, Dependency } from './dependency.ts';
+import type { Dependency } from './dependency.ts';
 import type { Holds } from './holds.ts';
 import { type Grant, PermitClient, type PermitClientParts } from './permit-client.ts';
+import type { Queued } from './permit-lines.ts';
 
-export interface QueuedCall extends CallKeys {
-  readonly tenant: string;
+export interface QueuedCall extends Queued {
   readonly attempt: number;
   /** A digest of its input. */
   readonly input: string;

@@ -19,6 +19,8 @@ export interface LimitedCall {
   readonly id: string;
   /** The run to wake if it is suspended when the call's turn comes. */
   readonly runId?: RunId | undefined;
+  /** The wall-clock time at which its run began, which decides its position. Default: when the call is queued. */
+  readonly runStartMs?: number;
   readonly tenant: string;
   readonly attempt: number;
   /** A tool may throw to refuse an input. If its caller does not retry, a failure is no sign of an outage. */

@@ -7,8 +7,8 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { backoffDelayMs } from '../../transport/index.ts';
-import type { CallKeys, Dependency } from './dependency.ts';
-import { type Line, PermitLines } from './permit-lines.ts';
+import type { Dependency } from './dependency.ts';
+import { type Line, PermitLines, type Queued } from './permit-lines.ts';
 import {
   addTo,
   type Counts,
@@ -51,7 +51,7 @@ const NO_JITTER = { next: () => 0 };
 const HELD_KEYS_MAX = 2_000;
 const WANTED_MAX = 1_000;
 
-export class PermitClient<Call extends CallKeys & { readonly tenant: string }> {
+export class PermitClient<Call extends Queued> {
   readonly #parts: PermitClientParts<Call>;
   readonly #lines = new PermitLines<Call>();
   readonly #busy: Counts = {};
@@ -195,7 +195,7 @@ export class PermitClient<Call extends CallKeys & { readonly tenant: string }> {
         rate ? asked.rateKey : undefined,
       );
       const line = this.#lines.lineOf(asked);
-      const [call] = line?.calls ?? [];
+      const call = line?.calls.next;
       if (!line || !call) {
         grant.release();
         continue;

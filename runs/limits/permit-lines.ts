@@ -1,20 +1,25 @@
 /**
  * The calls of one node that only the limits of their dependency hold back. Calls of the same tenant and keys
- * form a line, in which they keep their order.
+ * form a line.
  */
+import { CallLine } from './call-line.ts';
 import type { CallKeys } from './dependency.ts';
 import type { Refusal } from './permit-messages.ts';
 
 export interface Line<Call> extends CallKeys {
   readonly tenant: string;
-  readonly calls: Set<Call>;
+  readonly calls: CallLine<Call>;
   /** The latest answer for this line. */
   refusal?: Refusal['reason'];
   /** The monotonic time before which asking again is unlikely to help. */
   blockedUntilMs: number;
 }
 
-type Queued = CallKeys & { readonly tenant: string };
+export interface Queued extends CallKeys {
+  readonly tenant: string;
+  /** See `LimitedCall.runStartMs`. */
+  readonly runStartMs: number;
+}
 
 /** A report names at most this many lines. */
 const REPORTED_MAX = 64;
@@ -29,7 +34,7 @@ export class PermitLines<Call extends Queued> {
     return this.#byTenant.size === 0;
   }
 
-  lineOf(call: Queued): Line<Call> | undefined {
+  lineOf(call: Omit<Queued, 'runStartMs'>): Line<Call> | undefined {
     return this.#byTenant.get(call.tenant)?.get(nameOf(call));
   }
 
@@ -40,11 +45,11 @@ export class PermitLines<Call extends Queued> {
       tenant,
       busyKey,
       rateKey,
-      calls: new Set<Call>(),
+      calls: new CallLine<Call>(),
       blockedUntilMs: 0,
     };
     this.#byTenant.set(tenant, lines.set(nameOf(call), line));
-    line.calls.add(call);
+    line.calls.add(call, call.runStartMs);
     return line;
   }
 

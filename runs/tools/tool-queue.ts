@@ -1,8 +1,9 @@
 /**
  * The calls on this node that wait for a replica. Tenants take turns, as do the tools of a tenant, and
- * the calls of one tool keep their order. A call keeps its position while its run is suspended.
+ * the calls of one tool form a `CallLine`. A call keeps its position while its run is suspended.
  */
 import type { RunId, TimerHandle, Timers } from '../../contracts/index.ts';
+import { CallLine } from '../limits/call-line.ts';
 import type { Slot, WantedTool } from './replica-slots.ts';
 
 export interface ToolQueueParts {
@@ -17,6 +18,8 @@ export interface ToolQueueParts {
 export interface QueuedCall extends WantedTool {
   readonly runId: RunId;
   readonly step: string;
+  /** The wall-clock time at which its run began. */
+  readonly runStartMs: number;
 }
 
 interface Waiter {
@@ -36,7 +39,7 @@ export class ToolQueue {
   readonly #parts: ToolQueueParts;
   readonly #byRun = new Map<RunId, Map<string, Waiter>>();
   /** The waiters without a slot, by tenant and line. Both maps are in the order of their next turn. */
-  readonly #byTenant = new Map<string, Map<string, Set<Waiter>>>();
+  readonly #byTenant = new Map<string, Map<string, CallLine<Waiter>>>();
 
   constructor(parts: ToolQueueParts) {
     this.#parts = parts;
@@ -75,7 +78,7 @@ export class ToolQueue {
     const waiter = { call, onReady };
     entryOf(this.#byRun, call.runId, () => new Map()).set(call.step, waiter);
     const lines = entryOf(this.#byTenant, call.tenant, () => new Map());
-    entryOf(lines, lineOf(call), () => new Set<Waiter>()).add(waiter);
+    entryOf(lines, lineOf(call), () => new CallLine<Waiter>()).add(waiter, call.runStartMs);
     return undefined;
   }
 
@@ -100,7 +103,7 @@ export class ToolQueue {
     // A tenant that was served moves to the end, where this loop meets it again.
     for (const [tenant, lines] of this.#byTenant)
       for (const [line, waiters] of lines) {
-        const [first] = waiters;
+        const first = waiters.next;
         if (first && this.#parts.isDenied(first.call)) this.#dismiss(waiters);
         const slot = first && this.#parts.take(first.call);
         if (!slot) continue;
@@ -120,7 +123,7 @@ export class ToolQueue {
     else void this.#wake(waiter);
   }
 
-  #dismiss(waiters: ReadonlySet<Waiter>): void {
+  #dismiss(waiters: Iterable<Waiter>): void {
     for (const waiter of waiters) {
       this.#remove(waiter);
       // The run may be suspending, and would then miss `onReady`.

@@ -35,8 +35,8 @@ function cluster(limits, { lossRatio = 0 } = {}) {
       stopping: new AbortController().signal,
     });
     limiters.push(limiter);
-    const call = ({ tenant = 'default', input = null, forMs = 100, outcome } = {}) => {
-      const request = { dependency, id: `call-${++count}`, tenant, attempt: 1, input };
+    const call = ({ tenant = 'default', input = null, forMs = 100, outcome, runStartMs } = {}) => {
+      const request = { dependency, id: `call-${++count}`, tenant, attempt: 1, input, runStartMs };
       let hasStarted = false;
       const look = () => {
         if (hasStarted || limiter.check(request, () => timers.immediate(look))) return;
@@ -88,6 +88,15 @@ it('a node with a backlog starves neither another node nor another tenant', asyn
   nodes[2].call({ tenant: 'quiet' });
   await time.advance(1_000);
   expect(new Set(calls.slice(0, 7).map(({ node }) => node)).size).toBe(3);
+});
+
+it('the call of an older run overtakes a backlog of newer runs', async () => {
+  const { time, nodes, calls } = cluster({ concurrency: { limit: 1 } });
+  times(50, (at) => nodes[0].call({ runStartMs: 1_000 + at }));
+  await time.advance(50);
+  nodes[0].call({ runStartMs: 1, input: 'older' });
+  await time.advance(1_000);
+  expect(calls.findIndex(({ input }) => input === 'older')).toBe(1);
 });
 
 it('the calls of a node that has died count until its runs can have failed over, and no longer', async () => {
