@@ -53,7 +53,8 @@ export class CpuPermits {
     const permits = PERMITS_PER_CORE * capacity.cores;
     const own = this.#tenants.get(workload.tenant) ?? NOTHING;
     if (this.total.short >= permits) return false;
-    if (isContended && own.short >= permits / 2) return false;
+    if (isContended && (own.short >= permits / 2 || this.#isOutweighed(workload.tenant)))
+      return false;
     // A tenant's other programs get past one that is stuck in all the hosts that it may use.
     if (!this.#programs.has(workload.program)) return own.long < 2 * permits;
     return this.total.long < permits && !(isContended && own.long >= capacity.cores);
@@ -62,8 +63,24 @@ export class CpuPermits {
   /** Returns the tenant's recent CPU time, divided by its weight. The tenant with the least is served first. */
   usageOf(tenant: Tenant): number {
     const { elapsedMs } = this.#tenants.get(tenant) ?? NOTHING;
-    const { nowMs, weightOf } = this.#situation;
-    const weight = weightOf?.(tenant.name) ?? 1;
-    return Math.max(NEGLIGIBLE_MS, (tenant.cpuMs.at(nowMs) + elapsedMs) / weight);
+    const usedMs = tenant.cpuMs.at(this.#situation.nowMs) + elapsedMs;
+    return Math.max(NEGLIGIBLE_MS, usedMs / this.#weightOf(tenant));
+  }
+
+  /**
+   * Whether heavier tenants that are below their share keep every core busy. The operating system divides the CPU
+   * equally among hosts, so a weight takes effect only if the lighter tenant then waits, although a permit is free.
+   */
+  #isOutweighed(tenant: Tenant): boolean {
+    const weight = this.#weightOf(tenant);
+    let computing = 0;
+    for (const [other, { short, long }] of this.#tenants)
+      if (this.#weightOf(other) > weight && this.usageOf(other) < this.usageOf(tenant))
+        computing += short + long;
+    return computing >= this.#situation.capacity.cores;
+  }
+
+  #weightOf({ name }: Tenant): number {
+    return this.#situation.weightOf?.(name) ?? 1;
   }
 }

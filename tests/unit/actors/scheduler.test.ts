@@ -347,6 +347,28 @@ it('tenants get CPU time in proportion to their weights', async () => {
   expect(gold / other).toBeCloseTo(3, 0);
 });
 
+it.each([
+  { tenants: ['gold', 't0'], ratio: 3 },
+  { tenants: ['t1', 't0'], ratio: 1 },
+])('$tenants share the cores $ratio to 1, although permits are free', async (each) => {
+  const { call, finish, system } = computingPool({ cores: 1, slotsPerThread: 2 });
+  await finish(each.tenants.map((tenant) => call(tenant, { lane: 'one' })));
+  const endMs = system.clock.monotonicMs() + 4_000;
+  const [first, second] = await finish(
+    each.tenants.map(async (tenant) => {
+      let calls = 0;
+      const caller = async () => {
+        for (; system.clock.monotonicMs() < endMs; calls++)
+          await call(tenant, { input: 10, lane: 'one' });
+      };
+      await Promise.all([caller(), caller(), caller()]);
+      return calls;
+    }),
+  );
+  expect(first).toBeGreaterThan(350);
+  expect(first / second).toBeCloseTo(each.ratio, 0);
+});
+
 it('a new tenant does not wait for the host starts of one with many workloads', async () => {
   const { call, finish, hosts, cluster } = computingPool();
   const flood = tenantsOf(40).map((lane) => call('many', { lane }));
