@@ -23,6 +23,9 @@ export const CLIENT_LIMITS = {
   waiting: 500_000,
 } as const;
 
+/** An answer that takes this long while this many requests are open shows that they queue in the node. */
+const CONGESTION = { latencyMs: 5_000, open: 16 };
+
 export interface QueueEntry {
   /** The requests of a lane are sent in order, and `limit` of them at first. By default a request has its own. */
   readonly lane?: { readonly name: string; readonly limit: number };
@@ -107,7 +110,7 @@ export class RequestQueue {
     return this.#outage.answeredMs;
   }
 
-  /** The time at which a node last refused a request as overloaded. */
+  /** The time at which a node last refused a request as overloaded, or showed congestion. */
   get overloadedMs(): number {
     return this.#overloadedMs;
   }
@@ -228,18 +231,21 @@ export class RequestQueue {
     endTurn(lane);
     this.#count(lane, 1);
     this.#remove(lane, line, link);
-    const permit = this.#permitIn(lane, nowMs);
+    const permit = this.#permitIn(lane, nowMs, isHeld);
     if (!isHeld) this.#window.add(permit, nowMs);
     admit(permit);
   }
 
-  #permitIn(lane: Lane, sentMs: number): Permit {
+  #permitIn(lane: Lane, sentMs: number, isHeld: boolean): Permit {
     const permit: Permit = {
       lane,
       answered: () => {
         lane.outage.answered();
         this.#outage.answered();
-        this.#window.adapt(performance.now() - sentMs);
+        const latencyMs = this.answeredMs - sentMs;
+        if (!isHeld && latencyMs >= CONGESTION.latencyMs && this.#open >= CONGESTION.open)
+          this.#overloadedMs = this.answeredMs;
+        this.#window.adapt(latencyMs);
         this.retries.earn();
       },
       failed: (error) => {

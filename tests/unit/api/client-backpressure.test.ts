@@ -151,6 +151,23 @@ it('a call that an overloaded node is too slow to refuse is retried while it ref
   expect((await outcomes(times(150, call))).counts).toEqual({ ok: 150 });
 });
 
+it('a burst to many slow actors is only delayed, although it queues in the node beyond the timeout', async () => {
+  const queued = [];
+  // The node handles 25 calls per second, and drops those whose callers have gone.
+  const worker = setInterval(() => {
+    while (queued[0]?.untilMs <= Date.now()) queued.shift();
+    queued.shift()?.reply();
+  }, 40);
+  const { call } = nodeWith(
+    ({ timeoutMs }) =>
+      new Promise((reply) => queued.push({ reply, untilMs: Date.now() + timeoutMs })),
+  );
+  const { counts, tookMs } = await outcomes(times(1_000, call));
+  clearInterval(worker);
+  expect(counts).toEqual({ ok: 1_000 });
+  expect(tookMs).toBeLessThan(42_000);
+});
+
 it('a call that gets no reply times out once the overload is over, although others are answered', async () => {
   const overloadedUntilMs = Date.now() + 20_000;
   const { call } = nodeWith(({ key }) => {
