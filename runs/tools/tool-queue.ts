@@ -18,8 +18,8 @@ export interface ToolQueueParts {
 export interface QueuedCall extends WantedTool {
   readonly runId: RunId;
   readonly step: string;
-  /** The wall-clock time at which its run began. */
-  readonly runStartMs: number;
+  /** The wall-clock time at which its run began. Default: the call goes after those that have one. */
+  readonly runStartMs?: number;
 }
 
 interface Waiter {
@@ -78,7 +78,8 @@ export class ToolQueue {
     const waiter = { call, onReady };
     entryOf(this.#byRun, call.runId, () => new Map()).set(call.step, waiter);
     const lines = entryOf(this.#byTenant, call.tenant, () => new Map());
-    entryOf(lines, lineOf(call), () => new CallLine<Waiter>()).add(waiter, call.runStartMs);
+    const { runStartMs = Number.MAX_SAFE_INTEGER } = call;
+    entryOf(lines, lineOf(call), () => new CallLine<Waiter>()).add(waiter, runStartMs);
     return undefined;
   }
 
