@@ -110,6 +110,7 @@ export { moveActors } from './virtual-actors/move-actors.ts';
 export { RUNS_KIND } from './virtual-actors/outbox.ts';
 export { ACTORS_FILE } from './virtual-actors/placement/open-placement.ts';
 export { earliest, type Reminder, withoutFired, withReminder } from './virtual-actors/reminders.ts';
+export type { TurnListener, TurnReport } from './virtual-actors/turn-report.ts';
 export {
   type ApiUse,
   type Exposure,

@@ -106,7 +106,7 @@ export function durableActorType(
     keyed?: KeyedMessage,
   ): Promise<Result<Json>> => {
     const { address, trace, committed } = ctx;
-    const { skill, tenant, key } = namesOfStored(kind, ctx.key);
+    const { skill, tenant, key } = describeTurn(kind, cause, ctx);
     const queued = (max: number) => queuedTurns(ctx, max);
     const callerTrace = message?.callerTrace;
     // Reminders and durable messages have no caller that could leave.
@@ -136,7 +136,7 @@ export function durableActorType(
     if (ended.ok || !(ended.error.retryable || REFUSALS.has(ended.error.code)))
       ctx.meter?.(tenant, { actorCalls: 1 });
     const fail = (failed: Failure): Failure => {
-      ctx.countAsFailed?.();
+      ctx.describe?.({ error: failed.error });
       return failed;
     };
     if (!ended.ok) return fail(ended);
@@ -184,7 +184,9 @@ export function durableActorType(
         const keyed = keyedMessage(key, type, payload);
         // A turn that failed has no receipt and runs again, so its side effects keep their keys.
         const task = `${ctx.address}#${keyed.receipt.join('')}`;
-        return replyToRepeat(keyed, state, ctx) ?? turn(state, cause, task, ctx, message, keyed);
+        const repeated = replyToRepeat(keyed, state, ctx);
+        if (repeated) describeTurn(kind, cause, ctx);
+        return repeated ?? turn(state, cause, task, ctx, message, keyed);
       },
     },
     otherReminder: async (state: StoredActorState, fired: FiredReminder, ctx: VirtualContext) => {
@@ -204,6 +206,18 @@ export function durableActorType(
       if (!ended.ok) throw new SkeinException(ended.error);
     },
   });
+}
+
+/** Names the actor and the method in the turn's report as its code knows them, and returns the actor's names. */
+function describeTurn(
+  type: string,
+  cause: TurnCause,
+  ctx: VirtualContext,
+): ReturnType<typeof namesOfStored> {
+  const names = namesOfStored(type, ctx.key);
+  const method = cause.kind === 'message' ? cause.type : cause.name;
+  ctx.describe?.({ tenant: names.tenant, kind: names.skill, key: names.key, method });
+  return names;
 }
 
 /**

@@ -26,6 +26,7 @@ import { passivateIdle } from './passivation.ts';
 import { PendingMessages } from './pending-messages.ts';
 import type { Placement, TypePlacement } from './placement/placement.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
+import type { TurnListener } from './turn-report.ts';
 import type { TypeAccess } from './type-access.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
 import { formatVirtualAddress } from './virtual-address.ts';
@@ -43,6 +44,7 @@ export interface HostDependencies {
   /** Returns the error to report while the node is halted, and otherwise undefined. */
   readonly halted?: (() => SkeinError | undefined) | undefined;
   readonly onTurn?: TurnObserver | undefined;
+  readonly report: TurnListener;
   readonly receiptsMs?: number | undefined;
   readonly admitGrowth?: SharedByPartitions['admitGrowth'];
 }
@@ -78,6 +80,7 @@ export class ActorTypeHost {
       receiptsMs: dependencies.receiptsMs,
       admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
+      report: dependencies.report,
       activations: new ActivationList(budget),
       live: new Map(),
       dueAtOnce: Math.max(DUE_AT_ONCE_MIN, Math.floor(DUE_AT_ONCE / placement.count)),

@@ -220,13 +220,34 @@ export class LiveActor implements LocalMailbox {
     }
     this.turn = undefined;
     const answer = committed.then((result): VirtualAnswer => {
-      const hasSucceeded = result.ok && !error && !turn.countsAsFailed;
-      counters.turnEnded(hasSucceeded, clock.monotonicMs() - startMs);
+      const elapsedMs = clock.monotonicMs() - startMs;
+      const failed = error ?? (result.ok ? turn.facts.error : result.error);
+      counters.turnEnded(!failed && !turn.countsAsFailed, elapsedMs);
+      this.#report(cause, turn, failed, elapsedMs);
       if (result.ok && !error) for (const tell of turn.tells) tell();
       // Nobody reads the reply to a durable message.
       return answerTo(result, cause.consume ? undefined : value);
     });
     return { answer };
+  }
+
+  #report(cause: Cause, turn: Turn, error: SkeinError | undefined, elapsedMs: number): void {
+    const { definition, ports, report } = this.#type;
+    const { facts } = turn;
+    report({
+      address: this.address,
+      tenant: facts.tenant ?? null,
+      kind: facts.kind ?? definition.kind,
+      key: facts.key ?? this.activation.key,
+      method: facts.method ?? cause.type,
+      version: facts.version,
+      cause: cause.fired ? 'reminder' : cause.messageId === undefined ? 'call' : 'message',
+      attempt: (cause.failures ?? 0) + 1,
+      error,
+      startedAtMs: ports.clock.wallMs() - elapsedMs,
+      elapsedMs,
+      correlationId: turn.context.trace?.correlationId,
+    });
   }
 
   /** @throws SkeinException with VIRTUAL_STATE_INVALID, QUOTA_EXCEEDED or LEASE_LOST, before anything has changed */

@@ -22,6 +22,8 @@ export interface Cause {
   readonly handle: (state: unknown, context: VirtualContext) => unknown;
   readonly fired?: Reminder;
   readonly messageId?: string;
+  /** The number of earlier attempts, all of which have failed. */
+  readonly failures?: number | undefined;
   /** Records, with the handler's changes, that the cause has been dealt with. */
   readonly consume?: (data: TurnData) => void;
   /** Records a retry, in place of the changes of a turn that has failed. */
@@ -96,6 +98,7 @@ export function dueCause(field: string, parts: CauseParts): Cause | undefined {
     type: failed.type,
     handle: handlerOf(parts.definition, failed.type, failed.payload),
     messageId,
+    failures: failed.failures,
     consume: (data) => data.set(field, null),
     postpone: (data, error) => postponeMessage(data, messageId, failed, error, parts),
   };
@@ -117,6 +120,7 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
   return {
     type: name,
     fired,
+    failures: fired.retry?.failures,
     handle: (state, context) => {
       // The reminder is kept, because the definition that has set it may return.
       if (!handler && !fired.isOptional)

@@ -18,6 +18,7 @@ import type { OutgoingMessage } from './outbox.ts';
 import { type Reminder, withReminder } from './reminders.ts';
 import type { NewReceipt } from './stored-receipts.ts';
 import { invalid, type TurnData } from './turn-data.ts';
+import type { TurnFacts } from './turn-report.ts';
 import type { VirtualContext } from './virtual-actor.ts';
 import { checkAddress } from './virtual-address.ts';
 
@@ -57,6 +58,7 @@ export class Turn {
   wantsPassivation = false;
   wantsErasure = false;
   countsAsFailed = false;
+  readonly facts: Partial<TurnFacts> = {};
   readonly #options: TurnOptions;
   #isOver = false;
 
@@ -89,6 +91,7 @@ export class Turn {
       countAsFailed: () => {
         this.countsAsFailed = true;
       },
+      describe: (facts) => void Object.assign(this.facts, facts),
       committed: () => options.durable.then(valueIn),
       storage: {
         get: (name) => this.#data().get(name),

@@ -18,6 +18,7 @@ import {
 import type { AskResult, ProtocolOf } from '../../kernel/index.ts';
 import type { FencingToken } from './fencing-token.ts';
 import type { NewReceipt } from './stored-receipts.ts';
+import type { TurnFacts } from './turn-report.ts';
 
 /**
  * When a reminder fires: once after `afterMs`, or every `everyMs`, starting one period from now. A
@@ -147,6 +148,11 @@ export interface VirtualContext {
    * @internal
    */
   readonly countAsFailed?: () => void;
+  /**
+   * Adds to the report of this turn. With an `error`, the turn counts as failed.
+   * @internal
+   */
+  readonly describe?: (facts: Partial<TurnFacts>) => void;
   /**
    * Adds to the usage of a tenant, also if the turn fails.
    * @internal

@@ -45,6 +45,7 @@ import { type ActorStorageOptions, openPlacement } from './placement/open-placem
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
 import { TenantActors } from './tenant-actors.ts';
+import type { TurnListener } from './turn-report.ts';
 import { type Exposure, readAccess, type TypeAccess } from './type-access.ts';
 import type {
   AnyVirtualDefinition,
@@ -182,6 +183,7 @@ export class VirtualActors {
   readonly #kinds = new Map<string, ActorTypeHost | undefined>();
   /** The types that are being unregistered, whose partitions are still held. */
   readonly #leaving = new Map<string, Promise<void>>();
+  readonly #turnListeners = new Set<TurnListener>();
   readonly #terms: LeaseTerms;
   readonly #budget: ActivationBudget;
   #opening: Promise<Result<Router>> | undefined;
@@ -250,6 +252,15 @@ export class VirtualActors {
         'no capital letters, which the HTTP API does not accept',
       );
     return this.registerAs(definition, isHost ? access.value : undefined);
+  }
+
+  /**
+   * Passes every turn of this node's actors to `listener`, until the returned function is called.
+   * @internal
+   */
+  observeTurns(listener: TurnListener): () => void {
+    this.#turnListeners.add(listener);
+    return () => void this.#turnListeners.delete(listener);
   }
 
   /**
@@ -450,6 +461,9 @@ export class VirtualActors {
       access,
       sendDurable,
       budget: this.#budget,
+      report: (report) => {
+        for (const listener of this.#turnListeners) listener(report);
+      },
     });
   }
 

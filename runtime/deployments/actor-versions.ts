@@ -17,12 +17,14 @@ import {
   awaitsCode,
   type Failure,
   failure,
+  formatDeployment,
   isOutage,
   keepNewest,
   type Outcomes,
   type Result,
   resultOf,
   type SkeinError,
+  type SkillPackage,
   success,
   type TenantId,
   valueIn,
@@ -174,8 +176,10 @@ export class ActorVersions {
   }
 
   async #execute(...[turn, state, ctx]: Parameters<TurnRunner>): Promise<Ended> {
+    const code = turn.deployed?.get(turn.skill);
+    if (code) ctx.describe?.({ version: versionNameOf(code) });
     const ended = await this.#runTurn(turn, state, ctx);
-    const [version, outcome] = [turn.deployed?.get(turn.skill)?.deployment, outcomeOf(ended)];
+    const [version, outcome] = [code?.deployment, outcomeOf(ended)];
     if (version && outcome) this.turns.count(turn.tenant, version, outcome);
     return ended;
   }
@@ -262,6 +266,9 @@ export class ActorVersions {
     return success(isOfLater ? { ...converted, version: packageVersion } : converted);
   }
 }
+
+const versionNameOf = ({ deployment, manifest }: SkillPackage): string =>
+  deployment ? formatDeployment(deployment) : `${manifest.name}@${manifest.version}`;
 
 /** An outage, a refused input and a turn that is meant for other code say nothing about a version. */
 function outcomeOf(ended: Ended): keyof Outcomes | undefined {
