@@ -36,6 +36,7 @@ export {
   SERVICE_ACTORS,
   SYSTEM_ACTOR_NAMES,
 } from './actors/system-actors.ts';
+export { type FailedTurns, type RecentTurn, turnsAfter } from './actors/turn-views.ts';
 export type { ActiveFaults, FaultHits, KillFault, ServiceFault, Toxic } from './cluster/faults.ts';
 export { findMember, suffixedName } from './cluster/member-name.ts';
 export { NATS_UPGRADE_ADVICE, NATS_VERSIONS } from './cluster/nats-versions.ts';
@@ -103,6 +104,7 @@ export { type HostWait, hostWaitError, hostWaitIn } from './errors/host-waits.ts
 export type { Quota, TenantCapacity } from './errors/http-errors.ts';
 export { assertNever, invariant } from './errors/invariant.ts';
 export type { LedgerRule } from './errors/ledger-errors.ts';
+export { maskedMessage } from './errors/masked-message.ts';
 export {
   awaitingCode,
   awaitsCode,

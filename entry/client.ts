@@ -30,6 +30,7 @@ import type {
   ExperimentSummaryView,
   ExperimentView,
 } from '../api/http/experiments.ts';
+import type { FailedTurnsView } from '../api/http/failed-turns.ts';
 import type { ForecastView } from '../api/http/forecasts.ts';
 import type { NodeDetailView } from '../api/http/nodes.ts';
 import type { LogLineView } from '../api/http/run-details.ts';
@@ -63,6 +64,7 @@ export type {
   ExperimentCheckView,
   ExperimentSummaryView,
   ExperimentView,
+  FailedTurnsView,
   ForecastView,
   ListedRunView,
   LogLineView,
@@ -895,13 +897,29 @@ export class SkeinClient {
     return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actors?${query}`);
   }
 
-  /** Returns an actor's stored state, reminders and failed durable messages, without activating it. */
+  /** Returns an actor's stored state, reminders, failed durable messages and recent turns, without activating it. */
   async inspectActor(kind: string, key: string): Promise<ActorDetailView> {
     const query = queryOf({ key });
     return this.#request(`/v1/actor-types/${encodeURIComponent(kind)}/actor?${query}`);
   }
 
-  /** Lists the tenant's active skill actors. */
+  /**
+   * Groups the failed turns of the tenant's actors by cause, on all nodes. `since` is an ISO 8601 time, by default a day ago.
+   * `allTenants` needs an admin key.
+   */
+  async failedTurns(
+    options: {
+      readonly since?: string | undefined;
+      readonly kind?: string | undefined;
+      readonly key?: string | undefined;
+      readonly allTenants?: boolean | undefined;
+    } = {},
+  ): Promise<FailedTurnsView> {
+    refuseUnknown('failedTurns', options, ['since', 'kind', 'key', 'allTenants']);
+    return this.#request(`/v1/failed-turns?${queryOf(options)}`);
+  }
+
+  /** Lists the tenant's active skill actors on all nodes. */
   async actors(): Promise<readonly { readonly skill: string; readonly key: string }[]> {
     return (
       await this.#request<{ actors: readonly { skill: string; key: string }[] }>('/v1/actors')

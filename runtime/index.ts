@@ -90,7 +90,14 @@ export {
   policyToSkipApproval,
 } from './policy/explain.ts';
 export type { ApiCall, PolicyStatus, PolicyView } from './policy/node-policy.ts';
-export type { ActorPage, ActorTypes, ActorViewer } from './queries/actor-browser.ts';
+export type {
+  ActiveActors,
+  ActorPage,
+  ActorTypes,
+  ActorViewer,
+  ClusterFailures,
+} from './queries/actor-browser.ts';
+export { failedTurnLines, failedTurnsIn } from './queries/failed-turns.ts';
 export type { Forecast, ForecastStep } from './queries/forecast.ts';
 export type { Percentiles, Span } from './queries/forecast-estimates.ts';
 export type { JournalQuery, Query, QueryAnswers } from './queries/query.ts';

@@ -1,10 +1,12 @@
 /** The order in which the parts of a node start and stop. */
 
+import { join } from 'node:path';
 import { splitActorKey } from '../actors/index.ts';
 import { type Result, skeinError, success, within } from '../contracts/index.ts';
 import { operatingSystem } from '../host/index.ts';
 import { ScheduledRuns } from '../runs/index.ts';
 import { describePortableLevel } from '../sandbox/index.ts';
+import { LOG_FOLDER } from '../telemetry/index.ts';
 import { ISOLATED_ERROR, type NodeVirtual, openNodeVirtual } from './cluster/node-virtual.ts';
 import { closeStores } from './data-directory/index.ts';
 import { DRAIN_MS } from './main-thread.ts';
@@ -256,6 +258,8 @@ export class NodeLifecycle {
       members: parts.members,
       virtual: virtual.actors,
       sharedKindsOf: parts.tenants.sharedKindsOf,
+      live: () => actors.live(),
+      logFolder: options.dataDir === 'memory' ? undefined : join(options.dataDir, LOG_FOLDER),
       hiddenKinds: (tenant) => actors.hiddenKinds(tenant),
       turnsOf: (tenant) => actors.stored.versions.turns.of(tenant),
     });

@@ -238,6 +238,11 @@ export class RunningNode implements SkeinNode {
     return this.#parts.virtual.actors;
   }
 
+  /** @internal */
+  get actorActivity(): ActorBrowser {
+    return this.actorBrowser;
+  }
+
   get actorBrowser(): ActorBrowser {
     invariant(this.#parts.actorBrowser, 'the node has started');
     return this.#parts.actorBrowser;

@@ -131,6 +131,8 @@ export interface SkeinNode {
   readonly askExposed: NodeActors['ask'];
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
+  /** @internal */
+  readonly actorActivity: Pick<ActorBrowser, 'active' | 'failures'>;
   /** @internal The events, schedules and webhooks of tenants. */
   readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal What tenants have used. */

@@ -77,6 +77,7 @@ export function trustedTurns(
         handle(input, context, read),
       );
     } catch (thrown) {
+      ctx.describe?.({ thrown });
       return failureOf(name, thrown);
     } finally {
       isOver = true;

@@ -1,7 +1,13 @@
 /** Operations of the HTTP API that list actor types, and search and inspect stored actors. */
 
 import Type, { type Static } from 'typebox';
-import { type ActorInspection, closed, LIMITS, success } from '../../contracts/index.ts';
+import {
+  type ActorInspection,
+  closed,
+  LIMITS,
+  type RecentTurn,
+  success,
+} from '../../contracts/index.ts';
 import type { ActorViewer } from '../../runtime/index.ts';
 import type { Caller } from './api-keys.ts';
 import { hasRole } from './api-keys.ts';
@@ -63,6 +69,30 @@ const ActorPageSchema = Type.Object(
 /** A page of the stored actors of one type. */
 export type ActorPageView = Static<typeof ActorPageSchema>;
 
+export const TriggerSchema = Type.Unsafe<RecentTurn['trigger']>({
+  type: 'string',
+  enum: ['call', 'message', 'reminder'],
+  description: 'A call has a caller that waits. Durable messages and reminders are retried.',
+});
+
+const TurnSchema = Type.Object(
+  {
+    sequence: Type.Integer({
+      description:
+        "Counts the actor's turns, so a gap between two responses shows missed turns. It can start again at 1.",
+    }),
+    method: Type.String({ description: 'The method, or the name of the reminder.' }),
+    trigger: TriggerSchema,
+    attempt: count,
+    version: orNull(text, 'Null for code of an embedding program.'),
+    startedAt: time,
+    elapsedMs: Type.Number(),
+    correlationId: orNull(text, 'The ID for `skein trace` and `skein logs`.'),
+    error: orNull(Type.Object({ code: text, message: text }, closed), 'Null if it succeeded.'),
+  },
+  closed,
+);
+
 const ActorDetailSchema = Type.Object(
   {
     ...listing,
@@ -97,6 +127,14 @@ const ActorDetailSchema = Type.Object(
     storageBytes: count,
     lastEvent: Type.Integer({ minimum: 0, description: 'The sequence of its latest event, or 0.' }),
     queued: Type.Integer({ minimum: 0, description: 'The messages in its mailbox.' }),
+    mailbox: Type.Optional(
+      Type.Array(text, { description: 'The methods of the first 20 of those messages.' }),
+    ),
+    recentTurns: Type.Optional(
+      Type.Array(TurnSchema, {
+        description: 'Its last 100 turns on its current node, oldest first. Poll to follow them.',
+      }),
+    ),
   },
   closed,
 );
@@ -133,6 +171,11 @@ const detailOf = (actor: ActorInspection): ActorDetailView => ({
   storageBytes: actor.storageBytes,
   lastEvent: actor.lastEvent,
   queued: actor.queued,
+  mailbox: [...(actor.mailbox ?? [])],
+  recentTurns: (actor.recentTurns ?? []).map(({ startedAtMs, ...turn }) => ({
+    ...turn,
+    startedAt: new Date(startedAtMs).toISOString(),
+  })),
 });
 
 export const ACTOR_INSPECTION_OPERATIONS: readonly Operation[] = [
@@ -178,7 +221,8 @@ export const ACTOR_INSPECTION_OPERATIONS: readonly Operation[] = [
     path: '/v1/actor-types/{id}/actor',
     role: 'reader',
     status: 200,
-    summary: "Returns an actor's stored state and reminders, without activating it.",
+    summary:
+      "Returns an actor's stored state, reminders, mailbox and recent turns, without activating it.",
     query: Type.Object({ key: keyText("The actor's key.", 1) }, closed),
     answer: ActorDetailSchema,
     handle: async ({ node, caller, name: kind, query: { key } }) => {

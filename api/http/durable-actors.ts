@@ -2,7 +2,7 @@
 import Type from 'typebox';
 import type { ActorMessage } from '../../actors/index.ts';
 import { closed, LIMITS, mayBeProcessed, success } from '../../contracts/index.ts';
-import type { ActorTypes } from '../../runtime/index.ts';
+import type { ActiveActors, ActorTypes } from '../../runtime/index.ts';
 import { viewerOf } from './actor-inspection.ts';
 import { checkScope } from './actor-tokens.ts';
 import { ACTOR_CALL_BYTES, type Operation, operation } from './operation.ts';
@@ -35,22 +35,34 @@ export const DURABLE_ACTOR_OPERATIONS: readonly Operation[] = [
     path: '/v1/actors',
     role: 'reader',
     status: 200,
-    summary: 'Lists the active skill actors.',
+    summary: "Lists the tenant's active skill actors on all nodes, ordered by key.",
     answer: Type.Object(
-      { actors: Type.Array(Type.Object({ skill: text, key: text }, closed)) },
+      {
+        actors: Type.Array(Type.Object({ skill: text, key: text }, closed)),
+        isTruncated: Type.Optional(
+          Type.Boolean({ description: 'More than the 10,000 listed actors are active.' }),
+        ),
+        unavailable: Type.Optional(
+          Type.Array(text, { description: 'The nodes that did not answer, if any.' }),
+        ),
+      },
       closed,
     ),
     handle: async ({ node, caller }) => {
-      type ActiveActor = { readonly skill: string; readonly key: string; readonly tenant: string };
-      const found = await node.get<readonly ActiveActor[]>('/v1/actors');
+      const { tenant } = caller;
+      const found = await node.post<ActiveActors>('/v1/actor-queries/active', { tenant });
       if (!found.ok) return found;
-      const own = found.value.filter(({ tenant }) => tenant === caller.tenant);
-      if (own.length === 0) return success({ actors: [] });
+      const { actors: own, isTruncated, unavailable } = found.value;
+      const gaps = {
+        ...(isTruncated && { isTruncated }),
+        ...(unavailable.length > 0 && { unavailable }),
+      };
+      if (own.length === 0) return success({ actors: [], ...gaps });
       const visible = await node.post<ActorTypes>('/v1/actor-queries/types', viewerOf(caller));
       if (!visible.ok) return visible;
       const kinds = new Set(visible.value.types.map(({ kind }) => kind));
       const shown = own.filter(({ skill }) => kinds.has(skill));
-      return success({ actors: shown.map(({ skill, key }) => ({ skill, key })) });
+      return success({ actors: shown.map(({ skill, key }) => ({ skill, key })), ...gaps });
     },
   }),
   operation('askActor', {

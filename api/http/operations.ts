@@ -40,6 +40,7 @@ import { DURABLE_ACTOR_OPERATIONS } from './durable-actors.ts';
 import { ERASURE_OPERATIONS } from './erasures.ts';
 import { EXPERIMENT_OPERATIONS } from './experiments.ts';
 import type { HttpExtension } from './extension.ts';
+import { FAILED_TURNS } from './failed-turns.ts';
 import { ForecastSchema, forecastOf, PlanTextSchema } from './forecasts.ts';
 import { NODE_OPERATIONS } from './nodes.ts';
 import { type ApiRequest, INPUT_BYTES, type Operation, operation } from './operation.ts';
@@ -483,6 +484,7 @@ const OPERATIONS: readonly Operation[] = [
   ...ACTOR_ACCESS_OPERATIONS,
   ...RUN_STREAM_OPERATIONS,
   ...ACTOR_INSPECTION_OPERATIONS,
+  FAILED_TURNS,
   ...CLUSTER_OPERATIONS,
   ...ADMIN_OPERATIONS,
   ...NODE_OPERATIONS,

@@ -67,6 +67,8 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'GET /v1/actors': admin(),
   'POST /v1/actors': admin('askActor'),
   'POST /v1/actor-queries/types': admin(),
+  'POST /v1/actor-queries/active': admin(),
+  'POST /v1/actor-queries/failures': admin(),
   'POST /v1/actor-queries/list': admin(),
   'POST /v1/actor-queries/inspect': admin(),
   'GET /v1/config': admin(),

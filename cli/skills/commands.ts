@@ -8,7 +8,7 @@ import { addDeployments } from '../workflows/commands.ts';
 import type { AskOptions } from './actors.ts';
 import type { DevOptions } from './dev.ts';
 import type { EvolveOptions } from './evolve.ts';
-import type { ListOptions, ShowOptions } from './inspect-actors.ts';
+import type { InspectOptions, ListOptions } from './inspect-actors.ts';
 import type { PromoteOptions } from './promote.ts';
 import type { PublishOptions, YankOptions } from './registry.ts';
 import type { SignOptions } from './signing.ts';
@@ -283,12 +283,17 @@ function addActors(program: CliCommand): void {
       return kind === undefined ? listActiveCommand(options) : listStoredCommand(kind, options);
     });
   actors
-    .add('show', "Show an actor's state and reminders without activating it")
+    .add('show', "Show an actor's state, reminders, turns and failures without activating it")
     .example('skein actors show counter visits')
     .argument('<kind>', 'actor type')
     .argument('<key>', 'actor key')
     .option('--tenant <name>', 'tenant that owns the actor (default: default)', oneValue)
-    .handle(async (options: ShowOptions, kind: string, key: string) =>
+    .option(
+      '--follow [turns]',
+      'print its turns as they finish, up to this many (default: 1000)',
+      wholeNumber(1, 1_000_000),
+    )
+    .handle(async (options: InspectOptions, kind: string, key: string) =>
       (await import('./inspect-actors.ts')).showCommand(kind, key, options),
     );
 }

@@ -1,7 +1,18 @@
 /** `skein actors ls` and `skein actors show`: list and inspect actors without activating them. */
-import { type ActorInspection, DEFAULT_TENANT } from '../../contracts/index.ts';
-import type { ActorPage, LiveActor } from '../../runtime/index.ts';
+import {
+  type ActorInspection,
+  DEFAULT_TENANT,
+  printable,
+  type RecentTurn,
+  type Result,
+  sleep,
+  success,
+  turnsAfter,
+} from '../../contracts/index.ts';
+import { realPorts } from '../../host/index.ts';
+import type { ActiveActors, ActorPage, LiveActor } from '../../runtime/index.ts';
 import { askNode } from '../shared/ask-node.ts';
+import { warnOfUnavailable } from '../shared/missing-nodes.ts';
 import {
   bold,
   dim,
@@ -9,12 +20,19 @@ import {
   printJson,
   printLine,
   printNote,
+  red,
   reportError,
 } from '../shared/output.ts';
 import { clientOf } from '../shared/running.ts';
+import { failedTurnsOf, showFailedTurns } from '../troubleshoot/failed-turns.ts';
 
 export interface ShowOptions extends GlobalOptions {
   readonly tenant?: string;
+}
+
+export interface InspectOptions extends ShowOptions {
+  /** Prints further turns as they finish: `true`, or their number. */
+  readonly follow?: true | number;
 }
 
 export interface ListOptions extends ShowOptions {
@@ -22,6 +40,11 @@ export interface ListOptions extends ShowOptions {
   readonly after?: string;
   readonly limit?: number;
 }
+
+const TURNS_SHOWN = 10;
+const FOLLOWED_TURNS = 1_000;
+const POLL_MS = 500;
+const DAY_MS = 86_400_000;
 
 /** A user with access to the data directory is an operator. */
 const query = <T>(name: string, { data, tenant = DEFAULT_TENANT }: ShowOptions, request: object) =>
@@ -32,20 +55,39 @@ const query = <T>(name: string, { data, tenant = DEFAULT_TENANT }: ShowOptions, 
     isClusterWide: true,
   });
 
-export async function listActiveCommand(options: ListOptions): Promise<number> {
-  const { data, json, prefix = '', after = '', limit } = options;
-  const found = await clientOf(data).get<readonly LiveActor[]>('/v1/actors');
-  if (!found.ok) return reportError(found.error, json);
-  const actors = found.value
-    .filter(({ tenant }) => options.tenant === undefined || tenant === options.tenant)
+/** A node of an earlier release lists only its own actors, and does not filter them. */
+async function activeActors(options: ListOptions): Promise<Result<ActiveActors>> {
+  const { data, tenant, prefix = '', after = '', limit } = options;
+  const client = clientOf(data);
+  const filter = { tenant, prefix, after, limit };
+  const found = await client.post<ActiveActors>('/v1/actor-queries/active', filter);
+  if (found.ok) return found;
+  const local = await client.get<readonly LiveActor[]>('/v1/actors');
+  if (!local.ok) return local;
+  printNote('warning: the node did not answer for the cluster, so actors may be missing');
+  const actors = local.value
+    .filter((actor) => tenant === undefined || actor.tenant === tenant)
     .filter(({ key }) => key.startsWith(prefix) && key > after)
     .slice(0, limit);
+  return success({ actors, isTruncated: false, unavailable: [] });
+}
+
+export async function listActiveCommand(options: ListOptions): Promise<number> {
+  const { data, json } = options;
+  const found = await activeActors(options);
+  if (!found.ok) return reportError(found.error, json);
+  const { actors, isTruncated, unavailable } = found.value;
+  await warnOfUnavailable(data, unavailable, 'active actors');
   if (json) printJson(actors);
   else if (actors.length === 0)
     printLine('No active actors. `skein actors ls KIND` lists the stored actors of a type.');
   else
     for (const { skill, tenant, key } of actors)
       printLine(`${bold(skill)}  ${tenant ?? dim('-')}  ${key}`);
+  if (isTruncated)
+    printNote(
+      `More actors are active. Continue with --after ${JSON.stringify(actors.at(-1)?.key)}`,
+    );
   return 0;
 }
 
@@ -68,13 +110,63 @@ export async function listStoredCommand(kind: string, options: ListOptions): Pro
 export async function showCommand(
   kind: string,
   key: string,
-  options: ShowOptions,
+  options: InspectOptions,
 ): Promise<number> {
-  const actor = await query<ActorInspection>('inspect', options, { kind, key });
-  if (!actor.ok) return reportError(actor.error, options.json);
-  if (options.json) printJson(actor.value);
-  else for (const line of describe(kind, actor.value)) printLine(line);
+  const { data, json, follow, tenant = DEFAULT_TENANT } = options;
+  const inspect = () => query<ActorInspection>('inspect', options, { kind, key });
+  if (follow !== undefined)
+    return followTurns(inspect, follow === true ? FOLLOWED_TURNS : follow, json);
+  const actor = await inspect();
+  if (!actor.ok) return reportError(actor.error, json);
+  const sinceMs = realPorts.clock.wallMs() - DAY_MS;
+  const found = await failedTurnsOf(data, { sinceMs, kind, key, tenant });
+  if (!found.ok) printNote(`warning: its failed turns cannot be read: ${found.error.message}`);
+  const failures = found.ok ? found.value : [];
+  if (json) {
+    printJson({ ...actor.value, failures });
+    return 0;
+  }
+  for (const line of describe(kind, actor.value)) printLine(line);
+  if (failures.length > 0) showFailedTurns(failures, sinceMs);
   return 0;
+}
+
+/** Prints the latest turns, and then each new one, until `limit` turns have been printed. */
+async function followTurns(
+  inspect: () => Promise<Result<ActorInspection>>,
+  limit: number,
+  json: boolean,
+): Promise<number> {
+  let last: RecentTurn | undefined;
+  for (let left = limit, isFirst = true; ; isFirst = false) {
+    const actor = await inspect();
+    if (!actor.ok) return reportError(actor.error, json);
+    const { recentTurns } = actor.value;
+    if (!recentTurns) {
+      printNote("The actor's node runs an earlier release, which does not report turns.");
+      return 1;
+    }
+    const { turns, missed } = turnsAfter(last, recentTurns);
+    if (missed > 0) printNote(`… ${missed} turns were not shown`);
+    for (const turn of isFirst ? turns.slice(-Math.min(left, TURNS_SHOWN)) : turns.slice(0, left)) {
+      printLine(json ? JSON.stringify(turn) : turnLine(turn));
+      left--;
+    }
+    if (left === 0) return 0;
+    last = turns.at(-1) ?? last;
+    await sleep(realPorts.timers, POLL_MS);
+  }
+}
+
+function turnLine(turn: RecentTurn): string {
+  const { method, trigger, attempt, startedAtMs, elapsedMs, correlationId, error } = turn;
+  return [
+    dim(new Date(startedAtMs).toISOString()),
+    printable(trigger === 'call' ? method : `${method} (${trigger}, attempt ${attempt})`),
+    `${elapsedMs.toFixed(1)} ms`,
+    error ? red(error.code) : 'ok',
+    dim(correlationId ?? '-'),
+  ].join('  ');
 }
 
 function describe(kind: string, actor: ActorInspection): readonly string[] {
@@ -90,6 +182,10 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
     ...section(
       stateVersion === undefined ? 'State' : `State (version ${stateVersion})`,
       state === undefined ? ['none stored'] : JSON.stringify(state, null, 2).split('\n'),
+    ),
+    ...section(
+      'Mailbox',
+      (actor.mailbox ?? []).map((method) => printable(method)),
     ),
     ...section(
       'Reminders',
@@ -110,5 +206,6 @@ function describe(kind: string, actor: ActorInspection): readonly string[] {
     ...(actor.isTruncated
       ? ['Only the first 1,000 reminders and failed messages are listed.']
       : []),
+    ...section('Recent turns', (actor.recentTurns ?? []).slice(-TURNS_SHOWN).map(turnLine)),
   ];
 }

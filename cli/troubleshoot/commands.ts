@@ -51,7 +51,7 @@ function addChecks(program: CliCommand): void {
 
 function addFailures(program: CliCommand): void {
   program
-    .add('failures', 'Group recent run failures by cause')
+    .add('failures', 'Group the recent failures of runs and actor turns by cause')
     .remote()
     .helpGroup(HELP_GROUPS.troubleshoot)
     .example('skein failures --since 12h')
@@ -62,6 +62,11 @@ function addFailures(program: CliCommand): void {
     )
     .option('--workflow <name>', 'filter by workflow', oneValue)
     .formerly('--plan')
+    .addOption(
+      new Option('--actor <kind>', 'show only the failed turns of this actor type')
+        .argParser(oneValue)
+        .conflicts(['workflow', 'rules', 'limit']),
+    )
     .option('--rules', 'print a draft failure-rules.yaml with one rule per cause')
     .addOption(
       new Option('--limit <n>', 'maximum number of failed runs to examine')

@@ -1,10 +1,12 @@
-/** `skein failures` groups recent failures by cause. */
+/** `skein failures` groups the recent failures of runs and of actor turns by cause. */
 
 import { stringify } from 'yaml';
 import {
   counted,
   ERROR_TABLE,
   type ErrorCode,
+  type FailedTurns,
+  maskedMessage,
   printable,
   type Result,
   success,
@@ -26,11 +28,14 @@ import {
   shortTime,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
+import { failedTurnsOf, showFailedTurns } from './failed-turns.ts';
 
 export interface FailuresOptions extends GlobalOptions {
   /** Unix time in milliseconds. */
   readonly since?: number;
   readonly workflow?: string;
+  /** An actor type. */
+  readonly actor?: string;
   /** Prints a failure rule for each cause. */
   readonly rules?: boolean;
   /** How many of the newest failed runs to examine. */
@@ -63,13 +68,31 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
     limit,
     ...(plan === undefined ? {} : { plan }),
   } as const;
+  const kind = options.actor;
+  const hasTurns = plan === undefined && !options.rules;
+  const turns = hasTurns ? await failedTurnsOf(data, { sinceMs, kind }) : success([]);
+  if (!turns.ok) return reportError(turns.error, json);
+  if (kind !== undefined) {
+    if (json) printJson(turns.value.map(entryOf));
+    else if (turns.value.length > 0) showFailedTurns(turns.value, sinceMs);
+    else printLine(`No failed turns of ${printable(kind)} since ${shortTime(sinceMs)}.`);
+    return 0;
+  }
+  const showTurns = (): void => {
+    if (turns.value.length === 0) return;
+    printLine();
+    showFailedTurns(turns.value, sinceMs);
+  };
   const causes = await causesOf(data, filter);
   const mayOnlyCount = !causes.ok && causes.error.code === 'ROLE_MISSING';
-  if (mayOnlyCount && !json && !options.rules && plan === undefined)
-    return showCounts(data, sinceMs);
+  if (mayOnlyCount && !json && hasTurns) {
+    const exitCode = await showCounts(data, sinceMs);
+    showTurns();
+    return exitCode;
+  }
   if (!causes.ok) return reportError(causes.error, json);
   if (json) {
-    printJson(causes.value);
+    printJson([...causes.value, ...turns.value.map(entryOf)]);
     return 0;
   }
   if (options.rules) {
@@ -85,8 +108,18 @@ export async function failuresCommand(options: FailuresOptions): Promise<number>
   for (const cause of causes.value.slice(0, CAUSES_SHOWN)) showCause(cause);
   const rest = causes.value.length - CAUSES_SHOWN;
   if (rest > 0) printNote(`… ${rest} more causes; use --json to see all`);
+  showTurns();
   return 0;
 }
+
+/** An entry of `--json` has every field of a run's cause, so that scripts which read those keep working. */
+const entryOf = (cause: FailedTurns): Cause & FailedTurns => ({
+  ...cause,
+  plan: cause.kind,
+  step: cause.method,
+  skill: cause.version,
+  runs: [],
+});
 
 /** Counts the failures by error code, which is all that an operator's key may read. */
 async function showCounts(data: string, sinceMs: number): Promise<number> {
@@ -182,13 +215,9 @@ async function causesOf(
       step: failed?.step ?? null,
       skill: failed?.skill ?? null,
     };
-    const key = JSON.stringify([facts, normalised(why)]);
+    const key = JSON.stringify([facts, maskedMessage(why)]);
     const known = causes.get(key) ?? { ...facts, why, lastAtMs, runs: [] };
     causes.set(key, { ...known, runs: [...known.runs, runId] });
   }
   return success([...causes.values()].toSorted((a, b) => b.runs.length - a.runs.length));
 }
-
-/** Masks what varies between runs: numbers, IDs and quoted text. */
-const normalised = (why: string): string =>
-  why.replace(/"[^"]*"|'[^']*'|\b[0-9a-f]{8,}\b|\d+/g, '…').slice(0, 200);

@@ -25,6 +25,7 @@ import { isRequest } from './partition-requests.ts';
 import { passivateIdle } from './passivation.ts';
 import { PendingMessages } from './pending-messages.ts';
 import type { Placement, TypePlacement } from './placement/placement.ts';
+import type { RecentTurns } from './recent-turns.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import type { TurnListener } from './turn-report.ts';
 import type { TypeAccess } from './type-access.ts';
@@ -45,6 +46,7 @@ export interface HostDependencies {
   readonly halted?: (() => SkeinError | undefined) | undefined;
   readonly onTurn?: TurnObserver | undefined;
   readonly report: TurnListener;
+  readonly recentTurns: RecentTurns;
   readonly receiptsMs?: number | undefined;
   readonly admitGrowth?: SharedByPartitions['admitGrowth'];
 }
@@ -81,6 +83,7 @@ export class ActorTypeHost {
       admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
       counters: new ActorCounters(kind, ports.clock, onTurn),
       report: dependencies.report,
+      recentTurns: dependencies.recentTurns,
       activations: new ActivationList(budget),
       live: new Map(),
       dueAtOnce: Math.max(DUE_AT_ONCE_MIN, Math.floor(DUE_AT_ONCE / placement.count)),

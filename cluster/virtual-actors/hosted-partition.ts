@@ -11,6 +11,7 @@ import {
 import { inEmptyContext } from '../../host/index.ts';
 import { Activation } from './activations.ts';
 import { type StoredState, snapshotActorState, stateRow } from './actor-record.ts';
+import type { Backlog } from './backlog.ts';
 import { deliverMessage, type LocalMessage } from './deliver-message.ts';
 import { DueRows } from './due-rows.ts';
 import { feedRows } from './event-feed.ts';
@@ -95,9 +96,9 @@ export class HostedPartition {
     return activation && this.#type.live.get(activation);
   }
 
-  /** Returns the number of messages that wait for an actor. */
-  queuedFor(key: string): number {
-    return this.mailboxOf(key)?.backlog.size ?? 0;
+  /** Returns the messages that wait for an actor, if it is in use. */
+  backlogOf(key: string): Backlog | undefined {
+    return this.mailboxOf(key)?.backlog;
   }
 
   /** Runs a message, first activating its actor if necessary. Never rejects. */

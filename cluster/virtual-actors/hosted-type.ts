@@ -3,6 +3,7 @@ import type { Log, Ports, Result } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
 import type { ActivationList } from './activations.ts';
 import type { ActorCounters } from './actor-statistics.ts';
+import type { RecentTurns } from './recent-turns.ts';
 import type { TurnListener } from './turn-report.ts';
 import type { AnyVirtualDefinition } from './virtual-actor.ts';
 
@@ -17,5 +18,6 @@ export interface HostedType {
   readonly admitGrowth?: ((key: string, bytes: number) => Result<void>) | undefined;
   readonly counters: ActorCounters;
   readonly report: TurnListener;
+  readonly recentTurns: RecentTurns;
   readonly activations: ActivationList;
 }

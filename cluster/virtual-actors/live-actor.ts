@@ -214,6 +214,8 @@ export class LiveActor implements LocalMailbox {
     } catch (thrown) {
       turn.end();
       error = this.#errorIn(thrown, cause.type);
+      if (!(thrown instanceof SkeinException || thrown instanceof TurnTimeout))
+        turn.context.describe?.({ thrown });
       committed = this.#abort(cause, error);
       if (thrown instanceof TurnTimeout)
         this.activation.home.deactivate(this.activation, 'a turn timed out');
@@ -244,6 +246,9 @@ export class LiveActor implements LocalMailbox {
       cause: cause.fired ? 'reminder' : cause.messageId === undefined ? 'call' : 'message',
       attempt: (cause.failures ?? 0) + 1,
       error,
+      thrown: facts.thrown,
+      retryInMs: error && cause.retryInMs?.(error),
+      hasErased: turn.wantsErasure && !error,
       startedAtMs: ports.clock.wallMs() - elapsedMs,
       elapsedMs,
       correlationId: turn.context.trace?.correlationId,

@@ -11,9 +11,11 @@ import {
 import type { Row } from '../../store/index.ts';
 import type { Activation, ActivationHome } from './activations.ts';
 import type { StoredState } from './actor-record.ts';
+import type { Backlog, Ticket } from './backlog.ts';
 import { type CensusPage, type CensusRequest, countPage } from './census.ts';
 import { lastEventIn, readEvents } from './event-feed.ts';
 import type { HostedType } from './hosted-type.ts';
+import { DUE } from './live-actor.ts';
 import { messageDeletions } from './outbox.ts';
 import type { Reminder } from './reminders.ts';
 import {
@@ -66,11 +68,22 @@ export const isRequest = (type: string): type is keyof Requests => REQUESTS.has(
 
 interface Home extends ActivationHome {
   readonly activationOf: (key: string) => Activation | undefined;
-  readonly queuedFor: (key: string) => number;
+  readonly backlogOf: (key: string) => Backlog | undefined;
 }
 
 export const LIST_MAX = 1_000;
 const WAIT_MS_MAX = 30_000;
+const MAILBOX_SHOWN = 20;
+
+/** The message of a durable actor is an envelope, which names the method. */
+function methodOf({ type, payload }: Pick<Ticket, 'type' | 'payload'>): string {
+  if (type === DUE)
+    return String(payload).startsWith(FIELD.reminder) ? '(reminder)' : '(retried message)';
+  const isEnvelope = type === 'message' && typeof payload === 'object' && payload !== null;
+  return isEnvelope && 'type' in payload && typeof payload.type === 'string'
+    ? payload.type.slice(0, 64)
+    : type;
+}
 
 export class PartitionRequests {
   readonly #home: Home;
@@ -159,6 +172,8 @@ export class PartitionRequests {
         reason: retry?.reason,
       }),
     );
+    const backlog = this.#home.backlogOf(key);
+    const address = formatVirtualAddress({ kind: this.#type.definition.kind, key });
     const inspection = {
       ...this.#listing(key),
       ...readField<StoredState>(view, FIELD.state),
@@ -167,7 +182,9 @@ export class PartitionRequests {
       isTruncated,
       storageBytes: readField<number>(view, FIELD.size) ?? 0,
       lastEvent: lastEventIn(view),
-      queued: this.#home.queuedFor(key),
+      queued: backlog?.size ?? 0,
+      mailbox: backlog?.first(MAILBOX_SHOWN).map(methodOf) ?? [],
+      recentTurns: this.#type.recentTurns.of(address),
     };
     // A local caller gets the same plain data as a remote one.
     return JSON.parse(JSON.stringify(inspection));

@@ -28,6 +28,8 @@ export interface Cause {
   readonly consume?: (data: TurnData) => void;
   /** Records a retry, in place of the changes of a turn that has failed. */
   readonly postpone?: (data: TurnData, error: SkeinError) => void;
+  /** Returns the delay of that retry. */
+  readonly retryInMs?: (error: SkeinError) => number;
 }
 
 /** The value of a `failedMessage` field. */
@@ -82,7 +84,8 @@ export function messageCause(
     consume(data);
     postponeMessage(data, messageId, { type, payload: payload as Json, failures: 0 }, error, parts);
   };
-  return { type, handle, messageId, consume, postpone };
+  const retryInMs = (error: SkeinError): number => messageDelayMs(1, error);
+  return { type, handle, messageId, consume, postpone, retryInMs };
 }
 
 /** The value of a `received` field. */
@@ -101,6 +104,7 @@ export function dueCause(field: string, parts: CauseParts): Cause | undefined {
     failures: failed.failures,
     consume: (data) => data.set(field, null),
     postpone: (data, error) => postponeMessage(data, messageId, failed, error, parts),
+    retryInMs: (error) => messageDelayMs(failed.failures + 1, error),
   };
 }
 
@@ -117,6 +121,8 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
   const handler = reminderHandlerOf(definition, name);
   if (!handler && fired.isOptional)
     log.warn('reminder has no handler; dropping it', { actor, name });
+  const failures = (fired.retry?.failures ?? 0) + 1;
+  const delayMs = retryDelayMs(failures, REMINDER_RETRY_MS_MAX);
   return {
     type: name,
     fired,
@@ -133,13 +139,10 @@ function reminderCause(fired: Reminder | undefined, parts: CauseParts): Cause | 
       else data.cancelReminder(name);
     },
     postpone: (data, error) => {
-      const failures = (fired.retry?.failures ?? 0) + 1;
-      const delayMs = retryDelayMs(failures, REMINDER_RETRY_MS_MAX);
       const reason = error.message.slice(0, REASON_LENGTH);
       data.setReminder({ ...fired, retry: { failures, atMs: nowMs() + delayMs, reason } }, true);
-      const level = isSuspension(error) ? 'debug' : 'warn';
-      log[level]('reminder failed; will retry', { actor, name, delayMs, why: error.message });
     },
+    retryInMs: () => delayMs,
   };
 }
 
@@ -174,19 +177,17 @@ function postponeMessage(
   messageId: string,
   { type, payload, failures: before }: Pick<FailedMessage, 'type' | 'payload' | 'failures'>,
   error: SkeinError,
-  { address: actor, nowMs, log }: CauseParts,
+  { nowMs }: CauseParts,
 ): void {
-  const [failures, why] = [before + 1, error.message];
-  // A message that only waits for an operator should follow soon after the resumption or the deploy.
-  const isWaiting = isSuspension(error) || awaitsCode(error);
-  const delayMs = retryDelayMs(failures, isWaiting ? REMINDER_RETRY_MS_MAX : MESSAGE_RETRY_MS_MAX);
-  const retryAtMs = nowMs() + delayMs;
-  const failed = { type, payload, failures, retryAtMs, reason: why.slice(0, REASON_LENGTH) };
+  const failures = before + 1;
+  const retryAtMs = nowMs() + messageDelayMs(failures, error);
+  const reason = error.message.slice(0, REASON_LENGTH);
+  const failed = { type, payload, failures, retryAtMs, reason };
   data.set(FIELD.failedMessage + messageId, JSON.stringify(failed), retryAtMs);
-  log[isSuspension(error) ? 'debug' : 'warn']('durable message failed; will retry', {
-    actor,
-    type,
-    delayMs,
-    why,
-  });
+}
+
+/** A message that only waits for an operator should follow soon after the resumption or the deploy. */
+function messageDelayMs(failures: number, error: SkeinError): number {
+  const isWaiting = isSuspension(error) || awaitsCode(error);
+  return retryDelayMs(failures, isWaiting ? REMINDER_RETRY_MS_MAX : MESSAGE_RETRY_MS_MAX);
 }

@@ -14,6 +14,8 @@ export interface TurnFacts {
   readonly version: string | undefined;
   /** Undefined if the turn succeeded and its changes are durable. */
   readonly error: SkeinError | undefined;
+  /** What code of the embedding program has thrown. The error of sandboxed code has its own stack. */
+  readonly thrown?: unknown;
 }
 
 /** A finished turn. */
@@ -24,6 +26,10 @@ export interface TurnReport extends TurnFacts {
   readonly cause: 'call' | 'message' | 'reminder';
   /** Counts from 1. Only durable messages and reminders have further attempts. */
   readonly attempt: number;
+  /** The delay before the next attempt, if the turn has failed and is retried. */
+  readonly retryInMs?: number | undefined;
+  /** The turn has erased its actor. */
+  readonly hasErased?: boolean;
   readonly startedAtMs: number;
   /** The time until the turn's changes were durable. */
   readonly elapsedMs: number;

@@ -38,10 +38,12 @@ import { type ActorQueries, actorQueries } from './actor-queries.ts';
 import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
+import { FailureLog } from './failure-log.ts';
 import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';
 import { RUNS_KIND, type SendDurable } from './outbox.ts';
 import { type ActorStorageOptions, openPlacement } from './placement/open-placement.ts';
+import { RecentTurns } from './recent-turns.ts';
 import { type Route, type RoutedMessage, Router } from './router.ts';
 import { StandaloneActors } from './standalone-actors.ts';
 import { TenantActors } from './tenant-actors.ts';
@@ -178,6 +180,9 @@ export class VirtualActors {
     () => this.#opened(),
     () => this.queries.kinds(),
   );
+  /** @internal */
+  readonly failureLog: FailureLog;
+  readonly #recentTurns = new RecentTurns();
   readonly #options: VirtualActorsOptions;
   /** The registered types. Those that this node only sends to have no host. */
   readonly #kinds = new Map<string, ActorTypeHost | undefined>();
@@ -223,6 +228,7 @@ export class VirtualActors {
     this.#options = options;
     this.#terms = terms;
     this.#budget = new ActivationBudget((options.activeMiB ?? ACTIVE_MIB) * 2 ** 20);
+    this.failureLog = new FailureLog(options.log, options.ports.clock, options.ports.timers);
     this.queries = actorQueries({
       opened: () => this.#opened(),
       isClosed: () => this.#isClosed,
@@ -375,6 +381,15 @@ export class VirtualActors {
     return answer !== 'late' && answer?.kind === 'answered';
   }
 
+  /**
+   * Deletes what this node remembers about a tenant's turns.
+   * @internal
+   */
+  deleteTurnsOf(tenant: string, { isDeleted }: { readonly isDeleted: boolean }): void {
+    this.#recentTurns.deleteTenant(tenant);
+    if (isDeleted) this.failureLog.deleteTenant(tenant);
+  }
+
   /** Returns the keys that are active on this node, by actor type. */
   live(): ReadonlyMap<string, readonly string[]> {
     return new Map([...this.#kinds].map(([kind, host]) => [kind, host?.liveKeys ?? []]));
@@ -439,6 +454,7 @@ export class VirtualActors {
     this.#standalone?.close();
     await Promise.all([...this.#hosts().map((host) => host.close()), ...this.#leaving.values()]);
     this.#hasLeft = true;
+    this.failureLog.flush();
     await this.#router?.placement.close();
   }
 
@@ -461,7 +477,11 @@ export class VirtualActors {
       access,
       sendDurable,
       budget: this.#budget,
+      recentTurns: this.#recentTurns,
       report: (report) => {
+        this.failureLog.add(report);
+        if (report.hasErased) this.#recentTurns.deleteActor(report.address);
+        else this.#recentTurns.add(report);
         for (const listener of this.#turnListeners) listener(report);
       },
     });

@@ -1,5 +1,6 @@
 /** What a virtual actor stores beside its state, and how others see it. */
 import type { Json } from '../errors/outcome.ts';
+import type { RecentTurn } from './turn-views.ts';
 
 /** Selects entries of an actor's storage. Keys are ordered by their UTF-8 bytes. */
 export interface StorageRange {
@@ -85,6 +86,10 @@ export interface ActorInspection extends ActorListing {
   readonly lastEvent: number;
   /** The messages in its mailbox. */
   readonly queued: number;
+  /** The methods of the first 20 of them. A node of an earlier release does not report them. */
+  readonly mailbox?: readonly string[];
+  /** Its last 100 turns on its current node, oldest first. A node of an earlier release does not report them. */
+  readonly recentTurns?: readonly RecentTurn[];
 }
 
 /** An actor type that some node hosts. */

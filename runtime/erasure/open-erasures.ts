@@ -121,7 +121,10 @@ async function scrub(
   // A query makes the catalog write its pending changes.
   valueIn(await node.index.countMissingTool());
   for (const tenant of kept) await tenantActorsOf(node).dropCopies(tenant, EVENTS_KIND);
+  // A recent turn can hold the correlation ID of an erased run, and an error that quotes its data.
+  for (const tenant of kept) node.virtual?.actors.deleteTurnsOf(tenant, { isDeleted: false });
   for (const tenant of deleted) {
+    node.virtual?.actors.deleteTurnsOf(tenant, { isDeleted: true });
     await tenantActorsOf(node).dropCopies(tenant);
     await node.deployments.lookup.refresh(tenant);
     if (cluster) await eraseMovedValues(stores.keyValue, tenant);

@@ -12,13 +12,16 @@ import {
   type ActorListOptions,
   formOf,
   type MemberReport,
+  OTHER_CAUSES,
   parseVirtualAddress,
   refuseUnexposed,
+  TURN_FAILED,
   type VirtualActors,
 } from '../../cluster/index.ts';
 import {
   type ActorInspection,
   type ActorListing,
+  type FailedTurns,
   failure,
   type NodeId,
   type Result,
@@ -26,8 +29,22 @@ import {
   type TenantId,
 } from '../../contracts/index.ts';
 import type { ActorSystem } from '../../kernel/index.ts';
+import { readLogs } from '../../telemetry/index.ts';
 import type { VersionTurns } from '../deployments/outcomes.ts';
-import { type ReportCollector, shareTypeReports, type TypeReport } from './actor-type-reports.ts';
+import type { LiveActor } from '../services/durable-actors.ts';
+import {
+  type ActiveFilter,
+  type ReportCollector,
+  shareTypeReports,
+  type TypeReport,
+} from './actor-type-reports.ts';
+import {
+  type FailedTurnFilter,
+  type FailedTurnList,
+  failedTurnLines,
+  failedTurnsIn,
+  mergeFailedTurns,
+} from './failed-turns.ts';
 
 /** Who looks at actors. */
 export interface ActorViewer {
@@ -64,7 +81,31 @@ export interface ActorPage {
   readonly next: string | null;
 }
 
+/** @internal The active actors of all nodes, ordered by key. */
+export interface ActiveActors {
+  readonly actors: readonly LiveActor[];
+  readonly isTruncated: boolean;
+  /** The nodes that did not answer. */
+  readonly unavailable: readonly NodeId[];
+}
+
+/** @internal The failed turns of all nodes. */
+export interface ClusterFailures extends FailedTurnList {
+  /** The nodes that did not answer. */
+  readonly unavailable: readonly NodeId[];
+}
+
+/** @internal */
+export interface FailureSearch extends Omit<FailedTurnFilter, 'tenant'> {
+  /** Includes every tenant, and the types without tenants. The caller must have checked the role. */
+  readonly isAllTenants?: boolean | undefined;
+}
+
 export interface ActorBrowserParts {
+  /** @internal */
+  readonly live?: () => readonly LiveActor[];
+  /** @internal A node without log files keeps no records of failed turns. */
+  readonly logFolder?: string | undefined;
   readonly system: ActorSystem;
   readonly members: () => readonly MemberReport[];
   readonly virtual: VirtualActors;
@@ -81,6 +122,10 @@ interface Place {
 }
 
 const PAGE_DEFAULT = 100;
+const ACTIVE_MAX = 10_000;
+
+const firstByKey = (actors: readonly LiveActor[], limit: number): readonly LiveActor[] =>
+  actors.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key)).slice(0, limit);
 
 /** Lists and inspects actors without activating them. Each method can fail as `ActorQueries` does. */
 export class ActorBrowser {
@@ -92,7 +137,61 @@ export class ActorBrowser {
     this.#collect = shareTypeReports(parts.system, parts.members, {
       report: (tenant) => this.#report(tenant),
       turns: (tenant) => parts.turnsOf?.(tenant) ?? [],
+      active: (filter) => this.#activeHere(filter),
+      failures: (filter) => this.#failuresHere(filter),
     });
+  }
+
+  /**
+   * Lists the actors that are active on any node, up to 10,000.
+   * @internal
+   */
+  async active({ limit = ACTIVE_MAX, ...filter }: Partial<ActiveFilter>): Promise<ActiveActors> {
+    const { answers, unavailable } = await this.#collect.active({ ...filter, limit: limit + 1 });
+    const all = answers.flat();
+    return { actors: firstByKey(all, limit), isTruncated: all.length > limit, unavailable };
+  }
+
+  /**
+   * Groups the failed turns of all nodes by cause.
+   * @internal
+   */
+  async failures(viewer: ActorViewer, search: FailureSearch): Promise<ClusterFailures> {
+    const { sinceMs, kind, key, isAllTenants } = search;
+    const isPlain = kind !== undefined && this.#isPlainType(viewer, kind);
+    const own = isPlain ? null : viewer.tenant;
+    const filter = { sinceMs, kind, key, tenant: isAllTenants ? undefined : own };
+    const { answers, unavailable } = await this.#collect.failures(filter);
+    const { causes, isTruncated } = mergeFailedTurns(answers);
+    // Only code of the embedding program has no version, and its types may not be exposed.
+    const isShown = (cause: FailedTurns): boolean =>
+      viewer.isOperator ||
+      cause.version !== null ||
+      cause.kind === OTHER_CAUSES ||
+      this.#placeOf(viewer, cause.kind).type === SHARED_TYPE ||
+      this.#isVisible(viewer, cause.kind);
+    return { causes: causes.filter(isShown), isTruncated, unavailable };
+  }
+
+  #isPlainType(viewer: ActorViewer, kind: string): boolean {
+    return this.#isVisible(viewer, kind) && this.#placeOf(viewer, kind).prefix === '';
+  }
+
+  #activeHere({ tenant, prefix = '', after = '', limit }: ActiveFilter): readonly LiveActor[] {
+    const selected = (this.#parts.live?.() ?? [])
+      .filter((actor) => tenant === undefined || actor.tenant === tenant)
+      .filter(({ key }) => key.startsWith(prefix) && key > after);
+    return firstByKey(selected, Math.min(limit, ACTIVE_MAX + 1));
+  }
+
+  async #failuresHere(filter: FailedTurnFilter): Promise<FailedTurnList> {
+    const { system, virtual, logFolder } = this.#parts;
+    const lines = logFolder ? await readLogs(logFolder, failedTurnLines(filter)) : [];
+    const time = new Date(system.clock.wallMs()).toISOString();
+    const pending = virtual.failureLog
+      .pending()
+      .map((count) => ({ ...count, time, message: TURN_FAILED }));
+    return failedTurnsIn([...lines, ...pending], filter);
   }
 
   /**

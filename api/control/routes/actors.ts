@@ -13,6 +13,21 @@ const ActorSearch = closed({
   limit: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.actorsPerPage })),
 });
 
+const ActiveSearch = closed({
+  tenant: Type.Optional(text()),
+  prefix: Type.Optional(Type.String()),
+  after: Type.Optional(Type.String()),
+  limit: Type.Optional(Type.Integer({ minimum: 1, maximum: LIMITS.actorsPerPage })),
+});
+
+const FailureSearch = closed({
+  ...viewer,
+  sinceMs: Type.Number(),
+  kind: Type.Optional(text()),
+  key: Type.Optional(Type.String()),
+  isAllTenants: Type.Optional(Type.Boolean()),
+});
+
 const EventPoll = closed({
   kind: text(),
   key: text(),
@@ -50,6 +65,14 @@ export const ACTOR_ROUTES: readonly Route[] = [
   }),
   post('/v1/actor-queries/types', closed(viewer), {
     node: ({ actorBrowser }, { body }) => actorBrowser.types(body),
+    group: anyNode,
+  }),
+  post('/v1/actor-queries/active', ActiveSearch, {
+    node: async ({ actorActivity }, { body }) => success(await actorActivity.active(body)),
+    group: anyNode,
+  }),
+  post('/v1/actor-queries/failures', FailureSearch, {
+    node: async ({ actorActivity }, { body }) => success(await actorActivity.failures(body, body)),
     group: anyNode,
   }),
   post('/v1/actor-queries/list', ActorSearch, {

@@ -372,7 +372,7 @@ describe('a reminder', () => {
     answer(await ask(handle.ask('remind', { name: 'once', afterMs: 20 })));
     await time.advance(8_000);
     expect(answer(await ask(handle.ask('read'))).log).toEqual(['{"for":"once"}']);
-    const retries = lines.filter(({ message }) => message.startsWith('reminder failed'));
+    const retries = lines.filter(({ message }) => message === 'turn failed');
     expect(retries.map(({ fields }) => fields.delayMs)).toEqual([1_000, 2_000, 4_000, 8_000]);
   });
 
