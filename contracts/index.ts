@@ -136,6 +136,7 @@ export {
   type Usage,
   whyFailed,
 } from './errors/outcome.ts';
+export { stackOf } from './errors/stack-of.ts';
 export { tenantOverload } from './errors/tenant-overload.ts';
 export { thrownText } from './errors/thrown-text.ts';
 export { encodeThrown, THROWN_LENGTH_MAX } from './errors/thrown-values.ts';

@@ -874,6 +874,12 @@ export class SkeinClient {
     return this.#request(path, body, keyHeader(options.idempotencyKey));
   }
 
+  /** Returns the tenant of any run, by its ID or its correlation ID. It needs an admin key. */
+  async tenantOfRun(id: string): Promise<string> {
+    const path = `/v1/runs/${encodeURIComponent(id)}/tenant`;
+    return (await this.#request<{ tenant: string }>(path)).tenant;
+  }
+
   /** Lists the actor types and their activity. The counts omit the `unavailable` nodes. */
   actorTypes(): Promise<{
     readonly types: readonly ActorTypeView[];
@@ -916,7 +922,8 @@ export class SkeinClient {
     } = {},
   ): Promise<FailedTurnsView> {
     refuseUnknown('failedTurns', options, ['since', 'kind', 'key', 'allTenants']);
-    return this.#request(`/v1/failed-turns?${queryOf(options)}`);
+    const query = queryOf({ ...options, allTenants: options.allTenants || undefined });
+    return this.#request(`/v1/failed-turns?${query}`);
   }
 
   /** Lists the tenant's active skill actors on all nodes. */

@@ -9,11 +9,12 @@ import { limitConcurrency } from '../../contracts/scheduling/concurrency.ts';
 import type { NodeOptions, SkeinNode } from '../../runtime/index.ts';
 import { SkeinHttpError } from '../client/http-error.ts';
 import { pause } from '../client/waiting.ts';
+import { ignoredOptions } from './ignored-options.ts';
 import type { EmbeddedOptions } from './options.ts';
 import { processMap } from './process-state.ts';
 import { forwardingTools, shapeOfTools } from './reloaded-tools.ts';
 import { stablePortOf } from './stable-port.ts';
-import { toolSetOf } from './tools/serve-tools.ts';
+import { report, toolSetOf } from './tools/serve-tools.ts';
 
 /** The build defines this as the package's name, which resolves from an application's bundle too. */
 declare const SKEIN_PACKAGE: string | undefined;
@@ -52,6 +53,9 @@ class SharedNode {
   readonly #calls = new Set<unknown>();
   #node: SkeinNode | undefined;
   #tools = toolSetOf({});
+  /** The handler of the connection whose tools the node calls. */
+  #onError: EmbeddedOptions['onError'];
+  #startedWith: EmbeddedOptions['node'];
   #url = '';
   #leases = 0;
 
@@ -60,6 +64,10 @@ class SharedNode {
       const tools = options.tools ? toolSetOf(options.tools) : this.#tools;
       if (this.#node && shapeOfTools(tools) !== shapeOfTools(this.#tools)) await this.#stop();
       this.#tools = tools;
+      if (options.tools) this.#onError = options.onError;
+      if (!this.#node) this.#startedWith = options.node;
+      for (const warning of ignoredOptions(options, this.#startedWith))
+        report(options, new Error(warning));
       this.#node ??= await this.#start(options);
       this.#url = this.#node.httpUrl ?? '';
       this.#leases++;
@@ -70,6 +78,11 @@ class SharedNode {
         release: () => this.#release(),
       };
     });
+  }
+
+  /** The node logs what a tool throws, so without a handler the error is not printed again. */
+  #onThrow(error: Error): void {
+    if (this.#onError) report({ onError: this.#onError }, error);
   }
 
   async #finishCalls(): Promise<void> {
@@ -83,6 +96,7 @@ class SharedNode {
       if (--this.#leases > 0) return;
       await this.#stop();
       this.#tools = toolSetOf({});
+      this.#onError = undefined;
     });
   }
 
@@ -98,7 +112,11 @@ class SharedNode {
     const started = await startNode({
       ...node,
       dataDir,
-      tools: forwardingTools(() => this.#tools, this.#calls),
+      tools: forwardingTools(
+        () => this.#tools,
+        this.#calls,
+        (error) => this.#onThrow(error),
+      ),
       http: { ...node.http, port, ownKey: this.#key },
     });
     if (started.ok) return started.value;

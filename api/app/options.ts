@@ -16,11 +16,11 @@ interface CommonOptions {
    * until it is promoted or withdrawn. By default a new version becomes current.
    */
   readonly share?: number;
-  /** The most tool calls that this replica executes at once. Default 100. An embedded node has no such limit. */
+  /** The most tool calls that this replica executes at once. Default 100. An embedded node has no such limit, and warns if it is set. */
   readonly concurrency?: number;
   /** How long a request is retried while the nodes are unavailable or busy. Default 60,000. */
   readonly timeoutMs?: number;
-  /** Receives what connected tools throw, and reports of a lost connection. By default they go to stderr. */
+  /** Receives what tools throw, as the `cause`, and warnings about the connection, the deployment and the options. By default they go to stderr. */
   readonly onError?: (error: Error) => void;
 }
 

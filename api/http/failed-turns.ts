@@ -95,7 +95,7 @@ export const FAILED_TURNS: Operation = operation('listFailedTurns', {
         }),
       ),
       allTenants: Type.Optional(
-        Type.Boolean({ description: 'Includes every tenant. It needs an admin key.' }),
+        Type.Literal('true', { description: 'Includes every tenant. It needs an admin key.' }),
       ),
     },
     closed,
@@ -107,7 +107,13 @@ export const FAILED_TURNS: Operation = operation('listFailedTurns', {
     const range = timeRangeOf(since, undefined);
     if (!range.ok) return range;
     const { sinceMs = realPorts.clock.wallMs() - DAY_MS } = range.value;
-    const search = { ...viewerOf(caller), sinceMs, kind, key, isAllTenants: allTenants };
+    const search = {
+      ...viewerOf(caller),
+      sinceMs,
+      kind,
+      key,
+      isAllTenants: allTenants !== undefined,
+    };
     const found = await node.post<ClusterFailures>('/v1/actor-queries/failures', search);
     return found.ok ? success({ ...found.value, causes: found.value.causes.map(viewOf) }) : found;
   },

@@ -4,6 +4,7 @@
 
 import Type, { type Static } from 'typebox';
 import { closed, success } from '../../contracts/index.ts';
+import type { RunReport } from '../../runs/index.ts';
 import { calleeOf, type RunRecording } from '../../runs/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { type Operation, operation } from './operation.ts';
@@ -98,6 +99,22 @@ export const RUN_DETAIL_OPERATIONS: readonly Operation[] = [
           return skill && own === tenant ? [{ at: time, skill, step, level, message, fields }] : [];
         }),
       });
+    },
+  }),
+  operation('getRunTenant', {
+    method: 'GET',
+    path: '/v1/runs/{id}/tenant',
+    role: 'admin',
+    status: 200,
+    summary: 'Returns the tenant of any run, by its ID or its correlation ID.',
+    answer: Type.Object({ tenant: Type.String() }, closed),
+    handle: async (request) => {
+      const own = await tenantRun(request, request.name);
+      if (own.ok) return success({ tenant: request.caller.tenant });
+      if (own.error.code !== 'RUN_NOT_FOUND') return own;
+      const query = { kind: 'run', run: request.name };
+      const found = await request.node.post<RunReport>('/v1/queries', query);
+      return found.ok ? success({ tenant: found.value.run.tenant }) : found;
     },
   }),
   operation('getReceipt', {

@@ -184,7 +184,16 @@ export const RunSchema = object({
   waitsFor: Type.Array(WaitViewSchema),
   used: UsageSchema,
   error: orNull(
-    object({ code: text, detail: text }, 'Set if the run failed or exhausted its budget.'),
+    object(
+      {
+        code: text,
+        detail: text,
+        stack: Type.Optional(
+          Type.String({ description: 'Where its sandboxed code threw, with source positions.' }),
+        ),
+      },
+      'Set if the run failed or exhausted its budget.',
+    ),
   ),
   forkOf: orNull(
     object({ run: text, from: text }, 'The run and the step that this run was forked from.'),
@@ -359,7 +368,14 @@ export function viewOf(report: RunReport): RunView {
       attempts,
       cost: used.cost ?? 0,
     },
-    error: error === null ? null : { code, detail: detailOf({ code, message: error }) },
+    error:
+      error === null
+        ? null
+        : {
+            code,
+            detail: detailOf({ code, message: error }),
+            ...(report.stack && { stack: report.stack }),
+          },
     forkOf: report.forkOf && { run: report.forkOf.run, from: report.forkOf.from },
     input: report.input,
     ...(output === undefined ? {} : { output }),

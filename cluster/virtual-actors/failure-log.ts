@@ -11,6 +11,7 @@ import {
   type Log,
   maskedMessage,
   type SkeinError,
+  stackOf,
   type TimerHandle,
   type Timers,
 } from '../../contracts/index.ts';
@@ -169,7 +170,7 @@ export class FailureLog {
       attempt: report.attempt,
       delayMs: report.retryInMs,
       error: error.message.slice(0, MESSAGE_LENGTH),
-      stack: isFirst ? detailIn(error, 'stack')?.slice(0, STACK_LENGTH) : undefined,
+      stack: isFirst ? stackOf(error)?.slice(0, STACK_LENGTH) : undefined,
       correlationId: report.correlationId,
       actor: report.address,
       skill: report.kind,
@@ -204,20 +205,23 @@ const factsOf = (report: TurnReport, error: SkeinError): Facts => ({
   method: handlerName(report.method, report.cause),
   version: report.version,
   code: error.code,
-  at: detailIn(error, 'at') ?? positionOf(report.thrown),
+  at: positionIn(error) ?? positionOf(report.thrown),
 });
 
-function detailIn({ details }: SkeinError, name: 'at' | 'stack'): string | undefined {
-  const value: unknown = details && Reflect.get(details, name);
+function positionIn({ details }: SkeinError): string | undefined {
+  const value: unknown = details && Reflect.get(details, 'at');
   return typeof value === 'string' ? value : undefined;
 }
 
-const FRAME = /^\s+at (?!.*(?:node:|node_modules)).*[\\/]([^\\/]+:\d+:\d+)\)?$/m;
+const FRAME = /^ +at (?!.*(?:node:|node_modules))[^?\n]*[\\/]([^\\/?\n]+)(?:\?.*)?(:\d+:\d+)\)?$/m;
 
 /** Returns where code of the embedding program has thrown. The folder is left out, because tenants can read it. */
 function positionOf(thrown: unknown): string | undefined {
   try {
-    return thrown instanceof Error ? FRAME.exec(thrown.stack ?? '')?.[1] : undefined;
+    const stack = thrown instanceof Error ? thrown.stack : undefined;
+    return FRAME.exec(stack ?? '')
+      ?.slice(1)
+      .join('');
   } catch {
     // The program can throw a proxy, or an error whose stack is a getter.
     return undefined;

@@ -43,6 +43,7 @@ const finishedRuns: Scenario = async (api) => {
   const { id } = await api.record('createRun', { parameters, body }, 'skill');
   for (const operation of ['getRun', 'followRun', 'traceRun', 'listCalls', 'listLogs', 'getPlan'])
     await api.record(operation, at(id));
+  await api.record('getRunTenant', at(id));
   await api.record('getResult', at(id));
   await api.record('readRunStream', at(id));
   await api.record('createRunToken', at(id, { expiresInMs: 60_000 }));

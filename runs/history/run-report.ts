@@ -13,6 +13,7 @@ import {
   keepNewest,
   type Result,
   type RunId,
+  stackOf,
   success,
   thrownValueOf,
   type Usage,
@@ -66,6 +67,8 @@ export interface RunReport extends BudgetReport {
   readonly output?: Json;
   /** What the workflow or tool of a failed run threw, in the form that `decodeValue` reads. */
   readonly thrown?: unknown;
+  /** Where the sandboxed code of a failed run threw, with positions in its source files. */
+  readonly stack?: string;
   /** The input of the run. */
   readonly input: Json;
   /** The run and the step that this run was forked from, or null if it is not a fork. */
@@ -171,6 +174,7 @@ async function reportOf(
     : await reportPlan(loaded.value);
   const { budget = record.started.budget } = record;
   const thrown = outcome?.ok === false ? thrownValueOf(outcome.error) : undefined;
+  const stack = outcome?.ok === false ? stackOf(outcome.error) : undefined;
   const missingCode = outcome ? undefined : missingActorCodeIn(record);
   const report: CachedReport = {
     // The index has this code only while the run is suspended.
@@ -187,6 +191,7 @@ async function reportOf(
     ...(!outcome && record.paused?.spent ? { pauseCode: record.paused.spent.code } : {}),
     ...progress,
     ...(thrown !== undefined && { thrown }),
+    ...(stack !== undefined && { stack }),
     ...(outcome?.ok && !outcome.continuedAs ? { value: outcome.value } : {}),
     forkOf: record.started.forkOf ?? null,
     labels: Object.entries(record.labels).map((pair) => pair.join('=')),

@@ -8,6 +8,13 @@ import { decodeValue, UnsupportedValueError } from '../../../contracts/values/ri
 import type { Tool } from '../../../entry/workflow.ts';
 import type { CallControls } from './served-call.ts';
 
+/** Returns what `onError` receives when a tool throws. */
+export const toolError = (
+  name: string,
+  { attempt, runId }: Pick<ToolRequest, 'attempt' | 'runId'>,
+  cause: unknown,
+): Error => new Error(`the tool ${name} threw in attempt ${attempt} of ${runId}`, { cause });
+
 /** Never rejects. `onThrow` gets what the tool threw, because its stack is not sent to the run. */
 export async function executeTool(
   tool: Tool,

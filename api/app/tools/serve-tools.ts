@@ -19,7 +19,7 @@ import type { Connection } from '../../client/connection.ts';
 import { invalidArgument, SkeinHttpError } from '../../client/http-error.ts';
 import { backoffMs } from '../../client/waiting.ts';
 import { inTraceOf } from '../caller-trace.ts';
-import { executeTool } from './execute-tool.ts';
+import { executeTool, toolError } from './execute-tool.ts';
 import { Replica } from './replica.ts';
 import type { LinkPorts, Refusal } from './replica-link.ts';
 import type { ReplicaSocket, SocketEvents } from './replica-socket.ts';
@@ -163,12 +163,8 @@ export function declarationOf(name: string, tool: Tool): ServedTool {
 }
 
 function execute(options: ServeOptions, request: ToolRequest, controls: CallControls) {
-  const { tool: name, runId, attempt } = request;
-  const onThrow = (cause: unknown): void =>
-    report(
-      options,
-      new Error(`the tool ${name} threw in attempt ${attempt} of ${runId}`, { cause }),
-    );
+  const { tool: name } = request;
+  const onThrow = (cause: unknown): void => report(options, toolError(name, request, cause));
   return inTraceOf(request, () =>
     executeTool(options.tools.get(name) as Tool, request, controls, onThrow),
   );

@@ -1,10 +1,15 @@
-/** One actor's stored state, reminders and failed durable messages. */
+/** One actor's state, mailbox, reminders, recent turns and failures. */
+import { useState } from 'preact/hooks';
 import type { ActorDetailView, SkeinClient } from 'skein/client';
 import { actorsLink } from './actors-page.tsx';
 import { StaleNotice } from './components.tsx';
+import { FailedTurns } from './failed-turns.tsx';
+import { RecentTurns } from './recent-turns.tsx';
 import { countOf, json, span, useQuery } from './session.ts';
+import { LAST_DAY } from './time-range.ts';
 
 const EVERY_MS = 2_000;
+const FOLLOW_MS = 500;
 
 function Due({ at }: { at: string }) {
   const leftMs = Date.parse(at) - Date.now();
@@ -24,11 +29,12 @@ function Reminders({ reminders }: Pick<ActorDetailView, 'reminders'>) {
       <h2>Reminders</h2>
       {reminders.length === 0 && <p class="dim">No reminders are pending.</p>}
       <ul class="plain lines">
-        {reminders.map(({ name, dueAt, everyMs, failures, payload }) => (
+        {reminders.map(({ name, dueAt, everyMs, failures, reason, payload }) => (
           <li key={name}>
             <strong>{name}</strong> due <Due at={dueAt} />
             {everyMs !== null && `, every ${span(everyMs)}`}{' '}
             {failures > 0 && <span class="error">{countOf(failures, 'failure')}</span>}
+            {reason && <div class="error">{reason}</div>}
             <Payload value={payload} />
           </li>
         ))}
@@ -55,9 +61,36 @@ function FailedMessages({ failedMessages }: Pick<ActorDetailView, 'failedMessage
   );
 }
 
-export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: string }) {
-  const { client, kind, actorKey } = props;
-  const query = useQuery(() => client.inspectActor(kind, actorKey), EVERY_MS, []);
+function Mailbox({ queued, mailbox = [] }: Pick<ActorDetailView, 'queued' | 'mailbox'>) {
+  return (
+    <section class="card" aria-label="mailbox">
+      <h2>Mailbox</h2>
+      {queued === 0 ? (
+        <p class="dim">No messages are waiting.</p>
+      ) : (
+        <p class="breaks">
+          {countOf(queued, 'message')}
+          {mailbox.length > 0 && `, oldest first: ${mailbox.join(', ')}`}
+          {mailbox.length > 0 && queued > mailbox.length && ', …'}
+        </p>
+      )}
+    </section>
+  );
+}
+
+export function ActorPage(props: {
+  client: SkeinClient;
+  kind: string;
+  actorKey: string;
+  isOperator: boolean;
+}) {
+  const { client, kind, actorKey, isOperator } = props;
+  const [isFollowing, setFollowing] = useState(false);
+  const query = useQuery(
+    () => client.inspectActor(kind, actorKey),
+    isFollowing ? FOLLOW_MS : EVERY_MS,
+    [],
+  );
   const actor = query.value;
   if (!actor) return <StaleNotice seen={query} />;
   return (
@@ -82,6 +115,20 @@ export function ActorPage(props: { client: SkeinClient; kind: string; actorKey: 
         </dl>
       </section>
       <FailedMessages failedMessages={actor.failedMessages} />
+      <FailedTurns
+        client={client}
+        isOperator={isOperator}
+        range={LAST_DAY}
+        kind={kind}
+        actorKey={actorKey}
+      />
+      <RecentTurns
+        recent={actor.recentTurns ?? []}
+        isOperator={isOperator}
+        isFollowing={isFollowing}
+        setFollowing={setFollowing}
+      />
+      <Mailbox {...actor} />
       <section class="card" aria-label="state">
         <h2>State{actor.stateVersion !== null && `, version ${actor.stateVersion}`}</h2>
         {actor.state === null && <p class="dim">This actor has stored no state.</p>}

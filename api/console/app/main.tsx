@@ -8,6 +8,8 @@ import { Alerts } from './alerts.tsx';
 import { ApprovalsPage } from './approvals-page.tsx';
 import { ChaosPage, ExperimentPage, Faults } from './chaos-page.tsx';
 import { Problem } from './components.tsx';
+import { FailedTurns } from './failed-turns.tsx';
+import { FailuresPage } from './failures-page.tsx';
 import { HaltAll, Halts } from './halts.tsx';
 import { LogsPage } from './logs-page.tsx';
 import { NodePage } from './node-page.tsx';
@@ -15,11 +17,13 @@ import { NodesPage } from './nodes-page.tsx';
 import { OverviewPage } from './overview-page.tsx';
 import { PlansPage } from './plans-page.tsx';
 import { RunPage } from './run-page.tsx';
+import { InTenantOfRun } from './run-tenant.tsx';
 import { RunsPage } from './runs-page.tsx';
 import { SchedulesPage } from './schedules-page.tsx';
 import { clientOf, focused, setSessionKey, useQuery, useRoute } from './session.ts';
 import { SkillsPage } from './skills-page.tsx';
 import { TenantNotice, TenantSwitch } from './tenant-switch.tsx';
+import { LAST_HOUR } from './time-range.ts';
 import { TracePage } from './trace-page.tsx';
 import { WorkflowsPage } from './workflows-page.tsx';
 
@@ -58,6 +62,7 @@ function Login({ why }: { why?: string | undefined }) {
 const PAGES = [
   ['overview', 'Overview'],
   ['runs', 'Runs'],
+  ['failures', 'Failures'],
   ['workflows', 'Workflows'],
   ['schedules', 'Schedules'],
   ['waiting', 'Approvals'],
@@ -104,8 +109,12 @@ function Page({
       ) : (
         <>
           {canOperate(role) && <Alerts client={client} />}
-          <RunsPage client={client} mayAct={mayAct} />
+          <RunsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />
         </>
+      );
+    case 'failures':
+      return (
+        <FailuresPage client={client} isOperator={canOperate(role)} isAdmin={role === 'admin'} />
       );
     case 'waiting':
       return <ApprovalsPage client={client} />;
@@ -114,11 +123,32 @@ function Page({
     case 'skills':
       return <SkillsPage client={client} mayAct={mayAct} />;
     case 'actors':
-      if (!id) return <ActorTypesPage client={client} />;
-      return part === 'key' ? (
-        <ActorPage key={`${id}/${value}`} client={client} kind={id} actorKey={value} />
-      ) : (
-        <ActorListPage key={`${id}/${value}`} client={client} kind={id} prefix={value} />
+      if (id && part === 'key')
+        return (
+          <ActorPage
+            key={`${id}/${value}`}
+            client={client}
+            kind={id}
+            actorKey={value}
+            isOperator={canOperate(role)}
+          />
+        );
+      return (
+        <>
+          <FailedTurns
+            key={id}
+            client={client}
+            isOperator={canOperate(role)}
+            range={LAST_HOUR}
+            kind={id || undefined}
+            most={3}
+          />
+          {id ? (
+            <ActorListPage key={`${id}/${value}`} client={client} kind={id} prefix={value} />
+          ) : (
+            <ActorTypesPage client={client} />
+          )}
+        </>
       );
     case 'nodes':
       return id ? <NodePage key={id} client={client} name={id} /> : <NodesPage client={client} />;
@@ -215,7 +245,13 @@ function Console({ client }: { client: SkeinClient }) {
         {caller.value && <TenantNotice client={client} tenant={caller.value.tenant} />}
         <Halts client={client} mayAct={isOperator} />
         {isOperator && <Faults client={client} />}
-        <Page client={client} route={route} role={role} />
+        {page === 'runs' && id && caller.value?.role === 'admin' ? (
+          <InTenantOfRun key={id} client={client} id={id} tenant={caller.value.tenant}>
+            <Page client={client} route={route} role={role} />
+          </InTenantOfRun>
+        ) : (
+          <Page client={client} route={route} role={role} />
+        )}
       </main>
     </>
   );

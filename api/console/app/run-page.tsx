@@ -8,6 +8,7 @@ import { DRAFT_INPUT, DRAFT_PLAN } from './plans-page.tsx';
 import { failedStepOf, Rerun } from './rerun.tsx';
 import { RunInput } from './run-input.tsx';
 import { RunIdentity } from './run-labels.tsx';
+import { RunLogs } from './run-logs.tsx';
 import { durationOf, State } from './run-state.tsx';
 import { RunStream } from './run-stream.tsx';
 import { countOf, FINISHED, focused, json, jsonOf, span, useAction, useQuery } from './session.ts';
@@ -218,6 +219,12 @@ export function RunPage({
             )}
           </p>
         )}
+        {run.error?.stack && (
+          <details open>
+            <summary>Stack</summary>
+            <pre>{run.error.stack}</pre>
+          </details>
+        )}
         {run.waitsFor.slice(0, WAITS_SHOWN).map(({ kind, name, reason, until }) => (
           <p class="waits">
             {kind === 'tool' || kind === 'host' ? (
@@ -249,6 +256,7 @@ export function RunPage({
         open={chosen ? chosen.step : failed}
         toggle={(step) => setChosen({ step })}
       />
+      <RunLogs client={client} run={run} />
       {run.workflow && <QueryForm key={run.id} client={client} id={run.id} />}
       {run.output !== undefined && (
         <section class="card">

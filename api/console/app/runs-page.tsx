@@ -3,6 +3,7 @@ import { useRef, useState } from 'preact/hooks';
 import type { ListedRunView, RunSearch, SkeinClient } from 'skein/client';
 import { BulkActions } from './bulk-actions.tsx';
 import { Problem, StaleNotice } from './components.tsx';
+import { FailedTurns } from './failed-turns.tsx';
 import { runCount, whole } from './format.ts';
 import { useParameters } from './parameters.ts';
 import {
@@ -17,6 +18,7 @@ import {
 import { ORDERS, type Order, RunTable, type Selection } from './run-table.tsx';
 import { idIn, namedRun } from './search-text.ts';
 import { useAction, useQuery } from './session.ts';
+import { LAST_DAY, rangeNamed } from './time-range.ts';
 
 const EVERY_MS = 2_000;
 const PAGE = 50;
@@ -39,6 +41,9 @@ function useStateFor<T>(key: string, initial: T): readonly [T, (update: (before:
 /** Returns the parameters as a text, without some of them. */
 const keyOf = (parameters: URLSearchParams, ...ignored: readonly string[]): string =>
   JSON.stringify([...parameters].filter(([name]) => !ignored.includes(name)));
+
+/** The other filters do not apply to turns, so failed turns are listed only without them. */
+const FAILED_ONLY = keyOf(new URLSearchParams({ state: 'failed' }));
 
 async function firstRuns(
   client: SkeinClient,
@@ -93,7 +98,8 @@ function Pager({ cursors, shown, matching, next, onPage }: PagerProps) {
   );
 }
 
-export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: boolean }) {
+export function RunsPage(props: { client: SkeinClient; mayAct: boolean; isOperator: boolean }) {
+  const { client, mayAct, isOperator } = props;
   const [parameters, change] = useParameters('runs');
   const hasNoRange = isReversed(parameters);
   const id = idIn(parameters);
@@ -197,6 +203,14 @@ export function RunsPage({ client, mayAct }: { client: SkeinClient; mayAct: bool
             setCursors(() => chosen);
             scrollTo(0, 0);
           }}
+        />
+      )}
+      {keyOf(parameters, 'order', 'range') === FAILED_ONLY && (
+        <FailedTurns
+          client={client}
+          isOperator={isOperator}
+          range={rangeNamed(parameters.get('range')) ?? LAST_DAY}
+          most={5}
         />
       )}
       <BulkActions client={client} selection={selection} onDone={(done) => select(done, false)}>

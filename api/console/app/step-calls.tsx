@@ -1,7 +1,8 @@
 /** The inputs, outputs, effects and logs of a step's calls. */
 import { useEffect, useState } from 'preact/hooks';
-import type { CallView, LogLineView, RunView, SkeinClient } from 'skein/client';
+import type { CallView, RunView, SkeinClient } from 'skein/client';
 import { StaleNotice } from './components.tsx';
+import { lineOf } from './run-logs.tsx';
 import { FINISHED, json, useQuery } from './session.ts';
 import { RunLink } from './workflow-facts.tsx';
 
@@ -40,9 +41,6 @@ function Call({ call, isOnly }: { call: CallView; isOnly: boolean }) {
     </li>
   );
 }
-
-const lineOf = ({ at, level, message, fields }: LogLineView): string =>
-  `${at.slice(11, 23)} ${level} ${message}${fields === null ? '' : ` ${JSON.stringify(fields)}`}`;
 
 /** Fetches its data when the user expands the step. */
 export function Detail({
@@ -102,7 +100,7 @@ export function Detail({
       {lines.length > 0 && (
         <>
           <div class="dim">Logs</div>
-          <pre>{lines.map(lineOf).join('\n')}</pre>
+          <pre>{lines.map((line) => lineOf(line)).join('\n')}</pre>
         </>
       )}
     </div>

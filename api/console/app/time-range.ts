@@ -20,11 +20,18 @@ export const LAST_HOUR: TimeRange = {
   bucketMs: MINUTE_MS,
 };
 
+export const LAST_DAY: TimeRange = {
+  id: '24h',
+  name: 'Last 24 hours',
+  spanMs: DAY_MS,
+  bucketMs: 30 * MINUTE_MS,
+};
+
 export const TIME_RANGES: readonly TimeRange[] = [
   { id: '15m', name: 'Last 15 minutes', spanMs: 15 * MINUTE_MS, bucketMs: 15_000 },
   LAST_HOUR,
   { id: '6h', name: 'Last 6 hours', spanMs: 6 * HOUR_MS, bucketMs: 5 * MINUTE_MS },
-  { id: '24h', name: 'Last 24 hours', spanMs: DAY_MS, bucketMs: 30 * MINUTE_MS },
+  LAST_DAY,
   { id: '7d', name: 'Last 7 days', spanMs: 7 * DAY_MS, bucketMs: 2 * HOUR_MS },
   { id: '30d', name: 'Last 30 days', spanMs: 30 * DAY_MS, bucketMs: 12 * HOUR_MS },
 ];

@@ -404,6 +404,7 @@ withChromium('the console', () => {
         `#/runs/${id}/trace`,
         '#/waiting',
         '#/skills',
+        '#/failures',
         '#/actors',
         '#/actors/basket',
         '#/actors/basket/key/ada',

@@ -1,0 +1,63 @@
+/** The failed turns of a time range. The URL can select a `range`, a `kind` and, for an admin, `tenants=all`. */
+import type { SkeinClient } from 'skein/client';
+import { FailedTurns } from './failed-turns.tsx';
+import { linkTo, useParameters } from './parameters.ts';
+import { LAST_HOUR, rangeNamed, TIME_RANGES } from './time-range.ts';
+
+export function FailuresPage(props: {
+  client: SkeinClient;
+  isOperator: boolean;
+  isAdmin: boolean;
+}) {
+  const { client, isOperator, isAdmin } = props;
+  const [parameters, change] = useParameters('failures');
+  const range = rangeNamed(parameters.get('range')) ?? LAST_HOUR;
+  const kind = parameters.get('kind') ?? undefined;
+  const allTenants = isAdmin && parameters.get('tenants') === 'all';
+  return (
+    <>
+      <div class="card row">
+        <select
+          aria-label="Time range"
+          value={range.id}
+          onChange={(event) => change({ range: event.currentTarget.value })}
+        >
+          {TIME_RANGES.map(({ id, name }) => (
+            <option key={id} value={id}>
+              {name}
+            </option>
+          ))}
+        </select>
+        {isAdmin && (
+          <button
+            type="button"
+            aria-pressed={allTenants}
+            onClick={() => change({ tenants: allTenants ? undefined : 'all' })}
+          >
+            All tenants
+          </button>
+        )}
+        {kind && (
+          <button
+            type="button"
+            title="Remove the filter"
+            onClick={() => change({ kind: undefined })}
+          >
+            Type: {kind} ×
+          </button>
+        )}
+        <a class="end" href={linkTo('runs', { state: 'failed', range: range.id })}>
+          Failed runs
+        </a>
+      </div>
+      <FailedTurns
+        client={client}
+        isOperator={isOperator}
+        range={range}
+        kind={kind}
+        allTenants={allTenants}
+        showsNone
+      />
+    </>
+  );
+}

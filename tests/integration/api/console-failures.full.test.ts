@@ -1,0 +1,93 @@
+/** The console's views of failures, in a real browser. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ApiKeys } from '../../../api/http/index.ts';
+import { valueIn } from '../../../contracts/index.ts';
+import { type App, connect } from '../../../entry/app.ts';
+import { SkeinClient } from '../../../entry/client.ts';
+import { realPorts } from '../../../host/index.ts';
+import { FAILING_SHOP } from '../../support/failing-shop.ts';
+import { openBrowser, withChromium } from '../../support/with-chromium.ts';
+
+withChromium('the console', () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'skein-console-failures-'));
+  const keyOf = (tenant: string, role: 'runner' | 'operator' | 'admin') =>
+    valueIn(
+      new ApiKeys(dataDir, realPorts).create({ name: role, tenant, role, expiresAtMs: null }),
+    );
+  let app: App;
+  let browser: Browser;
+  let keys: Record<'runner' | 'operator' | 'admin', string>;
+
+  beforeAll(async () => {
+    app = await connect({
+      dataDir,
+      node: { threads: 1, log: { level: 'silent', format: 'json' } },
+    });
+    await app.tenant('acme').configure({});
+    await app.tenant('acme').deploy({ files: FAILING_SHOP });
+    keys = {
+      runner: keyOf('acme', 'runner'),
+      operator: keyOf('default', 'operator'),
+      admin: keyOf('default', 'admin'),
+    };
+    browser = await openBrowser();
+  });
+  afterAll(async () => {
+    await browser.close();
+    await app.close();
+    rmSync(dataDir, { recursive: true, force: true });
+  });
+
+  async function open(key: string, path: string): Promise<Page> {
+    const page = await (await browser.newContext()).newPage();
+    await page.goto(`${app.url}/#key=${key}`);
+    await page.getByText('Log out').waitFor();
+    await page.goto(`${app.url}/${path}`);
+    return page;
+  }
+
+  it("opens any tenant's run for an admin alone, with its logs and its stack", async () => {
+    const run = await app.tenant('acme').start('triage', null);
+    await expect(run.result()).rejects.toThrow('no contact');
+    const page = await open(keys.admin, `#/runs/${run.id}`);
+    await page.getByRole('region', { name: 'logs' }).getByText('the crm said nothing').waitFor();
+    expect(await page.locator('details pre').first().textContent()).toContain('triage.ts:5:');
+    expect(page.url()).toContain('?tenant=acme#/runs/');
+    await (await open(keys.operator, `#/runs/${run.id}`)).getByText('RUN_NOT_FOUND').waitFor();
+    const operator = new SkeinClient({ url: app.url, key: keys.operator });
+    await expect(operator.tenantOfRun(run.id)).rejects.toThrow('ROLE_MISSING');
+  });
+
+  it("leads from the failures of all tenants to an actor, and follows the actor's turns", async () => {
+    const acme = new SkeinClient({ url: app.url, key: keys.runner });
+    await expect(acme.ask('cart', 'ada', 'pay')).rejects.toThrow('bad tax table');
+    await acme.ask('cart', 'ada', 'expire');
+    const runs = await open(keys.runner, '#/runs?state=failed');
+    await runs.getByRole('link', { name: 'cart.pay' }).waitFor();
+    const page = await open(keys.admin, '#/failures');
+    await page.getByText('No failed turns were found.').waitFor();
+    await page.getByRole('button', { name: 'All tenants' }).click();
+    await page.getByText(/tenant acme, .*cart\.ts:7:/).waitFor();
+    await page.getByRole('link', { name: 'ada' }).first().click();
+    const card = (name: string) => page.getByRole('region', { name });
+    await card('reminders').getByText('the archive is locked').waitFor();
+    await card('failed turns').getByText('bad tax table').first().waitFor();
+    await card('mailbox').waitFor();
+    await card('recent turns')
+      .getByRole('row', { name: /^pay SKILL_THREW/ })
+      .waitFor();
+    await page.getByRole('button', { name: 'Follow' }).click();
+    for (let calls = 0; calls < 30; calls++) await acme.ask('cart', 'ada', 'add');
+    await card('recent turns')
+      .getByRole('row', { name: /^add succeeded/ })
+      .nth(29)
+      .waitFor();
+    while (await page.getByRole('button', { name: 'Stop following' }).isVisible())
+      await Promise.all(Array.from({ length: 20 }, () => acme.ask('cart', 'ada', 'add')));
+    await page.getByText('Stopped: 500 of up to 500 turns').waitFor();
+  });
+});
