@@ -29,6 +29,7 @@ export {
   describeThreadExit,
   type ExitReason,
   type SandboxExit,
+  type StartCounts,
 } from './actors/supervision.ts';
 export {
   isSystemActor,

@@ -19,9 +19,10 @@ import type {
   ActorPageView,
   ActorTypeView,
 } from '../api/http/actor-inspection.ts';
+import type { AlertView } from '../api/http/alerts.ts';
 import type { ReplicaView } from '../api/http/app-replicas.ts';
 import type { ApprovalOfCaller } from '../api/http/approvals.ts';
-import type { AlertView, NodeView } from '../api/http/cluster.ts';
+import type { NodeView } from '../api/http/cluster.ts';
 import type { ClusterLogLineView } from '../api/http/cluster-logs.ts';
 import type { DependencyView } from '../api/http/dependencies.ts';
 import type { DeploymentView } from '../api/http/deployments.ts';
@@ -37,6 +38,7 @@ import type { LogLineView } from '../api/http/run-details.ts';
 import type { RunStatisticsView, RunTotalsView } from '../api/http/run-search.ts';
 import type { CallView, ListedRunView, RunSummaryView, RunView } from '../api/http/run-views.ts';
 import type { ScheduleStatusView } from '../api/http/schedules.ts';
+import type { TenantHealthView } from '../api/http/tenant-health.ts';
 import type { RunRequest } from '../api/http/tenant-runs.ts';
 import type { TenantView } from '../api/http/tenants.ts';
 import type { SpanView, StretchView, TraceView } from '../api/http/traces.ts';
@@ -83,6 +85,7 @@ export type {
   StreamEvent,
   StreamToken,
   StretchView,
+  TenantHealthView,
   TenantUsage,
   TraceView,
   WebhookView,
@@ -705,7 +708,13 @@ export class SkeinClient {
   ): Promise<{ readonly lines: readonly ClusterLogLineView[]; readonly isTruncated: boolean }> {
     return this.#request(`/v1/logs?${queryOf(filter)}`);
   }
-  /** Lists the active alerts. Requires the operator role. */
+  /** Counts the recent runs, actor turns and tool attempts of the tenant, or for an admin of all tenants, worst first. */
+  tenantHealth(
+    options: { readonly spanMs?: number; readonly allTenants?: boolean } = {},
+  ): Promise<TenantHealthView> {
+    return this.#request(`/v1/tenant-health?${queryOf(options)}`);
+  }
+  /** Lists the active alerts of all nodes. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {
     return (await this.#request<{ alerts: readonly AlertView[] }>('/v1/alerts')).alerts;
   }

@@ -2,14 +2,21 @@
 import type { FeatureModule } from '../runtime/index.ts';
 import { alertObserver, clusterObserverOf } from './alerts/alert-observer.ts';
 import { Alerts } from './alerts/alerts.ts';
-import { shareClusterAlerts } from './alerts/cluster-alerts-actor.ts';
+import { peerAlerts, shareClusterAlerts } from './alerts/peer-alerts.ts';
 import { backUp } from './backup/data-directory.ts';
 
 export const feature: FeatureModule = {
-  attach: ({ node, options, ports, membership, notify, stopping, isAssembled }) => {
-    const { dataDir, alertsTo } = options;
+  attach: ({ node, options, ports, membership, metrics, notify, stopping, isAssembled }) => {
+    const { dataDir, alertsTo, alertBacklogMs: backlogAgeMs } = options;
     const { clock, timers } = ports;
-    const ask = membership && shareClusterAlerts(node.system, () => alerts.ofCluster());
+    const ask =
+      membership &&
+      peerAlerts({
+        askOthers: () => node.work.alertsOfOthers(),
+        observer: () => [clusterObserverOf(node.id, membership)].find((each) => each !== node.id),
+        askObserver: shareClusterAlerts(node.system, () => alerts.ofCluster()),
+        wallMs: () => clock.wallMs(),
+      });
     const alerts: Alerts = new Alerts({
       node: node.id,
       clock,
@@ -19,12 +26,17 @@ export const feature: FeatureModule = {
       channel: alertsTo,
       names: () => node.members.names(),
       canObserve: isAssembled,
-      observe: alertObserver({ node, clock, place: membership, dataDir }),
-      fromObserver: async () => {
-        const observer = clusterObserverOf(node.id, membership);
-        if (membership?.isConnected() === false) return undefined;
-        return observer === node.id ? [] : ask?.(observer);
-      },
+      observe: alertObserver({
+        node,
+        clock,
+        timers,
+        metrics,
+        place: membership,
+        dataDir,
+        backlogAgeMs,
+      }),
+      fromOthers: async () =>
+        ask && membership.isConnected() ? ask() : { alerts: [], isComplete: !membership },
     });
     // A node that is stopping would otherwise alert about its own shutdown.
     stopping.addEventListener('abort', () => alerts.close());

@@ -53,7 +53,7 @@ export type { RunDefinition, WorkflowParts } from './engine/run-args.ts';
 export { BUDGET_UNITS } from './engine/run-budget.ts';
 export type { FoundCallback, RetryRun, RunControl, Upgraded } from './engine/run-control.ts';
 export { RunController } from './engine/run-controller.ts';
-export type { RunCounter } from './engine/run-handles.ts';
+export type { RunCounter, WorkCounter } from './engine/run-handles.ts';
 export { CodeTargetSchema, readRequest } from './engine/run-request.ts';
 export { readStartBy, refuseBeforeUpgrade } from './engine/start-deadline.ts';
 export { itemsOf, readsFiles } from './engine/step-items.ts';

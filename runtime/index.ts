@@ -42,6 +42,7 @@ export {
   TenantSchema,
 } from './config-files/tenants-file.ts';
 export type { DeploymentReport } from './deployments/node-deployments.ts';
+export type { VersionComparison } from './deployments/outcomes.ts';
 export type { ErasureTarget } from './erasure/node-erasures.ts';
 export type {
   AttachedFeature,
@@ -53,6 +54,7 @@ export type {
 export { defineFeatureRoute, type FeatureRoute } from './features/feature.ts';
 export type {
   Alert,
+  AlertCulprit,
   BackedUp,
   Fact,
   IndexedDocument,
@@ -72,15 +74,33 @@ export type {
 } from './features/hooks.ts';
 export { joinGuardReader, standaloneHook } from './features/standalone-hooks.ts';
 export type { HaltAnswer, HaltReleased, HaltStatus } from './halt/node-halts.ts';
-export type { ClusterNode } from './members/cluster-nodes.ts';
+export type { ClusterNode, MemberAnswer, MissingAnswer } from './members/cluster-nodes.ts';
 export type { NamedMember } from './members/member-names.ts';
 export type { MemberOverview } from './members/member-requests.ts';
 export { directUrl, type NodeEndpoints, type OpenEndpoints } from './node-endpoints.ts';
 export type { EffectSettings, NodeOptions } from './node-options.ts';
 export { delegationTermsOf } from './node-options.ts';
 export type { NodePorts } from './node-ports.ts';
+export type {
+  ClusterIndicators,
+  ClusterTenantWork,
+  WorkCoverage,
+} from './observability/cluster-work.ts';
+export { distinctAlerts } from './observability/distinct-alerts.ts';
 export type { NodeActivity } from './observability/node-activity.ts';
+export { INGESTION_SKILLS } from './observability/node-indicators.ts';
 export { deduplicateSpans } from './observability/node-traces.ts';
+export type { HotKey } from './observability/node-work.ts';
+export { addOutcomes } from './observability/recent-outcomes.ts';
+export { DISPATCH_SECONDS } from './observability/run-metrics.ts';
+export {
+  type FailingRetry,
+  fairlyLimited,
+  INDICATOR_WINDOWS_MS,
+  type RecentWork,
+  type RunBacklog,
+  type WorkReport,
+} from './observability/work-report.ts';
 export type { AuditEvent } from './policy/audit-operator.ts';
 export { auditTo } from './policy/audit-operator.ts';
 export {

@@ -14,7 +14,8 @@ import type { NodeOptions } from './node-options.ts';
 import type { NodePorts } from './node-ports.ts';
 import { threadsLinked } from './node-threads.ts';
 import type { LiveSpans } from './observability/node-traces.ts';
-import { measureSpans } from './observability/run-metrics.ts';
+import { RecentOutcomes } from './observability/recent-outcomes.ts';
+import { countDispatches, measureSpans } from './observability/run-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
 
 export const DRAIN_MS = 1_000;
@@ -29,6 +30,8 @@ export interface MainThread {
   readonly supervisor: ActorRef;
   /** The spans of all threads that are still in memory. */
   readonly spans: LiveSpans;
+  /** The messages of runs that were dispatched in time, and the others. */
+  readonly dispatches: RecentOutcomes;
   /** The cluster's secrets, which all threads read. */
   readonly secrets: SharedSecrets;
   readonly tenantSecrets: SharedTenantSecrets;
@@ -47,9 +50,11 @@ export function startMainThread(
   const firstEpoch = firstEpochOf(secret.life);
   const spans = new SpanStore();
   const measure = metrics && measureSpans(metrics.meter);
+  const dispatches = new RecentOutcomes();
   const onSpans = (batch: readonly SpanRecord[]): void => {
     spans.add(batch);
     measure?.(batch);
+    countDispatches(dispatches, batch, ports.clock.monotonicMs());
   };
   const tracing = ports.startTracing({
     thread: 'main',
@@ -89,6 +94,7 @@ export function startMainThread(
     group,
     names,
     supervisor,
+    dispatches,
     secrets,
     tenantSecrets,
     spans: { flush, of: (id) => spans.trace(id), take: (id) => spans.take(id) },

@@ -191,6 +191,7 @@ export class NodeLifecycle {
     });
     if (!virtual.ok) return virtual;
     parts.virtual = virtual.value;
+    parts.work.observe(virtual.value.actors);
     parts.admission.onDrain(() => virtual.value.actors.yieldAll());
     return virtual;
   }

@@ -95,6 +95,7 @@ export const START_NODE_OPTIONS = knownOptions<NodeOptions>({
   // `startNode` checks the terms against their schema, which names unknown fields itself.
   terms: true,
   alertsTo: true,
+  alertBacklogMs: true,
   publicUrl: true,
   legacy: true,
   exportAudit: true,
@@ -124,8 +125,11 @@ type FieldOf<Union> = Union extends unknown ? keyof Union : never;
 
 export const CLOSE_OPTIONS = knownOptions<OptionsOf<'close', 0>>({ graceMs: true });
 export const DRAIN_OPTIONS = knownOptions<OptionsOf<'drain', 0>>({ timeoutMs: true });
-export const PUBLISH_OPTIONS = knownOptions<OptionsOf<'publish', 1>>({ allowOlder: true });
-export const YANK_OPTIONS = knownOptions<OptionsOf<'yank', 3>>({ onImpact: true });
+export const PUBLISH_OPTIONS = knownOptions<OptionsOf<'publish', 1>>({
+  allowOlder: true,
+  by: true,
+});
+export const YANK_OPTIONS = knownOptions<OptionsOf<'yank', 3>>({ onImpact: true, by: true });
 export const CONTRACT_OPTIONS = knownOptions<OptionsOf<'resourceContract', 1>>({
   grants: optionsOfSchema(GrantSchema),
   profile: optionsOfSchema(CeilingSchema),

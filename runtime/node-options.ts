@@ -284,6 +284,8 @@ export interface NodeOptions {
   readonly terms?: Terms;
   /** The channel of `effects.notify` that receives alerts. Default: alerts are only logged. */
   readonly alertsTo?: string | undefined;
+  /** The wait after which a tenant's queued runs raise an alert, or 0 for never. Default: one minute. */
+  readonly alertBacklogMs?: number | undefined;
   /** Sends the audit log to the OTLP endpoint for logs. Default false. */
   readonly exportAudit?: boolean | undefined;
   /** Lease and storage settings of virtual actors. */

@@ -65,6 +65,7 @@ import { type NodeEndpoints, publicUrlOf } from './node-endpoints.ts';
 import { NodeHealth } from './node-health.ts';
 import { poolCounts } from './observability/node-activity.ts';
 import { deduplicateSpans, startTraces, type Trace } from './observability/node-traces.ts';
+import { NodeWork } from './observability/node-work.ts';
 import { countRuns } from './observability/run-metrics.ts';
 import { ruleSourcesOf } from './policy/access-rules.ts';
 import { auditTo } from './policy/audit-operator.ts';
@@ -105,6 +106,7 @@ export class NodeParts {
   readonly tenants: NodeTenants;
   readonly services: NodeServices;
   readonly health: NodeHealth;
+  readonly work: NodeWork;
   readonly upgrade: RollingUpgrade;
   readonly faults: NodeFaults;
   readonly faultRelay: FaultRelay;
@@ -160,6 +162,7 @@ export class NodeParts {
     const { members } = this;
     this.base = base;
     this.#node = node;
+    this.work = new NodeWork(this);
     this.durability = dataDir === 'memory' ? 'memory' : 'fsynced';
     this.features = new FeatureHost({
       features: opened.features,
@@ -552,6 +555,7 @@ export class NodeParts {
       gate: this.admission,
       traces: this.traces,
       halted: this.#stopped,
+      work: this.work.counter,
       counter: opened.metrics && countRuns(opened.metrics, ports.clock),
       placement: this.partitioned?.placement,
       // A node that was started for one command reports a fault instead of waiting.

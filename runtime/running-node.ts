@@ -43,8 +43,10 @@ import { NodeParts } from './node-parts.ts';
 import type { NodePorts } from './node-ports.ts';
 import { degradedBy, factsOf, readinessOf, statusOf } from './node-status.ts';
 import { supervisorReportOf } from './node-threads.ts';
+import { ClusterWork } from './observability/cluster-work.ts';
 import { activityOf, profileThread } from './observability/node-activity.ts';
 import { observeNode } from './observability/node-metrics.ts';
+import { observeWork } from './observability/work-metrics.ts';
 import type { OpenedNode } from './opened-node.ts';
 import type { ActorBrowser } from './queries/actor-browser.ts';
 import { isClusterQuery, type Query, type QueryAnswers } from './queries/query.ts';
@@ -80,6 +82,7 @@ export class RunningNode implements SkeinNode {
   readonly gateway: GatewaySupport;
   readonly config: SkeinNode['config'];
   readonly members: ClusterNodes;
+  readonly work: ClusterWork;
   readonly finalizeUpgrade: SkeinNode['finalizeUpgrade'];
   readonly #registry: RegistryCommands;
   #isStarted = false;
@@ -165,10 +168,18 @@ export class RunningNode implements SkeinNode {
       membership: parts.membership,
       target: {
         node: this,
+        work: (request) => parts.work.answer(request),
+        alerts: async () => (parts.schedules ? parts.features.load('alerts').ofNode?.() : []),
         uptimeMs: () => ports.clock.monotonicMs() - opened.startedMs,
         restarts: async () =>
           (await supervisorReportOf(main.system, main.supervisor))?.totalRestarts ?? 0,
       },
+    });
+    this.work = new ClusterWork({
+      self: this.id,
+      local: parts.work,
+      members: this.members,
+      monotonicMs: () => ports.clock.monotonicMs(),
     });
     this.#observe();
   }
@@ -379,7 +390,9 @@ export class RunningNode implements SkeinNode {
     const parts = this.#parts;
     const { metrics, stores, cluster, failedStarts } = this.#opened;
     if (!metrics) return;
+    observeWork(metrics, parts.work);
     observeNode(metrics, {
+      work: parts.work,
       node: this,
       dataDir: this.#options.dataDir,
       stores,

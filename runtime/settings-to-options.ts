@@ -37,6 +37,7 @@ export async function nodeOptionsOf(settings: Settings): Promise<Result<Partial<
     effects: effects.value,
     terms: terms.value,
     alertsTo,
+    alertBacklogMs: settings.alertBacklog,
     publicUrl: settings.publicUrl,
     legacy: settings.legacy,
     exportAudit: settings.exportAudit,

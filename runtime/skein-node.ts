@@ -48,6 +48,7 @@ import type { AccountsApi, AlertsApi, MemoriesApi, WorkersApi } from './features
 import type { NodeRoute } from './features/node-route.ts';
 import type { HaltControl, HaltStatus } from './halt/node-halts.ts';
 import type { ClusterNodes } from './members/cluster-nodes.ts';
+import type { ClusterWork } from './observability/cluster-work.ts';
 import type { NodeActivity } from './observability/node-activity.ts';
 import type { Trace } from './observability/node-traces.ts';
 import type { PolicyStatus } from './policy/node-policy.ts';
@@ -141,6 +142,8 @@ export interface SkeinNode {
   readonly finalizeUpgrade: () => Promise<Result<DataFormats>>;
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
+  /** @internal The recent work of this node and of its cluster, by tenant. */
+  readonly work: ClusterWork;
   /** @internal The workflows and actors that tenants have uploaded. */
   readonly deployments: NodeDeployments;
   /** @internal Erases runs and tenants. */
@@ -238,9 +241,12 @@ export interface SkeinNode {
   /**
    * Publishes a signed package, given as the text of its file, to every node that trusts its
    * signer. Fails with PACKAGE_INVALID, PACKAGE_TAMPERED, SIGNATURE_REFUSED, VERSION_REFUSED,
-   * STATE_UNAVAILABLE or FILE_UNWRITABLE.
+   * STATE_UNAVAILABLE or FILE_UNWRITABLE. The audit log records `by` and the signer.
    */
-  readonly publish: (text: string, options?: PublishOptions) => Promise<Result<SkillPackage>>;
+  readonly publish: (
+    text: string,
+    options?: PublishOptions & { readonly by?: string | undefined },
+  ) => Promise<Result<SkillPackage>>;
   /**
    * Removes a registered version. Actors that need its code keep it while the package has another
    * version. Fails with SKILL_NOT_FOUND, FILE_UNWRITABLE, or VERSION_REFUSED if it is published.
@@ -259,7 +265,7 @@ export interface SkeinNode {
     name: string,
     version: string,
     reason: string | undefined,
-    options?: RemovalOptions,
+    options?: RemovalOptions & { readonly by?: string | undefined },
   ) => Promise<Result<void>>;
   /**
    * Makes a version the default for its skill's name. Fails with VERSION_REFUSED, LINEAGE_BROKEN or

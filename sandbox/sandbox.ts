@@ -12,6 +12,7 @@ import {
   type Result,
   type SandboxLevelSetting,
   type SkeinError,
+  type StartCounts,
   success,
   type TenantId,
   within,
@@ -75,6 +76,8 @@ export interface Sandbox {
   readonly level: SandboxLevel;
   /** Counts the live processes, and those among them that are warm and unassigned. */
   readonly hostCounts: () => { readonly living: number; readonly warm: number };
+  /** @internal Counts the starts and crashes of processes. */
+  readonly startCounts?: () => StartCounts;
   /** Lists the calls in progress. */
   readonly atWork: () => readonly HostAtWork[];
   /**
@@ -184,6 +187,7 @@ export async function startSandbox(options: SandboxOptions): Promise<Result<Sand
       living: living.size,
       warm: [...pools.values()].reduce((sum, { readyCount }) => sum + readyCount, 0),
     }),
+    startCounts: () => ({ ...starter.counts }),
     atWork: () => [
       ...[...living].flatMap((host) => host.underWay() ?? []),
       ...[...queues].flatMap((queue) =>

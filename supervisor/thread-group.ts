@@ -9,6 +9,7 @@ import {
   MAIN_THREAD,
   type NodeId,
   type Ports,
+  type StartCounts,
   type ThreadExit,
   type ThreadHandle,
   type ThreadName,
@@ -39,6 +40,7 @@ export interface ThreadGroupOptions {
 }
 
 interface Running {
+  isStopping?: true;
   readonly handle: ThreadHandle;
   /** The pending requests to the thread, by ID. */
   readonly requests: Map<number, (report?: ThreadReport) => void>;
@@ -53,6 +55,7 @@ export class ThreadGroup {
   readonly #running = new Map<ThreadName, Running>();
   readonly #epochs = new Map<ThreadName, number>();
   readonly #excused = new Set<ThreadName>();
+  readonly #starts = { started: 0, failed: 0, crashed: 0 };
   #system: ActorSystem | undefined;
   #lastRequestId = 0;
 
@@ -70,6 +73,11 @@ export class ThreadGroup {
 
   get names(): readonly ThreadName[] {
     return [...this.#running.keys()];
+  }
+
+  /** @internal The starts and crashes of all threads so far. */
+  get starts(): StartCounts {
+    return { ...this.#starts };
   }
 
   /** Returns the thread's incarnation, counted from 1. */
@@ -106,7 +114,13 @@ export class ThreadGroup {
     this.#epochs.set(name, incarnation);
     const epoch = firstEpoch + incarnation;
     const boot: ThreadBoot = { node, thread: name, epoch, log, cluster };
-    const handle = threads.start({ name, boot });
+    let handle: ThreadHandle;
+    try {
+      handle = threads.start({ name, boot });
+    } catch (thrown) {
+      this.#starts.failed++;
+      throw thrown;
+    }
     const running: Running = { handle, requests: new Map() };
     const ready = new Promise<void>((resolve) => {
       onControl<FromThread>(handle.control, (message) => this.#receive(running, message, resolve));
@@ -116,17 +130,21 @@ export class ThreadGroup {
     let isReady = false;
     const failedStart = handle.exited.then((exit) => {
       this.#lost(name, running, exit);
+      if (exit.kind !== 'stopped' && !running.isStopping)
+        this.#starts[isReady ? 'crashed' : 'failed']++;
       if (isReady) return onExit(exit);
       throw new Error(`the thread ${describeThreadExit(exit)} before it was ready`);
     });
     await Promise.race([ready, failedStart]);
     isReady = true;
+    this.#starts.started++;
   }
 
   /** Lets the thread drain for `drainMs`, and terminates it if it does not exit. */
   async stop(name: ThreadName, drainMs: number): Promise<void> {
     const running = this.#running.get(name);
     if (!running) return;
+    running.isStopping = true;
     postControl(running.handle.control, { kind: 'shut-down', drainMs });
     const end = this.#options.ports.timers.after(drainMs * 2 + ANSWER_MS, () =>
       running.handle.terminate({ kind: 'stopped' }),

@@ -7,6 +7,14 @@ export { createLog, type Logging, type LogOptions, silentLog } from './log.ts';
 export { LOG_FOLDER, type LogCursor, linesAfter, removeLogsBefore } from './log-files.ts';
 export { type LogLine, LogLineSchema } from './log-line.ts';
 export { isVisibleTo, type LogFilter, pageOfLines, readLogs } from './log-search.ts';
+export {
+  OVERFLOW,
+  observeTenantGauge,
+  observeTenantTotal,
+  type SeriesValue,
+  type TenantLabels,
+  TenantSeries,
+} from './metric-series.ts';
 export type { MetricName } from './metric-table.ts';
 export { BUCKET_SECONDS, METRICS } from './metric-table.ts';
 export { type Metrics, type MetricsOptions, startMetrics } from './metrics.ts';

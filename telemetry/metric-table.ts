@@ -13,6 +13,8 @@ export interface Metric {
   readonly labels: readonly string[];
   /** Every node reports the value of the whole cluster, so a sum would multiply it. */
   readonly isClusterWide?: boolean;
+  /** Tenants choose the values of its labels, so each has a limited share of its series. */
+  readonly isByTenant?: boolean;
 }
 
 const metric =
@@ -24,6 +26,15 @@ const clusterGauge = (help: string, ...labels: string[]): Metric => ({
   ...gauge(`${help} Every node reports the whole cluster.`, ...labels),
   isClusterWide: true,
 });
+
+const byTenant =
+  (of: typeof gauge) =>
+  (help: string, ...labels: string[]): Metric => ({
+    ...of(help, 'tenant', ...labels),
+    isByTenant: true,
+  });
+const [tenantTotal, tenantGauge] = [byTenant(total), byTenant(gauge)];
+const BY_OUTCOME = 'by outcome: ok, failed, or rejected for invalid input and deliberate stops';
 
 /** The bucket boundaries of the histograms of runs, calls and turns. */
 export const BUCKET_SECONDS: readonly number[] = [
@@ -73,7 +84,37 @@ export const METRICS = {
     'Unfinished runs, excluding suspended ones and those that are queued in the journal.',
   ),
   skein_queued_runs: gauge(
-    'Runs that wait for their turn to start or continue. Those that are in memory also count as active.',
+    'Runs that wait for their turn to start or continue, including those that flow control holds. Those that are in memory also count as active.',
+  ),
+  skein_backlog_runs: tenantGauge(
+    'Runs that wait, by reason: flow_control, replicas (all that have the tool are busy) or capacity (of the node, with an empty workflow).',
+    'workflow',
+    'reason',
+  ),
+  skein_backlog_age_seconds: tenantGauge(
+    'Time for which the oldest of those runs has waited. A debounce does not count.',
+    'workflow',
+    'reason',
+  ),
+  skein_workflow_runs_total: tenantTotal(
+    `Finished runs of each workflow, plan or skill, ${BY_OUTCOME}.`,
+    'workflow',
+    'outcome',
+  ),
+  skein_workflow_run_seconds_total: tenantTotal(
+    'Duration of those runs, excluding the time they were suspended.',
+    'workflow',
+  ),
+  skein_tool_attempts_total: tenantTotal(
+    `Attempts of the calls that runs make to tools and skills, ${BY_OUTCOME}.`,
+    'tool',
+    'outcome',
+  ),
+  skein_tool_attempt_seconds_total: tenantTotal('Duration of those attempts.', 'tool'),
+  skein_version_regressed: tenantGauge(
+    'Whether a deployed version fails more than the one before it (1) or not (0). One node reports for the cluster.',
+    'version',
+    'previous',
   ),
   skein_run_queue_seconds: histogram('Time that queued runs waited for their turn.'),
   skein_unfinished_runs: gauge('Unfinished runs, by state.', 'state'),
@@ -136,6 +177,13 @@ export const METRICS = {
   skein_slot_wait_seconds: histogram('Time that skill calls waited for a slot.'),
   skein_hosts_resident: gauge('Sandbox hosts that are assigned to a tenant.'),
   skein_host_starts_total: total('Sandbox hosts that were started for a tenant.'),
+  skein_sandbox_starts_total: total(
+    'Starts of sandbox host processes, including warm ones, by outcome: ok or failed.',
+    'outcome',
+  ),
+  skein_sandbox_crashes_total: total(
+    'Sandbox hosts that crashed, or were killed by something other than the node.',
+  ),
   skein_host_evictions_total: total(
     'Sandbox hosts that were stopped because others needed their capacity.',
   ),
@@ -154,6 +202,11 @@ export const METRICS = {
   ),
 
   skein_thread_restarts_total: total('Restarts of worker threads.'),
+  skein_thread_starts_total: total(
+    'Starts of worker threads, by outcome: ok or failed.',
+    'outcome',
+  ),
+  skein_thread_crashes_total: total('Worker threads that crashed, hung or ran out of memory.'),
   skein_actor_restarts_total: total('Restarts of the node’s system actors, by name.', 'actor'),
   skein_failures_total: total('Actor failures, by cause.', 'thread', 'kind'),
   skein_actors: gauge('Live actors.', 'thread'),
@@ -195,6 +248,31 @@ export const METRICS = {
     'kind',
   ),
   skein_virtual_refused_total: total('Messages that were refused with ACTOR_OVERLOADED.', 'kind'),
+  skein_actor_turns_total: tenantTotal(
+    `Turns of each actor method or reminder, by cause (call, message or reminder) and ${BY_OUTCOME}.`,
+    'kind',
+    'method',
+    'cause',
+    'outcome',
+  ),
+  skein_actor_turn_seconds_total: tenantTotal(
+    'Duration of those turns, until their changes were durable.',
+    'kind',
+    'method',
+    'cause',
+  ),
+  skein_actor_retry_failures: tenantGauge(
+    'Consecutive failures of a reminder or a durable message, from the fifth on. It is 0 once that has succeeded or was removed.',
+    'kind',
+    'key',
+    'method',
+    'cause',
+  ),
+  skein_actor_hot_key: tenantGauge(
+    'Whether an actor gets more messages than it handles (1), or no longer does (0).',
+    'kind',
+    'key',
+  ),
   skein_actor_subscriptions: gauge(
     "Open subscriptions to actors' events on the node's HTTP gateway. One node reports for a group.",
   ),

@@ -10,6 +10,7 @@ import type { Resource } from '@opentelemetry/resources';
 import type { MetricReader } from '@opentelemetry/sdk-metrics';
 import { failure, type Result, reasonOf, success } from '../contracts/index.ts';
 import { Exemplars } from './exemplars.ts';
+import { TENANT_SERIES_MAX } from './metric-series.ts';
 
 /** The address of the metrics endpoint. */
 export interface MetricsOptions {
@@ -41,6 +42,8 @@ export interface Health {
 /** The metrics of a node. */
 export interface Metrics {
   readonly meter: Meter;
+  /** Its instruments bound their own series with `TenantSeries`, so the SDK allows them more. */
+  readonly tenantMeter: Meter;
   readonly exemplars: Exemplars;
   /** The URL that Prometheus scrapes, or undefined if metrics are only pushed. */
   readonly url: string | undefined;
@@ -49,6 +52,8 @@ export interface Metrics {
   readonly close: () => Promise<void>;
 }
 
+const METER = 'skein';
+const TENANT_METER = 'skein.tenants';
 const SERIES_MAX = 1_000;
 const OPEN_METRICS = 'application/openmetrics-text';
 const SCRAPE_TIMEOUT_MS = 10_000;
@@ -78,7 +83,11 @@ export async function startMetrics(
   const provider = new MeterProvider({
     readers: [...(endpoint ? [exporter] : []), ...(push?.readers ?? [])],
     ...(push ? { resource: push.resource } : {}),
-    views: [{ instrumentName: '*', aggregationCardinalityLimit: SERIES_MAX }],
+    views: [
+      { meterName: METER, aggregationCardinalityLimit: SERIES_MAX },
+      // A series is multiplied by its three outcomes, and the SDK keeps one for its own overflow.
+      { meterName: TENANT_METER, aggregationCardinalityLimit: 3 * TENANT_SERIES_MAX + 1 },
+    ],
   });
   let checkHealth = (): Health => ({ isReady: false, reasons: ['the node is starting'] });
   const served = endpoint
@@ -102,7 +111,8 @@ export async function startMetrics(
     : success(undefined);
   if (!served.ok) return served;
   return success({
-    meter: provider.getMeter('skein'),
+    meter: provider.getMeter(METER),
+    tenantMeter: provider.getMeter(TENANT_METER),
     exemplars,
     url: served.value?.url,
     onHealth: (next) => {

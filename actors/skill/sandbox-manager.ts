@@ -4,7 +4,7 @@
  * halt orders, but it also polls the halt folder, because the thread keeps serving host calls even
  * if the node's main thread hangs.
  */
-import { type Result, reasonOf } from '../../contracts/index.ts';
+import { type Result, reasonOf, type StartCounts } from '../../contracts/index.ts';
 import { type ProfileKind, threadCpuMs, writeProfile } from '../../host/index.ts';
 import {
   type ActorContext,
@@ -37,6 +37,8 @@ export interface SandboxStatus {
   readonly level: SandboxLevel;
   readonly living: number;
   readonly warm: number;
+  /** The starts and crashes of the thread's hosts. Nodes of earlier releases do not report them. */
+  readonly starts?: StartCounts | undefined;
 }
 
 /** What a thread is doing now, and the CPU time that it has used since it started. */
@@ -111,8 +113,9 @@ export const sandboxKeeper = defineActor({
   receive: {
     status: ({ started }, _none: void, ctx): Result<SandboxStatus> => {
       if (!started.ok) return started;
-      const { level, hostCounts } = started.value;
-      return { ok: true, value: { thread: ctx.self.thread, level, ...hostCounts() } };
+      const { level, hostCounts, startCounts } = started.value;
+      const starts = startCounts?.();
+      return { ok: true, value: { thread: ctx.self.thread, level, ...hostCounts(), starts } };
     },
     /** Replies with the reason why no host can start, if that is so. */
     probe: ({ started }, _none: void, ctx) =>

@@ -34,14 +34,16 @@ import {
   withoutStaleMatches,
 } from '../../runs/index.ts';
 import { nodeIdIn } from '../../runtime/data-directory/index.ts';
-import type { BackedUp, StandingAlert } from '../../runtime/index.ts';
 import {
   askStoppedNode,
+  type BackedUp,
   deduplicateSpans,
+  distinctAlerts,
   type FeatureEntry,
   type JournalQuery,
   type LiveActor,
   type NodeActivity,
+  type StandingAlert,
 } from '../../runtime/index.ts';
 import type { ApprovalView } from '../../sandbox/index.ts';
 import {
@@ -254,12 +256,10 @@ export async function activityOfGroup({ operator }: NodesOfGroup, { path }: Call
   return success(await Promise.all(pending));
 }
 
-/** Every node lists the alerts about the cluster, which are returned once. */
+/** Every node lists the alerts of all nodes, which are returned once. */
 export async function alertsOfGroup(group: NodesOfGroup, call: Call) {
   const all = await listOfAll<StandingAlert>()(group, call);
-  if (!all.ok) return all;
-  const byName = new Map(all.value.map((alert) => [`${alert.node} ${alert.name}`, alert]));
-  return success([...byName.values()]);
+  return all.ok ? success(distinctAlerts(all.value)) : all;
 }
 
 /**

@@ -11,13 +11,13 @@ import type {
   HaltStatus,
   NodeActivity,
   NodeStatus,
-  StandingAlert,
 } from '../../runtime/index.ts';
 import type { NodeSnapshot } from '../control/group-queries.ts';
 import { clusterNodesOf, memberState } from '../control/members.ts';
+import { LIST_ALERTS } from './alerts.ts';
 import { hasRole } from './api-keys.ts';
 import { type ApiRequest, type Operation, operation } from './operation.ts';
-import { nameOf, withNodeNames } from './tenant-runs.ts';
+import { nameOf } from './tenant-runs.ts';
 
 const text = Type.String();
 const textOrNull = Type.Union([text, Type.Null()]);
@@ -161,10 +161,6 @@ const nodeAction = (action: 'drain' | 'resume', summary: string): Operation =>
     },
   });
 
-const AlertSchema = Type.Object({ summary: text, since: time, advice: text }, closed);
-/** An active alert. */
-export type AlertView = Static<typeof AlertSchema>;
-
 const HaltSchema = Type.Object({ id: text, scope: text, reason: text, by: text, at: time }, closed);
 const SCOPE = Type.Unsafe<'all' | 'skill' | 'tenant'>({
   type: 'string',
@@ -225,28 +221,7 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
     'Drains a node: it accepts no new work. Responds when its current work has finished.',
   ),
   nodeAction('resume', 'Lets a drained node accept work again.'),
-  operation('listAlerts', {
-    method: 'GET',
-    path: '/v1/alerts',
-    role: 'operator',
-    status: 200,
-    summary: 'Lists the active alerts, each with a suggested first step.',
-    answer: Type.Object({ alerts: Type.Array(AlertSchema) }, closed),
-    handle: async ({ node }) => {
-      const found = await node.get<readonly StandingAlert[]>('/v1/alerts');
-      if (!found.ok) return found;
-      // Several nodes may raise the same alert. The earliest one is kept.
-      const first = new Map<string, StandingAlert>();
-      for (const alert of found.value.toSorted((a, b) => b.sinceMs - a.sinceMs))
-        first.set(alert.summary, alert);
-      const alerts = [...first.values()].map(({ summary, sinceMs, advice }) => ({
-        summary,
-        advice,
-        since: new Date(sinceMs).toISOString(),
-      }));
-      return success({ alerts: await withNodeNames(node, alerts) });
-    },
-  }),
+  LIST_ALERTS,
   operation('listHalts', {
     method: 'GET',
     path: '/v1/halts',

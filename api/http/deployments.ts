@@ -109,11 +109,10 @@ export const DEPLOYMENT_OPERATIONS: readonly Operation[] = [
     ),
     handle: async ({ node, caller, body, permit }) => {
       const permitted = await permit(body.version ? `${body.name}@${body.version}` : body.name);
-      const isRollout = (body.code ?? body.files ?? body.part ?? body.keepsCurrent) === undefined;
       return permitted.ok
         ? node.post(`/v1/tenants/${caller.tenant}/deployments`, {
             ...body,
-            ...(isRollout && { by: nameOf(caller) }),
+            by: nameOf(caller),
             access: accessOf(caller),
             isHosted: caller.isHosted,
           })

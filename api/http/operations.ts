@@ -55,6 +55,7 @@ import { RUN_STREAM_OPERATIONS } from './run-streams.ts';
 import { RunSchema, type RunView, viewOf } from './run-views.ts';
 import { SCHEDULE_OPERATIONS } from './schedules.ts';
 import { SKILL_OPERATIONS } from './skills.ts';
+import { TENANT_HEALTH } from './tenant-health.ts';
 import {
   awaitedRun,
   latestRun,
@@ -486,6 +487,7 @@ const OPERATIONS: readonly Operation[] = [
   ...ACTOR_INSPECTION_OPERATIONS,
   FAILED_TURNS,
   ...CLUSTER_OPERATIONS,
+  TENANT_HEALTH,
   ...ADMIN_OPERATIONS,
   ...NODE_OPERATIONS,
   CLUSTER_LOGS,

@@ -29,6 +29,7 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'POST /v1/upgrade/finalize': operator('finalizeUpgrade'),
   'GET /v1/workers': operator(),
   'GET /v1/alerts': operator(),
+  'POST /v1/indicators': operator(),
   'POST /v1/alerts/test': operator('testAlerts'),
   'GET /v1/halts': operator(),
   'POST /v1/halts': operator('halt'),
@@ -74,6 +75,13 @@ const ACCESS: Readonly<Record<string, Access>> = {
   'GET /v1/config': admin(),
   'POST /v1/config': admin('applyConfig'),
 };
+
+/** The audit log names the caller of these routes, even if the client leaves `by` out. */
+const AUDITED: ReadonlySet<string> = new Set([
+  'POST /v1/packages',
+  'POST /v1/yanks',
+  'POST /v1/tenants/:name/deployments',
+]);
 
 const QUERY_ROLES: Readonly<Record<string, Role>> = {
   logs: 'operator',
@@ -143,7 +151,7 @@ export function admit(
   const skill = { 'GET /v1/skills/:name': name, 'POST /v1/actors': String(body?.skill) }[route];
   if (skill !== undefined && refuseFile(skill)) return localOnly(skill);
   // A vote names its approver, and is signed. Any other `by` is only the client's claim.
-  const isClaimed = body?.by !== undefined && access.operation !== 'vote';
+  const isClaimed = AUDITED.has(route) || (body?.by !== undefined && access.operation !== 'vote');
   return success({ ...admitted, body: isClaimed ? { ...body, by: nameOf(session.caller) } : body });
 }
 

@@ -2,11 +2,13 @@
 import { PassThrough } from 'node:stream';
 import Type from 'typebox';
 import { closed, failure, type Result, type SkeinError, success } from '../../contracts/index.ts';
+import type { StandingAlert } from '../../runtime/index.ts';
 import type { LogLine } from '../../telemetry/index.ts';
 import { REMOTE_CONTROL_PATH } from '../control/protocol.ts';
 import { coreRouteOf, routeOf } from '../control/route-table.ts';
 import { pathParameters } from '../control/routes/route.ts';
 import { checkBody } from '../control/socket.ts';
+import { alertsVisibleTo } from './alerts.ts';
 import { hasRole } from './api-keys.ts';
 import { permit } from './auth.ts';
 import { linesVisibleTo } from './cluster-logs.ts';
@@ -58,7 +60,7 @@ export const REMOTE_CONTROL: Operation = operation('sendCommand', {
     const write = (line: object): void => void lines.write(JSON.stringify(line));
     const answered = route.isLines
       ? request.node.lines(path, body ?? {}, write, { signal: request.signal })
-      : forward(request, path, body, write);
+      : forward(request, { route: route.path, path }, body, write);
     void answered.then((result) => {
       if (!result.ok) write({ error: forRemoteClient(result.error) });
       lines.end();
@@ -77,7 +79,7 @@ function isWellFormed(path: string): boolean {
 
 async function forward(
   { node, caller }: Session,
-  path: string,
+  { route, path }: { readonly route: string; readonly path: string },
   body: object | undefined,
   write: (line: object) => void,
 ): Promise<Result<unknown>> {
@@ -86,9 +88,9 @@ async function forward(
   const sent = hidesTenants ? { ...body, tenant: caller.tenant } : body;
   const answer = await (sent ? node.post(path, sent) : node.get(path));
   if (!answer.ok) return answer;
-  const value = hidesTenants
-    ? linesVisibleTo(caller, answer.value as readonly LogLine[])
-    : answer.value;
+  let { value } = answer;
+  if (hidesTenants) value = linesVisibleTo(caller, value as readonly LogLine[]);
+  if (route === '/v1/alerts') value = alertsVisibleTo(caller, value as readonly StandingAlert[]);
   write({ value });
   return answer;
 }

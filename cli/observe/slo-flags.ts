@@ -51,5 +51,16 @@ export function targetOptions(): readonly Option[] {
       targets.modelLatencyObjective,
     ),
     thresholdOption('--model-latency-threshold', 'a model call', targets.modelLatencyThreshold),
+    percentOption('--turn-objective', 'actor turns that should succeed', targets.turnObjective),
+    percentOption(
+      '--start-objective',
+      'sandbox hosts and worker threads that should start',
+      targets.startObjective,
+    ),
+    percentOption(
+      '--ingestion-objective',
+      'ingestion calls that should succeed',
+      targets.ingestionObjective,
+    ),
   ];
 }

@@ -1,88 +1,104 @@
 /**
- * `skein slo`: compares the success rate and the latency of runs with their objectives, and prints
- * Prometheus rules and a Grafana dashboard for all objectives.
+ * `skein slo`: reports every service level objective, and prints Prometheus rules and a Grafana
+ * dashboard for them.
  */
 
 import { realPorts } from '../../host/index.ts';
-import type { OutcomeCounts, RuleOptions, ServiceLevel, Targets } from '../../ops/index.ts';
-import { askJournals } from '../shared/ask-node.ts';
+import type { RuleOptions, Targets } from '../../ops/index.ts';
 import {
   dim,
   type GlobalOptions,
   printJson,
   printLine,
+  printNote,
   reportError,
   wrap,
 } from '../shared/output.ts';
 import { printTable } from '../shared/table.ts';
+import { type ObjectiveReport, type SloReport, sloReport, type WindowLevel } from './slo-report.ts';
 
 export interface SloOptions extends GlobalOptions, Targets {}
 
-/** The service level of each window. */
-type Levels = Record<string, ServiceLevel>;
-
-const HOUR_MS = 3_600_000;
 const SHOWN = 5;
+const OF_RUNS: Readonly<Record<string, readonly [bad: string, good: string]>> = {
+  runs: ['failed', 'success'],
+  latency: ['slow', 'in time'],
+};
+const WHY_MISSING = {
+  silent: 'did not answer',
+  dead: 'is dead',
+  'earlier-release': 'runs an earlier release',
+} as const;
 
 export async function sloCommand(options: SloOptions): Promise<number> {
-  const { objective, latencyObjective, latencyThreshold, data, json } = options;
-  const { failureCauses, latencyLevelOf, objectivesOf, SLO_WINDOW_DAYS, serviceLevelOf } =
-    await import('../../ops/index.ts');
-  const nowMs = realPorts.clock.wallMs();
-  const spans = {
-    'last hour': 1,
-    'last day': 24,
-    [`last ${SLO_WINDOW_DAYS} days`]: SLO_WINDOW_DAYS * 24,
-  };
-  const success: Levels = {};
-  const latency: Levels = {};
-  let ends: OutcomeCounts = {};
-  for (const [span, hours] of Object.entries(spans)) {
-    const query = { kind: 'ends', sinceMs: nowMs - hours * HOUR_MS, marksMidway: true } as const;
-    const found = await askJournals(data, query);
-    if (!found.ok) return reportError(found.error, json);
-    const timed = await askJournals(data, { ...query, withinMs: latencyThreshold * 1_000 });
-    if (!timed.ok) return reportError(timed.error, json);
-    ends = found.value;
-    success[span] = serviceLevelOf(ends, { percent: objective });
-    latency[span] = latencyLevelOf(timed.value, { percent: latencyObjective });
-  }
-  const causes = failureCauses(ends);
-  const computed: Readonly<Record<string, Levels>> = { runs: success, latency };
-  const objectives = objectivesOf(options).map(({ name, percent, statement, alert }) => ({
-    name,
-    percent,
-    statement,
-    alerts: [`${alert}FastBurn`, `${alert}SlowBurn`],
-    levels: computed[name] ?? null,
-  }));
+  const { objective, data, json } = options;
+  const report = await sloReport(data, options, realPorts.clock.wallMs());
+  if (!report.ok) return reportError(report.error, json);
+  const { objectives, causes, counted } = report.value;
   if (json) {
-    printJson({ objective, levels: success, causes: Object.fromEntries(causes), objectives });
+    const levels = objectives.find(({ name }) => name === 'runs')?.levels;
+    printJson({ objective, levels, causes: Object.fromEntries(causes), objectives, counted });
     return 0;
   }
   for (const { name, percent, statement, levels } of objectives) {
-    if (!levels) continue;
+    const columns = OF_RUNS[name];
+    if (!levels || !columns) continue;
     printLine(`Objective: ${percent} % of ${statement}`);
     printLine();
-    printLevels(levels, name === 'runs' ? ['failed', 'success'] : ['slow', 'in time']);
+    const header = ['window', 'runs', ...columns, 'error budget', 'covers'];
+    const rows = Object.entries(levels).map(([window, level]) => [window, ...cellsOf(level)]);
+    printTable(rows, { header, right: [1, 2, 3] });
     if (name === 'runs') printCauses(causes);
     printLine();
   }
-  printLine('Prometheus evaluates these objectives, with the rules from skein slo rules:');
-  for (const { percent, statement, levels } of objectives)
-    if (!levels) printLine(`  ${percent} % of ${statement}`);
+  printCounted(
+    objectives.filter(({ name }) => !OF_RUNS[name]),
+    counted,
+  );
   return 0;
 }
 
-function printLevels(levels: Levels, columns: readonly [bad: string, good: string]): void {
-  const rows = Object.entries(levels).map(([span, { runs, notWell, well, burnRate }]) => [
-    span,
+function spanOf(ms: number): string {
+  const units = [
+    [86_400_000, 'd'],
+    [3_600_000, 'h'],
+    [60_000, 'min'],
+  ] as const;
+  const [unitMs, unit] = units.find(([least]) => ms >= least) ?? [1_000, 's'];
+  return `${Math.floor((10 * ms) / unitMs) / 10} ${unit}`;
+}
+
+function cellsOf({ runs, notWell, well, burnRate, coveredMs }: WindowLevel): readonly string[] {
+  const used = Math.round(burnRate * 100);
+  return [
     String(runs),
     String(notWell),
-    `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`,
-    runs === 0 ? '' : `${Math.round(burnRate * 100)} % used`,
-  ]);
-  printTable(rows, { header: ['window', 'runs', ...columns, 'error budget'], right: [1, 2, 3] });
+    runs === 0 ? '' : `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`,
+    runs === 0 ? '' : `${used} % used, ${Math.max(0, 100 - used)} % left`,
+    coveredMs === null ? '' : spanOf(coveredMs),
+  ];
+}
+
+/** Prints the objectives whose events the nodes count in memory. A window that covers no more than a shorter one is left out. */
+function printCounted(objectives: readonly ObjectiveReport[], counted: SloReport['counted']): void {
+  if (!counted) {
+    printLine('These objectives are counted by running nodes of this release, and none answered:');
+    for (const { percent, statement } of objectives) printLine(`  ${percent} % of ${statement}`);
+    return;
+  }
+  const rows = objectives.flatMap(({ percent, statement, levels }) =>
+    Object.values(levels ?? {})
+      .filter(({ coveredMs }, at, all) => coveredMs !== all[at - 1]?.coveredMs)
+      .map((level, at) => [at === 0 ? `${percent} % of ${statement}` : '', ...cellsOf(level)]),
+  );
+  const header = ['objective', 'events', 'bad', 'good', 'error budget', 'covers'];
+  printTable(rows, { header, right: [1, 2, 3], fit: 'wrap' });
+  printLine();
+  const { completeMs, missing } = counted;
+  const note = `Each node counts these events from its start, so they are complete for the last ${spanOf(completeMs)}. Prometheus keeps them across restarts: see skein slo rules.`;
+  printLine(dim(wrap(note, 0)));
+  for (const { name, problem } of missing)
+    printNote(`warning: ${name} ${WHY_MISSING[problem]}, so its events are left out`);
 }
 
 function printCauses(causes: readonly (readonly [code: string, count: number])[]): void {

@@ -36,6 +36,15 @@ interface Published {
 /** A node of an earlier release reports no impact. */
 type Changed = Partial<RemovalResult> | null;
 
+/** Names the user for the audit log. Nodes up to release 454d930a refuse that field, and are asked again without it. */
+async function askAsUser<T>(data: string, path: string, body: object): Promise<Result<T>> {
+  const answer = await askNode<T>(data, { path, body: { ...body, by: userName() } });
+  const isRefused = !answer.ok && answer.error.code === 'ARGUMENT_INVALID';
+  return isRefused && /\/by:/.test(answer.error.message)
+    ? askNode<T>(data, { path, body })
+    : answer;
+}
+
 export interface PublishOptions extends GlobalOptions {
   readonly allowOlder?: boolean;
 }
@@ -46,8 +55,10 @@ export async function publishCommand(path: string, options: PublishOptions): Pro
   if (!read.ok) return reportError(read.error, options.json);
   const text = Buffer.from(encodePackage(read.value)).toString();
   const { allowOlder = false } = options;
-  const request = { path: '/v1/packages', body: { package: text, allowOlder } };
-  const answer = await askNode<Published>(options.data, request);
+  const answer = await askAsUser<Published>(options.data, '/v1/packages', {
+    package: text,
+    allowOlder,
+  });
   if (!answer.ok) return reportError(answer.error, options.json);
   const { name, version, contentHash } = answer.value;
   if (options.json) printJson(answer.value);
@@ -92,8 +103,7 @@ export async function yankCommand(named: string, options: YankOptions): Promise<
   if (!wanted.ok) return reportError(wanted.error, options.json);
   const { name, version } = wanted.value;
   const reason = options.undo ? null : (options.reason ?? 'no reason was given');
-  const request = { path: '/v1/yanks', body: { name, version, reason } };
-  const answer = await askNode<Changed>(options.data, request);
+  const answer = await askAsUser<Changed>(options.data, '/v1/yanks', { name, version, reason });
   if (!answer.ok) return reportError(answer.error, options.json);
   const { impact = [] } = answer.value ?? {};
   if (options.json)

@@ -1,5 +1,5 @@
 /** The counters of one actor type on one node, for metrics and alerts. */
-import type { Clock } from '../../contracts/index.ts';
+import { type Clock, keepNewest } from '../../contracts/index.ts';
 
 /** What the actors of one type have done on this node since the type was registered. */
 export interface VirtualActorStatistics {
@@ -21,16 +21,38 @@ export interface VirtualActorStatistics {
   readonly overloaded: string | null;
 }
 
+/**
+ * A stored actor. The key of a type with tenants starts with the tenant.
+ * @internal
+ */
+export interface ReportedActor {
+  readonly kind: string;
+  readonly key: string;
+  readonly hasTenants: boolean;
+}
+
+/**
+ * An actor that gets more messages than it handles.
+ * @internal
+ */
+export interface HotActor extends ReportedActor {
+  readonly queued: number;
+  readonly isRefusing: boolean;
+}
+
 /** Receives the time from the start of each turn until its changes were durable. */
 export type TurnObserver = (kind: string, elapsedMs: number) => void;
 
 const OVERLOADED_MS = 60_000;
+const REFUSING_MAX = 100;
 
 export class ActorCounters {
   readonly #kind: string;
   readonly #clock: Clock;
   readonly #onTurn: TurnObserver | undefined;
   readonly #counts = { activations: 0, turns: 0, failedTurns: 0, refused: 0 };
+  /** The time of each actor's latest refusal, by its address. */
+  readonly #refusals = new Map<string, number>();
   #lastRefusal: { readonly actor: string; readonly atMs: number } | undefined;
 
   constructor(kind: string, clock: Clock, onTurn: TurnObserver | undefined) {
@@ -51,6 +73,14 @@ export class ActorCounters {
   refused(actor: string): void {
     this.#counts.refused++;
     this.#lastRefusal = { actor, atMs: this.#clock.monotonicMs() };
+    keepNewest(this.#refusals, actor, this.#lastRefusal.atMs, REFUSING_MAX);
+  }
+
+  /** Returns the addresses of the actors that have refused a message within the last minute. */
+  refusing(): readonly string[] {
+    const sinceMs = this.#clock.monotonicMs() - OVERLOADED_MS;
+    for (const [actor, atMs] of this.#refusals) if (atMs <= sinceMs) this.#refusals.delete(actor);
+    return [...this.#refusals.keys()];
   }
 
   /** `queues` has the number of waiting messages of each actor that has a mailbox. */

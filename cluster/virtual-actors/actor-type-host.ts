@@ -14,10 +14,13 @@ import type { Candidate } from '../placement/rendezvous.ts';
 import { type ActivationBudget, ActivationList } from './activations.ts';
 import {
   ActorCounters,
+  type HotActor,
+  type ReportedActor,
   type TurnObserver,
   type VirtualActorStatistics,
 } from './actor-statistics.ts';
 import type { LocalMessage } from './deliver-message.ts';
+import type { FailingRow } from './failing-rows.ts';
 import { HostedPartition, type SharedByPartitions } from './hosted-partition.ts';
 import { type LocalMailbox, liveDefinition } from './live-actor.ts';
 import type { SendDurable } from './outbox.ts';
@@ -30,7 +33,7 @@ import type { ActorPartition } from './storage/actor-partition.ts';
 import type { TurnListener } from './turn-report.ts';
 import type { TypeAccess } from './type-access.ts';
 import { type AnyVirtualDefinition, notHere, type VirtualAnswer } from './virtual-actor.ts';
-import { formatVirtualAddress } from './virtual-address.ts';
+import { formatVirtualAddress, parseVirtualAddress } from './virtual-address.ts';
 
 export interface HostDependencies {
   readonly system: ActorSystem;
@@ -51,6 +54,9 @@ export interface HostDependencies {
   readonly admitGrowth?: SharedByPartitions['admitGrowth'];
 }
 
+/** An actor is hot if this many messages wait for it, and the last of them for this long. */
+const HOT_QUEUED = 10;
+const HOT_WAIT_MS = 5_000;
 const SWEEP_MS = 500;
 const STILL_MOVING = 'the actors that this node stored before it joined are still moving';
 /** The most actors whose reminders fire at once: in all partitions, but at least this many in each. */
@@ -78,6 +84,7 @@ export class ActorTypeHost {
       log,
       definition,
       sendDurable,
+      hasTenants: dependencies.access.form === 'durable',
       kernelDefinition: liveDefinition(definition),
       receiptsMs: dependencies.receiptsMs,
       admitGrowth: dependencies.access.form === 'durable' ? dependencies.admitGrowth : undefined,
@@ -162,6 +169,28 @@ export class ActorTypeHost {
       Array.from(live.values(), ({ backlog }) => backlog.size),
       this.#partitions.values().reduce((sum, { outbox }) => sum + outbox.size, 0),
     );
+  }
+
+  failingRetries(): readonly (FailingRow & ReportedActor)[] {
+    const { definition, hasTenants } = this.#type;
+    return [...this.#partitions.values()].flatMap(({ failing }) =>
+      failing.list().map((row) => ({ ...row, kind: definition.kind, hasTenants })),
+    );
+  }
+
+  hotActors(): readonly HotActor[] {
+    const { definition, hasTenants, counters, live } = this.#type;
+    const refusing = new Set(counters.refusing());
+    const queued = new Map(Array.from(refusing, (address) => [address, 0]));
+    for (const { address, backlog } of live.values())
+      if (refusing.has(address) || (backlog.size >= HOT_QUEUED && backlog.waitMs >= HOT_WAIT_MS))
+        queued.set(address, backlog.size);
+    return [...queued].flatMap(([address, size]) => {
+      const parsed = parseVirtualAddress(address);
+      if (!parsed.ok) return [];
+      const actor = { kind: definition.kind, key: parsed.value.key, hasTenants };
+      return { ...actor, queued: size, isRefusing: refusing.has(address) };
+    });
   }
 
   /** Retries the reminders that could not fire, because what prevented them may be over. */

@@ -48,6 +48,13 @@ export class Backlog {
     return this.#tickets.size;
   }
 
+  /** The least time for which a new message would wait. */
+  get waitMs(): number {
+    let waitMs = 0;
+    for (const { waiting, leastMs } of this.#types.values()) waitMs += waiting * leastMs;
+    return waitMs;
+  }
+
   /** Returns the oldest messages. */
   first(max: number): readonly Pick<Ticket, 'type' | 'payload'>[] {
     if (this.#tickets.size === 0) return [];
@@ -57,8 +64,7 @@ export class Backlog {
 
   /** Adds a message, or refuses it and returns false. Its type must be one that the actor handles. */
   add(ticket: Ticket): boolean {
-    let waitMs = 0;
-    for (const { waiting, leastMs } of this.#types.values()) waitMs += waiting * leastMs;
+    const { waitMs } = this;
     if (waitMs > 0 && this.#clock.monotonicMs() + waitMs >= ticket.deadlineMs) {
       ticket.refuse(this.#overloaded(this.size, waitMs));
       return false;

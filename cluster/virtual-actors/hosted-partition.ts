@@ -15,6 +15,7 @@ import type { Backlog } from './backlog.ts';
 import { deliverMessage, type LocalMessage } from './deliver-message.ts';
 import { DueRows } from './due-rows.ts';
 import { feedRows } from './event-feed.ts';
+import { FailingRows } from './failing-rows.ts';
 import type { HostedType } from './hosted-type.ts';
 import { DUE, LiveActor, type LiveDefinition } from './live-actor.ts';
 import { migrate } from './migrations.ts';
@@ -37,6 +38,8 @@ export interface SharedByPartitions extends HostedType {
   /** The most actors of a partition whose reminders fire at once. */
   readonly dueAtOnce: number;
   readonly sendDurable: SendDurable;
+  /** Whether the keys start with a tenant. */
+  readonly hasTenants: boolean;
   /** Returns why this node may not activate actors now, if it may not. */
   readonly objection: () => string | undefined;
   readonly onActivated: () => void;
@@ -51,6 +54,7 @@ export class HostedPartition {
   readonly requests: PartitionRequests;
   readonly outbox: Outbox;
   readonly due: DueRows;
+  readonly failing: FailingRows;
   readonly meter: TurnMeter;
   readonly #type: SharedByPartitions;
   readonly #activations = new Map<string, Activation>();
@@ -67,7 +71,9 @@ export class HostedPartition {
     const handle = (key: string, field: string): Promise<boolean> =>
       resultOf(() => this.#handleDue(key, field)).then((handled) => handled.ok && handled.value);
     this.due = new DueRows({ partition, ports, atOnce, handle });
+    this.failing = new FailingRows(partition, type.hasTenants, ports.clock.wallMs());
     partition.onCommitted = (rows) => {
+      this.failing.committed(rows);
       this.due.committed(rows);
       this.outbox.committed(rows);
       this.requests.committed(rows);

@@ -52,7 +52,7 @@ export interface CauseParts {
 /** The first retry delay. It doubles with each failure, up to a limit. */
 const RETRY_MS = 1_000;
 const REMINDER_RETRY_MS_MAX = 64_000;
-const MESSAGE_RETRY_MS_MAX = 600_000;
+export const MESSAGE_RETRY_MS_MAX = 600_000;
 /** How long a receiver remembers the last message of a channel, and so recognises a repeat. */
 const RECEIVED_MS = 30 * 86_400_000;
 const REASON_LENGTH = 500;

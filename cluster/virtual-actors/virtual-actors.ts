@@ -35,9 +35,15 @@ import { acceptTerms, type LeaseTerms } from '../placement/lease-terms.ts';
 import { type Candidate, checkRequiredLabels } from '../placement/rendezvous.ts';
 import { ActivationBudget } from './activations.ts';
 import { type ActorQueries, actorQueries } from './actor-queries.ts';
-import type { TurnObserver, VirtualActorStatistics } from './actor-statistics.ts';
+import type {
+  HotActor,
+  ReportedActor,
+  TurnObserver,
+  VirtualActorStatistics,
+} from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
+import type { FailingRow } from './failing-rows.ts';
 import { FailureLog } from './failure-log.ts';
 import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';
@@ -409,6 +415,22 @@ export class VirtualActors {
   /** Returns what the actors of each hosted type have done on this node. */
   statistics(): readonly VirtualActorStatistics[] {
     return this.#hosts().map((host) => host.statistics());
+  }
+
+  /**
+   * Returns the reminders and durable messages on this node that keep failing.
+   * @internal
+   */
+  failingRetries(): readonly (FailingRow & ReportedActor)[] {
+    return this.#hosts().flatMap((host) => host.failingRetries());
+  }
+
+  /**
+   * Returns the actors on this node that get more messages than they handle.
+   * @internal
+   */
+  hotActors(): readonly HotActor[] {
+    return this.#hosts().flatMap((host) => host.hotActors());
   }
 
   /**

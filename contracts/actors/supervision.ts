@@ -18,6 +18,13 @@ export type SandboxExit =
   | { readonly kind: 'protocol'; readonly reason: string }
   | { readonly kind: 'start-failed'; readonly reason: string };
 
+/** How often sandbox hosts or worker threads became ready, failed to, and ended later without being told to. */
+export interface StartCounts {
+  readonly started: number;
+  readonly failed: number;
+  readonly crashed: number;
+}
+
 /** Why an actor ended or failed. */
 export type ExitReason =
   | { readonly kind: 'normal' }

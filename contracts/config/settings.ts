@@ -396,6 +396,12 @@ const SETTINGS = {
     anyText,
     'notification channel from --effects that receives alerts when they fire and resolve',
   ),
+  alertBacklog: setting(
+    'node',
+    '--alert-backlog <time>',
+    timeSpanOrNone,
+    "wait after which a tenant's queued runs raise an alert, or 0s for never; default 1m",
+  ),
   exportAudit: setting(
     'node',
     '--export-audit',

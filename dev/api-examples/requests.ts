@@ -268,6 +268,7 @@ const nodes: Scenario = async (api) => {
   await api.record('halt', { body: { scope: 'tenant', name: 'acme', reason: 'A key leaked.' } });
   await api.record('listHalts');
   await api.record('listAlerts');
+  await api.record('getTenantHealth');
   await api.record('release', at('all', { reason: 'The key was revoked.' }));
 };
 

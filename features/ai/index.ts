@@ -16,7 +16,12 @@ export const feature: FeatureModule = {
     const texts = openTextWork();
     const onUse = tokenCounter(metrics);
     const service = new ModelService({ http, secrets, clock, models: llm, onUse });
-    const measured = withCallMetrics(service, { metrics, clock, names: Object.keys(llm) });
+    const measured = withCallMetrics(service, {
+      metrics,
+      clock,
+      names: Object.keys(llm),
+      onCall: (code, seconds) => node.work.local.indicators.countModelCall(code, seconds),
+    });
     const limited = withTenantQuotas(measured, { tenants, values, clock, timers });
     const models = withOffline(limited, texts, llm);
     const { memories, ofTenants, begin, close } = openNodeMemories({

@@ -16,17 +16,19 @@ export interface MeasureParts {
   readonly clock: Clock;
   /** The configured models. Calls of any other name reach no provider, and are not counted. */
   readonly names: readonly string[];
+  /** Receives each call for the objectives, which do not depend on metrics. */
+  readonly onCall?: (code: string, seconds: number) => void;
 }
 
 /** Prometheus sees no increase in the first sample of a series, so these start at 0. */
 const USUAL_CODES = ['OK', 'SERVICE_FAILED', 'SERVICE_BUSY', 'SERVICE_REFUSED'];
 
 /** Wraps `models` so that each call is counted and timed. */
-export function withCallMetrics(models: Models, { metrics, clock, names }: MeasureParts): Models {
-  if (!metrics) return models;
-  const calls = counterOf(metrics.meter, 'skein_llm_calls_total');
-  const seconds = histogramOf(metrics.meter, 'skein_llm_call_duration_seconds');
-  for (const model of names) for (const code of USUAL_CODES) calls.add(0, { model, code });
+export function withCallMetrics(models: Models, parts: MeasureParts): Models {
+  const { metrics, clock, names, onCall } = parts;
+  const calls = metrics && counterOf(metrics.meter, 'skein_llm_calls_total');
+  const durations = metrics && histogramOf(metrics.meter, 'skein_llm_call_duration_seconds');
+  for (const model of names) for (const code of USUAL_CODES) calls?.add(0, { model, code });
   const measure = async (
     model: string,
     signal: AbortSignal | undefined,
@@ -36,8 +38,10 @@ export function withCallMetrics(models: Models, { metrics, clock, names }: Measu
     const startedMs = clock.monotonicMs();
     const result = await call();
     const code = result.ok ? 'OK' : signal?.aborted ? 'CANCELLED' : result.error.code;
-    calls.add(1, { model, code });
-    seconds.record((clock.monotonicMs() - startedMs) / 1_000, { model });
+    const seconds = (clock.monotonicMs() - startedMs) / 1_000;
+    calls?.add(1, { model, code });
+    durations?.record(seconds, { model });
+    onCall?.(code, seconds);
     return result;
   };
   return {

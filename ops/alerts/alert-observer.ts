@@ -1,12 +1,16 @@
-import type { Clock, NodeId } from '../../contracts/index.ts';
+import type { Clock, NodeId, Timers } from '../../contracts/index.ts';
 import { type RunSummary, rulesInForce } from '../../runs/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/index.ts';
 import type { Membership, SkeinNode } from '../../runtime/index.ts';
 import { readTenants, withoutStorageFull } from '../../runtime/index.ts';
 import { readLastBackup } from '../../store/index.ts';
+import { type Metrics, observeTenantGauge } from '../../telemetry/index.ts';
 import type { MissingTool } from './alert-rules.ts';
 import type { AlertsParts } from './alerts.ts';
+import type { CrashFacts } from './crash-alerts.ts';
 import type { OutcomeCounts } from './service-levels.ts';
+import { type Regression, VersionRegressions } from './version-regressions.ts';
+import type { WorkFacts } from './work-alerts.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -19,15 +23,19 @@ interface ObserverParts {
     | 'query'
     | 'activity'
     | 'status'
-    | 'virtual'
+    | 'work'
+    | 'deployments'
     | 'config'
     | 'schedules'
     | 'callLimits'
   >;
   readonly clock: Clock;
+  readonly timers: Timers;
+  readonly metrics: Metrics | undefined;
   /** Undefined on a standalone node. */
   readonly place: Membership | undefined;
   readonly dataDir: string;
+  readonly backlogAgeMs: number | undefined;
 }
 
 /**
@@ -36,13 +44,13 @@ interface ObserverParts {
  */
 const BENIGN_REJECTIONS: ReadonlySet<string> = new Set(['stale', 'replayed', 'version']);
 
-/** Returns a function that gives a counter's increase over the last minute. */
-function lastMinute({ monotonicMs }: Clock): (total: number) => number {
-  const seen: { readonly atMs: number; readonly total: number }[] = [];
+/** Returns a function that gives the increase over the last `spanMs` of a counter that starts at 0. */
+function increaseOver({ monotonicMs }: Clock, spanMs: number): (total: number) => number {
+  const seen = [{ atMs: monotonicMs(), total: 0 }];
   return (total) => {
     const nowMs = monotonicMs();
     seen.push({ atMs: nowMs, total });
-    while ((seen[1]?.atMs ?? nowMs) <= nowMs - MINUTE_MS) seen.shift();
+    while ((seen[1]?.atMs ?? nowMs) <= nowMs - spanMs) seen.shift();
     return total - (seen[0]?.total ?? total);
   };
 }
@@ -73,13 +81,54 @@ async function missingToolIn(node: ObserverParts['node']): Promise<MissingTool |
   };
 }
 
+function crashObserver({ node, clock }: ObserverParts): () => Promise<CrashFacts> {
+  const recent = (): ((counts: CrashFacts['hosts']) => CrashFacts['hosts']) => {
+    const failedIn = increaseOver(clock, 5 * MINUTE_MS);
+    const crashedIn = increaseOver(clock, 5 * MINUTE_MS);
+    return ({ failed, crashed }) => ({ failed: failedIn(failed), crashed: crashedIn(crashed) });
+  };
+  const [ofHosts, ofThreads] = [recent(), recent()];
+  return async () => {
+    const { hosts, threads } = await node.work.local.sample();
+    return { hosts: ofHosts(hosts), threads: ofThreads(threads) };
+  };
+}
+
+/** Returns a function that observes the work of all nodes, if that is this node's task. */
+function workObserver(parts: ObserverParts): () => Promise<WorkFacts | undefined> {
+  const { node, clock, timers, place, metrics, backlogAgeMs } = parts;
+  const versions = new VersionRegressions({
+    compare: (tenant, ids) => node.deployments.compare(tenant, ids),
+    clock,
+    timers,
+  });
+  let regressions: readonly Regression[] = [];
+  if (metrics)
+    observeTenantGauge(metrics.tenantMeter, 'skein_version_regressed', () =>
+      regressions.map(({ tenant, version, previous }) => [1, { tenant, version, previous }]),
+    );
+  return async () => {
+    const isOwnTask = place?.isConnected() !== false && (await node.work.isFirstReporter());
+    const report = isOwnTask ? await node.work.report() : undefined;
+    regressions = report ? await versions.find(report) : [];
+    return report && { ...report, regressions, backlogAgeMs };
+  };
+}
+
 /** Returns a function that observes the node, and the cluster if that is this node's task. */
 export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
   const { node, clock, place, dataDir } = parts;
   const { id } = node;
-  const forgedIn = lastMinute(clock);
+  const forgedIn = increaseOver(clock, MINUTE_MS);
+  const crashesOf = crashObserver(parts);
+  const workOf = workObserver(parts);
   return async ({ lastMs, shortMs, longMs }) => {
-    const [{ threads, waitingCalls }, status] = await Promise.all([node.activity(), node.status()]);
+    const [{ threads, waitingCalls }, status, crashes, work] = await Promise.all([
+      node.activity(),
+      node.status(),
+      crashesOf(),
+      workOf(),
+    ]);
     const { cluster, quarantined, policy, readiness, partitions, differences } = status;
     const refused = Object.entries(cluster?.refused ?? {});
     const forged = refused.reduce(
@@ -92,9 +141,9 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
       degraded: withoutStorageFull(readiness.degraded),
       node: id,
       busy: threads.flatMap(({ actors }) => actors),
-      overloaded: node.virtual
-        .statistics()
-        .flatMap(({ kind, overloaded: actor }) => (actor ? { kind, actor } : [])),
+      hotKeys: node.work.local.hotKeys(),
+      crashes,
+      work,
       failing: node.callLimits?.limiter.failing ?? [],
       waitingCalls,
       journal: status.journal && { ...status.journal, isCache: partitions !== null },

@@ -15,9 +15,10 @@ import {
   type StorageUsage,
   storageLevelOf,
 } from '../../runs/index.ts';
-import type { Alert, ConfigView } from '../../runtime/index.ts';
+import type { Alert, ConfigView, HotKey } from '../../runtime/index.ts';
 import { JOURNAL_UNWRITABLE, NATS_UNREACHABLE } from '../../runtime/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
+import { type CrashFacts, crashAlerts } from './crash-alerts.ts';
 import {
   FAILURES_MIN,
   FAST_BURN,
@@ -27,6 +28,7 @@ import {
   SLO_WINDOW_DAYS,
   serviceLevelOf,
 } from './service-levels.ts';
+import { hotKeyAlerts, mostFailingWorkflow, type WorkFacts, workAlerts } from './work-alerts.ts';
 
 /** The runs that wait for a tool, and the error with which the first of them was paused. */
 export interface MissingTool {
@@ -55,8 +57,10 @@ export interface AlertFacts {
   readonly journal?: (StorageUsage & { readonly isCache: boolean }) | undefined;
   /** The node's busy actors, longest mailbox first. */
   readonly busy: readonly BusyActor[];
-  /** The actor types of which an actor has refused a message in the last minute, with its address. */
-  readonly overloaded?: readonly { readonly kind: string; readonly actor: string }[];
+  readonly hotKeys?: readonly HotKey[];
+  readonly crashes?: CrashFacts;
+  /** The work of all nodes. Undefined if another node evaluates it. */
+  readonly work?: WorkFacts | undefined;
   /** The tools and hosts whose calls the node holds because they keep failing, with the tenants that serve them. */
   readonly failing?: readonly { readonly owner: string; readonly name: string }[];
   /** The number of skill calls waiting for a free slot. */
@@ -131,6 +135,7 @@ const RUNBOOKS = [
 export const alertsIn = (facts: AlertFacts): readonly Alert[] => [
   ...ownAlerts(facts),
   ...clusterAlerts(facts),
+  ...workAlerts(facts.work),
 ];
 
 /** Returns the alerts about the node and its group. */
@@ -158,16 +163,11 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     advice:
       'skein status shows when the quarantine ends, and skein logs --level error shows why the processes crashed',
   }));
-  const overloads = (facts.overloaded ?? []).map(({ kind, actor }) => ({
-    name: `${kind} actors are overloaded on ${node}`,
-    summary: `${actor} on ${node} is refusing messages, because they arrive faster than it handles them`,
-    advice:
-      'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders',
-  }));
   const outages = (facts.failing ?? []).map(({ owner, name }) => ({
     name: `${name} of tenant ${owner} keeps failing on ${node}`,
     summary: `${node} is holding calls of ${name} (tenant ${owner}), because they keep failing`,
     advice: `skein runs --tenant ${owner} lists the waiting runs, and skein runs show ID has the last error; they continue once a call succeeds`,
+    culprit: { tenant: owner, tool: name },
   }));
   const wrongResults = wrong.map(({ node: by, skill }) => ({
     name: `${by} returns wrong results for ${skill}`,
@@ -201,7 +201,8 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
     ...downAlerts,
     ...unready,
     ...busy.flatMap(stuckAlert),
-    ...overloads,
+    ...hotKeyAlerts(node, facts.hotKeys),
+    ...crashAlerts(node, facts.crashes),
     ...outages,
     ...quarantines,
     ...wrongResults,
@@ -235,7 +236,7 @@ function differenceAlert({ differences = [] }: AlertFacts): readonly Alert[] {
 }
 
 /** Returns the alerts about the whole cluster. */
-export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Alert[] {
+export function clusterAlerts({ node, down, cluster, work }: AlertFacts): readonly Alert[] {
   if (!cluster) return [];
   const { heard, ends, awaitedMs, changedMsAgo } = cluster;
   const dead = cluster.dead.filter((each) => !down.some(({ node: of }) => of === each));
@@ -268,6 +269,7 @@ export function clusterAlerts({ node, down, cluster }: AlertFacts): readonly Ale
     name: 'runs are failing',
     summary: `${notWell} of ${runs} runs failed in the last ${isAcute ? 'minute' : 'five minutes'}, mostly with ${code}${isAcute ? '' : `: at this burn rate the ${SLO_WINDOW_DAYS}-day error budget lasts two days`}`,
     advice: 'skein failures, and skein runbook bad-release if code has changed',
+    culprit: mostFailingWorkflow(work),
   };
   const awaited = {
     name: 'operator action is overdue',

@@ -1,6 +1,6 @@
 /**
  * Built-in alerting that needs no Prometheus. Every node evaluates its own state, and one node also
- * evaluates the cluster's. Alerts that fire or resolve together are sent to the operator's channel
+ * evaluates the cluster's and the tenants' work. Alerts that fire or resolve together are sent to the operator's channel
  * in one notification.
  */
 
@@ -16,12 +16,15 @@ import {
   reasonOf,
   success,
   type Timers,
+  within,
 } from '../../contracts/index.ts';
-import type { StandingAlert } from '../../runtime/index.ts';
+import { distinctAlerts, type StandingAlert } from '../../runtime/index.ts';
 import type { Notify } from '../../sandbox/index.ts';
 import type { DownNode } from '../../supervisor/index.ts';
 
 import { type AlertFacts, alertsIn, clusterAlerts } from './alert-rules.ts';
+import type { PeerAlerts } from './peer-alerts.ts';
+import { workAlerts } from './work-alerts.ts';
 
 export interface AlertsParts {
   readonly node: NodeId;
@@ -40,14 +43,13 @@ export interface AlertsParts {
   }) => Promise<Omit<AlertFacts, 'down'>>;
   /** Evaluations are skipped while this is false, as it is early in a node's start. */
   readonly canObserve?: () => boolean;
-  /**
-   * Returns the alerts about the cluster, if another node evaluates them. Returns undefined if that
-   * node cannot be asked.
-   */
-  readonly fromObserver?: () => Promise<readonly StandingAlert[] | undefined>;
+  /** Returns the alerts that the other nodes evaluate. */
+  readonly fromOthers?: () => Promise<PeerAlerts>;
 }
 
 const EVALUATION_INTERVAL_MS = 15_000;
+/** Shorter than the time for which another node waits. */
+const FRESH_MS = 1_500;
 const WINDOWS = { lastMs: 60_000, shortMs: 300_000, longMs: 3_600_000 };
 /**
  * An alert fires after this many consecutive evaluations find its condition, and resolves after as
@@ -69,6 +71,8 @@ export class Alerts {
   readonly #parts: AlertsParts;
   readonly #tracked = new Map<string, TrackedAlert>();
   #down: readonly DownNode[] = [];
+  /** The nodes that ask at the same time share one observation. */
+  #sharing: Promise<readonly StandingAlert[] | 'late'> | undefined;
   #isClosed = false;
 
   constructor(parts: AlertsParts) {
@@ -76,13 +80,24 @@ export class Alerts {
     this.#scheduleEvaluation();
   }
 
-  /** Returns the alerts whose conditions hold now, notified or not, oldest first. */
+  /** Returns the alerts whose conditions hold now on any node, notified or not, oldest first. */
   readonly list = async (): Promise<readonly StandingAlert[]> => {
-    const [own, others = []] = await Promise.all([
-      this.#holding(alertsIn),
-      this.#parts.fromObserver?.(),
-    ]);
-    return [...own, ...others].toSorted((a, b) => a.sinceMs - b.sinceMs);
+    const [own, others] = await Promise.all([this.#holding(alertsIn), this.#parts.fromOthers?.()]);
+    return distinctAlerts([...own, ...(others?.alerts ?? [])]);
+  };
+
+  /** Returns the alerts that this node evaluates. If that is slow, as when another node hangs, the last evaluation answers. */
+  readonly ofNode = async (): Promise<readonly StandingAlert[]> => {
+    this.#sharing ??= this.#holding(alertsIn)
+      .catch(() => 'late' as const)
+      .finally(() => {
+        this.#sharing = undefined;
+      });
+    const fresh = await within(this.#parts.timers, FRESH_MS, this.#sharing);
+    if (fresh !== 'late') return fresh;
+    return [...this.#tracked.values()].flatMap(({ streak, isOfCluster: _, ...alert }) =>
+      streak > 0 ? alert : [],
+    );
   };
 
   /** Returns the alerts about the cluster, or none if another node evaluates them. */
@@ -136,7 +151,9 @@ export class Alerts {
     const { clock, node, observe, channel, log } = this.#parts;
     const facts = { ...(await observe(WINDOWS)), down: this.#down };
     const found = alertsIn(facts);
-    const ofCluster = new Set(clusterAlerts(facts).map(({ name }) => name));
+    const ofCluster = new Set(
+      [...clusterAlerts(facts), ...workAlerts(facts.work)].map(({ name }) => name),
+    );
     const handedOver = facts.cluster ? [] : await this.#handedOver();
     const names = new Set([...found, ...handedOver].map(({ name }) => name));
     for (const alert of found) {
@@ -186,8 +203,8 @@ export class Alerts {
   async #handedOver(): Promise<readonly TrackedAlert[]> {
     const notified = [...this.#tracked.values()].filter((each) => each.isOfCluster && each.isTold);
     if (notified.length === 0) return [];
-    const standing = await this.#parts.fromObserver?.();
-    return notified.filter(({ name }) => standing?.some((each) => each.name === name) ?? true);
+    const { alerts = [], isComplete = true } = (await this.#parts.fromOthers?.()) ?? {};
+    return notified.filter(({ name }) => !isComplete || alerts.some((each) => each.name === name));
   }
 
   async #send(subject: string, text: string, id: string): Promise<Result<Json>> {

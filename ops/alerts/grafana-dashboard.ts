@@ -12,6 +12,7 @@ interface Panel {
 
 const PANEL = { width: 8, height: 7, columns: 24 };
 const UNITS = { _seconds: 's', _bytes: 'bytes' } as const;
+const TENANT_SERIES_SHOWN = 20;
 const INTERVAL = '$__rate_interval';
 const NODE_LEGEND = '{{node_name}} {{instance}}';
 const DEPRECATED: readonly MetricName[] = ['skein_runs'];
@@ -32,7 +33,7 @@ const withNodeName = (expr: string): string =>
   `(${expr}) * on (instance) group_left (node_name) topk by (instance) (1, skein_node_info) or on (instance) (${expr})`;
 
 function queryOf(name: MetricName): Panel['queries'][number] {
-  const { kind, labels, isClusterWide } = METRICS[name];
+  const { kind, labels, isClusterWide, isByTenant } = METRICS[name];
   if (kind === 'histogram')
     return [`histogram_quantile(0.95, sum by (le) (rate(${name}_bucket[${INTERVAL}])))`, 'p95'];
   if (name.endsWith('_timestamp_seconds'))
@@ -42,6 +43,10 @@ function queryOf(name: MetricName): Panel['queries'][number] {
     return isClusterWide
       ? [`max(${values})`, 'cluster']
       : [withNodeName(`sum by (instance) (${values})`), NODE_LEGEND];
+  if (isByTenant) {
+    const top = `topk(${TENANT_SERIES_SHOWN}, ${kind === 'gauge' && !name.endsWith('_runs') ? 'max' : 'sum'} by (${labels.join(', ')}) (${values}))`;
+    return [top, labels.map((label) => `{{${label}}}`).join(' ')];
+  }
   const legend = labels.map((label) => `{{${label}}}`).join(' ');
   return [`${isClusterWide ? 'max' : 'sum'} by (${labels.join(', ')}) (${values})`, legend];
 }

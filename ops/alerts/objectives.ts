@@ -1,5 +1,6 @@
 /** The service level objectives (SLOs), each with its indicator in PromQL. */
 import { ERROR_TABLE } from '../../contracts/index.ts';
+import { DISPATCH_SECONDS, INGESTION_SKILLS } from '../../runtime/index.ts';
 import { FAILURES_MIN, isExcluded } from './service-levels.ts';
 import type { Targets } from './targets.ts';
 
@@ -25,14 +26,22 @@ export interface ObjectiveDefinition extends Indicator {
   readonly advice: string;
 }
 
-const DISPATCH_SECONDS = 0.01;
-
 const rateOf = (selector: string, window: string): string => `sum(rate(${selector}[${window}]))`;
 
 const byOutcome = (bad: string, all: string): Indicator => ({
   bad: (window) => `(${rateOf(bad, window)} or vector(0))`,
   all: (window) => rateOf(all, window),
 });
+
+const failedOf = (metric: string, selector = ''): Indicator =>
+  byOutcome(`${metric}{${selector}outcome="failed"}`, `${metric}{${selector}outcome=~"ok|failed"}`);
+
+/** Sums two metrics. `rate` drops their names, so one selector for both would give duplicate series. */
+function failedStarts(): Indicator {
+  const both = (selector: string, window: string): string =>
+    `(${['sandbox', 'thread'].map((of) => `(${rateOf(`skein_${of}_starts_total${selector}`, window)} or vector(0))`).join(' + ')})`;
+  return { bad: (window) => both('{outcome="failed"}', window), all: (window) => both('', window) };
+}
 
 /** Input errors are left out by their codes, so those that ended a run halfway are added again. */
 function failedRuns(): Indicator {
@@ -147,6 +156,39 @@ export function objectivesOf(targets: Targets): readonly ObjectiveDefinition[] {
       pages: false,
       failuresMin: FAILURES_MIN,
       advice: 'skein_llm_call_duration_seconds shows which model is slow.',
+    },
+    {
+      name: 'turns',
+      percent: targets.turnObjective,
+      statement: 'actor turns succeed',
+      ...failedOf('skein_actor_turns_total'),
+      series: 'turns_failed',
+      alert: 'SkeinActorTurns',
+      pages: true,
+      failuresMin: FAILURES_MIN,
+      advice: 'skein failures groups the failed turns by cause.',
+    },
+    {
+      name: 'starts',
+      percent: targets.startObjective,
+      statement: 'sandbox hosts and worker threads start',
+      ...failedStarts(),
+      series: 'starts_failed',
+      alert: 'SkeinWorkerStarts',
+      pages: false,
+      failuresMin: FAILURES_MIN,
+      advice: 'skein alerts names the node. Run skein doctor on its machine.',
+    },
+    {
+      name: 'ingestion',
+      percent: targets.ingestionObjective,
+      statement: 'ingestion calls succeed',
+      ...failedOf('skein_tool_attempts_total', `tool=~"${INGESTION_SKILLS.join('|')}",`),
+      series: 'ingestion_failed',
+      alert: 'SkeinIngestion',
+      pages: false,
+      failuresMin: FAILURES_MIN,
+      advice: 'skein_tool_attempts_total shows the tenant and the skill.',
     },
   ];
 }

@@ -5,6 +5,7 @@
 import { stringify } from 'yaml';
 import { badShareOf, type ObjectiveDefinition, objectivesOf } from './objectives.ts';
 import { ALERTS, alert, type Rule } from './prometheus-alerts.ts';
+import { WORK_ALERTS } from './prometheus-work-alerts.ts';
 import { FAST_BURN, SLO_WINDOW_DAYS } from './service-levels.ts';
 import type { Targets } from './targets.ts';
 
@@ -69,7 +70,7 @@ export function prometheusRules({ legacyNames, ...targets }: RuleOptions): strin
       expr: badShareOf(objective, window),
     })),
   );
-  const alerts = [...objectives.flatMap(burnAlerts), ...ALERTS];
+  const alerts = [...objectives.flatMap(burnAlerts), ...ALERTS, ...WORK_ALERTS];
   const groups = [
     { name: 'skein-levels', interval: '30s', rules: recorded },
     { name: 'skein-alerts', rules: legacyNames ? alerts.map(withLegacyName) : alerts },

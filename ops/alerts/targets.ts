@@ -18,6 +18,12 @@ export interface Targets {
   /** Model calls that finish within `modelLatencyThreshold` seconds. */
   readonly modelLatencyObjective: number;
   readonly modelLatencyThreshold: number;
+  /** Turns of actors that succeed. */
+  readonly turnObjective: number;
+  /** Starts of sandbox hosts and worker threads that succeed. */
+  readonly startObjective: number;
+  /** Calls of the built-in ingestion skills that succeed. */
+  readonly ingestionObjective: number;
 }
 
 /** The targets that apply without flags. */
@@ -31,4 +37,7 @@ export const DEFAULT_TARGETS: Targets = {
   modelObjective: 99,
   modelLatencyObjective: 95,
   modelLatencyThreshold: 30,
+  turnObjective: 99,
+  startObjective: 99.9,
+  ingestionObjective: 99,
 };

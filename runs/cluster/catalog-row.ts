@@ -61,6 +61,7 @@ export const FIELDS = [
   'midway',
   'packages',
   'bytes',
+  'queued',
 ] as const satisfies readonly (keyof CatalogRow)[];
 
 export const encodeRow = (row: CatalogRow): Json => FIELDS.map((field) => row[field] ?? null);

@@ -16,7 +16,13 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { openView, unavailable } from '../../store/index.ts';
-import { ENDED, OPEN, RELATION_COLUMNS, UNSUCCEEDED } from '../history/run-conditions.ts';
+import {
+  BACKLOGGED,
+  ENDED,
+  OPEN,
+  RELATION_COLUMNS,
+  UNSUCCEEDED,
+} from '../history/run-conditions.ts';
 import type { RunSummary } from '../history/run-summary.ts';
 import { RunTable, runIdOf } from '../history/run-table.ts';
 import { type CatalogRow, decodeRow, FIELDS, summaryOf } from './catalog-row.ts';
@@ -28,7 +34,7 @@ const SCHEMA = `
     correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL, imported REAL NOT NULL,
     length INTEGER NOT NULL, last REAL NOT NULL, pinned INTEGER NOT NULL, approvals INTEGER NOT NULL, heard INTEGER NOT NULL DEFAULT 0,
-    arriving REAL, midway INTEGER, continued INTEGER, packages TEXT, bytes INTEGER, ${RELATION_COLUMNS},
+    arriving REAL, midway INTEGER, continued INTEGER, packages TEXT, bytes INTEGER, queued REAL, ${RELATION_COLUMNS},
     PRIMARY KEY (part, run)
   ) STRICT;
   CREATE INDEX newest ON runs (part, started, run);
@@ -37,12 +43,13 @@ const SCHEMA = `
   CREATE INDEX unfinished ON runs (part, state) WHERE ${OPEN};
   CREATE INDEX wakes ON runs (part, wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (part, tenant, plan, arriving) WHERE arriving IS NOT NULL;
+  CREATE INDEX backlog ON runs (part, tenant, plan, queued, changed, code, state) WHERE ${BACKLOGGED};
   CREATE INDEX chains ON runs (part, first_run, started) WHERE first_run IS NOT NULL;
   CREATE INDEX generations ON runs (part, generation) WHERE generation IS NOT NULL AND first_run IS NULL;
   CREATE INDEX correlations ON runs (part, correlation);
   CREATE INDEX ends ON runs (part, state, changed, run) WHERE ${ENDED};
   CREATE TABLE intact (part INTEGER, segment TEXT, PRIMARY KEY (part, segment)) STRICT, WITHOUT ROWID`;
-const VIEW = { schema: SCHEMA, version: 6 };
+const VIEW = { schema: SCHEMA, version: 7 };
 /** The cache holds the pages of a partition that is being loaded. */
 const SESSION =
   'PRAGMA cache_size = -16384; PRAGMA temp_store = MEMORY; CREATE TEMP TABLE held (part INTEGER PRIMARY KEY, staying INTEGER NOT NULL)';

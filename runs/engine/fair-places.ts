@@ -17,6 +17,12 @@ export interface FairPlacesParts {
   readonly onTaken?: () => void;
 }
 
+export interface TenantBacklog {
+  readonly tenant: TenantId;
+  readonly runs: number;
+  readonly oldestMs: number;
+}
+
 /** A tenant has an account while it holds or wants a place. */
 interface Account {
   readonly tenant: TenantId;
@@ -63,6 +69,16 @@ export class FairPlaces {
     return this.#waiting
       .values()
       .reduce((most, { queue }) => Math.max(most, nowMs - queue.oldestMs), 0);
+  }
+
+  /** Returns the number of waiters of each tenant that has any, and how long the oldest has waited. */
+  backlogs(): readonly TenantBacklog[] {
+    const nowMs = this.#parts.clock.monotonicMs();
+    return Array.from(this.#waiting, ({ tenant, queue }) => ({
+      tenant,
+      runs: queue.size,
+      oldestMs: Math.max(0, nowMs - queue.oldestMs),
+    }));
   }
 
   /** Whether the tenant holds or wants a place. */

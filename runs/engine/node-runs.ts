@@ -5,6 +5,7 @@
  */
 
 import {
+  DEPLOYMENT_LABEL,
   estimateBytes,
   isOutage,
   KeyedMutex,
@@ -34,7 +35,9 @@ import { executeKeyed } from '../requests/keyed-start.ts';
 import { StreamReader } from '../streams/stream-reader.ts';
 import { isOwnHalt } from './attempt.ts';
 import { findDeployed } from './deployed-code.ts';
+import { withDeploymentLabel } from './deployment-lookup.ts';
 import { ExternalEvents } from './external-events.ts';
+import type { TenantBacklog } from './fair-places.ts';
 import { InheritedKeys } from './inherited-keys.ts';
 import { LongTools } from './long-tools.ts';
 import type { ExecuteRequest } from './prepare-run.ts';
@@ -212,6 +215,11 @@ export class NodeRuns {
   /** How long the oldest of them has waited. */
   get queuedForMs(): number {
     return this.#scheduler.longestWaitMs;
+  }
+
+  /** Returns the queued runs by tenant. A tenant can have several entries, which add up. */
+  backlogs(): readonly TenantBacklog[] {
+    return this.#scheduler.backlogs();
   }
 
   /** Returns the ID for a new run. In a cluster, it places the run on this node or beside another run. */
@@ -455,8 +463,11 @@ export class NodeRuns {
         findElsewhere,
         findCode: (next: RelatedDefinition) => findDeployed(next, this.#parts),
       },
+      countAttempt: this.#parts.work?.attempt,
       publish: (event: RunEvent) => this.handles.publish(runId, event),
     };
+    const version = withDeploymentLabel({}, definition.skills)[DEPLOYMENT_LABEL];
+    run.names = { tenant, workflow: definition.plan.plan, version };
     run.isWorkflow = definition.workflow !== undefined;
     // The run's previous actor keeps its name until the supervisor has handled its exit.
     const name = `${runId}.${++this.#actorsStarted}`;

@@ -37,6 +37,7 @@ import type { FailureRule } from './failure-rules.ts';
 import type { LongTools } from './long-tools.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-definition.ts';
+import type { WorkCounter } from './run-handles.ts';
 import type { RunLease } from './run-resources.ts';
 import { readsFiles } from './step-items.ts';
 
@@ -181,6 +182,7 @@ export interface RunArgs extends RunDefinition, RunParts {
     /** Resolves the current version of a workflow's own code, and of the paths that it calls. */
     readonly findCode: (run: RelatedDefinition) => Promise<Result<RunDefinition['skills']>>;
   };
+  readonly countAttempt?: WorkCounter['attempt'] | undefined;
   /** Sends a transient event to the run's listeners. */
   readonly publish: (event: TransientEvent) => void;
   /** The stored definition, for the `run.started` event. */

@@ -4,6 +4,7 @@ import {
   type Log,
   type RunId,
   reasonOf,
+  type SkeinError,
   SkeinException,
   type StructuredOutcome,
   skeinError,
@@ -25,6 +26,8 @@ export interface RunHandle {
   readonly listeners: Set<RunListener>;
   /** Set once an actor has executed workflow code for the run. */
   isWorkflow?: boolean;
+  /** Set once an actor has executed the run. */
+  names?: RunNames;
   /** Settles when the run's current actor has finished. */
   done: Promise<unknown>;
   /** The run's actor. Undefined while the run is suspended. */
@@ -39,7 +42,24 @@ export interface RunCounter {
   readonly queued: (queuedMs: number) => void;
 }
 
+/** What a run executes. */
+export interface RunNames {
+  readonly tenant: TenantId;
+  /** The name of the workflow, plan or skill. */
+  readonly workflow: string;
+  /** The `NAME@VERSION` of its deployment. */
+  readonly version: string | undefined;
+}
+
+/** Receives the ends of runs and of their calls' attempts, with their tenants. */
+export interface WorkCounter {
+  readonly run: (names: RunNames, outcome: StructuredOutcome) => void;
+  /** It also receives the attempts that the event history leaves out. */
+  readonly attempt: (tenant: TenantId, tool: string, elapsedMs: number, error?: SkeinError) => void;
+}
+
 export interface RunHandlesParts {
+  readonly work?: WorkCounter | undefined;
   readonly system: ActorSystem;
   /** Notified when a run finishes, so that it can release the run's resources. */
   readonly effects?: ActorRef;
@@ -110,6 +130,7 @@ export class RunHandles {
     const { runId, tenant } = run;
     this.#runs.delete(runId);
     counter?.outcome(outcome);
+    if (run.names) this.#parts.work?.run(run.names, outcome);
     if (!outcome.ok) logFailure(system.log, outcome, tenant);
     if (effects) system.tell(effects, 'runEnded', { tenant, run: runId, hasFailed: !outcome.ok });
     run.outcome.resolve(outcome);

@@ -11,7 +11,7 @@ import {
   type Timers,
 } from '../../contracts/index.ts';
 import { DelayLimit } from './delay-limit.ts';
-import { FairPlaces, type FairPlacesParts } from './fair-places.ts';
+import { FairPlaces, type FairPlacesParts, type TenantBacklog } from './fair-places.ts';
 import { PoolPressure, type PoolPressureParts } from './pool-pressure.ts';
 import { RunMemory } from './run-memory.ts';
 import { RunLease } from './run-resources.ts';
@@ -98,6 +98,12 @@ export class RunScheduler {
 
   get longestWaitMs(): number {
     return Math.round(Math.max(this.places.longestWaitMs, this.intake.longestWaitMs));
+  }
+
+  /** A tenant can have several entries, which add up. */
+  backlogs(): readonly TenantBacklog[] {
+    const all = [...this.places.backlogs(), ...this.intake.backlogs()];
+    return all.map((each) => ({ ...each, tenant: tenantOf(each.tenant) }));
   }
 
   /** Returns OVERLOADED if the tenant has used its share of the queue, which is as much as it leaves free. */

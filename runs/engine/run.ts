@@ -665,6 +665,12 @@ export class Run implements RunContext {
     this.stream.before(event);
     applyEvent(this.record, event, this.nowMs);
     if (!this.notes.withholds(event)) this.addToHistory(event);
+    const { countAttempt, tenant } = this.args;
+    // A supplied output, such as that of a child, has no hash and was no attempt.
+    if (event.type === 'attempt.succeeded' && event.outputHash !== '')
+      countAttempt?.(tenant, event.skill, event.usage.wallMs);
+    else if (event.type === 'attempt.failed' && !event.isChild)
+      countAttempt?.(tenant, event.skill, event.usage.wallMs, event.error);
   }
 
   addToHistory(event: RunEvent): void {

@@ -14,6 +14,7 @@ import type { RunSelection } from './run-summary.ts';
 /** The conditions of the partial indexes. SQLite uses such an index only if a query repeats its condition. */
 export const OPEN = `state IN ('running', 'waiting', 'paused')`;
 export const ENDED = `state IN ('succeeded', 'failed', '${MOVED}')`;
+export const BACKLOGGED = `(queued IS NOT NULL OR code = 'OVERLOADED') AND state IN ('running', 'waiting')`;
 export const UNSUCCEEDED = `state <> 'succeeded'`;
 
 /** Returns the SQL for the run ID in a label. As in `hasLabelStart`, only the start of a label can match. */

@@ -4,14 +4,14 @@ import type { StatementSync } from 'node:sqlite';
 import { type Json, LIMITS, type RecordedEvent } from '../../contracts/index.ts';
 import { hashesIn, valuesIn } from '../../store/index.ts';
 import type { RunEvent } from './events.ts';
-import { RELATION_COLUMNS, UNSUCCEEDED } from './run-conditions.ts';
+import { BACKLOGGED, RELATION_COLUMNS, UNSUCCEEDED } from './run-conditions.ts';
 import { firstRow, MOVED, rowChanges } from './run-row.ts';
 
 const SCHEMA = `
   CREATE TABLE runs (
     run TEXT PRIMARY KEY, correlation TEXT NOT NULL, tenant TEXT NOT NULL, node TEXT NOT NULL, plan TEXT NOT NULL, skills TEXT NOT NULL, labels TEXT NOT NULL,
     started REAL NOT NULL, state TEXT NOT NULL, code TEXT, elapsed REAL, wake REAL, changed REAL NOT NULL,
-    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL, midway INTEGER, continued INTEGER,
+    heard INTEGER NOT NULL DEFAULT 0, imported REAL NOT NULL DEFAULT 0, arriving REAL, midway INTEGER, continued INTEGER, queued REAL,
     bytes INTEGER NOT NULL DEFAULT 0, measured INTEGER NOT NULL DEFAULT 0, measured_end REAL, ${RELATION_COLUMNS}
   ) STRICT;
   CREATE INDEX newest ON runs (started, run);
@@ -20,6 +20,7 @@ const SCHEMA = `
   CREATE INDEX unfinished ON runs (state) WHERE state IN ('running', 'waiting', 'paused');
   CREATE INDEX wakes ON runs (wake) WHERE wake IS NOT NULL;
   CREATE INDEX arrivals ON runs (tenant, plan, arriving) WHERE arriving IS NOT NULL;
+  CREATE INDEX backlog ON runs (tenant, plan, queued, changed, code, state) WHERE ${BACKLOGGED};
   CREATE INDEX chains ON runs (first_run, started) WHERE first_run IS NOT NULL;
   CREATE INDEX generations ON runs (generation) WHERE generation IS NOT NULL AND first_run IS NULL;
   CREATE INDEX correlations ON runs (correlation);
@@ -29,7 +30,7 @@ const SCHEMA = `
   CREATE INDEX large ON spoken (run) WHERE large;
   CREATE INDEX speakers ON spoken (run);
   CREATE TABLE place (one INTEGER PRIMARY KEY CHECK (one = 1), sequence INTEGER NOT NULL, hash TEXT NOT NULL) STRICT`;
-export const VIEW = { schema: SCHEMA, version: 15 };
+export const VIEW = { schema: SCHEMA, version: 16 };
 const UNMOVED = 'INSERT OR IGNORE INTO unmoved SELECT hash FROM spoken WHERE run = ? AND large';
 
 /**

@@ -4,6 +4,9 @@ import type { RunEvent, RunStarted } from './events.ts';
 /** The state of a copy whose run an earlier release handed to another node. Queries omit such runs. */
 export const MOVED = 'moved';
 
+/** A debounce delays a run on purpose, so its wait has no age. */
+export const DEBOUNCED = 0;
+
 /** The searchable facts of a run. The field names are the columns of the `runs` table. */
 export interface RunRow {
   readonly correlation: string;
@@ -28,6 +31,8 @@ export interface RunRow {
   readonly midway?: number | null;
   /** 1 if the run has continued as new. The rows of data format 4 do not tell. */
   readonly continued: 1 | null;
+  /** Since when the run waits at a flow control gate, or DEBOUNCED. Rows that an earlier release has written do not tell. */
+  readonly queued?: number | null;
 }
 
 const labelsColumn = (labels: RunStarted['labels'] | undefined): string =>
@@ -74,8 +79,9 @@ export function rowChanges(
         ? { wake: changed, changed, ...labelsIn(event) }
         : { changed, ...labelsIn(event) };
     case 'run.queued':
+      return { arriving: null, queued: event.gate === 'debounce' ? DEBOUNCED : changed };
     case 'run.admitted':
-      return { arriving: null };
+      return { arriving: null, queued: null };
     case 'run.labelled':
       return { labels: labelsColumn(event.labels) };
     case 'run.moved':
@@ -106,6 +112,7 @@ export function rowChanges(
         elapsed: outcome.elapsedMs,
         wake: null,
         arriving: null,
+        queued: null,
         continued: outcome.ok && outcome.continuedAs ? 1 : null,
         changed,
       };

@@ -5,7 +5,8 @@ import type { NodeId, Result, RunId, TenantId, Timers } from '../../contracts/in
 import { isRunId } from '../../contracts/index.ts';
 import { limitClause } from '../../store/index.ts';
 import { type ExpiredRun, ExpiredRuns, type RetentionPeriods } from './expired-runs.ts';
-import { ENDED, OPEN } from './run-conditions.ts';
+import { BACKLOGGED, ENDED, OPEN } from './run-conditions.ts';
+import { DEBOUNCED } from './run-row.ts';
 import { RunSearch, SUMMARY } from './run-search.ts';
 import type { RunStatisticsQuery, RunTotals } from './run-statistics.ts';
 import type { RunFilter, RunState, RunSummary } from './run-summary.ts';
@@ -22,6 +23,16 @@ export interface DuePosition {
 export interface DueRun extends DuePosition {
   readonly runId: RunId;
   readonly tenant: TenantId;
+}
+
+/** The runs of one tenant and workflow that wait at flow control gates, or for a free replica. */
+export interface WaitingRuns {
+  readonly tenant: string;
+  readonly workflow: string;
+  readonly reason: 'flow_control' | 'replicas';
+  readonly runs: number;
+  /** Since when the first has waited. Null if all are only debounced. */
+  readonly sinceMs: number | null;
 }
 
 /** Follows the code of an input error in the counts of runs that failed with it halfway through. */
@@ -184,6 +195,14 @@ export abstract class RunTable {
   async countMissingTool(): Promise<Result<number>> {
     const select = `SELECT count(*) AS runs FROM runs WHERE ${OPEN} AND code = 'TOOL_MISSING' AND ${this.scope}`;
     return this.query(() => Number(this.sql(select).get()?.runs));
+  }
+
+  /** Counts the runs that could continue if a limit allowed it. */
+  backlogs(): Promise<Result<readonly WaitingRuns[]>> {
+    const select = `SELECT tenant, plan AS workflow, iif(queued IS NULL, 'replicas', 'flow_control') AS reason, count(*) AS runs,
+      min(nullif(coalesce(queued, changed), ${DEBOUNCED})) AS sinceMs
+      FROM runs INDEXED BY backlog WHERE ${BACKLOGGED} AND ${this.scope} GROUP BY 1, 2, 3`;
+    return this.query(() => this.sql(select).all() as unknown as WaitingRuns[]);
   }
 
   /** Returns the runs that are paused because their node lacks an embedded tool. */

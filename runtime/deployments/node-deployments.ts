@@ -31,6 +31,7 @@ import {
   refused,
   refuseWeakerKey,
   storedVersion,
+  versionIn,
   wantedVersion,
 } from './catalog.ts';
 import { ChangeReports, REPORT_MS } from './change-reports.ts';
@@ -38,7 +39,12 @@ import { CATALOG_VALID_MS, DeployedLookup, type LookupParts } from './deployed-l
 import { EventRoutes } from './event-routes.ts';
 import { impactOfLeftOut } from './impact.ts';
 import { LiveWork, type LiveWorkParts } from './live-work.ts';
-import { type OutcomeSources, outcomesOf } from './outcomes.ts';
+import {
+  compareVersions,
+  type OutcomeSources,
+  outcomesOf,
+  type VersionComparison,
+} from './outcomes.ts';
 import {
   makeCurrent,
   mayStartRamp,
@@ -145,7 +151,7 @@ export class NodeDeployments {
       if (draft) await apply(draft);
       const after = draft ?? (await this.#change(tenant, apply));
       const { defines, ...id } = await this.#named(tenant, after, requested);
-      if (!draft) await this.#auditRollout(tenant, id, request);
+      if (!draft) await this.#auditChange(tenant, id, request, before, after);
       const { current } = existingDeployment(after, id.name);
       const impact = await this.#reports.ofChange(tenant, before, after, id.name, request.dryRun);
       const overruled = request.keepsCurrent === false ? whyOverruled(after, id) : [];
@@ -191,6 +197,14 @@ export class NodeDeployments {
     const { store, outcomes, ports } = this.#parts;
     return resultOf(async () =>
       outcomesOf(outcomes, ports.clock, tenant, await store.catalog(tenant), this.#running(tenant)),
+    );
+  }
+
+  /** Compares the recent outcomes of versions, given as `NAME@VERSION`, with those of the versions that they replace. */
+  compare(tenant: string, ids: readonly string[]): Promise<Result<readonly VersionComparison[]>> {
+    const { store, outcomes, ports } = this.#parts;
+    return resultOf(async () =>
+      compareVersions(outcomes, ports.clock, tenant, await store.catalog(tenant), ids),
     );
   }
 
@@ -327,13 +341,24 @@ export class NodeDeployments {
     if (!(isCurrent && hasContent(request))) ramp(catalog, named, share);
   }
 
-  async #auditRollout(
+  /** Every replica deploys its version when it connects, which is recorded only if it changes something. */
+  async #auditChange(
     tenant: string,
     { name, version }: DeploymentVersion,
-    { by, share, withdraws }: DeployRequest,
+    request: DeployRequest,
+    before: Catalog,
+    after: Catalog,
   ): Promise<void> {
-    if (by === undefined) return;
-    const change = withdraws ? 'withdrawn' : share === undefined ? 'promoted' : 'ramped';
+    const { by = null, share, withdraws, keepsCurrent } = request;
+    const isRollout = !hasContent(request) && keepsCurrent === undefined;
+    const [earlier, later] = [before, after].map((catalog) => {
+      const { current, ramp } = deploymentIn(catalog, name) ?? {};
+      const isStored = versionIn(catalog, { name, version }) !== undefined;
+      return [isStored, current === version, ramp?.version === version && ramp.share].join();
+    });
+    if (!isRollout && earlier === later) return;
+    const rollout = withdraws ? 'withdrawn' : share === undefined ? 'promoted' : 'ramped';
+    const change = isRollout ? rollout : 'deployed';
     const body = { tenant, name, version, ...(share !== undefined && { share }), by };
     await this.#parts.audit({ type: `deployment.${change}`, body });
   }

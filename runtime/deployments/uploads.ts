@@ -44,7 +44,7 @@ export interface DeployRequest {
   readonly share?: number;
   readonly withdraws?: boolean;
   readonly dryRun?: boolean;
-  /** Who has decided on a ramp, a promotion or a withdrawal, for the audit log. */
+  /** Who has deployed, or decided on a ramp, a promotion or a withdrawal, for the audit log. */
   readonly by?: string;
   readonly access: ToolAccess;
   /** The code is a customer's, so its new actor kinds go to the shared type. */

@@ -86,6 +86,23 @@ export interface Alert {
   readonly summary: string;
   /** The first step to take. */
   readonly advice: string;
+  /** What the alert is about, if that is the work of one tenant. */
+  readonly culprit?: AlertCulprit | undefined;
+}
+
+/** The work that an alert is about. It has the fields that apply. */
+export interface AlertCulprit {
+  readonly tenant: string;
+  readonly workflow?: string;
+  /** The state of the workflow's runs that the alert is about: `failed` or `waiting`. */
+  readonly state?: string;
+  readonly tool?: string;
+  /** The kind of an actor, with the method or reminder, and the key of one affected actor. */
+  readonly kind?: string;
+  readonly method?: string;
+  readonly key?: string;
+  /** The `NAME@VERSION` of the code. */
+  readonly version?: string;
 }
 
 /** An alert that is firing. */

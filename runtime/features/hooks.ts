@@ -118,8 +118,10 @@ export interface ReceiptsHook {
 
 /** The alerts of a node. */
 export interface AlertsApi {
-  /** Lists the alerts that are firing, oldest first, whether or not they have been sent. */
+  /** Lists the alerts that are firing on any node, oldest first, whether or not they have been sent. */
   readonly list: () => Promise<readonly StandingAlert[]>;
+  /** @internal Lists the alerts that this node evaluates, for the other nodes. */
+  readonly ofNode?: () => Promise<readonly StandingAlert[]>;
   /** Sends a test notification. Fails with SERVICE_UNKNOWN when there is no alert channel. */
   readonly test: () => Promise<Result<Json>>;
   /** Receives the nodes of the group that are down, from the group's supervisor. */

@@ -23,6 +23,17 @@ export interface ClusterNode extends NamedMember {
   readonly problem: string | null;
 }
 
+/** A member whose answer is missing. */
+export interface MissingAnswer extends Pick<NamedMember, 'node' | 'name'> {
+  readonly problem: 'silent' | 'earlier-release' | 'dead';
+}
+
+/** A member's answer, or the reason why it has given none. */
+export interface MemberAnswer extends Pick<NamedMember, 'node' | 'name'> {
+  readonly value?: unknown;
+  readonly problem?: MissingAnswer['problem'];
+}
+
 export interface ClusterNodesParts {
   readonly system: ActorSystem;
   readonly target: RequestTarget;
@@ -106,6 +117,25 @@ export class ClusterNodes {
       return failure('NODE_AWAY', { reason: `${member.name} was declared dead` });
     const waitMs = ANSWER_MS + (request.kind === 'drain' ? request.timeoutMs : 0);
     return this.#send(member, request, waitMs);
+  }
+
+  /**
+   * Sends a request to the running members of this operator, by default to all of them.
+   * @internal
+   */
+  askEach(
+    request: MemberRequest,
+    timeoutMs: number,
+    members: readonly NamedMember[] = this.names(),
+  ): Promise<readonly MemberAnswer[]> {
+    const ask = async (member: NamedMember): Promise<MemberAnswer> => {
+      const { node, name } = member;
+      const answer = await this.#send(member, request, timeoutMs);
+      if (answer.ok) return { node, name, value: answer.value };
+      const isUnknown = answer.error.code === 'ARGUMENT_INVALID';
+      return { node, name, problem: isUnknown ? 'earlier-release' : 'silent' };
+    };
+    return Promise.all(members.filter(({ isOwn, status }) => isOwn && status !== 'dead').map(ask));
   }
 
   async #send(

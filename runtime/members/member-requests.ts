@@ -4,6 +4,7 @@ import { checker, failure, type Result, success } from '../../contracts/index.ts
 import type { DeadLetter } from '../../kernel/index.ts';
 import type { DrainReport, NodeFacts } from '../../supervisor/index.ts';
 import type { NodeActivity } from '../observability/node-activity.ts';
+import { type WorkRequest, WorkRequestSchema } from '../observability/work-report.ts';
 
 /** What lists of nodes show about one. */
 export interface MemberOverview extends Pick<NodeFacts, 'work' | 'troubles' | 'warnings'> {
@@ -15,6 +16,8 @@ export interface MemberOverview extends Pick<NodeFacts, 'work' | 'troubles' | 'w
 
 /** A request about one node. */
 export type MemberRequest =
+  | WorkRequest
+  | { readonly kind: 'alerts' }
   | { readonly kind: 'overview' | 'status' | 'dead-letters' | 'resume' }
   | { readonly kind: 'drain'; readonly timeoutMs: number }
   | { readonly kind: 'resend'; readonly letter: number };
@@ -30,6 +33,9 @@ export interface RequestTarget {
     readonly resume: () => void;
     readonly resend: (letter: number) => boolean;
   };
+  readonly work?: (request: WorkRequest) => Promise<unknown>;
+  /** Lists the alerts that the node itself evaluates. */
+  readonly alerts?: () => Promise<unknown>;
   readonly uptimeMs: () => number;
   readonly restarts: () => Promise<number>;
 }
@@ -40,7 +46,8 @@ const DEAD_LETTERS_MAX = 100;
 
 const checkRequest = checker(
   Type.Union([
-    Type.Object({ kind: Type.Enum(['overview', 'status', 'dead-letters', 'resume']) }),
+    Type.Object({ kind: Type.Enum(['overview', 'status', 'dead-letters', 'resume', 'alerts']) }),
+    WorkRequestSchema,
     Type.Object({
       kind: Type.Literal('drain'),
       timeoutMs: Type.Integer({ minimum: 0, maximum: DAY_MS }),
@@ -65,6 +72,13 @@ export async function answerRequest(
       return success(await node.status());
     case 'dead-letters':
       return success(node.deadLetters().slice(-DEAD_LETTERS_MAX));
+    case 'alerts':
+      return success(await target.alerts?.());
+    case 'work':
+    case 'reports-work':
+    case 'tenant-work':
+    case 'indicators':
+      return success(await target.work?.(request));
     case 'drain':
       return node.drain({ timeoutMs: request.timeoutMs });
     case 'resume':

@@ -23,6 +23,7 @@ import { type Readiness, warningsOf } from '../readiness.ts';
 import type { SkeinNode } from '../skein-node.ts';
 import type { DataFormats } from '../upgrade/data-formats.ts';
 import { poolCounts } from './node-activity.ts';
+import type { NodeWork } from './node-work.ts';
 
 /** The current value of one metric. */
 export type Reading = readonly [name: MetricName, value: number, labels?: Attributes];
@@ -45,6 +46,7 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
   const read = () =>
     Promise.all([
       workReadings(parts),
+      crashReadings(parts),
       clusterReadings(parts),
       startReadings(parts.failedStarts),
       journalReadings(parts.journalUsage()),
@@ -58,7 +60,8 @@ export function observeNode({ meter, onHealth }: Metrics, parts: ObservedParts):
       namedReadings(parts).then(named),
     ]);
   const instruments = new Map<MetricName, Observable>();
-  for (const [name, { kind, help: description }] of Object.entries(METRICS)) {
+  for (const [name, { kind, help: description, isByTenant }] of Object.entries(METRICS)) {
+    if (isByTenant) continue;
     if (kind === 'gauge')
       instruments.set(name as MetricName, meter.createObservableGauge(name, { description }));
     if (kind === 'total')
@@ -266,6 +269,7 @@ export interface ObservedParts {
   readonly isStateLost: () => boolean;
   readonly index: RunTable;
   readonly queuedRuns: () => number;
+  readonly work: NodeWork;
   readonly rules: NodePolicy;
   readonly stores: Stores;
   readonly pool: ActorRef;
@@ -284,6 +288,10 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
   const { node, index, rules, stores } = parts;
   const runs = await index.counts();
   const missingTool = await index.countMissingTool();
+  const backlogs = await index.backlogs();
+  const atGates = backlogs.ok
+    ? backlogs.value.filter((each) => each.reason === 'flow_control')
+    : [];
   const approvals = await rules.approvals.list();
   const waiting = approvals.ok ? approvals.value.filter(({ state }) => state === 'waiting') : [];
   const pool = await poolCounts(node.system, parts.pool);
@@ -300,7 +308,7 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ),
     ['skein_config_drift_items', node.config.view().drift.length],
     ['skein_active_runs', node.facts().activeRuns],
-    ['skein_queued_runs', parts.queuedRuns()],
+    ['skein_queued_runs', parts.queuedRuns() + atGates.reduce((sum, each) => sum + each.runs, 0)],
     ...(missingTool.ok ? [['skein_runs_missing_tool', missingTool.value] as const] : []),
     ['skein_tool_calls_waiting', node.replicas.queue.size],
     ['skein_limited_calls_waiting', node.callLimits?.limiter.size ?? 0],
@@ -325,6 +333,18 @@ async function workReadings(parts: ObservedParts): Promise<readonly Reading[]> {
     ...(pool ? hostReadings(pool.hosts) : []),
     ['skein_quarantined_skills', pool?.quarantined.length ?? 0],
     ...readingsOf(await threadCounts(node.system, node.threads)),
+  ];
+}
+
+async function crashReadings({ work }: ObservedParts): Promise<readonly Reading[]> {
+  const { hosts, threads } = await work.indicators.starts();
+  return [
+    ['skein_sandbox_starts_total', hosts.started, { outcome: 'ok' }],
+    ['skein_sandbox_starts_total', hosts.failed, { outcome: 'failed' }],
+    ['skein_sandbox_crashes_total', hosts.crashed],
+    ['skein_thread_starts_total', threads.started, { outcome: 'ok' }],
+    ['skein_thread_starts_total', threads.failed, { outcome: 'failed' }],
+    ['skein_thread_crashes_total', threads.crashed],
   ];
 }
 

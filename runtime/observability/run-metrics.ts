@@ -10,6 +10,7 @@ import type { Clock, Usage } from '../../contracts/index.ts';
 import type { RunCounter } from '../../runs/index.ts';
 import type { Metrics, SpanRecord } from '../../telemetry/index.ts';
 import { counterOf, histogramOf } from '../../telemetry/index.ts';
+import type { RecentOutcomes } from './recent-outcomes.ts';
 
 const MICROSECONDS = [
   0.000_01, 0.000_025, 0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.05,
@@ -84,6 +85,19 @@ export function countPromotions({ meter }: Metrics): PromotionCounter {
   const promotions = counterOf(meter, 'skein_promotions_total');
   for (const outcome of PROMOTION_OUTCOMES) promotions.add(0, { outcome });
   return (outcome) => promotions.add(1, { outcome });
+}
+
+/** The dispatch objective allows a message of a run to wait this long in a mailbox. */
+export const DISPATCH_SECONDS = 0.01;
+
+export function countDispatches(
+  dispatches: RecentOutcomes,
+  spans: readonly SpanRecord[],
+  nowMs: number,
+): void {
+  for (const { name, startMs, endMs } of spans)
+    if (name === 'mailbox wait')
+      dispatches.count(nowMs, endMs - startMs <= DISPATCH_SECONDS * 1_000);
 }
 
 /**

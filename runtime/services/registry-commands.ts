@@ -11,6 +11,7 @@ import {
   type Generation,
   type Promotion,
   type PublishOptions,
+  parsePackage,
 } from '../../skills/index.ts';
 import { removedItemName, skillItemName } from '../cluster-config/registry-items.ts';
 import { reportInTime } from '../deployments/change-reports.ts';
@@ -20,6 +21,11 @@ import { countPromotions, type PromotionCounter } from '../observability/run-met
 import { type AuditEvent, auditTo } from '../policy/audit-operator.ts';
 import type { NodeSkills } from './node-skills.ts';
 import { promote } from './promotions.ts';
+
+/** The user or API key that the audit log names. */
+interface Author {
+  readonly by?: string | undefined;
+}
 
 export class RegistryCommands {
   readonly #parts: NodeParts;
@@ -87,12 +93,21 @@ export class RegistryCommands {
     return isDifferent ? remove() : config.changeRegistry(name, by, remove, () => alsoChanged);
   }
 
-  async publish(text: string, options: PublishOptions | undefined): Promise<Result<SkillPackage>> {
+  async publish(
+    text: string,
+    { by, ...options }: PublishOptions & Author = {},
+  ): Promise<Result<SkillPackage>> {
     // The publisher may have added its key to the trusted signers a moment ago.
     await this.#parts.config.refresh();
     const published = await this.#skills.publish(text, options);
-    if (published.ok)
-      await this.#audit({ type: 'skill.published', body: factsOf(published.value) });
+    if (!published.ok) return published;
+    const signed = parsePackage(text, 'the package');
+    const signer = signed.ok ? this.#skills.registry.verify(signed.value) : signed;
+    const authors = { by: by ?? null, signer: signer.ok ? signer.value.name : null };
+    await this.#audit({
+      type: 'skill.published',
+      body: { ...factsOf(published.value), ...authors },
+    });
     return published;
   }
 
@@ -100,9 +115,9 @@ export class RegistryCommands {
     skill: string,
     version: string,
     reason: string | undefined,
-    options: RemovalOptions = {},
+    options: RemovalOptions & Author = {},
   ): Promise<Result<void>> {
-    return this.#withImpact(skill, options, () => this.#yank(skill, version, reason));
+    return this.#withImpact(skill, options, () => this.#yank(skill, version, reason, options));
   }
 
   async #withImpact(
@@ -124,10 +139,16 @@ export class RegistryCommands {
     return changed;
   }
 
-  async #yank(skill: string, version: string, reason: string | undefined): Promise<Result<void>> {
+  async #yank(
+    skill: string,
+    version: string,
+    reason: string | undefined,
+    { by }: Author,
+  ): Promise<Result<void>> {
     const yanked = await this.#skills.yank(skill, version, reason);
     const type = reason === undefined ? 'skill.restored' : 'skill.yanked';
-    if (yanked.ok) await this.#audit({ type, body: { skill, version, reason: reason ?? null } });
+    if (yanked.ok)
+      await this.#audit({ type, body: { skill, version, reason: reason ?? null, by: by ?? null } });
     return yanked;
   }
 

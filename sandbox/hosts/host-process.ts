@@ -104,6 +104,8 @@ export class HostProcess {
   readonly ready: Promise<Result<ReadyFrame>>;
   /** Settles when the process has exited. */
   readonly gone: Promise<SandboxExit>;
+  /** Whether the node has ended the process on purpose. */
+  wasTerminated = false;
   readonly memoryClassMiB: number;
   readonly #options: HostProcessOptions;
   readonly #handle: ProcessHandle;
@@ -189,6 +191,7 @@ export class HostProcess {
   }
 
   kill(): void {
+    this.wasTerminated ||= !this.#exit;
     this.#end({ kind: 'killed', signal: 'SIGKILL' });
   }
 

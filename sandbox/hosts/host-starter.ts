@@ -44,12 +44,16 @@ interface FirstHost {
   readonly level: SandboxLevel;
 }
 
+const CRASHES: ReadonlySet<string> = new Set(['native-abort', 'protocol', 'killed']);
 const START_MS = 60_000;
 /** How many starts are attempted when hosts keep being killed externally during start-up. */
 const KILLED_TRIES = 10;
 
 export class HostStarter {
   readonly living = new Set<HostProcess>();
+  /** The starts that only probe for a confinement are left out, unless they succeed. */
+  readonly counts = { started: 0, failed: 0, crashed: 0 };
+  #isProbing = true;
   readonly #options: HostStarterOptions;
   readonly #tools: LaunchTools;
   readonly #wanted: SandboxLevelSetting;
@@ -87,6 +91,7 @@ export class HostStarter {
       ...(halted ? { halted } : {}),
     });
     this.living.add(host);
+    void this.#count(host, this.#isProbing);
     void host.gone.then(() => {
       this.living.delete(host);
       cgroup?.remove();
@@ -106,6 +111,7 @@ export class HostStarter {
       for (let tries = KILLED_TRIES; tries > 0; tries--) {
         const host = this.start(memoryClassMiB, 'jit');
         const ready = await host.ready;
+        this.#isProbing = !ready.ok;
         if (ready.ok) return success({ host, ready: ready.value, level: this.#level(ready.value) });
         last = ready;
         if (!ready.error.message.includes(KILLED_AT_START)) break;
@@ -116,6 +122,17 @@ export class HostStarter {
       if (message.includes(NOT_READY_IN_TIME) || message.includes(KILLED_AT_START)) return last;
     }
     return last;
+  }
+
+  /** A host that exceeds a limit of its call has not crashed. */
+  async #count(host: HostProcess, isProbe: boolean): Promise<void> {
+    if (!(await host.ready).ok) {
+      if (!isProbe && !host.wasTerminated) this.counts.failed++;
+      return;
+    }
+    this.counts.started++;
+    const { kind } = await host.gone;
+    if (CRASHES.has(kind) && !host.wasTerminated) this.counts.crashed++;
   }
 
   #choices(): readonly LaunchCandidate[] {

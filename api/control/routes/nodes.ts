@@ -52,6 +52,25 @@ export const NODE_ROUTES: readonly Route[] = [
     group: alertsOfGroup,
   }),
   post('/v1/alerts/test', closed({}), { node: ({ alerts }) => alerts.test(), group: anyNode }),
+  post('/v1/indicators', closed({ modelLatencySeconds: Type.Number({ minimum: 0 }) }), {
+    node: async (node, { body }) => {
+      const [counted, oldest] = await Promise.all([
+        node.work.indicators(body.modelLatencySeconds),
+        node.query({ kind: 'runs', order: 'oldest', isOver: true, limit: 1 }),
+      ]);
+      const oldestRunAtMs = (oldest.ok && oldest.value[0]?.startedAtMs) || null;
+      return success({ ...counted, oldestRunAtMs });
+    },
+    group: anyNode,
+  }),
+  post(
+    '/v1/tenant-work',
+    closed({ spanMs: Type.Number({ minimum: 0 }), tenant: Type.Optional(text(64)) }),
+    {
+      node: async ({ work }, { body }) => success(await work.tenants(body.spanMs, body.tenant)),
+      group: anyNode,
+    },
+  ),
   get('/v1/activity', {
     node: async (node) =>
       success([{ name: node.id, state: node.facts().work, activity: await node.activity() }]),

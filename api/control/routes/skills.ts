@@ -19,10 +19,11 @@ const Package = closed({
   /** The contents of the package file. */
   package: Type.String({ maxLength: LIMITS.packageBytes }),
   allowOlder: Type.Optional(Type.Boolean()),
+  ...OptionalBy,
 });
 const Version = { name: text(64), version: text(200) };
 /** A null reason restores the version. */
-const Yank = closed({ ...Version, reason: Type.Union([text(200), Type.Null()]) });
+const Yank = closed({ ...Version, reason: Type.Union([text(200), Type.Null()]), ...OptionalBy });
 
 async function withImpact(
   change: (options: RemovalOptions) => Promise<Result<void>>,
@@ -74,7 +75,8 @@ export const SKILL_ROUTES: readonly Route[] = [
   get('/v1/registry', { node: (node) => success(node.registry()), group: anyNode }),
   post('/v1/packages', Package, {
     node: async (node, { body }) => {
-      const published = await node.publish(body.package, { allowOlder: body.allowOlder ?? false });
+      const { package: signed, allowOlder = false, by } = body;
+      const published = await node.publish(signed, { allowOlder, by });
       if (!published.ok) return published;
       const { manifest, contentHash } = published.value;
       return success({ name: manifest.name, version: manifest.version, contentHash });
@@ -89,7 +91,7 @@ export const SKILL_ROUTES: readonly Route[] = [
   post('/v1/yanks', Yank, {
     node: (node, { body }) =>
       withImpact((options) =>
-        node.yank(body.name, body.version, body.reason ?? undefined, options),
+        node.yank(body.name, body.version, body.reason ?? undefined, { ...options, by: body.by }),
       ),
     group: anyNode,
   }),

@@ -5,6 +5,7 @@ export const requestsFor = ({ ids }) => ({
   createRun: { body: { skill: 'hello' } },
   listRuns: {},
   getRunStatistics: {},
+  getTenantHealth: {},
   forkRun: { parameters: { id: ids.FAILED }, body: {} },
   cancelRun: { parameters: { id: ids.WAITING }, body: {} },
   signalRun: { parameters: { id: ids.WAITING }, body: { name: 'go' } },

@@ -69,7 +69,7 @@ describe('a single node', { timeout: 120_000 }, () => {
     provider.close();
   });
 
-  it('reports the share of slow runs in skein slo, and names the other objectives', async () => {
+  it('reports the share of slow runs in skein slo, and the other objectives', async () => {
     for (const name of ['Ada', 'Grace'])
       expect(await run(node, 'hello', { name })).toMatchObject({ ok: true });
     const latencyWith = async (threshold: string) => {
@@ -80,7 +80,7 @@ describe('a single node', { timeout: 120_000 }, () => {
     expect(await latencyWith('1ms')).toMatchObject({ runs: 2, notWell: 2 });
     const { stdout } = await skein('slo', '--delivery-objective', '99.99');
     expect(stdout).toContain('Objective: 95 % of runs finish within 10 s');
-    expect(stdout).toMatch(/Prometheus evaluates.*99\.99 % of actor messages are delivered/s);
+    expect(stdout).toMatch(/99\.99 % of actor messages[a-z ]* +\d+ +0 +100\.00 % +0 % used/);
   });
 
   it('counts delivered and undelivered messages', async () => {

@@ -92,6 +92,8 @@ it('every built-in runbook is valid, and every runbook that a message names exis
   const texts = [
     'ops/alerts/alert-rules.ts',
     'ops/alerts/prometheus-alerts.ts',
+    'ops/alerts/prometheus-work-alerts.ts',
+    'ops/alerts/work-alerts.ts',
     'ops/doctor/node-checks.ts',
     'docs/guides/sre.md',
   ];

@@ -31,6 +31,7 @@ const ALL: Required<Settings> = {
   threadHeapMiB: 512,
   log: 'debug',
   alertsTo: 'ops',
+  alertBacklog: 600_000,
   metricsHost: '10.0.0.1',
   metricsPort: 0,
   skills: ['/a', '/b'],

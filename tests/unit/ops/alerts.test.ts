@@ -48,9 +48,12 @@ describe('alerts', () => {
     expect(names({ ...HEALTHY, troubles: ['NATS is unreachable'] })).toEqual([
       'n-a: NATS is unreachable',
     ]);
-    expect(names({ ...HEALTHY, overloaded: [{ kind: 'cart', actor: 'skein://cart/7' }] })).toEqual([
-      'cart actors are overloaded on n-a',
-    ]);
+    expect(
+      names({
+        ...HEALTHY,
+        hotKeys: [{ tenant: 'default', kind: 'cart', key: '7', queued: 0, isRefusing: true }],
+      }),
+    ).toEqual(['cart actors are overloaded on n-a']);
     expect(names({ ...HEALTHY, failing: [{ owner: 'acme', name: 'mail' }] })).toEqual([
       'mail of tenant acme keeps failing on n-a',
     ]);
@@ -149,7 +152,7 @@ function setUp(members: readonly { node: NodeId; name: string }[] = []) {
     names: () => members,
     canObserve: () => !now.isStarting,
     observe: async () => now.facts,
-    fromObserver: async () => now.elsewhere,
+    fromOthers: async () => ({ alerts: now.elsewhere ?? [], isComplete: !!now.elsewhere }),
     notify: {
       send: async (note) => {
         if (now.isUnavailable)

@@ -1,0 +1,106 @@
+/**
+ * Knows the reminders and durable messages of one partition that keep failing. It follows the stored rows, so it
+ * is right during a long backoff, after a cancellation, and on a new owner.
+ */
+import { SkeinException } from '../../contracts/index.ts';
+import type { Row } from '../../store/index.ts';
+import type { Reminder } from './reminders.ts';
+import type { ActorPartition } from './storage/actor-partition.ts';
+import { FIELD } from './storage/fields.ts';
+import { type FailedMessage, MESSAGE_RETRY_MS_MAX } from './turn-causes.ts';
+
+/** A reminder or a durable message that waits for its next attempt. */
+export interface FailingRow {
+  readonly key: string;
+  readonly cause: 'message' | 'reminder';
+  /** The message type or the reminder's name. */
+  readonly type: string;
+  /** The `type` in the payload, which is the method if the message has an envelope. */
+  readonly innerType: string | undefined;
+  readonly failures: number;
+}
+
+/** The retries before this failure take 15 s, so a shorter fault passes unnoticed. */
+const FAILURES_MIN = 5;
+/** A row that finds no place is considered again at its next failure. */
+const ROWS_PER_GROUP_MAX = 20;
+const GROUPS_MAX = 1_000;
+/** Each call of `list` reads this many of the rows that an earlier owner has left. */
+const SCANNED_ROWS = 1_000;
+const TYPE_LENGTH = 200;
+
+export class FailingRows {
+  readonly #partition: ActorPartition;
+  readonly #hasTenants: boolean;
+  /** The rows by tenant, and then by key and field. */
+  readonly #groups = new Map<string, Map<string, FailingRow>>();
+  /** The last row that was scanned. Undefined once the scan has finished. */
+  #cursor: { readonly dueAtMs: number; readonly id: number } | undefined = {
+    dueAtMs: Number.MIN_SAFE_INTEGER,
+    id: 0,
+  };
+  /** No retry of an earlier owner is due after this time. */
+  readonly #scanUntilMs: number;
+
+  constructor(partition: ActorPartition, hasTenants: boolean, nowMs: number) {
+    this.#partition = partition;
+    this.#hasTenants = hasTenants;
+    this.#scanUntilMs = nowMs + 2 * MESSAGE_RETRY_MS_MAX;
+  }
+
+  committed(rows: readonly Row[]): void {
+    for (const [key, field, value] of rows) if (isRetried(field)) this.#note(key, field, value);
+  }
+
+  list(): readonly FailingRow[] {
+    try {
+      this.#scan();
+    } catch (thrown) {
+      // The next turn that meets the damage closes the partition.
+      if (!(thrown instanceof SkeinException)) throw thrown;
+    }
+    return [...this.#groups.values()].flatMap((rows) => [...rows.values()]);
+  }
+
+  #scan(): void {
+    const { rows, failure } = this.#partition;
+    if (!this.#cursor || failure) return;
+    const page = rows
+      .dueAfter(this.#cursor, SCANNED_ROWS)
+      .filter(({ dueAtMs }) => dueAtMs <= this.#scanUntilMs);
+    this.#cursor = page.length < SCANNED_ROWS ? undefined : page.at(-1);
+    for (const { key, field } of page)
+      if (isRetried(field)) this.#note(key, field, rows.get(key, field) ?? null);
+  }
+
+  #note(key: string, field: string, value: string | null): void {
+    // Most reminders have never failed, and need not be parsed.
+    const row = value?.includes('"failures"') ? failingRowIn(key, field, value) : undefined;
+    if (!row && this.#groups.size === 0) return;
+    const group = this.#hasTenants ? key.slice(0, key.indexOf('/')) : '';
+    const rows = this.#groups.get(group) ?? new Map<string, FailingRow>();
+    const id = `${field}\n${key}`;
+    rows.delete(id);
+    if (row && rows.size < ROWS_PER_GROUP_MAX) rows.set(id, row);
+    if (rows.size === 0) this.#groups.delete(group);
+    else if (this.#groups.size < GROUPS_MAX) this.#groups.set(group, rows);
+  }
+}
+
+const isRetried = (field: string): boolean =>
+  field.startsWith(FIELD.reminder) || field.startsWith(FIELD.failedMessage);
+
+function failingRowIn(key: string, field: string, value: string): FailingRow | undefined {
+  if (field.startsWith(FIELD.reminder)) {
+    const { name: type, retry }: Reminder = JSON.parse(value);
+    const failures = retry?.failures ?? 0;
+    return failures < FAILURES_MIN
+      ? undefined
+      : { key, cause: 'reminder', type, innerType: undefined, failures };
+  }
+  const { type, payload, failures }: FailedMessage = JSON.parse(value);
+  if (failures < FAILURES_MIN) return undefined;
+  const inner = typeof payload === 'object' && payload && 'type' in payload && payload.type;
+  const innerType = typeof inner === 'string' ? inner.slice(0, TYPE_LENGTH) : undefined;
+  return { key, cause: 'message', type: type.slice(0, TYPE_LENGTH), innerType, failures };
+}
