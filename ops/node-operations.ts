@@ -1,5 +1,5 @@
 /** Attaches alerts and backups to a node, through the same interface as the optional features. */
-import type { FeatureModule } from '../runtime/index.ts';
+import { type FeatureModule, workOf } from '../runtime/index.ts';
 import { alertObserver, clusterObserverOf } from './alerts/alert-observer.ts';
 import { Alerts } from './alerts/alerts.ts';
 import { peerAlerts, shareClusterAlerts } from './alerts/peer-alerts.ts';
@@ -12,7 +12,7 @@ export const feature: FeatureModule = {
     const ask =
       membership &&
       peerAlerts({
-        askOthers: () => node.work.alertsOfOthers(),
+        askOthers: () => workOf(node).alertsOfOthers(),
         observer: () => [clusterObserverOf(node.id, membership)].find((each) => each !== node.id),
         askObserver: shareClusterAlerts(node.system, () => alerts.ofCluster()),
         wallMs: () => clock.wallMs(),

@@ -86,6 +86,7 @@ export type {
   ClusterTenantWork,
   WorkCoverage,
 } from './observability/cluster-work.ts';
+export { workOf } from './observability/cluster-work.ts';
 export { distinctAlerts } from './observability/distinct-alerts.ts';
 export type { NodeActivity } from './observability/node-activity.ts';
 export { INGESTION_SKILLS } from './observability/node-indicators.ts';

@@ -143,7 +143,7 @@ export interface SkeinNode {
   /** @internal Lists the cluster's nodes by name, and passes an operator's requests on to them. */
   readonly members: Pick<ClusterNodes, 'names' | 'list' | 'ask'>;
   /** @internal The recent work of this node and of its cluster, by tenant. */
-  readonly work: ClusterWork;
+  readonly work?: ClusterWork;
   /** @internal The workflows and actors that tenants have uploaded. */
   readonly deployments: NodeDeployments;
   /** @internal Erases runs and tenants. */

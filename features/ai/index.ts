@@ -20,7 +20,7 @@ export const feature: FeatureModule = {
       metrics,
       clock,
       names: Object.keys(llm),
-      onCall: (code, seconds) => node.work.local.indicators.countModelCall(code, seconds),
+      onCall: (code, seconds) => node.work?.local.indicators.countModelCall(code, seconds),
     });
     const limited = withTenantQuotas(measured, { tenants, values, clock, timers });
     const models = withOffline(limited, texts, llm);

@@ -2,7 +2,7 @@ import type { Clock, NodeId, Timers } from '../../contracts/index.ts';
 import { type RunSummary, rulesInForce } from '../../runs/index.ts';
 import { groupDirOf } from '../../runtime/data-directory/index.ts';
 import type { Membership, SkeinNode } from '../../runtime/index.ts';
-import { readTenants, withoutStorageFull } from '../../runtime/index.ts';
+import { readTenants, withoutStorageFull, workOf } from '../../runtime/index.ts';
 import { readLastBackup } from '../../store/index.ts';
 import { type Metrics, observeTenantGauge } from '../../telemetry/index.ts';
 import type { MissingTool } from './alert-rules.ts';
@@ -89,7 +89,7 @@ function crashObserver({ node, clock }: ObserverParts): () => Promise<CrashFacts
   };
   const [ofHosts, ofThreads] = [recent(), recent()];
   return async () => {
-    const { hosts, threads } = await node.work.local.sample();
+    const { hosts, threads } = await workOf(node).local.sample();
     return { hosts: ofHosts(hosts), threads: ofThreads(threads) };
   };
 }
@@ -108,8 +108,8 @@ function workObserver(parts: ObserverParts): () => Promise<WorkFacts | undefined
       regressions.map(({ tenant, version, previous }) => [1, { tenant, version, previous }]),
     );
   return async () => {
-    const isOwnTask = place?.isConnected() !== false && (await node.work.isFirstReporter());
-    const report = isOwnTask ? await node.work.report() : undefined;
+    const isOwnTask = place?.isConnected() !== false && (await workOf(node).isFirstReporter());
+    const report = isOwnTask ? await workOf(node).report() : undefined;
     regressions = report ? await versions.find(report) : [];
     return report && { ...report, regressions, backlogAgeMs };
   };
@@ -121,13 +121,13 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
   const { id } = node;
   const forgedIn = increaseOver(clock, MINUTE_MS);
   const crashesOf = crashObserver(parts);
-  const workOf = workObserver(parts);
+  const workFacts = workObserver(parts);
   return async ({ lastMs, shortMs, longMs }) => {
     const [{ threads, waitingCalls }, status, crashes, work] = await Promise.all([
       node.activity(),
       node.status(),
       crashesOf(),
-      workOf(),
+      workFacts(),
     ]);
     const { cluster, quarantined, policy, readiness, partitions, differences } = status;
     const refused = Object.entries(cluster?.refused ?? {});
@@ -141,7 +141,7 @@ export function alertObserver(parts: ObserverParts): AlertsParts['observe'] {
       degraded: withoutStorageFull(readiness.degraded),
       node: id,
       busy: threads.flatMap(({ actors }) => actors),
-      hotKeys: node.work.local.hotKeys(),
+      hotKeys: workOf(node).local.hotKeys(),
       crashes,
       work,
       failing: node.callLimits?.limiter.failing ?? [],

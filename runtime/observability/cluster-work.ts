@@ -1,5 +1,11 @@
 /** Collects what all nodes of a cluster know about their recent work. */
-import { type Checked, checker, type NodeId, type Outcomes } from '../../contracts/index.ts';
+import {
+  type Checked,
+  checker,
+  invariant,
+  type NodeId,
+  type Outcomes,
+} from '../../contracts/index.ts';
 import type { ClusterNodes, MemberAnswer, MissingAnswer } from '../members/cluster-nodes.ts';
 import type { NodeWork } from './node-work.ts';
 import { addOutcomes, NO_OUTCOMES } from './recent-outcomes.ts';
@@ -169,3 +175,9 @@ const addTenantWork = (a: TenantWork, b: TenantWork): TenantWork => ({
   queuedRuns: a.queuedRuns + b.queuedRuns,
   oldestQueuedMs: Math.max(a.oldestQueuedMs, b.oldestQueuedMs),
 });
+
+/** The field is optional only for programs that implement the type of a node themselves. */
+export function workOf({ work }: { readonly work?: ClusterWork }): ClusterWork {
+  invariant(work, 'a running node observes its work');
+  return work;
+}

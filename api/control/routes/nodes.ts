@@ -2,7 +2,12 @@ import Type from 'typebox';
 import type { ProfileRequest } from '../../../actors/index.ts';
 import { success } from '../../../contracts/index.ts';
 import { realTimers } from '../../../host/index.ts';
-import { FaultRequestSchema, ProbeRequestSchema, RelaySchema } from '../../../runtime/index.ts';
+import {
+  FaultRequestSchema,
+  ProbeRequestSchema,
+  RelaySchema,
+  workOf,
+} from '../../../runtime/index.ts';
 import { HALT_TEXT_MAX } from '../../../sandbox/index.ts';
 import { freezeDatabases, thawDatabases } from '../../../store/index.ts';
 import { isInGroup, memberOfCluster, nodesOutsideGroup } from '../group-members.ts';
@@ -55,7 +60,7 @@ export const NODE_ROUTES: readonly Route[] = [
   post('/v1/indicators', closed({ modelLatencySeconds: Type.Number({ minimum: 0 }) }), {
     node: async (node, { body }) => {
       const [counted, oldest] = await Promise.all([
-        node.work.indicators(body.modelLatencySeconds),
+        workOf(node).indicators(body.modelLatencySeconds),
         node.query({ kind: 'runs', order: 'oldest', isOver: true, limit: 1 }),
       ]);
       const oldestRunAtMs = (oldest.ok && oldest.value[0]?.startedAtMs) || null;
@@ -67,7 +72,7 @@ export const NODE_ROUTES: readonly Route[] = [
     '/v1/tenant-work',
     closed({ spanMs: Type.Number({ minimum: 0 }), tenant: Type.Optional(text(64)) }),
     {
-      node: async ({ work }, { body }) => success(await work.tenants(body.spanMs, body.tenant)),
+      node: async (node, { body }) => success(await workOf(node).tenants(body.spanMs, body.tenant)),
       group: anyNode,
     },
   ),
