@@ -19,6 +19,7 @@ import { GuestRun, type GuestRunOptions, type RunEnd } from './isolate/guest-run
 import type { Skill } from './isolate/module-as-script.ts';
 import type { Realm } from './isolate/realm.ts';
 import { RealmPool } from './isolate/realm-pool.ts';
+import { wellFormed } from './isolate/well-formed.ts';
 import { WorkflowInstances } from './isolate/workflow-instances.ts';
 import { encodeFrame, FrameReader } from './protocol/frame-codec.ts';
 import type { Ending, NodeFrame, RunFrame } from './protocol/frames.ts';
@@ -282,7 +283,8 @@ function hasGrownTooFar(): boolean {
  * of short-lived objects, which every busy realm reaches.
  */
 function mayStayResident(end: RunEnd, { isolate, memoryMiB }: Realm): boolean {
-  if (end.ending?.kind !== 'value' || end.mayKeepRealm !== true || isolate.isDisposed) return false;
+  const hasReturned = end.ending?.kind === 'value' || end.hasTurnThrown === true;
+  if (!hasReturned || end.mayKeepRealm !== true || isolate.isDisposed) return false;
   const heap = isolate.getHeapStatisticsSync();
   const heapBytes = heap.used_heap_size + heap.externally_allocated_size;
   return isReusable({ ...end, heapBytes }, memoryMiB) && !hasGrownTooFar();
@@ -294,22 +296,16 @@ function mayStayResident(end: RunEnd, { isolate, memoryMiB }: Realm): boolean {
  */
 const retainedBytesMax = (): number => 12 * MIB + 8 * source.length;
 
-/** Whether the run returned a value or was suspended, without an error or hitting a limit. */
-const endedCleanly = ({ ending, limitTouched, hasUnhandled, isInterrupted }: RunEnd): boolean =>
-  (ending === undefined || ending.kind === 'value') &&
-  !(limitTouched || hasUnhandled || isInterrupted);
+/** Whether the run returned a value, was suspended or is a turn that threw, and hit no limit. */
+const endedCleanly = (end: RunEnd): boolean =>
+  (end.ending === undefined || end.ending.kind === 'value' || end.hasTurnThrown === true) &&
+  !(end.limitTouched || end.hasUnhandled || end.isInterrupted);
 
 /** Whether the isolate can be reused: its run ended cleanly and left enough free heap. */
 const isReusable = (end: RunEnd, memoryMiB: number): boolean =>
   endedCleanly(end) &&
   !end.hasAssembly &&
   end.heapBytes < Math.min(retainedBytesMax(), (memoryMiB * MIB) / 2);
-
-/**
- * Truncated text may end in a lone surrogate, which the node would treat as a protocol violation.
- */
-const wellFormed = (_key: string, value: unknown): unknown =>
-  typeof value === 'string' ? value.toWellFormed() : value;
 
 /**
  * Splices in the output exactly as the guest wrote it, so the validated bytes are the ones sent.

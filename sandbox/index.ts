@@ -195,7 +195,7 @@ export {
   type WarmUp,
   type Withheld,
 } from './run/run-request.ts';
-export { exitFailure } from './run/run-result.ts';
+export { exitFailure, resultOfBatchedTurn } from './run/run-result.ts';
 export type { BatchedTurn, BatchMember, RunEntry } from './run/schema-rules.ts';
 export { callSiteOf, withoutMap } from './run/source-positions.ts';
 export {

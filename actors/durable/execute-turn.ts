@@ -9,7 +9,7 @@ import {
   success,
   type TurnInput,
 } from '../../contracts/index.ts';
-import { CALL_DEADLINE_PASSED } from '../../sandbox/index.ts';
+import { CALL_DEADLINE_PASSED, resultOfBatchedTurn } from '../../sandbox/index.ts';
 import { contractOf } from '../resource-contract.ts';
 import { awaitHost, notProcessed, waitLimitOf } from './host-wait.ts';
 import {
@@ -86,13 +86,13 @@ async function runResident(
   const { cause, skill, tenant } = prepared.turn;
   if (computed !== undefined) {
     const error = deps.halted?.({ skill, tenant });
-    return error ? { ok: false, error } : success(computed);
+    return error ? { ok: false, error } : resultOfBatchedTurn(computed, prepared.skill);
   }
   const { clock } = deps.system;
   const untilMs = clock.monotonicMs() + askMsOf(prepared.skill);
   const batched = lane.mayBatch(cause) ? await runBatched(prepared, lane, deps) : undefined;
   if (batched?.ok === false) return batched;
-  if (batched?.value !== undefined) return success(batched.value);
+  if (batched?.value !== undefined) return resultOfBatchedTurn(batched.value, prepared.skill);
   const timeoutMs = Math.max(1, Math.ceil(untilMs - clock.monotonicMs()));
   return outputOf(await lane.alone(cause, () => runAlone(prepared, deps, timeoutMs)));
 }

@@ -143,10 +143,17 @@ export async function runBatched(
   if (!answered.ok) return answered;
   const { outputs, inputBytes } = answered.value;
   const ahead: ComputedAhead[] = [];
+  /** The output of the last turn that has not thrown. */
+  let base: Json | undefined;
   for (const [at, follower] of followers.entries()) {
     const output = outputs[at + 1] ?? null;
-    const { state: data, stateVersion = null } = Object(outputs[at]);
-    const inputJson = JSON.stringify({ ...follower.input, state: data, stateVersion });
+    if (!Array.isArray(outputs[at])) base = outputs[at] ?? null;
+    const { state: data, stateVersion = null } = Object(base);
+    const inputJson = JSON.stringify(
+      base === undefined
+        ? { ...input, cause: follower.input.cause }
+        : { ...follower.input, state: data, stateVersion },
+    );
     if (output === null || Buffer.byteLength(inputJson) > inputBytes) break;
     ahead.push({ skill, message: follower.message, inputJson, output });
   }

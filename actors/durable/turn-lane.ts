@@ -180,5 +180,8 @@ function record(history: TypeHistory, { execution, resources }: Executed, turns:
   const share = 1 / (2 * BATCH_TURNS);
   const bytesMax = Math.min(resources.outputBytes, resources.inputBytes) * share * turns;
   const isSmall = logBytes === 0 && outputBytes <= bytesMax;
-  history.batching.record(isSmall ? execution : undefined, turns, resources.cpuMs * share);
+  // A batch continues after a turn that throws, so such a turn suits it like one that returns.
+  const hasThrown = !execution.result.ok && execution.result.error.code === 'SKILL_THREW';
+  const counted = hasThrown && turns === 1 ? { ...execution, result: success(null) } : execution;
+  history.batching.record(isSmall ? counted : undefined, turns, resources.cpuMs * share);
 }

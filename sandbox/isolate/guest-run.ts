@@ -42,6 +42,8 @@ export interface RunEnd {
   readonly hasAssembly?: boolean;
   /** Whether the run's host calls allow its realm to serve another run. */
   readonly mayKeepRealm?: boolean;
+  /** Whether a method of a resident actor threw. Actors refuse calls that way, so it must not cost the realm. */
+  readonly hasTurnThrown?: boolean;
   /** Whether the guest left a rejection unhandled. */
   readonly hasUnhandled?: boolean;
   /** Whether a call of a batch did not end cleanly. */
@@ -106,6 +108,7 @@ export class GuestRun {
   #isSuspended = false;
   #restart: Restart | undefined;
   #hasAssembly = false;
+  #hasLoaded = false;
   #calls = 0;
   /** The sequence numbers of the unanswered calls that are not local. */
   readonly #remoteCalls = new Set<number>();
@@ -144,6 +147,7 @@ export class GuestRun {
       } else if (kind === 'stale') {
         this.#restartFor({ ending: { kind: 'threw', name: 'Error', message: STALE_CONTEXT } });
       } else if (kind === 'loaded') {
+        this.#hasLoaded = true;
         this.#loadMs = Math.min(this.#loadMs, this.#usedMs());
       } else {
         this.#settled = true;
@@ -194,8 +198,18 @@ export class GuestRun {
     const heap = this.#realm.isolate.getHeapStatisticsSync();
     const settlement = this.#isSuspended ? undefined : await this.#settlement.promise;
     this.#realm.firstRunMs ??= this.#usedMs();
+    const outcome = settlement
+      ? this.#outcomeOf(settlement)
+      : { ending: undefined, restart: this.#restart };
+    const { entry, resident } = this.#frame;
+    const hasHandler = this.#hasLoaded || this.#options.isResident;
     return {
-      ...(settlement ? this.#outcomeOf(settlement) : { ending: undefined, restart: this.#restart }),
+      ...outcome,
+      hasTurnThrown:
+        outcome.ending?.kind === 'threw' &&
+        entry === 'actor' &&
+        resident !== undefined &&
+        hasHandler,
       cpuMs: this.#cpuMsAtMost(),
       heapBytes: heap.total_heap_size + heap.externally_allocated_size,
       limitTouched: this.#hasTouchedLimit,

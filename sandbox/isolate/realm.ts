@@ -190,7 +190,10 @@ export async function loadSkill(
   const loader = await linkSkill(frame, realm);
   if ('kind' in loader) return loader;
   // This is short, trusted code, so running it synchronously costs no more than a thread switch.
-  realm.guest.configure.applySync(undefined, [JSON.stringify(guestConfig(frame))]);
+  const config = guestConfig(frame);
+  // The realm of an actor is kept after an error, unless the error came from loading its module.
+  config.saysLoaded ||= config.isActor;
+  realm.guest.configure.applySync(undefined, [JSON.stringify(config)]);
   if (!('evaluate' in loader)) return { load: loader };
   try {
     await loader.evaluate();

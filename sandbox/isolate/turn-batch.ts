@@ -3,16 +3,17 @@
  * once, which saves two thread switches for each turn. Each turn still ends only when the guest is idle.
  *
  * The whole batch runs under the limits of one turn. It ends before the first turn that does anything
- * but compute a valid output, and the node then executes that turn alone, which also reports its error.
+ * but compute a valid output or throw, and the node then executes that turn alone, which also reports its error.
  */
 import type { Json } from '../../contracts/index.ts';
 import type { RunFrame, TurnBatch } from '../protocol/frames.ts';
 import { judgeInput, judgeOutput } from '../run/validate-io.ts';
 import { listWithinLimits } from './batch-output.ts';
 import { guestConfig, type Realm } from './realm.ts';
+import { wellFormed } from './well-formed.ts';
 
 export interface BatchEnd {
-  /** A JSON array with the outputs of the first turns, exactly as the guest wrote them. */
+  /** A JSON array with the outputs of the first turns. That of a turn which has thrown is an array with its ending. */
   readonly json: string;
   /** A turn did not end cleanly, so the realm must not be used again. */
   readonly isInterrupted: boolean;
@@ -47,8 +48,10 @@ export async function runBatch(frame: RunFrame, batch: TurnBatch, realm: Realm):
     const isClean = entries[at]?.status === 'fulfilled' && next?.status === 'fulfilled';
     const json = isClean ? next.value : undefined;
     if (typeof json !== 'string') break;
-    if (json !== SKIPPED && judgeOutput({ rules, resources }, json).kind !== 'value') break;
-    outputs.push(json);
+    const hasThrown = json.startsWith('[');
+    const isJudged = !hasThrown && json !== SKIPPED;
+    if (isJudged && judgeOutput({ rules, resources }, json).kind !== 'value') break;
+    outputs.push(hasThrown ? JSON.stringify(JSON.parse(json), wellFormed) : json);
   }
   const { json } = listWithinLimits(outputs, resources, 1);
   return { json, isInterrupted: outputs.length < turns.length };

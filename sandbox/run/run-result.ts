@@ -3,6 +3,7 @@ import {
   describeSandboxExit,
   type Failure,
   failure,
+  fits,
   type Json,
   type ProcessExit,
   type ResourceContract,
@@ -14,7 +15,12 @@ import {
 } from '../../contracts/index.ts';
 import { signalled } from '../hosts/exit-status.ts';
 import { printable } from '../printable.ts';
-import { argumentBoundsOf, type CallLimits, type Ending } from '../protocol/frames.ts';
+import {
+  argumentBoundsOf,
+  type CallLimits,
+  type Ending,
+  EndingSchema,
+} from '../protocol/frames.ts';
 import { thrownError } from './thrown-error.ts';
 
 export interface RunFacts extends CallLimits {
@@ -26,17 +32,32 @@ export interface RunFacts extends CallLimits {
 
 type EndingOf<K extends Ending['kind']> = Extract<Ending, { kind: K }>;
 
+function thrownFailure(
+  ending: EndingOf<'threw'>,
+  { skill, module }: Pick<RunFacts, 'skill' | 'module'>,
+): Failure {
+  const status = ending.status === undefined ? {} : { status: ending.status };
+  const { error } = failure('SKILL_THREW', { skill, ...thrownError(ending, module), ...status });
+  return { ok: false, error: { ...error, retryable: ending.retryable === true } };
+}
+
+const isEnding = fits(EndingSchema);
+
+/** Returns the result that a turn of a batch would have had alone. An output that is an array holds what the turn threw. */
+export function resultOfBatchedTurn(output: Json, module: SkillPackage): Result<Json> {
+  const [ending]: readonly unknown[] = Array.isArray(output) ? output : [];
+  return isEnding(ending) && ending.kind === 'threw'
+    ? thrownFailure(ending, { skill: module.manifest.name, module })
+    : success(output);
+}
+
 export function resultOf(ending: Ending, facts: RunFacts): Result<Json> {
   const { skill } = facts;
   switch (ending.kind) {
     case 'value':
       return success(ending.value);
-    case 'threw': {
-      const status = ending.status === undefined ? {} : { status: ending.status };
-      const details = { skill, ...thrownError(ending, facts.module), ...status };
-      const { error } = failure('SKILL_THREW', details);
-      return { ok: false, error: { ...error, retryable: ending.retryable === true } };
-    }
+    case 'threw':
+      return thrownFailure(ending, facts);
     case 'call-failed':
       return failedCall(ending, facts);
     case 'call-refused':

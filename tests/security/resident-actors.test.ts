@@ -86,10 +86,30 @@ describe('a resident context', () => {
     expect(Math.max(...leakedMiB)).toBeLessThanOrEqual(12);
   });
 
-  test('is discarded after a turn that fails, touches a limit, leaves work or holds much memory', async () => {
+  test('outlives a turn that throws, also its first', async () => {
+    const host = await world.lease();
+    onTestFinished(() => host.dispose());
+    const go = async (code: string) => replyOf(await host.run(turnOf(code)));
+    for (let turns = 0; turns < 2; turns++)
+      expect(await go('throw new Error("no")')).toBe('SKILL_THREW');
+    expect(await go('null')).toEqual([3, null]);
+  });
+
+  test('is not kept if its module throws while it loads', async () => {
+    const host = await world.lease();
+    onTestFinished(() => host.dispose());
+    const turn = turnOf('null');
+    const { skill } = runRequest(`throw new Error('no');\n${SOURCE}`, { manifest: { actor } });
+    for (let turns = 0; turns < 2; turns++)
+      expect(replyOf(await host.run({ ...turn, skill }))).toBe('SKILL_THREW');
+  });
+
+  test('is discarded after a turn that fails in another way, touches a limit, leaves work or holds much memory', async () => {
     const { go } = await warmed();
     const turns: [string, Json][] = [
-      ['throw new Error("no")', 'SKILL_THREW'],
+      ['Promise.reject(new Error("late")); throw new Error("no")', 'SKILL_THREW'],
+      ['try { new ArrayBuffer(2 ** 30); } catch {} throw new Error("no")', 'SKILL_THREW'],
+      [`${WAIT}(50_000); throw new Error("no")`, 'SKILL_THREW'],
       ['Promise.reject(new Error("late")); 1', 'SKILL_THREW'],
       ['new Promise(() => {})', 'SKILL_NEVER_SETTLED'],
       ['state.bad = () => 1; 1', 'SKILL_OUTPUT_INVALID'],

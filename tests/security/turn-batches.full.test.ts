@@ -42,6 +42,7 @@ async function warmed(cpuMs = 10_000) {
   const seen = {
     calls: [] as number[],
     lines: [] as string[],
+    errors: [] as SkeinError[],
     policy: undefined as RunPolicy | undefined,
     halt: undefined as SkeinError | undefined,
   };
@@ -78,6 +79,7 @@ async function warmed(cpuMs = 10_000) {
       state,
       deps,
     );
+    if (!ended.ok) seen.errors.push(ended.error);
     if (!ended.ok) return ended.error.code;
     const { state: data, version, fields, code, erase, reply } = ended.value;
     if (fields) state.$fields = { code: codeIdOf(code), known: fields };
@@ -126,6 +128,36 @@ test.each([
   await warm();
   expect(await apart([ADD, code, ADD])).toEqual([1, error, 1]);
   expect(seen.calls[0]).toBe(3);
+});
+
+test('turns that throw cost the others no call and no context', async () => {
+  const { seen, turn, messageOf, apart, inOrder } = await warmed();
+  const [THROW, THREW] = ['state.n = 50; throw new Error("no")', 'SKILL_THREW'];
+  await apart(['globalThis.mark = 1']);
+  expect(await inOrder([THROW, THROW, ADD, THROW, THROW, ADD])).toEqual([
+    THREW,
+    THREW,
+    1,
+    THREW,
+    THREW,
+    2,
+  ]);
+  expect(await apart([THROW, ADD, THROW])).toEqual([THREW, 1, THREW]);
+  expect(await turn(freshState(), messageOf(THROW))).toBe(THREW);
+  expect(await inOrder([ADD, 'globalThis.mark'])).toEqual([1, 1]);
+  expect(seen.calls).toEqual([0, 6, 3, 0, 2]);
+});
+
+test.each([
+  'throw Object.assign(new TypeError("no", { cause: new Error("why") }), { status: 503 })',
+  'throw "text"',
+  'throw new Error("\\ud83d")',
+])('a turn has the same error in a batch as alone: %s', async (code) => {
+  const { seen, apart } = await warmed();
+  await apart([code]);
+  await apart([code, ADD]);
+  expect(seen.calls).toEqual([0, 2]);
+  expect(seen.errors[1]).toEqual(seen.errors[0]);
 });
 
 test('a turn that logs or calls is executed alone, and so are the next of its type', async () => {

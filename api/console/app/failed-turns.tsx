@@ -42,7 +42,7 @@ function CauseItem({ cause, scope }: { cause: Cause; scope: Scope }) {
         )}
         <span class="dim">{facts.join(', ')}</span>
         <time class="end dim" dateTime={lastAt} title={new Date(lastAt).toLocaleString()}>
-          last {ago(lastAt)}
+          {ago(lastAt)}
         </time>
       </div>
       <div class="breaks">{message}</div>

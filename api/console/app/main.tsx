@@ -95,6 +95,13 @@ function Page({
       return (
         <>
           {canOperate(role) && <Alerts client={client} />}
+          <FailedTurns
+            client={client}
+            isOperator={canOperate(role)}
+            range={LAST_HOUR}
+            allTenants={role === 'admin'}
+            most={2}
+          />
           <OverviewPage client={client} isOperator={canOperate(role)} />
         </>
       );

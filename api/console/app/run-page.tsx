@@ -220,7 +220,7 @@ export function RunPage({
           </p>
         )}
         {run.error?.stack && (
-          <details open>
+          <details open class="stack">
             <summary>Stack</summary>
             <pre>{run.error.stack}</pre>
           </details>
