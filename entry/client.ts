@@ -885,7 +885,7 @@ export class SkeinClient {
 
   /** Returns the tenant of any run, by its ID or its correlation ID. It needs an admin key. */
   async tenantOfRun(id: string): Promise<string> {
-    const path = `/v1/runs/${encodeURIComponent(id)}/tenant`;
+    const path = `/v1/run-tenants/${encodeURIComponent(id)}`;
     return (await this.#request<{ tenant: string }>(path)).tenant;
   }
 

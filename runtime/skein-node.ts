@@ -133,7 +133,7 @@ export interface SkeinNode {
   /** @internal Lists and inspects the cluster's actors as a tenant sees them. */
   readonly actorBrowser: Pick<ActorBrowser, 'types' | 'list' | 'inspect' | 'probe'>;
   /** @internal */
-  readonly actorActivity: Pick<ActorBrowser, 'active' | 'failures'>;
+  readonly actorActivity?: Pick<ActorBrowser, 'active' | 'failures'>;
   /** @internal The events, schedules and webhooks of tenants. */
   readonly triggers: Pick<NodeTriggers, 'answer'>;
   /** @internal What tenants have used. */

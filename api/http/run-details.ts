@@ -103,7 +103,7 @@ export const RUN_DETAIL_OPERATIONS: readonly Operation[] = [
   }),
   operation('getRunTenant', {
     method: 'GET',
-    path: '/v1/runs/{id}/tenant',
+    path: '/v1/run-tenants/{id}',
     role: 'admin',
     status: 200,
     summary: 'Returns the tenant of any run, by its ID or its correlation ID.',

@@ -1,6 +1,7 @@
 import Type from 'typebox';
 import type { ActorMessage } from '../../../actors/index.ts';
-import { LIMITS, success } from '../../../contracts/index.ts';
+import { invariant, LIMITS, success } from '../../../contracts/index.ts';
+import type { SkeinNode } from '../../../runtime/index.ts';
 import { actorsOfGroup, anyNode, oneNode } from '../group-queries.ts';
 import { ACTOR_CALLS_PATH } from '../protocol.ts';
 import { ApiCall, after, closed, get, post, type Route, text, viewer } from './route.ts';
@@ -37,6 +38,12 @@ const EventPoll = closed({
 const count = Type.Integer({ minimum: 0 });
 const SubscriptionReport = closed({ gateway: text(64), open: count, slow: count, refused: count });
 
+/** The field is optional only because the released type of a node lacks it. */
+function activityOf({ actorActivity }: SkeinNode): NonNullable<SkeinNode['actorActivity']> {
+  invariant(actorActivity, 'the node comes from startNode');
+  return actorActivity;
+}
+
 export const ACTOR_ROUTES: readonly Route[] = [
   get('/v1/actors', { node: ({ actors }) => success(actors.live()), group: actorsOfGroup }),
   post('/v1/actors', Type.Unknown(), {
@@ -68,11 +75,11 @@ export const ACTOR_ROUTES: readonly Route[] = [
     group: anyNode,
   }),
   post('/v1/actor-queries/active', ActiveSearch, {
-    node: async ({ actorActivity }, { body }) => success(await actorActivity.active(body)),
+    node: async (node, { body }) => success(await activityOf(node).active(body)),
     group: anyNode,
   }),
   post('/v1/actor-queries/failures', FailureSearch, {
-    node: async ({ actorActivity }, { body }) => success(await actorActivity.failures(body, body)),
+    node: async (node, { body }) => success(await activityOf(node).failures(body, body)),
     group: anyNode,
   }),
   post('/v1/actor-queries/list', ActorSearch, {
