@@ -6,6 +6,7 @@ import Type, { type Static } from 'typebox';
 import { closed, MAIN_THREAD, success } from '../../contracts/index.ts';
 import type { DeadLetter } from '../../kernel/index.ts';
 import type { MemberOverview, NodeActivity, NodeStatus } from '../../runtime/index.ts';
+import type { TreeReport } from '../../supervisor/index.ts';
 import { type Operation, operation } from './operation.ts';
 import { withNodeNames } from './tenant-runs.ts';
 
@@ -46,6 +47,28 @@ const ThreadSchema = object({
     { description: 'Sorted by mailbox length, longest first.' },
   ),
 });
+const TreeSchema = object({
+  restarts: count,
+  branches: Type.Array(
+    object({
+      name: text,
+      limit: Type.Union([object({ maxRestarts: count, windowMs: ms }), Type.Null()]),
+      actors: Type.Array(
+        object({
+          name: text,
+          thread: text,
+          state: Type.String({ description: '`running` or `restarting`.' }),
+          restarts: count,
+          lastFailure: Type.Union([object({ at: time, reason: text }), Type.Null()]),
+        }),
+      ),
+    }),
+    { description: 'The supervisors of long-lived actors, each with its restart limit.' },
+  ),
+  temporary: Type.Array(object({ name: text, actors: count, failures: count }), {
+    description: 'The supervisors of short-lived actors, which are counted and not listed.',
+  }),
+});
 const NodeDetailSchema = object({
   name: text,
   node: text,
@@ -58,6 +81,7 @@ const NodeDetailSchema = object({
   callsNow: count,
   waitingCalls: count,
   threads: Type.Array(ThreadSchema),
+  tree: Type.Optional(TreeSchema),
   failures: Type.Array(object({ at: time, what: text, why: text, action: text }), {
     description: 'The causes of thread restarts, newest first.',
   }),
@@ -132,6 +156,19 @@ function threadsOf(
   });
 }
 
+const treeOf = ({ restarts, branches, temporary }: TreeReport): Static<typeof TreeSchema> => ({
+  restarts,
+  temporary: [...temporary],
+  branches: branches.map(({ name, limit, actors }) => ({
+    name,
+    limit,
+    actors: actors.map(({ lastFailure: last, ...actor }) => ({
+      ...actor,
+      lastFailure: last && { at: new Date(last.atMs).toISOString(), reason: last.reason },
+    })),
+  })),
+});
+
 function linksOf({ node, cluster }: NodeStatus): NodeDetailView['links'] {
   // The list of members leaves out the dead ones. A node of an earlier release reports none.
   const dead = (cluster?.unreachable ?? []).map((each) => ({ node: each, status: 'dead' }));
@@ -169,7 +206,7 @@ export const NODE_OPERATIONS: readonly Operation[] = [
     role: 'operator',
     status: 200,
     summary:
-      'Returns the internal state of a node: threads, calls, mailboxes, links and dead letters.',
+      'Returns the internal state of a node: threads, supervision tree, calls, mailboxes, links and dead letters.',
     answer: NodeDetailSchema,
     handle: async (request) => {
       const ask = <T>(what: string) =>
@@ -199,6 +236,7 @@ export const NODE_OPERATIONS: readonly Operation[] = [
         callsNow: activity?.callsNow ?? 0,
         waitingCalls: activity?.waitingCalls ?? 0,
         threads: threadsOf(status.value, activity),
+        ...(status.value.tree && { tree: treeOf(status.value.tree) }),
         failures: (supervision?.failures ?? []).toReversed().map((each) => ({
           at: new Date(each.atMs).toISOString(),
           what: each.child,

@@ -173,9 +173,14 @@ export class ActorTypeHost {
 
   failingRetries(): readonly (FailingRow & ReportedActor)[] {
     const { definition, hasTenants } = this.#type;
-    return [...this.#partitions.values()].flatMap(({ failing }) =>
-      failing.list().map((row) => ({ ...row, kind: definition.kind, hasTenants })),
-    );
+    return [...this.#partitions.values()].flatMap(({ failing, outbox }) => [
+      ...failing.list().map((row) => ({ ...row, kind: definition.kind, hasTenants })),
+      // A receiver with tenants gets its messages in an envelope.
+      ...Array.from(outbox.undelivered.values(), (row) => ({
+        ...row,
+        hasTenants: hasTenants && row.type === 'message',
+      })),
+    ]);
   }
 
   hotActors(): readonly HotActor[] {

@@ -98,8 +98,17 @@ function failingRowIn(key: string, field: string, value: string): FailingRow | u
       ? undefined
       : { key, cause: 'reminder', type, innerType: undefined, failures };
   }
-  const { type, payload, failures }: FailedMessage = JSON.parse(value);
-  if (failures < FAILURES_MIN) return undefined;
+  const message: FailedMessage = JSON.parse(value);
+  return message.failures < FAILURES_MIN
+    ? undefined
+    : failingMessage(key, message, message.failures);
+}
+
+export function failingMessage(
+  key: string,
+  { type, payload }: Pick<FailedMessage, 'type' | 'payload'>,
+  failures: number,
+): FailingRow {
   const inner = typeof payload === 'object' && payload && 'type' in payload && payload.type;
   const innerType = typeof inner === 'string' ? inner.slice(0, TYPE_LENGTH) : undefined;
   return { key, cause: 'message', type: type.slice(0, TYPE_LENGTH), innerType, failures };

@@ -5,6 +5,7 @@
  */
 import {
   type Json,
+  keepNewest,
   type Log,
   limitConcurrency,
   resultOf,
@@ -15,6 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import type { AskResult } from '../../kernel/index.ts';
 import type { Row } from '../../store/index.ts';
+import { type FailingRow, failingMessage } from './failing-rows.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD, OUTBOX_KEY, sortable, withPrefix } from './storage/fields.ts';
 import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';
@@ -49,6 +51,7 @@ export const RUNS_KIND = 'SkeinRuns';
 const NUMBER_LENGTH = sortable(0).length;
 /** The messages in flight to one actor type. A type that is down therefore holds up no other. */
 const AT_ONCE = 64;
+const UNDELIVERED_MAX = 100;
 const RETRY_MS = 100;
 const RETRY_MS_MAX = 30_000;
 
@@ -82,6 +85,8 @@ export class Outbox {
   readonly #parts: OutboxParts;
   /** The queues that are being sent. */
   readonly #sending = new Set<string>();
+  /** The first message of each queue that keeps failing to reach its receiver. */
+  readonly undelivered = new Map<string, FailingRow & VirtualAddress>();
   readonly #lanes = new Map<string, ReturnType<typeof limitConcurrency>>();
 
   constructor(parts: OutboxParts) {
@@ -140,6 +145,7 @@ export class Outbox {
       const number = Number(field.slice(-NUMBER_LENGTH));
       return {
         field,
+        text,
         number,
         result: await send({ kind, key, ...JSON.parse(text) }, { channel, number }),
       };
@@ -148,12 +154,20 @@ export class Outbox {
       const sent = await lane(sendFirst);
       if (!sent) continue;
       const { field, number, result } = sent;
+      this.undelivered.delete(queue);
       if (result.kind === 'answered') {
         void partition.commit([[OUTBOX_KEY, field, null]]);
         [from, failures] = [queue + sortable(number + 1), 0];
         continue;
       }
       const delayMs = Math.min(RETRY_MS * 2 ** failures++, RETRY_MS_MAX);
+      if (delayMs === RETRY_MS_MAX && kind !== RUNS_KIND)
+        keepNewest(
+          this.undelivered,
+          queue,
+          { ...failingMessage(key, JSON.parse(sent.text), failures), kind },
+          UNDELIVERED_MAX,
+        );
       const facts = { to: formatVirtualAddress({ kind, key }), why: result.error.message, delayMs };
       log[delayMs === RETRY_MS_MAX ? 'warn' : 'debug'](
         'durable message not delivered; will retry',
@@ -162,6 +176,7 @@ export class Outbox {
       await this.#pause(delayMs);
     }
     this.#sending.delete(queue);
+    this.undelivered.delete(queue);
   }
 
   /** Short steps, so that no timer outlives the partition by long. */

@@ -39,6 +39,7 @@ export const NIGHTLY_DRILLS: readonly string[] = [
   'clients',
   'shop',
   'bad-release',
+  'incidents',
   'tenants',
 ];
 

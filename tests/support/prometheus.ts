@@ -21,13 +21,18 @@ const found = async (program: string): Promise<string> => {
   return path.value;
 };
 
+/** With `rules`, it evaluates them, and scrapes only every 5 s. */
 export async function startPrometheus(
   metricsUrls: readonly string[],
   folder: string,
+  rules?: string,
 ): Promise<Prometheus> {
   mkdirSync(folder, { recursive: true });
+  if (rules) writeFileSync(join(folder, 'rules.yml'), rules);
+  const interval = rules ? '5s' : '200ms';
   const config = {
-    global: { scrape_interval: '200ms', scrape_timeout: '200ms' },
+    global: { scrape_interval: interval, scrape_timeout: interval, evaluation_interval: '5s' },
+    rule_files: rules ? ['rules.yml'] : [],
     scrape_configs: [
       {
         job_name: 'skein',

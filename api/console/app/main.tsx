@@ -79,10 +79,12 @@ function Page({
   client,
   route: [page = '', id, part, value = ''],
   role,
+  tenant,
 }: {
   client: SkeinClient;
   route: readonly string[];
   role: string | undefined;
+  tenant: string | undefined;
 }) {
   const mayAct = role !== 'reader';
   if (FOR_OPERATORS.has(page) && !canOperate(role))
@@ -93,17 +95,12 @@ function Page({
     case '':
     case 'overview':
       return (
-        <>
-          {canOperate(role) && <Alerts client={client} />}
-          <FailedTurns
-            client={client}
-            isOperator={canOperate(role)}
-            range={LAST_HOUR}
-            allTenants={role === 'admin'}
-            most={2}
-          />
-          <OverviewPage client={client} isOperator={canOperate(role)} />
-        </>
+        <OverviewPage
+          client={client}
+          isOperator={canOperate(role)}
+          isAdmin={role === 'admin'}
+          tenant={tenant}
+        />
       );
     case 'workflows':
       return <WorkflowsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />;
@@ -115,7 +112,7 @@ function Page({
         <RunPage key={id} client={client} id={id} mayAct={mayAct} />
       ) : (
         <>
-          {canOperate(role) && <Alerts client={client} />}
+          {canOperate(role) && <Alerts client={client} tenant={tenant} />}
           <RunsPage client={client} mayAct={mayAct} isOperator={canOperate(role)} />
         </>
       );
@@ -158,7 +155,11 @@ function Page({
         </>
       );
     case 'nodes':
-      return id ? <NodePage key={id} client={client} name={id} /> : <NodesPage client={client} />;
+      return id ? (
+        <NodePage key={id} client={client} name={id} />
+      ) : (
+        <NodesPage client={client} tenant={tenant} />
+      );
     case 'logs':
       return <LogsPage client={client} />;
     case 'chaos':
@@ -254,10 +255,10 @@ function Console({ client }: { client: SkeinClient }) {
         {isOperator && <Faults client={client} />}
         {page === 'runs' && id && caller.value?.role === 'admin' ? (
           <InTenantOfRun key={id} client={client} id={id} tenant={caller.value.tenant}>
-            <Page client={client} route={route} role={role} />
+            <Page client={client} route={route} role={role} tenant={caller.value?.tenant} />
           </InTenantOfRun>
         ) : (
-          <Page client={client} route={route} role={role} />
+          <Page client={client} route={route} role={role} tenant={caller.value?.tenant} />
         )}
       </main>
     </>

@@ -1,9 +1,10 @@
-/** The page of one node: its threads, restarts, current calls, links and dead letters. */
+/** The page of one node: its threads, supervision tree, current calls, links and dead letters. */
 import { useRef } from 'preact/hooks';
 import type { NodeDetailView, SkeinClient } from 'skein/client';
 import { Problem, StaleNotice, TableHead } from './components.tsx';
 import { NodeCard } from './node-card.tsx';
 import { ago, span, useAction, useQuery } from './session.ts';
+import { SupervisionTree } from './supervision-tree.tsx';
 
 type Thread = NodeDetailView['threads'][number];
 const shortOf = (address: string): string => address.replace(/^skein:\/\/[^/]*\//, '');
@@ -153,6 +154,7 @@ function Internals({ client, name }: { client: SkeinClient; name: string }) {
           ))}
         </ul>
       </section>
+      {node.tree && <SupervisionTree tree={node.tree} />}
       {node.failures.length > 0 && (
         <section class="card">
           <h2>Thread restarts</h2>

@@ -6,13 +6,13 @@ import { NodeCard } from './node-card.tsx';
 import { useQuery } from './session.ts';
 import { WorkersCard } from './workers-card.tsx';
 
-export function NodesPage({ client }: { client: SkeinClient }) {
+export function NodesPage({ client, tenant }: { client: SkeinClient; tenant: string | undefined }) {
   const nodes = useQuery(() => client.nodes(), 2_000, []);
   const isCluster = nodes.value?.some(({ partitions }) => partitions !== undefined);
   return (
     <>
       <StaleNotice seen={nodes} />
-      <Alerts client={client} />
+      <Alerts client={client} tenant={tenant} />
       <ul class="plain nodes">
         {nodes.value?.map((node) => (
           <NodeCard key={node.name} client={client} node={node} />

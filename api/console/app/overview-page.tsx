@@ -1,11 +1,20 @@
-/** The first page: how many runs start, how many fail and how long they take. */
-import type { RunSummaryView, RunTotalsView, SkeinClient } from 'skein/client';
+/** The first page: what is wrong, how many runs start, how many runs and turns fail, and how long runs take. */
+import type {
+  AlertView,
+  RunSummaryView,
+  RunTotalsView,
+  SkeinClient,
+  TenantHealthView,
+} from 'skein/client';
+import { AlertList, useAlerts } from './alerts.tsx';
 import { ExperimentsChoice, StaleNotice } from './components.tsx';
 import { rounded, runCount, whole } from './format.ts';
+import { FailedTurns } from './failed-turns.tsx';
 import { OverviewCharts } from './overview-charts.tsx';
+import { errorRateOf, TenantTable } from './overview-tenants.tsx';
 import { BusiestWorkflows } from './overview-workflows.tsx';
 import { linkTo, type ParameterValues, useParameters } from './parameters.ts';
-import { ago, span, useQuery } from './session.ts';
+import { ago, countOf, type Query, span, useQuery } from './session.ts';
 import { LAST_HOUR, rangeNamed, startOf, TIME_RANGES, type TimeRange } from './time-range.ts';
 import { UsageCard } from './usage-card.tsx';
 
@@ -16,7 +25,7 @@ interface TileProps {
   readonly name: string;
   readonly value: string;
   readonly detail: string;
-  readonly href: string;
+  readonly href?: string;
   readonly isBad?: boolean;
 }
 
@@ -38,6 +47,16 @@ function rateOf(runs: number, spanMs: number): string {
   return runs === 0 ? 'none started' : `${rounded((runs * unitMs) / spanMs)} per ${unit}`;
 }
 
+type Outcomes = TenantHealthView['total']['runs'];
+
+function failuresText(runs: Outcomes, turns: Outcomes): string {
+  const share = ({ failed, succeeded }: Outcomes): string =>
+    `${whole(failed)} of ${whole(failed + succeeded)}`;
+  return turns.failed + turns.succeeded === 0
+    ? `${share(runs)} failed`
+    : `${share(runs)} runs and ${share(turns)} turns failed`;
+}
+
 interface ScopeProps {
   /** The parameters that select the same runs in the run list. */
   readonly scope: ParameterValues;
@@ -47,9 +66,9 @@ function RangeTiles({
   total,
   range,
   scope,
-}: ScopeProps & { total: RunTotalsView; range: TimeRange }) {
+  turns = { succeeded: 0, failed: 0 },
+}: ScopeProps & { total: RunTotalsView; range: TimeRange; turns: Outcomes | undefined }) {
   const { runs, states, latencyMs } = total;
-  const finished = states.succeeded + states.failed;
   return (
     <>
       <Tile
@@ -60,10 +79,12 @@ function RangeTiles({
       />
       <Tile
         name="Error rate"
-        value={finished === 0 ? '–' : `${rounded((100 * states.failed) / finished)}%`}
-        detail={`${whole(states.failed)} of ${whole(finished)} failed`}
-        href={linkTo('runs', { ...scope, state: 'failed' })}
-        isBad={states.failed > 0}
+        value={errorRateOf(states, turns)}
+        detail={failuresText(states, turns)}
+        href={
+          turns.failed > states.failed ? '#/actors' : linkTo('runs', { ...scope, state: 'failed' })
+        }
+        isBad={states.failed + turns.failed > 0}
       />
       <Tile
         name="Latency, p95"
@@ -92,18 +113,57 @@ function UnfinishedTile({
   );
 }
 
-function NodesTile({ client }: { client: SkeinClient }) {
+function NodesTile({
+  client,
+  alerts,
+}: {
+  client: SkeinClient;
+  alerts: Query<readonly AlertView[]>;
+}) {
   const { value: nodes, problem } = useQuery(() => client.nodes(), 10_000, []);
   if (!nodes) return null;
   const unready = nodes.filter(({ isReady }) => !isReady).length;
+  const firing = alerts.value?.length;
+  // The nodes are not called healthy while an alert fires, or while that is unknown.
+  const health = firing
+    ? countOf(firing, 'active alert')
+    : firing === 0 && !alerts.problem
+      ? 'all healthy'
+      : 'all ready';
   return (
     <Tile
       name="Nodes ready"
       value={problem ? '–' : `${nodes.length - unready} of ${nodes.length}`}
-      detail={problem ? 'unknown' : unready === 0 ? 'all healthy' : `${unready} not ready`}
+      detail={problem ? 'unknown' : unready === 0 ? health : `${unready} not ready`}
       href="#/nodes"
       isBad={unready > 0}
     />
+  );
+}
+
+function ClusterTiles({
+  total: { runs, turns, attempts, queuedRuns, oldestQueuedMs },
+}: Pick<TenantHealthView, 'total'>) {
+  return (
+    <>
+      <Tile
+        name="Error rate of all tenants"
+        value={errorRateOf(runs, turns)}
+        detail={failuresText(runs, turns)}
+        isBad={runs.failed + turns.failed > 0}
+      />
+      <Tile
+        name="Failed tool attempts"
+        value={whole(attempts.failed)}
+        detail={`of ${whole(attempts.failed + attempts.succeeded)}`}
+        isBad={attempts.failed > 0}
+      />
+      <Tile
+        name="Queued runs"
+        value={whole(queuedRuns)}
+        detail={oldestQueuedMs > 0 ? `the oldest for ${span(oldestQueuedMs)}` : 'no backlog'}
+      />
+    </>
   );
 }
 
@@ -164,7 +224,15 @@ function NoRuns({ range, retained }: { range: TimeRange; retained: number | unde
   );
 }
 
-export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOperator: boolean }) {
+interface OverviewProps {
+  readonly client: SkeinClient;
+  readonly isOperator: boolean;
+  readonly isAdmin: boolean;
+  /** The tenant that the console shows. */
+  readonly tenant: string | undefined;
+}
+
+export function OverviewPage({ client, isOperator, isAdmin, tenant }: OverviewProps) {
   const [parameters, change] = useParameters('overview');
   const range = rangeNamed(parameters.get('range')) ?? LAST_HOUR;
   const experiments = parameters.has('experiments') ? 'true' : undefined;
@@ -185,9 +253,29 @@ export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOp
   const retained = useQuery(() => client.statistics({ withoutExperiments }), EVERY_MS, [
     experiments,
   ]).value?.total;
+  const alerts = useAlerts(client, isOperator);
+  const { spanMs } = range;
+  const own = useQuery(() => client.tenantHealth({ spanMs }), EVERY_MS, [range]).value;
+  const all = useQuery(
+    async () => (isAdmin ? client.tenantHealth({ spanMs, allTenants: true }) : undefined),
+    EVERY_MS,
+    [range, isAdmin],
+  );
+  // A cluster with one tenant needs no second set of figures.
+  const hasOthers = all.value?.tenants.some((each) => each.tenant !== tenant) === true;
   const shown = query.value;
+  const failedTurns = (
+    <FailedTurns
+      client={client}
+      isOperator={isOperator}
+      range={range}
+      allTenants={isAdmin}
+      most={2}
+    />
+  );
   return (
     <>
+      <AlertList query={alerts} tenant={tenant} />
       <div class="row heading">
         <h1>Overview</h1>
         <ExperimentsChoice parameters={parameters} change={change} />
@@ -203,13 +291,31 @@ export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOp
           ))}
         </select>
       </div>
+      {all.value && hasOthers && (
+        <>
+          <div class="tiles">
+            <ClusterTiles total={all.value.total} />
+            <NodesTile client={client} alerts={alerts} />
+          </div>
+          <TenantTable query={all} alerts={alerts.value ?? []} shown={tenant} range={range} />
+          {failedTurns}
+          <div class="row heading">
+            <h2>Tenant {tenant}</h2>
+          </div>
+        </>
+      )}
       <StaleNotice seen={query} />
       {shown && (
         <div aria-busy={shown.range !== range || shown.scope.experiments !== experiments}>
           <div class="tiles">
-            <RangeTiles total={shown.total} range={shown.range} scope={shown.scope} />
+            <RangeTiles
+              total={shown.total}
+              range={shown.range}
+              scope={shown.scope}
+              turns={own?.total.turns}
+            />
             {retained && <UnfinishedTile states={retained.states} scope={shown.scope} />}
-            {isOperator && <NodesTile client={client} />}
+            {isOperator && !hasOthers && <NodesTile client={client} alerts={alerts} />}
           </div>
           {shown.total.runs === 0 ? (
             <NoRuns range={shown.range} retained={retained?.runs} />
@@ -226,6 +332,7 @@ export function OverviewPage({ client, isOperator }: { client: SkeinClient; isOp
             range={shown.range}
             scope={shown.scope}
           />
+          {!hasOthers && failedTurns}
           <Failures codes={shown.total.codes} latest={shown.failures} scope={shown.scope} />
         </div>
       )}

@@ -2,6 +2,7 @@
 import type { ReplicaView, SkeinClient } from 'skein/client';
 import { StaleNotice, TableHead } from './components.tsx';
 import { DeploymentCard, runsOf } from './deployment-card.tsx';
+import { FailingTool } from './failing-tool.tsx';
 import { ago, useQuery } from './session.ts';
 import { ToolsCard } from './tools-card.tsx';
 import { WaitingEventsCard } from './waiting-events-card.tsx';
@@ -61,6 +62,7 @@ export function WorkflowsPage({ client, mayAct, isOperator }: PageProps) {
         <h1>Workflows</h1>
       </div>
       <StaleNotice seen={query.problem ? query : compared} />
+      {isOperator && <FailingTool client={client} />}
       {deployments?.length === 0 && (
         <p class="card empty">
           This tenant has no deployments. An application creates one with{' '}

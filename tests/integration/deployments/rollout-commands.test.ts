@@ -68,6 +68,8 @@ test('a ramp, a promotion and a withdrawal take effect and are audited, unless t
   expect((await shop()).stdout).toMatch(new RegExp(`${bad} +withdrawn`));
   const audit = (await skein('audit', '--json', '--limit', '1000')).stdout;
   expect(audit.match(/deployment\.\w+/g).sort()).toEqual([
+    'deployment.deployed',
+    'deployment.deployed',
     'deployment.promoted',
     'deployment.ramped',
     'deployment.withdrawn',

@@ -132,6 +132,16 @@ const OBJECTIVES: readonly (readonly [alert: string, flag: string, budget: numbe
     500,
     durations('skein_llm_call_duration_seconds', '30.0'),
   ],
+  [
+    'SkeinActorTurns',
+    '--turn-objective',
+    100,
+    outcomes(
+      'skein_actor_turns_total{outcome="ok"}',
+      'skein_actor_turns_total{outcome="failed"}',
+      'skein_actor_turns_total{outcome="rejected"}',
+    ),
+  ],
 ];
 
 it.each(OBJECTIVES)(
@@ -145,6 +155,55 @@ it.each(OBJECTIVES)(
   },
   120_000,
 );
+
+it.each<[string, Series, Expected]>([
+  [
+    'failing turns',
+    {
+      'skein_actor_turns_total{cause="call",method="a",outcome="failed"}': '0x4 0+10x5 50x10',
+      'skein_actor_turns_total{cause="call",method="b",outcome="ok"}': '0+9000x21',
+    },
+    { 4: [], 9: ['SkeinTurnsFailing'], 19: [] },
+  ],
+  [
+    'a failing ingestion skill',
+    { 'skein_tool_attempts_total{tool="file_parse",outcome="failed"}': '0x4 0+10x5' },
+    { 4: [], 9: ['SkeinToolFailing', 'SkeinIngestionFastBurn', 'SkeinIngestionSlowBurn'] },
+  ],
+  [
+    'an old backlog, but not a short one',
+    {
+      'skein_backlog_age_seconds{tenant="a"}': '0+60x10',
+      'skein_backlog_runs{tenant="a"}': '9x5 10x5',
+    },
+    { 5: [], 9: ['SkeinBacklogTooOld'] },
+  ],
+  [
+    'the culprits that nodes report',
+    {
+      skein_actor_hot_key: '1x3 0x5',
+      skein_actor_retry_failures: '5x3 0x5',
+      skein_version_regressed: '1x3 0x5',
+    },
+    { 3: ['SkeinHotKey', 'SkeinRetryFailing', 'SkeinVersionRegressed'], 6: [] },
+  ],
+  [
+    'hosts that do not start and threads that crash',
+    {
+      'skein_sandbox_starts_total{outcome="failed"}': '0x4 0+7x5',
+      skein_thread_crashes_total: '0x4 0+1x5',
+    },
+    {
+      4: [],
+      9: [
+        'SkeinSandboxHostsFailing',
+        'SkeinThreadsFailing',
+        'SkeinWorkerStartsFastBurn',
+        'SkeinWorkerStartsSlowBurn',
+      ],
+    },
+  ],
+])('alerts on %s', (_, series, expected) => check(series, expected));
 
 it('one slow run in a quiet period raises no alert', () =>
   check(RUN_LATENCY({ good: '0x20', bad: '', all: '0x10 1x10' }), { 13: [] }));

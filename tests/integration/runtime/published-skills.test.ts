@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { admit } from '../../../api/http/remote-access.ts';
 import type { Json } from '../../../contracts/index.ts';
 import { startNode } from '../../../entry/start.ts';
 import type { SkeinNode } from '../../../runtime/index.ts';
@@ -61,6 +62,29 @@ describe('one node', () => {
       ok: false,
       error: { code: 'REGISTRY_DAMAGED', details: { file } },
     });
+  });
+
+  it('audits who has published, yanked and restored a version, and its signer', async () => {
+    trust(signerLine('ann', ann));
+    const node = await start(join(root, 'audited'));
+    const body = { package: says('1.0.0', 'hello'), by: 'someone else' };
+    const session = { caller: { role: 'admin', name: 'release', id: 'k1', tenant: 'default' } };
+    const { by: _, ...anonymous } = body;
+    const [claimed, unclaimed] = [body, anonymous].map(
+      (each) =>
+        valueIn(admit(session, { route: 'POST /v1/packages', name: '', body: each })).body.by,
+    );
+    expect([claimed, unclaimed]).toEqual([expect.stringContaining('release'), claimed]);
+    valueIn(await node.publish(body.package, { by: 'ada' }));
+    valueIn(await node.yank('says', '1.0.0', 'broken', { by: 'ben' }));
+    valueIn(await node.yank('says', '1.0.0', undefined, { by: 'cy' }));
+    const entries = valueIn(await node.query({ kind: 'audit', limit: 100 }));
+    expect(entries.filter(({ type }) => type.startsWith('skill.'))).toMatchObject([
+      { type: 'skill.published', body: { by: 'ada', signer: 'ann' } },
+      { type: 'skill.yanked', body: { by: 'ben' } },
+      { type: 'skill.restored', body: { by: 'cy' } },
+    ]);
+    await node.close();
   });
 
   it('runs built-in skills but no folder when signatures are required', async () => {
