@@ -712,7 +712,9 @@ export class SkeinClient {
   tenantHealth(
     options: { readonly spanMs?: number; readonly allTenants?: boolean } = {},
   ): Promise<TenantHealthView> {
-    return this.#request(`/v1/tenant-health?${queryOf(options)}`);
+    return this.#request(
+      `/v1/tenant-health?${queryOf({ ...options, allTenants: options.allTenants || undefined })}`,
+    );
   }
   /** Lists the active alerts of all nodes. Requires the operator role. */
   async alerts(): Promise<readonly AlertView[]> {

@@ -54,7 +54,7 @@ export const TENANT_HEALTH: Operation = operation('getTenantHealth', {
         }),
       ),
       allTenants: Type.Optional(
-        Type.Boolean({ description: 'Covers all tenants. It requires the admin role.' }),
+        Type.Literal('true', { description: 'Covers all tenants. It requires the admin role.' }),
       ),
     },
     closed,

@@ -74,7 +74,7 @@ function cellsOf({ runs, notWell, well, burnRate, coveredMs }: WindowLevel): rea
     String(runs),
     String(notWell),
     runs === 0 ? '' : `${(Math.floor(well * 10_000) / 100).toFixed(2)} %`,
-    runs === 0 ? '' : `${used} % used, ${Math.max(0, 100 - used)} % left`,
+    runs === 0 ? '' : used > 100 ? `${used} % used` : `${used} % used, ${100 - used} % left`,
     coveredMs === null ? '' : spanOf(coveredMs),
   ];
 }
@@ -92,7 +92,7 @@ function printCounted(objectives: readonly ObjectiveReport[], counted: SloReport
       .map((level, at) => [at === 0 ? `${percent} % of ${statement}` : '', ...cellsOf(level)]),
   );
   const header = ['objective', 'events', 'bad', 'good', 'error budget', 'covers'];
-  printTable(rows, { header, right: [1, 2, 3], fit: 'wrap' });
+  printTable(rows, { header, right: [1, 2, 3] });
   printLine();
   const { completeMs, missing } = counted;
   const note = `Each node counts these events from its start, so they are complete for the last ${spanOf(completeMs)}. Prometheus keeps them across restarts: see skein slo rules.`;

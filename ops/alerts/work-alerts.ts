@@ -140,7 +140,7 @@ function retryAlerts(retries: readonly FailingRetry[]): readonly WorkAlert[] {
 const BACKLOG_CAUSES = {
   flow_control: ['for flow control', "raise the workflow's concurrency or rate limit"],
   replicas: ['for a free replica', 'start more replicas'],
-  capacity: ['for capacity', "add nodes, or raise the tenant's weight"],
+  capacity: ['for capacity', "add nodes, raise the tenant's weight"],
 } as const;
 
 function backlogAlerts(

@@ -1,7 +1,7 @@
 /**
  * `npm run drill -- incidents [--healthy-minutes 10] [--screenshots FOLDER]`: Checks that alerts name the culprits of seven
- * incidents. Three nodes with their own data directories serve seven tenants. No alert may fire while they are healthy. Then
- * each tenant has an incident, all at once. Its alert must be on every node within two minutes, and the console's overview
+ * incidents. Three nodes with their own data directories serve four tenants. No alert may fire while they are healthy. Then
+ * all incidents start at once. The alert of each must be on every node within two minutes, and the console's overview
  * must lead to the culprit in two clicks. Prometheus must fire its alert too. Needs nats-server, Chromium and Prometheus.
  */
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { startPrometheus } from '../support/prometheus.ts';
 import { dataDir, finished, skein, startSkein } from '../support/skein-command.ts';
 import { until } from '../support/until.ts';
 import { openBrowser } from '../support/with-chromium.ts';
-import { filesOf, INCIDENTS, type Incident } from './incidents/scenarios.ts';
+import { filesOf, INCIDENTS, type Incident, LOAD, TENANTS } from './incidents/scenarios.ts';
 
 const { values } = parseArgs({
   options: {
@@ -66,7 +66,6 @@ async function startCluster(stack: AsyncDisposableStack) {
 }
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 
-/** Once a second, each tenant places an order and makes a deposit. An export follows every ten seconds. */
 async function startTenants(stack: AsyncDisposableStack, { nodes, key }: Cluster) {
   const world = { isProviderDown: false, hasIncidents: false, requests: 0 };
   const charge = (_number, { tenant }) => {
@@ -77,24 +76,20 @@ async function startTenants(stack: AsyncDisposableStack, { nodes, key }: Cluster
   const tools = { charge: { isPublic: true, run: charge } };
   const app = await connect({ url: nodes[0].url, key, tools, onError: () => undefined });
   stack.defer(() => app.close());
-  for (const { tenant } of INCIDENTS) {
+  for (const tenant of TENANTS) {
     await app.tenant(tenant).configure({ offers: { tools: ['charge'] } });
     await app.tenant(tenant).deploy({ files: filesOf('good') });
   }
   let second = 0;
   const load = setInterval(() => {
     second++;
-    for (const { tenant: name, tick } of INCIDENTS) {
-      const tenant = app.tenant(name);
-      const requests = [
-        tenant.start('order', second),
-        tenant.actor('account', `customer-${second % 20}`).call.deposit(100),
-        ...(second % 10 === 0 ? [tenant.start('export', 10)] : []),
-        ...(world.hasIncidents && tick ? [tick(tenant)] : []),
-      ];
-      world.requests += requests.length;
-      void Promise.allSettled(requests);
-    }
+    const due = LOAD.filter(({ everySeconds }) => second % everySeconds === 0);
+    const ticks = world.hasIncidents ? INCIDENTS : [];
+    world.requests += due.length;
+    void Promise.allSettled([
+      ...due.map(async ({ tenant, request }) => request(app.tenant(tenant), second)),
+      ...ticks.map(async ({ tenant, tick }) => tick?.(app.tenant(tenant))),
+    ]);
   }, 1_000);
   stack.defer(() => clearInterval(load));
   return { app, world };

@@ -8,8 +8,8 @@ import type {
 } from 'skein/client';
 import { AlertList, useAlerts } from './alerts.tsx';
 import { ExperimentsChoice, StaleNotice } from './components.tsx';
-import { rounded, runCount, whole } from './format.ts';
 import { FailedTurns } from './failed-turns.tsx';
+import { rounded, runCount, whole } from './format.ts';
 import { OverviewCharts } from './overview-charts.tsx';
 import { errorRateOf, TenantTable } from './overview-tenants.tsx';
 import { BusiestWorkflows } from './overview-workflows.tsx';

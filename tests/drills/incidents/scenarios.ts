@@ -1,4 +1,4 @@
-/** The application that every tenant of the drill deploys, and the incident that each of them suffers. */
+/** The application that every tenant of the drill deploys, and the incidents that they suffer. */
 
 /** Each version of the code. The second one fails every fifth order. */
 export const filesOf = (version: 'good' | 'bad') => ({
@@ -39,6 +39,24 @@ export default workflow('order', async (ctx, number) => {
 export default workflow('export', (ctx, ms) => ctx.sleep(ms), { concurrency: { limit: 1 } });`,
 });
 
+export const TENANTS = ['acme', 'hooli', 'soylent', 'wonka'];
+
+/** The healthy requests of the tenants. The load is light, so that a busy machine does not add an eighth incident. */
+export const LOAD = [
+  { tenant: 'hooli', everySeconds: 1, request: (tenant, second) => tenant.start('order', second) },
+  {
+    tenant: 'soylent',
+    everySeconds: 4,
+    request: (tenant, second) => tenant.start('order', second),
+  },
+  { tenant: 'wonka', everySeconds: 10, request: (tenant) => tenant.start('export', 10) },
+  ...['acme', 'hooli'].map((tenant) => ({
+    tenant,
+    everySeconds: 3,
+    request: (own, second) => own.actor('account', `customer-${second % 20}`).call.deposit(100),
+  })),
+];
+
 export interface Incident {
   readonly name: string;
   readonly tenant: string;
@@ -69,10 +87,10 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: 'hot-key',
-    tenant: 'globex',
-    alert: /^the actor account\/celebrity of tenant globex on \S+ (is refusing|has \d+) messages/,
+    tenant: 'acme',
+    alert: /^the actor account\/celebrity of tenant acme on \S+ (is refusing|has \d+) messages/,
     prometheusAlert: 'SkeinHotKey',
-    page: /tenant=globex#\/actors\/account\/key\/celebrity$/,
+    page: /tenant=acme#\/actors\/account\/key\/celebrity$/,
     shows: 'audit',
     tick: (tenant) => times(3, () => tenant.actor('account', 'celebrity').call.audit()),
   },
@@ -87,10 +105,10 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: 'poison-message',
-    tenant: 'initech',
-    alert: /^the durable message settle of the actor account\/bank of tenant initech has failed/,
+    tenant: 'hooli',
+    alert: /^the durable message settle of the actor account\/bank of tenant hooli has failed/,
     prometheusAlert: 'SkeinRetryFailing',
-    page: /tenant=initech#\/actors\/account\/key\/bank$/,
+    page: /tenant=hooli#\/actors\/account\/key\/bank$/,
     shows: /the settlement has no amount/,
     start: (tenant) => tenant.actor('account', 'peter').call.close(),
   },
@@ -107,11 +125,11 @@ export const INCIDENTS: readonly Incident[] = [
   },
   {
     name: 'bad-deploy',
-    tenant: 'umbrella',
+    tenant: 'hooli',
     alert:
-      /^\S+@\w+ of tenant umbrella fails \d+ % of \d+ runs, mostly of order, while \S+ failed 0 %/,
+      /^\S+@\w+ of tenant hooli fails \d+ % of \d+ runs, mostly of order, while \S+ failed 0 %/,
     prometheusAlert: 'SkeinVersionRegressed',
-    page: /tenant=umbrella#\/runs\?label=skein%2Fdeployment.*state=failed/,
+    page: /tenant=hooli#\/runs\?label=skein%2Fdeployment.*state=failed/,
     shows: 'WORKFLOW_THREW',
     start: (tenant) => tenant.deploy({ files: filesOf('bad') }),
   },
