@@ -188,7 +188,11 @@ export class ActorTypeHost {
     const refusing = new Set(counters.refusing());
     const queued = new Map(Array.from(refusing, (address) => [address, 0]));
     for (const { address, backlog } of live.values())
-      if (refusing.has(address) || (backlog.size >= HOT_QUEUED && backlog.waitMs >= HOT_WAIT_MS))
+      if (
+        refusing.has(address) ||
+        backlog.isSaturated ||
+        (backlog.size >= HOT_QUEUED && backlog.waitMs >= HOT_WAIT_MS)
+      )
         queued.set(address, backlog.size);
     return [...queued].flatMap(([address, size]) => {
       const parsed = parseVirtualAddress(address);

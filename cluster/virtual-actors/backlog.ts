@@ -30,6 +30,8 @@ interface TypeLoad {
 const SAMPLES = 8;
 const SAMPLES_MIN = 3;
 const SHED_EVERY_MS = 50;
+/** An actor is saturated if it has spent this share of a period on turns for which another message waited. */
+const SATURATION = { share: 0.8, periodMs: 30_000, turnsMin: 10 };
 
 export class Backlog {
   readonly #clock: Clock;
@@ -37,6 +39,8 @@ export class Backlog {
   readonly #tickets = new Set<Ticket>();
   readonly #types = new Map<string, TypeLoad>();
   #shedAtMs = 0;
+  #period: { readonly sinceMs: number; lastMs: number; busyMs: number; turns: number } | undefined;
+  #saturatedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `overloaded` returns the error for a message that cannot be reached in time. */
   constructor(clock: Clock, overloaded: (ahead: number, waitMs: number) => SkeinError) {
@@ -53,6 +57,11 @@ export class Backlog {
     let waitMs = 0;
     for (const { waiting, leastMs } of this.#types.values()) waitMs += waiting * leastMs;
     return waitMs;
+  }
+
+  /** A client that keeps its calls in order queues them itself, so a hot actor may have a short backlog. */
+  get isSaturated(): boolean {
+    return this.#clock.monotonicMs() < this.#saturatedUntilMs;
   }
 
   /** Returns the oldest messages. */
@@ -97,6 +106,7 @@ export class Backlog {
     if (load.turnsMs.push(turnMs) > SAMPLES) load.turnsMs.shift();
     if (load.turnsMs.length >= SAMPLES_MIN) load.leastMs = Math.min(...load.turnsMs);
     const nowMs = this.#clock.monotonicMs();
+    if (this.size > 0) this.#noteContention(turnMs, nowMs);
     if (nowMs < this.#shedAtMs) return;
     this.#shedAtMs = nowMs + SHED_EVERY_MS;
     let [ahead, waitMs] = [0, 0];
@@ -107,6 +117,22 @@ export class Backlog {
         ticket.refuse(this.#overloaded(ahead, endMs));
       } else [ahead, waitMs] = [ahead + 1, endMs];
     }
+  }
+
+  #noteContention(turnMs: number, nowMs: number): void {
+    // Contention of long ago must not dilute the share.
+    if (nowMs - turnMs - (this.#period?.lastMs ?? nowMs) > SATURATION.periodMs)
+      this.#period = undefined;
+    this.#period ??= { sinceMs: nowMs - turnMs, lastMs: nowMs, busyMs: 0, turns: 0 };
+    const period = this.#period;
+    period.lastMs = nowMs;
+    period.busyMs += turnMs;
+    period.turns++;
+    const elapsedMs = nowMs - period.sinceMs;
+    if (elapsedMs < SATURATION.periodMs || period.turns < SATURATION.turnsMin) return;
+    if (period.busyMs >= SATURATION.share * elapsedMs)
+      this.#saturatedUntilMs = nowMs + 2 * elapsedMs;
+    this.#period = undefined;
   }
 
   #loadOf(type: string): TypeLoad {

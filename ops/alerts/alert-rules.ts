@@ -166,7 +166,7 @@ function ownAlerts(facts: AlertFacts): readonly Alert[] {
   const outages = (facts.failing ?? []).map(({ owner, name }) => ({
     name: `${name} of tenant ${owner} keeps failing on ${node}`,
     summary: `${node} is holding calls of ${name} (tenant ${owner}), because they keep failing`,
-    advice: `skein runs --tenant ${owner} lists the waiting runs, and skein runs show ID has the last error; they continue once a call succeeds`,
+    advice: `\`skein runs --tenant ${owner}\` lists the waiting runs, and \`skein runs show ID\` has the last error; they continue once a call succeeds`,
     culprit: { tenant: owner, tool: name },
   }));
   const wrongResults = wrong.map(({ node: by, skill }) => ({

@@ -1,5 +1,5 @@
 /** The alerts about the work of tenants, each of which names its culprit. Pure functions of what all nodes report. */
-import { DEFAULT_TENANT, type NodeId, type Outcomes } from '../../contracts/index.ts';
+import { counted, DEFAULT_TENANT, type NodeId, type Outcomes } from '../../contracts/index.ts';
 import {
   type Alert,
   type AlertCulprit,
@@ -115,7 +115,7 @@ function toolAlert(work: RecentWork): WorkAlert {
   return {
     name: `${subject} is failing`,
     summary: `${subject} is failing: ${describeFailures(work, 'attempts')}`,
-    advice: `\`skein runs --tenant ${tenant}\` lists the runs, and skein runs show ID has the last error; then follow skein runbook failing-work`,
+    advice: `\`skein runs --tenant ${tenant}\` lists the runs, and \`skein runs show ID\` has the last error; then follow skein runbook failing-work`,
     culprit: { tenant, tool },
   };
 }
@@ -188,7 +188,9 @@ function regressionAlert(regression: Regression): WorkAlert {
 export function hotKeyAlerts(node: NodeId, hotKeys: readonly HotKey[] = []): readonly Alert[] {
   const alerts = groupsOf(hotKeys, ({ tenant, kind }) => [tenant, kind]).map(([hottest]) => {
     const { tenant, kind, key, queued, isRefusing } = hottest;
-    const effect = isRefusing ? 'is refusing messages' : `has ${queued} messages queued`;
+    const effect = isRefusing
+      ? 'is refusing messages'
+      : `is saturated, with ${counted(queued, 'message')} queued`;
     return {
       name: `${kind} actors${tenant === DEFAULT_TENANT ? '' : ` of tenant ${tenant}`} are overloaded on ${node}`,
       summary: `the actor ${kind}/${shown(key)} of tenant ${tenant} on ${node} ${effect}, because they arrive faster than it handles them`,

@@ -144,6 +144,7 @@ async function followLinks({ nodes, key }: Cluster): Promise<ReadonlySet<Inciden
   await page.goto(`${url}/#key=${key}`);
   await page.getByRole('region', { name: 'Tenants' }).waitFor();
   await page.getByRole('region', { name: 'alerts' }).waitFor();
+  await page.getByRole('region', { name: 'failed turns' }).waitFor();
   await shoot('overview');
   const reached = new Set<Incident>();
   for (const incident of INCIDENTS) {

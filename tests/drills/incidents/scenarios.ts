@@ -88,7 +88,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     name: 'hot-key',
     tenant: 'acme',
-    alert: /^the actor account\/celebrity of tenant acme on \S+ (is refusing|has \d+) messages/,
+    alert: /^the actor account\/celebrity of tenant acme on \S+ is (refusing|saturated)/,
     prometheusAlert: 'SkeinHotKey',
     page: /tenant=acme#\/actors\/account\/key\/celebrity$/,
     shows: 'audit',

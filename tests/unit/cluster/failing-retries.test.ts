@@ -1,4 +1,4 @@
-/** What a node knows about the reminders and durable messages of its actors that keep failing. */
+/** What a node knows about the reminders and durable messages of its actors that keep failing, and about hot actors. */
 import { expect, it } from 'vitest';
 import { defineVirtualActor } from '../../../cluster/index.ts';
 import { answer, PATIENT, world } from '../../support/virtual-world.ts';
@@ -67,4 +67,19 @@ it('lists a message that reaches no host, until it has been delivered', async ()
   );
   await time.advance(60_000);
   expect(actors.failingRetries()).toEqual([]);
+});
+
+it('an actor is hot when two callers keep it busy, but not when one does', async () => {
+  const { time, actors, run } = await world();
+  const work = () => new Promise((done) => time.timers.after(1_000, () => done(null)));
+  const slow = defineVirtualActor({ kind: 'slow', initial: () => ({}), receive: { work } });
+  await run(actors.register(slow));
+  const call = async (key) => {
+    for (let calls = 0; calls < 40; calls++) await actors.get(slow, key).ask('work', null, PATIENT);
+  };
+  for (const key of ['one', 'two', 'two']) void call(key);
+  await time.advance(35_000);
+  expect(actors.hotActors()).toMatchObject([{ key: 'two', isRefusing: false }]);
+  await time.advance(180_000);
+  expect(actors.hotActors()).toEqual([]);
 });
