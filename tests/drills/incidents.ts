@@ -75,7 +75,8 @@ async function startTenants(stack: AsyncDisposableStack, { nodes, key }: Cluster
   };
   const tools = { charge: { isPublic: true, run: charge } };
   const app = await connect({ url: nodes[0].url, key, tools, onError: () => undefined });
-  stack.defer(() => app.close());
+  // Closing waits for the calls that are queued for the hot key, which would take minutes.
+  stack.defer(() => void app.close().catch(() => undefined));
   for (const tenant of TENANTS) {
     await app.tenant(tenant).configure({ offers: { tools: ['charge'] } });
     await app.tenant(tenant).deploy({ files: filesOf('good') });

@@ -82,7 +82,7 @@ function RangeTiles({
         value={errorRateOf(states, turns)}
         detail={failuresText(states, turns)}
         href={
-          turns.failed > states.failed ? '#/actors' : linkTo('runs', { ...scope, state: 'failed' })
+          turns.failed > states.failed ? '#/failures' : linkTo('runs', { ...scope, state: 'failed' })
         }
         isBad={states.failed + turns.failed > 0}
       />

@@ -58,7 +58,7 @@ function TenantRow({ figures, alerts, shown, range }: RowProps) {
         of={runs}
         href={link(linkTo('runs', { range: range.id, state: 'failed' }))}
       />
-      <FailedCell name="Failed turns" of={turns} href={link('#/actors')} />
+      <FailedCell name="Failed turns" of={turns} href={link('#/failures')} />
       <FailedCell name="Failed attempts" of={attempts} href={link('#/workflows')} />
       <td data-name="Queued runs">
         {queuedRuns === 0 ? (
