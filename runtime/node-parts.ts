@@ -79,7 +79,7 @@ import { NodeFaults } from './services/fault-injection.ts';
 import { FaultRelay } from './services/fault-relay.ts';
 import { NodeCleanup } from './services/node-cleanup.ts';
 import { type NodeBase, type NodeServices, startServices } from './services/node-services.ts';
-import { abandonCalls, probeSandboxes } from './services/sandbox-managers.ts';
+import { abandonCalls, probeSandboxes, sandboxStatusOf } from './services/sandbox-managers.ts';
 import { openConnectedTools, openWorkflows } from './services/workflow-services.ts';
 import type { SkeinNode } from './skein-node.ts';
 import { openStorage } from './storage/open-storage.ts';
@@ -162,7 +162,7 @@ export class NodeParts {
     const { members } = this;
     this.base = base;
     this.#node = node;
-    this.work = new NodeWork(this);
+    this.work = this.#openWork();
     this.durability = dataDir === 'memory' ? 'memory' : 'fsynced';
     this.features = new FeatureHost({
       features: opened.features,
@@ -351,6 +351,27 @@ export class NodeParts {
 
   #takesWork(): boolean {
     return this.admission.work === 'ready' && !this.services.halts.whole() && !this.health.fault;
+  }
+
+  #openWork(): NodeWork {
+    const { ports, opened, main } = this.base;
+    const { system, group, names, dispatches } = main;
+    return new NodeWork({
+      clock: ports.clock,
+      startedMs: opened.startedMs,
+      system,
+      group,
+      names,
+      dispatches,
+      sandboxOf: (thread, timeoutMs) =>
+        sandboxStatusOf(system, this.services.keepers, thread, timeoutMs),
+      delegations: async () => this.membership?.delegation.status(),
+      index: () => this.index,
+      runs: () => this.runs,
+      actors: () => this.virtual?.actors,
+      isSuspended: (tenant) =>
+        this.services.effects.tenants.refusal(tenant)?.error.code === 'TENANT_SUSPENDED',
+    });
   }
 
   #openHealth(): NodeHealth {

@@ -20,7 +20,7 @@ import {
   type VirtualActorStatistics,
 } from './actor-statistics.ts';
 import type { LocalMessage } from './deliver-message.ts';
-import type { FailingRow } from './failing-rows.ts';
+import type { FailingRow } from './failing-row.ts';
 import { HostedPartition, type SharedByPartitions } from './hosted-partition.ts';
 import { type LocalMailbox, liveDefinition } from './live-actor.ts';
 import type { SendDurable } from './outbox.ts';

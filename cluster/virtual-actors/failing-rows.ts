@@ -4,21 +4,11 @@
  */
 import { SkeinException } from '../../contracts/index.ts';
 import type { Row } from '../../store/index.ts';
+import { type FailingRow, failingMessage } from './failing-row.ts';
 import type { Reminder } from './reminders.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD } from './storage/fields.ts';
 import { type FailedMessage, MESSAGE_RETRY_MS_MAX } from './turn-causes.ts';
-
-/** A reminder or a durable message that waits for its next attempt. */
-export interface FailingRow {
-  readonly key: string;
-  readonly cause: 'message' | 'reminder';
-  /** The message type or the reminder's name. */
-  readonly type: string;
-  /** The `type` in the payload, which is the method if the message has an envelope. */
-  readonly innerType: string | undefined;
-  readonly failures: number;
-}
 
 /** The retries before this failure take 15 s, so a shorter fault passes unnoticed. */
 const FAILURES_MIN = 5;
@@ -27,7 +17,6 @@ const ROWS_PER_GROUP_MAX = 20;
 const GROUPS_MAX = 1_000;
 /** Each call of `list` reads this many of the rows that an earlier owner has left. */
 const SCANNED_ROWS = 1_000;
-const TYPE_LENGTH = 200;
 
 export class FailingRows {
   readonly #partition: ActorPartition;
@@ -102,14 +91,4 @@ function failingRowIn(key: string, field: string, value: string): FailingRow | u
   return message.failures < FAILURES_MIN
     ? undefined
     : failingMessage(key, message, message.failures);
-}
-
-export function failingMessage(
-  key: string,
-  { type, payload }: Pick<FailedMessage, 'type' | 'payload'>,
-  failures: number,
-): FailingRow {
-  const inner = typeof payload === 'object' && payload && 'type' in payload && payload.type;
-  const innerType = typeof inner === 'string' ? inner.slice(0, TYPE_LENGTH) : undefined;
-  return { key, cause: 'message', type: type.slice(0, TYPE_LENGTH), innerType, failures };
 }

@@ -16,7 +16,7 @@ import {
 } from '../../contracts/index.ts';
 import type { AskResult } from '../../kernel/index.ts';
 import type { Row } from '../../store/index.ts';
-import { type FailingRow, failingMessage } from './failing-rows.ts';
+import { type FailingRow, failingMessage } from './failing-row.ts';
 import type { ActorPartition } from './storage/actor-partition.ts';
 import { FIELD, OUTBOX_KEY, sortable, withPrefix } from './storage/fields.ts';
 import { formatVirtualAddress, type VirtualAddress } from './virtual-address.ts';

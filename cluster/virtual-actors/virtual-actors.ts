@@ -43,7 +43,7 @@ import type {
 } from './actor-statistics.ts';
 import { ActorTypeHost } from './actor-type-host.ts';
 import { AGENT_NAME, virtualAgent } from './agent.ts';
-import type { FailingRow } from './failing-rows.ts';
+import type { FailingRow } from './failing-row.ts';
 import { FailureLog } from './failure-log.ts';
 import type { LocalMailbox } from './live-actor.ts';
 import { checkMigrations } from './migrations.ts';

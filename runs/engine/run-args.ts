@@ -37,9 +37,9 @@ import type { FailureRule } from './failure-rules.ts';
 import type { LongTools } from './long-tools.ts';
 import type { RemoteSteps } from './remote-protocol.ts';
 import type { RunDefinition } from './run-definition.ts';
-import type { WorkCounter } from './run-handles.ts';
 import type { RunLease } from './run-resources.ts';
 import { readsFiles } from './step-items.ts';
+import type { WorkCounter } from './work-counter.ts';
 
 export type { RunDefinition };
 

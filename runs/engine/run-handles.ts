@@ -4,7 +4,6 @@ import {
   type Log,
   type RunId,
   reasonOf,
-  type SkeinError,
   SkeinException,
   type StructuredOutcome,
   skeinError,
@@ -14,6 +13,7 @@ import type { ActorRef, ActorSystem, RefOf } from '../../kernel/index.ts';
 import { isStreamOnly, type RunEvent } from '../history/events.ts';
 import type { runActor } from './run-actor.ts';
 import { logFailure } from './run-request.ts';
+import type { RunNames, WorkCounter } from './work-counter.ts';
 
 /** `place` is the event's position in the run's event history from 1, or 0 for a transient event. */
 export type RunListener = (event: RunEvent, place: number) => void;
@@ -40,22 +40,6 @@ export interface RunCounter {
   readonly outcome: (outcome: StructuredOutcome) => void;
   /** Receives the time for which a run has waited for its turn. */
   readonly queued: (queuedMs: number) => void;
-}
-
-/** What a run executes. */
-export interface RunNames {
-  readonly tenant: TenantId;
-  /** The name of the workflow, plan or skill. */
-  readonly workflow: string;
-  /** The `NAME@VERSION` of its deployment. */
-  readonly version: string | undefined;
-}
-
-/** Receives the ends of runs and of their calls' attempts, with their tenants. */
-export interface WorkCounter {
-  readonly run: (names: RunNames, outcome: StructuredOutcome) => void;
-  /** It also receives the attempts that the event history leaves out. */
-  readonly attempt: (tenant: TenantId, tool: string, elapsedMs: number, error?: SkeinError) => void;
 }
 
 export interface RunHandlesParts {

@@ -1,8 +1,10 @@
 /** The events of the objectives that the run index does not hold. A node counts them from its start. */
-import type { Clock, Outcomes, StartCounts } from '../../contracts/index.ts';
+
+import type { SandboxStatus } from '../../actors/index.ts';
+import type { Clock, Outcomes, Result, StartCounts, ThreadName } from '../../contracts/index.ts';
+import type { ActorSystem } from '../../kernel/index.ts';
+import type { ThreadGroup } from '../../supervisor/index.ts';
 import { BUCKET_SECONDS } from '../../telemetry/index.ts';
-import type { NodeParts } from '../node-parts.ts';
-import { sandboxStatuses } from '../node-status.ts';
 import { threadCounts } from '../node-threads.ts';
 import { RecentOutcomes } from './recent-outcomes.ts';
 import { ThreadTotals } from './thread-totals.ts';
@@ -16,9 +18,22 @@ const SAMPLE_MS = 500;
 /** The starts and crashes since a node started. */
 export type NodeStarts = Readonly<Record<'hosts' | 'threads', StartCounts>>;
 
+export interface IndicatorParts {
+  readonly clock: Clock;
+  readonly system: ActorSystem;
+  readonly group: ThreadGroup;
+  readonly names: readonly ThreadName[];
+  readonly dispatches: RecentOutcomes;
+  readonly sandboxOf: (thread: ThreadName, timeoutMs: number) => Promise<Result<SandboxStatus>>;
+  /** Returns the totals of the calls that this node has delegated, if it is in a cluster. */
+  readonly delegations: () => Promise<
+    Readonly<Record<'completed' | 'failed' | 'unknown', number>> | null | undefined
+  >;
+}
+
 export class NodeIndicators {
   readonly ingestion = new RecentOutcomes();
-  readonly #parts: NodeParts;
+  readonly #parts: IndicatorParts;
   readonly #clock: Clock;
   readonly #models = new RecentOutcomes();
   /** A call is good for each threshold that it meets. */
@@ -29,9 +44,9 @@ export class NodeIndicators {
   readonly #hosts = new ThreadTotals({ started: 0, failed: 0, crashed: 0 });
   readonly #messages = new ThreadTotals({ delivered: 0, undelivered: 0 });
 
-  constructor(parts: NodeParts) {
+  constructor(parts: IndicatorParts) {
     this.#parts = parts;
-    this.#clock = parts.base.ports.clock;
+    this.#clock = parts.clock;
   }
 
   /** `code` is OK, CANCELLED or an error code. */
@@ -42,9 +57,9 @@ export class NodeIndicators {
   };
 
   async starts(): Promise<NodeStarts> {
-    const { group, names } = this.#parts.base.main;
+    const { group, names, sandboxOf } = this.#parts;
     const epochs = names.map((name) => group.epochOf(name));
-    const statuses = await sandboxStatuses(this.#parts, SAMPLE_MS);
+    const statuses = await Promise.all(names.map((name) => sandboxOf(name, SAMPLE_MS)));
     for (const [at, name] of names.entries()) {
       const [status, epoch] = [statuses[at], group.epochOf(name)];
       if (status?.ok && status.value.starts && epoch === epochs[at])
@@ -55,13 +70,12 @@ export class NodeIndicators {
 
   /** Reads the counters that other parts keep. An event belongs to the window in which it is sampled. */
   async sample(): Promise<NodeStarts> {
-    const { base, membership } = this.#parts;
-    const { system, group, names } = base.main;
+    const { system, group, names, delegations } = this.#parts;
     const epochs = new Map<string, number>(names.map((name) => [name, group.epochOf(name)]));
     const [{ hosts, threads }, counts, delegated] = await Promise.all([
       this.starts(),
       threadCounts(system, group),
-      membership?.delegation.status(),
+      delegations(),
     ]);
     for (const [thread, { delivered, undelivered }] of counts)
       this.#messages.record(thread, epochs.get(thread) ?? 0, { delivered, undelivered });
@@ -81,7 +95,7 @@ export class NodeIndicators {
   since(sinceMs: number, modelLatencySeconds: number): Readonly<Record<string, Outcomes>> {
     const modelLatency = this.#modelLatency.get(modelLatencySeconds);
     return {
-      dispatch: this.#parts.base.main.dispatches.since(sinceMs),
+      dispatch: this.#parts.dispatches.since(sinceMs),
       delivery: this.#delivery.since(sinceMs),
       delegation: this.#delegation.since(sinceMs),
       models: this.#models.since(sinceMs),

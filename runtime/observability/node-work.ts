@@ -2,10 +2,14 @@
 import { namesOfStored } from '../../actors/index.ts';
 import type { TurnReport, VirtualActors } from '../../cluster/index.ts';
 import { DEFAULT_TENANT } from '../../contracts/index.ts';
-import type { WorkCounter } from '../../runs/index.ts';
+import type { NodeRuns, RunTable, WorkCounter } from '../../runs/index.ts';
 import { OVERFLOW } from '../../telemetry/index.ts';
-import type { NodeParts } from '../node-parts.ts';
-import { INGESTION_SKILLS, NodeIndicators, type NodeStarts } from './node-indicators.ts';
+import {
+  INGESTION_SKILLS,
+  type IndicatorParts,
+  NodeIndicators,
+  type NodeStarts,
+} from './node-indicators.ts';
 import { isRejection, WorkCounts } from './work-counts.ts';
 import {
   type FailingRetry,
@@ -29,6 +33,16 @@ export interface HotKey {
   readonly isRefusing: boolean;
 }
 
+/** The parts that are given as functions are created after this one. */
+export interface NodeWorkParts extends IndicatorParts {
+  /** The monotonic time at which the node started. */
+  readonly startedMs: number;
+  readonly index: () => Pick<RunTable, 'backlogs'>;
+  readonly runs: () => Pick<NodeRuns, 'backlogs'>;
+  readonly actors: () => VirtualActors | undefined;
+  readonly isSuspended: (tenant: string) => boolean;
+}
+
 /** The most entries in each list of a report. */
 const ENTRIES_MAX = 500;
 const METHOD_LENGTH = 200;
@@ -41,12 +55,12 @@ export class NodeWork {
   readonly runs: WorkCounts;
   readonly attempts: WorkCounts;
   readonly indicators: NodeIndicators;
-  readonly #parts: NodeParts;
+  readonly #parts: NodeWorkParts;
   /** Whether each actor type without tenants belongs to Skein. */
   readonly #isInternal = new Map<string, boolean>();
 
-  constructor(parts: NodeParts) {
-    const { clock } = parts.base.ports;
+  constructor(parts: NodeWorkParts) {
+    const { clock } = parts;
     this.#parts = parts;
     this.turns = new WorkCounts(clock, ({ tenant, name, method, cause }) => ({
       tenant,
@@ -70,7 +84,7 @@ export class NodeWork {
         { error, elapsedMs },
       );
       if (INGESTION_SKILLS.includes(name) && !(error && isRejection(error)))
-        this.indicators.ingestion.count(this.#parts.base.ports.clock.monotonicMs(), !error);
+        this.indicators.ingestion.count(this.#parts.clock.monotonicMs(), !error);
     },
   };
 
@@ -107,21 +121,23 @@ export class NodeWork {
 
   /** The runs of a suspended tenant wait on purpose, so they are left out. */
   async backlogs(): Promise<readonly RunBacklog[]> {
-    const { index, runs, base } = this.#parts;
-    const suspended = await index.backlogs();
-    const nowMs = base.ports.clock.wallMs();
+    const { index, runs, clock } = this.#parts;
+    const suspended = await index().backlogs();
+    const nowMs = clock.wallMs();
     const all: readonly RunBacklog[] = [
       ...(suspended.ok ? suspended.value : []).map(({ sinceMs, ...backlog }) => ({
         ...backlog,
         oldestMs: Math.max(0, nowMs - (sinceMs ?? nowMs)),
       })),
-      ...runs.backlogs().map((each) => ({ ...each, workflow: '', reason: 'capacity' as const })),
+      ...runs()
+        .backlogs()
+        .map((each) => ({ ...each, workflow: '', reason: 'capacity' as const })),
     ];
     return all.filter(this.#isActive).sort((a, b) => b.oldestMs - a.oldestMs);
   }
 
   retries(): readonly FailingRetry[] {
-    const all = (this.#parts.virtual?.actors.failingRetries() ?? []).map(
+    const all = (this.#parts.actors()?.failingRetries() ?? []).map(
       ({ cause, failures, type, innerType, ...actor }) => ({
         ...namesOf(actor),
         method: (actor.hasTenants && innerType) || type,
@@ -134,7 +150,7 @@ export class NodeWork {
   }
 
   hotKeys(): readonly HotKey[] {
-    return (this.#parts.virtual?.actors.hotActors() ?? [])
+    return (this.#parts.actors()?.hotActors() ?? [])
       .map(({ queued, isRefusing, ...actor }) => ({ ...namesOf(actor), queued, isRefusing }))
       .sort((a, b) => Number(b.isRefusing) - Number(a.isRefusing) || b.queued - a.queued);
   }
@@ -176,7 +192,7 @@ export class NodeWork {
 
   async #indicators(modelLatencySeconds: number): Promise<IndicatorReport> {
     await this.indicators.sample();
-    const nowMs = this.#parts.base.ports.clock.monotonicMs();
+    const nowMs = this.#parts.clock.monotonicMs();
     const indicators: IndicatorReport['indicators'] = {};
     for (const spanMs of INDICATOR_WINDOWS_MS) {
       const turns = this.turns.all.since(nowMs - spanMs);
@@ -188,12 +204,12 @@ export class NodeWork {
   }
 
   #upMs(): number {
-    const { ports, opened } = this.#parts.base;
-    return Math.max(0, ports.clock.monotonicMs() - opened.startedMs);
+    const { clock, startedMs } = this.#parts;
+    return Math.max(0, clock.monotonicMs() - startedMs);
   }
 
   readonly #isActive = ({ tenant }: { readonly tenant: string }): boolean =>
-    this.#parts.services.effects.tenants.refusal(tenant)?.error.code !== 'TENANT_SUSPENDED';
+    !this.#parts.isSuspended(tenant);
 
   #isInternalKind(actors: VirtualActors, kind: string): boolean {
     const known = this.#isInternal.get(kind);

@@ -17,6 +17,7 @@ const RESOLUTIONS = [
 
 export const NO_OUTCOMES: Outcomes = { succeeded: 0, failed: 0 };
 
+/** Adds up the counts of disjoint sets of events. */
 export const addOutcomes = (a: Outcomes, b: Outcomes): Outcomes => ({
   succeeded: a.succeeded + b.succeeded,
   failed: a.failed + b.failed,
