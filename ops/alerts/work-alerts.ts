@@ -193,7 +193,7 @@ export function hotKeyAlerts(node: NodeId, hotKeys: readonly HotKey[] = []): rea
       : `is saturated, with ${counted(queued, 'message')} queued`;
     return {
       name: `${kind} actors${tenant === DEFAULT_TENANT ? '' : ` of tenant ${tenant}`} are overloaded on ${node}`,
-      summary: `the actor ${kind}/${shown(key)} of tenant ${tenant} on ${node} ${effect}, because they arrive faster than it handles them`,
+      summary: `the actor ${kind}/${shown(key)} of tenant ${tenant} on ${node} ${effect}, because ${isRefusing ? 'they' : 'messages'} arrive faster than it handles them`,
       advice:
         'skein top shows the longest mailboxes; spread the work over more keys, or slow the senders',
       culprit: { tenant, kind, key },

@@ -105,6 +105,7 @@ export const VALUES = {
 export const NOT_SHOWN: Record<string, Record<string, string>> = {
   getRun: { waitMs: 'a run that finishes meanwhile', latest: 'a run that has continued as new' },
   evaluatePolicy: { args: 'a call whose resource is an argument' },
+  getTenantHealth: { spanMs: 'work that is older than a minute' },
   getResult: { waitMs: 'a run that finishes meanwhile' },
   getCodeRun: { waitMs: 'a run that finishes meanwhile', logs: 'code that logs' },
   listWaitingEvents: { after: 'events behind a quota', limit: 'events behind a quota' },

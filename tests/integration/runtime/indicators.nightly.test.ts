@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { defineVirtualActor } from '../../../cluster/index.ts';
 import { type Json, valueIn } from '../../../contracts/index.ts';
 import { equalNodes, startNodeGroup } from '../../../entry/index.ts';
 import { startNode } from '../../../entry/start.ts';
@@ -123,6 +124,20 @@ describe('a single node', { timeout: 120_000 }, () => {
   });
 
   it('gives Prometheus the series of every indicator that needs no cluster', async () => {
+    const bell = defineVirtualActor({
+      kind: 'bell',
+      initial: () => ({}),
+      receive: { ring: () => 1 },
+    });
+    valueIn(await node.virtual.register(bell));
+    await node.virtual.get(bell, 'front').ask('ring', null, { timeoutMs: 60_000 });
+    expect(await run(node, 'file_parse', { name: 'a.txt', text: 'tea' })).toMatchObject({
+      ok: true,
+    });
+    const { objectives } = JSON.parse((await skein('slo', '--json')).stdout);
+    const eventsOf = (wanted: string) =>
+      objectives.find(({ name }) => name === wanted).levels['last hour'].runs;
+    expect(['turns', 'ingestion', 'model-latency'].map(eventsOf)).toEqual([1, 1, 3]);
     const prometheus = await startPrometheus([node.metricsUrl ?? ''], join(root.path, 'tsdb'));
     onTestFinished(prometheus.stop);
     for (const { name, bad, all } of objectivesOf(DEFAULT_TARGETS))
